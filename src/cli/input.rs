@@ -98,7 +98,7 @@ pub(super) fn with_advice(error: anyhow::Error, common: &Common) -> anyhow::Erro
     let (Ok(input), Ok(catalog)) = (small_file::read(path, pasted::MAX_INPUT), common::catalog(common)) else {
         return error;
     };
-    if !pasted::is_recognized(input, common::decoding(catalog, common)) {
+    if !pasted::is_recognized(&input, refusal, &pasted::Hints::default(), common::decoding(catalog, common)) {
         return error;
     }
     anyhow!(

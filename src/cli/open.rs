@@ -33,13 +33,17 @@ pub(super) fn run(common: &Common) -> anyhow::Result<End> {
         _ => None,
     };
     let is_piped = only_file.is_some() && subject.is_transient;
-    if let Some(file) = only_file.filter(|file| !is_piped && file.is_file()) {
+    if let Some(file) = only_file
+        && !is_piped
+        && file.is_file()
+    {
+        // What a file is matters more than a missing terminal.
         if !common::is_interactive() {
-            // What a file is matters more than the missing terminal.
             input::open(options, Reread::No, Arc::default())?;
-        } else if let Document::Bytes(_, pasted) =
-            Document::open(file, &hints(common), values::decoding(common)?, &Arc::default())?
-        {
+        }
+        let decoding = values::decoding(common)?;
+        let document = with_progress(common, || Document::open(file, &hints(common), decoding, &Arc::default()))?;
+        if let Document::Bytes(_, pasted) = document {
             return show_bytes(pasted, subject, common);
         }
     }
@@ -63,7 +67,8 @@ pub(super) fn run(common: &Common) -> anyhow::Result<End> {
 /// Runs the terminal UI over the input of `explain`.
 pub(super) fn bytes(name: &str, input: Vec<u8>, hints: &Hints, common: &Common) -> anyhow::Result<End> {
     tui::prepare();
-    let pasted = Pasted::find(name, input, hints, values::decoding(common)?, &Arc::default())?;
+    let decoding = values::decoding(common)?;
+    let pasted = with_progress(common, || Pasted::find(name, input, hints, decoding, &Arc::default()))?;
     show_bytes(Arc::new(pasted), Subject { inputs: common.inputs.clone(), ..Subject::default() }, common)
 }
 
@@ -72,6 +77,12 @@ fn show_bytes(pasted: Arc<Pasted<'static>>, subject: Subject, common: &Common) -
     // The receiver still exists.
     let _ = found_bytes.send(pasted);
     show_either(|| Ok(Opened { captures: Ok(Captures::new()), leave: || () }), bytes, subject, false, common)
+}
+
+/// Says what the program is doing if examining bytes takes long, because the UI only starts afterwards.
+fn with_progress<T>(common: &Common, examine: impl FnOnce() -> T) -> T {
+    let _progress = common::progress(common, || "looking for messages".to_owned());
+    examine()
 }
 
 /// How bytes are read if the user hasn't said what they are.
@@ -109,8 +120,9 @@ fn examine_standard_input(common: &Common) -> anyhow::Result<Piped> {
     if input.len() as u64 > MAX_INPUT {
         return Err(refusal.into());
     }
-    let pasted = Pasted::find("standard input", input, &hints(common), values::decoding(common)?, &Arc::default());
-    Ok(Piped::Bytes(pasted.map_err(|_| tui::unrecognized(&refusal))?))
+    let decoding = values::decoding(common)?;
+    Pasted::instead_of_capture("standard input", input, &refusal, &hints(common), decoding, &Arc::default())
+        .map(Piped::Bytes)
 }
 
 /// Keeps what is read, so that it can be read again.

@@ -153,7 +153,7 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
         "stats" | "check" | "describe" => &["time", "verbose"],
         "diff" => &["follow", "time", "verbose"],
         "slice" => &["color", "follow", "names", "show_secrets", "time", "verbose"],
-        "show" | "explain" => &["color", "time"],
+        "show" | "explain" => &["time"],
         "export" => &["color", "time", "verbose"],
         "layout" => &["show_secrets", "max_inflate", "config", "quiet"],
         "schema" => &["show_secrets", "max_inflate", "config", "quiet", "verbose"],

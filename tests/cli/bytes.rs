@@ -19,8 +19,8 @@ fn a_paste_covers_the_capture_and_files_replace_it() {
     terminal.press(&["j", "j"]);
     terminal.paste(MALFORMED);
     terminal.expect(&["pasted bytes", "mistake: the compact length", "0x0013 (19)"]);
-    terminal.paste(REQUEST);
-    terminal.expect(&["pasted bytes", "ApiVersionsRequest", "esc goes back"]);
+    terminal.paste(&format!("{REQUEST}{MALFORMED}"));
+    terminal.expect(&["pasted bytes", "2 messages", "esc goes back"]);
     terminal.press(&["Escape"]);
     terminal.expect(&["tour.pcapng", "3/341"]);
     terminal.press(&[":", "open captures/44-java-txn.pcap", "Enter"]);
@@ -63,6 +63,9 @@ fn commands_that_need_packets_lead_to_explain() {
             assert!(error(command, content).contains("kafkascope explain -r FILE"), "{command:?}");
         }
     }
+    let mut damaged = std::fs::read(kafkascope_testing::project_path("captures/44-java-txn.pcap")).unwrap();
+    damaged[..4].fill(0);
+    assert!(error(&[], &damaged).contains("unknown format"));
     assert!(!error(&[], b"nothing here\n").contains("explain"));
     assert!(error(&["explain", "--open", "-r"], RESPONSE).contains("--open needs a terminal"));
 }

@@ -103,13 +103,17 @@ pub fn find<'p>(
     Finder { hints, decoding, receive, conversation, repairer: Repairer::default() }.read(input)
 }
 
-/// Whether [`find`] has anything to show for the input without hints.
-pub fn is_recognized(input: Vec<u8>, decoding: DecodeOptions<'_>) -> bool {
-    let mut stop_at_first = |found| match found {
+/// Whether [`find`] has anything to show for a file that was refused as a capture.
+pub fn is_recognized<'p>(input: &[u8], refusal: &CaptureError, hints: &Hints, decoding: DecodeOptions<'p>) -> bool {
+    // A capture that has lost its header is binary too, and some response always fits its first bytes.
+    let may_be_capture = matches!(refusal, CaptureError::UnknownFormat);
+    let mut stop_at_first = |found: Found<'p>| match found {
+        Found::Item(item) if may_be_capture && !item.is_convincing(decoding) => Ok(()),
         Found::Item(_) | Found::Explanation(_) => Err(io::ErrorKind::Interrupted.into()),
         _ => Ok(()),
     };
-    matches!(find(input, &Hints::default(), decoding, &mut stop_at_first), Err(FindError::Receiver(_)))
+    may_be_input(refusal)
+        && matches!(find(input.to_vec(), hints, decoding, &mut stop_at_first), Err(FindError::Receiver(_)))
 }
 
 /// Whether a file that was refused as a capture may be input for [`find`]. Damaged captures, archives and key logs are

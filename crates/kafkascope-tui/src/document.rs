@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, bail};
 use kafkascope_base::small_file;
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -78,12 +78,7 @@ impl<'p> Document<'p> {
             return Err(refusal.into());
         }
         let Ok(input) = small_file::read(path, MAX_INPUT) else { return Err(refusal.into()) };
-        let pasted = Pasted::find(&name, input, hints, decoding, cancelled).map_err(|_| unrecognized(&refusal))?;
+        let pasted = Pasted::instead_of_capture(&name, input, &refusal, hints, decoding, cancelled)?;
         Ok(Self::Bytes(Some(path.to_owned()), Arc::new(pasted)))
     }
-}
-
-/// The error for input that is neither a capture nor bytes.
-pub fn unrecognized(refusal: &OpenError) -> anyhow::Error {
-    anyhow!("{refusal} (`kafkascope explain` recognizes nothing in it either)")
 }

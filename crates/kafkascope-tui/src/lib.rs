@@ -30,7 +30,7 @@ mod table;
 mod terminal;
 mod views;
 
-pub use document::{Document, InputOptions, unrecognized};
+pub use document::{Document, InputOptions};
 pub use pasted::Pasted;
 pub use proxy_info::ProxyInfo;
 pub use terminal::{FirstInput, prepare, run};

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::text::sanitize;
-use kafkascope_base::units;
+use kafkascope_base::units::{self, counted};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, Tree};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_report::pasted::{self, FindError, Found, Hints, Item};
-use kafkascope_traffic::capture::Names;
+use kafkascope_traffic::capture::{Names, OpenError};
 use kafkascope_traffic::conversation::{Envelope, Message, MessageKind};
 use kafkascope_traffic::stream::ConnectionId;
 
@@ -29,6 +29,8 @@ pub struct Pasted<'p> {
     entries: Vec<Entry<'p>>,
     /// About the input as a whole, the most important first.
     notes: Vec<Note>,
+    /// There are no batches or payloads on their own.
+    has_only_messages: bool,
     /// The number of the first item that is malformed.
     pub(crate) first_malformed: Option<u64>,
 }
@@ -93,7 +95,36 @@ impl<'p> Pasted<'p> {
         }
         notes.sort_by_key(|note| !note.is_warning);
         let first_malformed = entries.iter().find(|entry| entry.row.is_faulty).map(|entry| entry.row.index);
-        Ok(Self { name: sanitize(name), entries, notes, first_malformed })
+        let has_only_messages = entries.iter().all(|entry| entry.row.side.is_some());
+        Ok(Self { name: sanitize(name), entries, notes, has_only_messages, first_malformed })
+    }
+
+    /// Like [`Pasted::find`], for input that was expected to be a capture.
+    ///
+    /// # Errors
+    /// The refusal, unless the input is clearly something else than a damaged capture.
+    pub fn instead_of_capture(
+        name: &str,
+        input: Vec<u8>,
+        refusal: &OpenError,
+        hints: &Hints,
+        decoding: DecodeOptions<'p>,
+        cancelled: &Arc<AtomicBool>,
+    ) -> anyhow::Result<Self> {
+        if !matches!(refusal, OpenError::Capture { error, .. } if pasted::is_recognized(&input, error, hints, decoding))
+        {
+            anyhow::bail!("{refusal} (nor was a Kafka message recognized in it)");
+        }
+        Self::find(name, input, hints, decoding, cancelled)
+    }
+
+    /// How many items there are, in words.
+    pub(crate) fn count_text(&self) -> String {
+        if self.has_only_messages {
+            counted(self.len(), "message", "messages")
+        } else {
+            counted(self.len(), "item", "items")
+        }
     }
 
     pub(crate) fn len(&self) -> u64 {
@@ -236,7 +267,9 @@ impl<'a, 'p> Collector<'a, 'p> {
         } else {
             let (name, kind) = item.title(self.decoding.catalog);
             known.set(Cell::Api, |text| text.push_str(&name));
-            known.set(Cell::Summary, |text| text.push_str(&kind));
+            if !kind.eq_ignore_ascii_case(&name) {
+                known.set(Cell::Summary, |text| text.push_str(&kind));
+            }
         }
         let mut row = Row::default();
         row.index = number;

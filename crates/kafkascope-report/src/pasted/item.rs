@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, LayoutMatch, MessageLayout, TopicNames, Tree, dissect, dissect_payload, dissect_records,
+    DecodeOptions, LayoutMatch, MessageLayout, Node, NodeKind, Part, TopicNames, Tree, dissect, dissect_payload,
+    dissect_records,
 };
 use kafkascope_protocol::explain::{Explained, Finding};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
@@ -74,9 +75,31 @@ impl<'p> Item<'p> {
 
     /// Whether it is a message whose size announces more bytes than there are.
     pub fn is_shorter_than_its_size(&self) -> bool {
-        let size = self.bytes.first_chunk().map_or(0, |size| i32::from_be_bytes(*size));
-        let is_longer = usize::try_from(size).is_ok_and(|size| size + 4 > self.bytes.len());
-        is_longer && self.layout().is_some_and(|layout| layout.has_size)
+        self.announced_length().is_some_and(|length| length > self.bytes.len())
+    }
+
+    /// The length of a message according to its size, if it starts with one.
+    fn announced_length(&self) -> Option<usize> {
+        if !self.layout()?.has_size {
+            return None;
+        }
+        Some(usize::try_from(i32::from_be_bytes(*self.bytes.first_chunk()?)).ok()? + 4)
+    }
+
+    /// Whether arbitrary bytes would hardly be taken for it: its header or size confirms it, or all its bytes fit.
+    pub(super) fn is_convincing(&self, decoding: DecodeOptions<'p>) -> bool {
+        if self.layout().is_some() && !self.is_guessed() || self.announced_length() == Some(self.bytes.len()) {
+            return true;
+        }
+        let mut tree = Tree::with_options(decoding.impatient());
+        self.dissect(&mut tree);
+        let is_left_over = |node: &Node<'_>| match node.kind {
+            NodeKind::Part(Part::Trailing(_) | Part::Undecoded(_)) => true,
+            // The last batch may be incomplete, but not the only one.
+            NodeKind::Part(Part::Partial(_)) => node.span.start == 0,
+            _ => false,
+        };
+        tree.faults().iter().all(|fault| fault.kind.is_limit()) && !tree.nodes().iter().any(is_left_over)
     }
 
     /// Where it is in the input. Empty if there is nothing else.

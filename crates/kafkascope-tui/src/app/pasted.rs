@@ -1,6 +1,5 @@
 //! The UI over bytes without a capture: how it starts, its status and notes, and the keys that differ.
 
-use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, ViewKind};
 use kafkascope_formats::list::layout::Column;
 use kafkascope_index::Step;
@@ -23,6 +22,8 @@ const COLUMNS: [Column; 5] = [Column::Number, Column::Api, Column::Version, Colu
 pub(crate) struct PastedPanes {
     /// They cover something else, to which closing them returns.
     pub(crate) is_above: bool,
+    /// The list has had the focus, so that it is a stop on the way back.
+    was_in_list: bool,
     /// The part of the list's area that has the notes.
     notes: Rect,
 }
@@ -76,6 +77,7 @@ impl App<'_, '_> {
         if self.source.pasted().is_none() {
             return false;
         }
+        self.pasted.was_in_list |= self.panes.focus == Pane::List && self.source.len() > 1;
         match action {
             Action::Escape if self.escape_closes_paste() => self.request = Some(Request::Quit),
             Action::Save => {
@@ -87,11 +89,11 @@ impl App<'_, '_> {
         true
     }
 
-    /// Whether there is nothing else to undo. A list of one item isn't worth a stop on the way back.
+    /// Whether there is nothing else to undo.
     fn escape_closes_paste(&self) -> bool {
         let has_range = self.message.shown().is_some_and(|view| view.hex.anchor.is_some());
         let has_more = has_range || self.panes.layout.zoomed || self.search.worker.is_busy();
-        let is_at_top = self.panes.focus == Pane::List || self.source.len() <= 1;
+        let is_at_top = self.panes.focus == Pane::List || !self.pasted.was_in_list;
         self.pasted.is_above && is_at_top && !has_more && self.sorting.rows.is_empty()
     }
 
@@ -126,7 +128,7 @@ impl App<'_, '_> {
     pub(super) fn draw_pasted(&self, pasted: &Pasted<'_>, buffer: &mut Buffer) {
         let (area, theme) = (self.panes.areas.status_bar, self.theme);
         let key = |action| self.keymap.keys_of(action).into_iter().next().unwrap_or_default();
-        let mut status = format!("  {}, no capture", counted(pasted.len(), "message", "messages"));
+        let mut status = format!("  {}, no capture", pasted.count_text());
         if self.search.worker.is_busy() {
             status.push_str("  searching…");
         } else if let Some(matches) = self.match_count() {

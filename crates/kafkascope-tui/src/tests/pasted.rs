@@ -192,7 +192,8 @@ fn only_a_readable_file_replaces_the_capture() {
     };
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         for (keys, error) in [
-            (file("notes", b"nothing here\n"), "recognizes nothing in it"),
+            (file("notes", b"nothing here\n"), "nor was a Kafka message recognized"),
+            (file("headless", &fs::read(capture("44-java-txn.pcap")).unwrap()[1000..]), "unknown format"),
             (file("cut", b"\xd4\xc3\xb2\xa1\x02\0"), "truncated file header"),
             (file("keys", format!("CLIENT_RANDOM {REQUEST}\n").as_bytes()), "a TLS key log"),
             (format!(r#": "open {}" enter"#, folder.path().display()), "isn't a regular file"),
