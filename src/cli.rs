@@ -91,7 +91,8 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
         Command::Show(arguments) => show::run(arguments, common),
         Command::Records(RecordsArgs { format, .. }) => {
             let write: input::Write<'_> = &|input, options, out| records::write(input, *format, options, out);
-            input::read_as(filter::FormatTraits::default(), &[], write, common)
+            let traits = filter::FormatTraits { selects_records: true, ..filter::FormatTraits::default() };
+            input::read_as(traits, &[], write, common)
         }
         Command::Export(export) => export::run(export, common),
         Command::Stats(arguments) => stats::run(arguments, common),

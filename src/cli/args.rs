@@ -518,7 +518,8 @@ pub(crate) struct RecordsArgs {
 const RECORDS_EXAMPLES: &str = "Filters and --count select records instead of messages.
 
 Examples:
-  kafkascope records -f records.key=user-42 shop.pcapng     who produced and who fetched a record
+  kafkascope records -f key=user-42 shop.pcapng    who produced and fetched it
+  kafkascope records -f refund shop.pcapng         records that show this word
   kafkascope records -f 'topic=orders offset>=100' shop.pcapng
   kafkascope records -f 'topic=orders Produce' --format value shop.pcapng | jq .total";
 

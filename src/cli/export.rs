@@ -33,6 +33,7 @@ pub(super) fn run(arguments: &ExportArgs, common: &Common) -> anyhow::Result<End
     let layout = TableLayout { table, format, fields, sources: Vec::new() };
     let traits = FormatTraits {
         has_exchanges: table == Table::Exchanges,
+        selects_records: table.has_records(),
         is_whole: format.is_binary(),
         ..FormatTraits::default()
     };

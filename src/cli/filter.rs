@@ -46,7 +46,7 @@ pub(super) fn for_format(common: &Common, traits: FormatTraits) -> anyhow::Resul
     if let Some(condition) = conditions.find(|condition| condition.field.source() == Source::Exchange) {
         bail!("{} is a property of exchanges; use it with `kafkascope list --exchanges`", condition.field);
     }
-    Ok(filter)
+    Ok(if traits.selects_records { filter.map(Filter::for_records) } else { filter })
 }
 
 /// Parses the names of `--fields`, if there are any.
@@ -86,7 +86,10 @@ Examples:
 
 /// How a format differs from others.
 #[derive(Debug, Clone, Copy, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "independent traits")]
 pub(super) struct FormatTraits {
+    /// Its filter selects records instead of messages.
+    pub(super) selects_records: bool,
     /// It combines requests with responses.
     pub(super) has_exchanges: bool,
     /// Its output can't be read before it is complete.

@@ -132,7 +132,7 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
         ("packets", "from") => Some("Only packets at or after TIME: 18:49:31, 2026-11-29T18:49:31Z, +5s"),
         ("packets", "to") => Some("Only packets before TIME"),
         ("records", "count") => Some("Stop after COUNT records"),
-        ("records", "filter") => Some("Only records that match FILTER: 'topic=orders records.key=user-42'"),
+        ("records", "filter") => Some("Only records that match FILTER: 'topic=orders key=user-42'"),
         ("records", "verbose") => Some("Also print timestamps and headers, and don't shorten lines"),
         ("live" | "proxy", "force") => Some("Overwrite the file of -w, or a capture or key log with -o"),
         ("slice", "force") => Some("Overwrite a file even if it is a key log or an archive"),

@@ -294,7 +294,7 @@ fn lines(arguments: &SessionArgs) -> &'static Format {
 
 fn traits(arguments: &SessionArgs) -> FormatTraits {
     if arguments.check || arguments.describe || arguments.records {
-        FormatTraits::default()
+        FormatTraits { selects_records: arguments.records, ..FormatTraits::default() }
     } else {
         FormatTraits::of(lines(arguments))
     }

@@ -208,15 +208,40 @@ fn only_printed_records_count_as_undecoded() {
 }
 
 #[test]
-fn key_in_a_filter_gets_a_note() {
+fn key_is_that_of_a_record_unless_it_selects_records_as_an_api_key() {
+    const HINT: &str = "key is the API key here; for the key of a record, use records.key";
     let mut conversation = Conversation::new();
-    conversation.produce("orders", &[(Some(b"4711"), Some(b"a"))]);
-    for (filter, lines) in [("key=4711", 0), ("key=0", 1)] {
-        let (records, notes) = conversation.output(&["records", "-f", filter]);
-        assert_eq!(records.lines().count(), lines);
-        assert!(notes.contains("key is the API key; for the key of a record, use records.key"), "{notes}");
+    conversation.produce("orders", &[(Some(b"4711"), Some(b"a")), (Some(b"3"), Some(b"b")), (Some(b"k"), Some(b"c"))]);
+    for (filter, values, has_hint) in [
+        ("key=4711", "a\n", false),
+        ("key=3", "b\n", false),
+        ("key=k", "c\n", false),
+        ("key!=k", "a\nb\n", false),
+        ("key in {3, k} value=b", "b\n", false),
+        ("key contains 71", "a\n", false),
+        ("key=0", "a\nb\nc\n", true),
+        ("key=Produce", "a\nb\nc\n", true),
+        ("key!=0", "", true),
+    ] {
+        let (records, notes) = conversation.output(&["records", "--format", "value", "-f", filter]);
+        assert_eq!((&*records, notes.contains(HINT)), (values, has_hint), "{filter}: {notes}");
     }
+    assert!(conversation.output(&["list", "-f", "key=4711"]).1.contains(HINT));
+    assert!(conversation.output(&["list", "-f", "key=Prodce"]).1.contains("did you mean Produce"));
     assert!(!conversation.output(&["records", "-f", "api=0 records.key=4711"]).1.contains("API key"));
+}
+
+#[test]
+fn a_word_is_found_in_decoded_values_and_without_its_escapes() {
+    let mut conversation = Conversation::new();
+    conversation.produce("orders", &[(None, Some(&987_654_i32.to_be_bytes()))]);
+    conversation.produce("notes", &[(None, Some(br#"say "Hi""#)), (None, Some(b"other"))]);
+    let count = |command: &[&str], filter| {
+        conversation.output(&[command, &["--decode", "orders=int", "-f", filter]].concat()).0.lines().count()
+    };
+    for command in [&["records"][..], &["export", "--table", "records"], &["export", "--table", "batches"]] {
+        assert_eq!([count(command, "987654"), count(command, r#"("say \"hi\"")"#)], [1, 1], "{command:?}");
+    }
 }
 
 /// Format 1 consists of offset, size, CRC-32, magic, attributes, timestamp, key and value.

@@ -55,6 +55,28 @@ fn conditions_apply_to_each_record() {
 }
 
 #[test]
+fn a_word_selects_the_records_that_show_it() {
+    let capture = project_path("captures/44-java-txn.pcap");
+    let lines = |options: &[&str]| -> Vec<String> {
+        let text = stdout(&[&["records", "-v", capture.to_str().unwrap()], options].concat());
+        text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+    };
+    let all = lines(&[]);
+    for word in ["key-3", "KEY-11", "trace=t-0", "fetched", "txn[0]@4", "marker"] {
+        let (with, without): (Vec<_>, Vec<_>) =
+            all.iter().cloned().partition(|line| line.to_lowercase().contains(&word.to_lowercase()));
+        assert!(!with.is_empty() && !without.is_empty(), "{word}");
+        assert_eq!(lines(&["-f", &format!("(\"{word}\")")]), with, "{word}");
+        assert_eq!(lines(&["-f", &format!("not \"{word}\"")]), without, "{word}");
+    }
+    assert_eq!(lines(&["-f", "key-3 produced"]), lines(&["-f", "Produce records.key contains key-3"]));
+    // Only the line of the message has its version.
+    assert_eq!(lines(&["-f", "v18"]), lines(&["-f", "version=18"]));
+    let first = stdout(&["export", "--table", "records", "-f", "key-3", "-c", "1", capture.to_str().unwrap()]);
+    assert_eq!(first.lines().count(), 1);
+}
+
+#[test]
 fn statistics_count_the_selected_records() {
     let counts = |table, filter| {
         let rows: Value =

@@ -2,24 +2,21 @@
 
 mod cells;
 
-use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, Write};
 use std::sync::Arc;
 
 use clap::ValueEnum;
-use kafkascope_base::json_syntax::is_json;
-use kafkascope_base::text::{display_text, escaped, is_printable_ascii, is_unsafe, sanitize};
+use kafkascope_base::text::escaped;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_base::width::start;
 use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodedValue, FaultSummary};
-use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::values::Tally;
 use kafkascope_query::history::History;
-use kafkascope_query::names::code_name;
-use kafkascope_query::records::{self, Batch, Decoded, Decoding, Found, Record};
+use kafkascope_query::records::text::{headers, marker, notes, partition, readable, shown, troubles};
+use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
 use kafkascope_query::row::MAX_CLIENT_ID;
 use kafkascope_query::sheet::Contents;
 use kafkascope_traffic::conversation::Message;
@@ -251,8 +248,7 @@ impl RecordLines<'_, '_> {
         record: &Record,
     ) -> &'s str {
         if shared.batch.replace(batch.start) != Some(batch.start) {
-            let partition = batch.partition.map_or_else(|| "?".to_owned(), |number| number.to_string());
-            shared.partition = [&escaped(batch.topic.as_deref().unwrap_or("?")), "[", &partition, "]@"].concat();
+            shared.partition = partition(batch) + "@";
             shared.notes = self.batch_notes(message, history, batch);
             shared.plain_notes = notes(&shared.notes, &Record::default());
         }
@@ -270,11 +266,7 @@ impl RecordLines<'_, '_> {
             let _ = write!(line, "{}\t", self.timestamp(record.timestamp));
         }
         if let Some(control) = record.control {
-            let _ = write!(
-                line,
-                "{} marker",
-                code_name(self.options.decoding.catalog, "ControlRecordType", control.into())
-            );
+            line.push_str(&marker(self.options.decoding.catalog, control));
         } else {
             if self.options.verbose {
                 let _ = write!(line, "[{}]\t", headers(record));
@@ -308,112 +300,5 @@ impl RecordLines<'_, '_> {
             .chain(troubles(self.options.decoding.catalog, history, batch))
             .flatten()
             .collect()
-    }
-}
-
-/// What else is known about a record and its batch, in parentheses.
-fn notes(of_batch: &[String], record: &Record) -> String {
-    let schema = record.value_decoded.schema.as_deref().or(record.key_decoded.schema.as_deref());
-    let undecoded = [decoding_note("key", &record.key_decoded), decoding_note("value", &record.value_decoded)];
-    let own =
-        (record.faults > 0).then_some("damaged").into_iter().chain(undecoded.iter().flatten().map(String::as_str));
-    let mut text = String::new();
-    for note in schema.filter(|_| record.is_internal).into_iter().chain(of_batch.iter().map(String::as_str)).chain(own)
-    {
-        text.reserve(note.len() + 4);
-        text.extend([if text.is_empty() { "  (" } else { ", " }, note]);
-    }
-    text.extend((!text.is_empty()).then_some(')'));
-    text
-}
-
-/// What has gone wrong with a batch.
-fn troubles(catalog: &Catalog, history: Option<&History>, batch: &Batch) -> [Option<String>; 4] {
-    [
-        (batch.history.is_aborted == Some(true)).then(|| "aborted".to_owned()),
-        batch.history.error.map(|code| code_name(catalog, "ErrorCode", code)),
-        history.and_then(|history| history.resends).map(|request| format!("resends #{request}")),
-        batch.info.filter(|info| !info.crc_valid).map(|_| "wrong or missing checksum".to_owned()),
-    ]
-}
-
-/// Like [`shown`], in the readable form if there is one.
-fn readable<'r>(contents: &'r Contents, decoded: &'r Decoded) -> Cow<'r, str> {
-    decoded.readable.as_deref().map_or_else(|| shown(contents, decoded.value.as_ref()), Cow::Borrowed)
-}
-
-/// A key or value in one line.
-fn shown<'r>(contents: &'r Contents, decoded: Option<&'r DecodedValue>) -> Cow<'r, str> {
-    let plain = |text: &'r str| match text {
-        "" | "null" => format!("\"{text}\"").into(),
-        _ if memchr::memchr2(b'"', b'\\', text.as_bytes()).is_none() && is_printable_ascii(text) => text.into(),
-        _ => json_as_written(text).unwrap_or_else(|| escaped(text).into()),
-    };
-    match (contents, decoded) {
-        (_, Some(DecodedValue::Json(json))) => json.into(),
-        (Contents::Null, _) => "null".into(),
-        (_, Some(DecodedValue::Text(text))) | (Contents::Text(text), None) => plain(text),
-        (Contents::Bytes(bytes), None) => display_text(bytes).into(),
-    }
-}
-
-/// A JSON object or array with its own quotes and backslashes. Only what is unsafe on a terminal is escaped.
-fn json_as_written(text: &str) -> Option<Cow<'_, str>> {
-    if !text.trim_ascii_start().starts_with(['{', '[']) || !is_json(text) {
-        return None;
-    }
-    if is_printable_ascii(text) {
-        return Some(text.into());
-    }
-    let mut shown = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character {
-            // In valid JSON, these are between tokens, and all other unsafe characters are in strings.
-            '\n' => shown.push_str("\\n"),
-            '\r' => shown.push_str("\\r"),
-            '\t' => shown.push_str("\\t"),
-            _ if is_unsafe(character) => {
-                for unit in character.encode_utf16(&mut [0; 2]) {
-                    // Writing to a string can't fail.
-                    let _ = write!(shown, "\\u{unit:04x}");
-                }
-            }
-            _ => shown.push(character),
-        }
-    }
-    Some(shown.into())
-}
-
-fn headers(record: &Record) -> String {
-    let mut decoded = record.headers_decoded.iter().peekable();
-    let headers = record.headers.iter().enumerate().map(|(position, header)| {
-        let decoded = decoded.next_if(|(own, _)| *own == position).map(|(_, decoded)| decoded);
-        let value = shown(&header.value, decoded.and_then(Decoded::whole));
-        let note = decoded.and_then(|decoded| Some(format!(" ({})", sanitize(decoded.note.as_deref()?))));
-        format!("{}={value}{}", escaped(&header.key), note.unwrap_or_default())
-    });
-    headers.collect::<Vec<_>>().join(", ")
-}
-
-/// Why a key or value isn't decoded, or that it could be.
-fn decoding_note(part: &str, decoded: &Decoded) -> Option<String> {
-    let likely = || Some(format!("probably schema {}", decoded.schema.as_ref()?.strip_suffix('?')?));
-    decoded.note.as_deref().map(sanitize).or_else(likely).map(|note| format!("{part}: {note}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shows_only_valid_json_as_written() {
-        for (text, expected) in [
-            (r#"{"a": "b\"\\\n", "c":1.50}"#, r#"{"a": "b\"\\\n", "c":1.50}"#),
-            ("[\n\t\"\u{9b}\u{202e}\x7f\u{e0041}\"]", r#"[\n\t"\u009b\u202e\u007f\udb40\udc41"]"#),
-            ("{\"a\":\"\x1b[2J\"}", r#"{\"a\":\"\x1b[2J\"}"#),
-            (r"[INFO] C:\new", r"[INFO] C:\\new"),
-        ] {
-            assert_eq!(shown(&Contents::Text(text.to_owned()), None), expected);
-        }
     }
 }

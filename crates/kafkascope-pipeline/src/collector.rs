@@ -160,7 +160,8 @@ impl<'q, 'p> Collector<'q, 'p> {
         if is_selected
             && is_needed
             && self.selection.is_counted()
-            && matcher.matches(message, conditions, known.request.as_deref())
+            && (matcher.matches(message, conditions, known.request.as_deref())
+                || matcher.finds_words_in_records(message, conditions, bits))
         {
             self.selection.count();
         }

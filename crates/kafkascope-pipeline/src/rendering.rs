@@ -58,6 +58,7 @@ pub(super) fn run<'p, R: Report<'p>>(
     read: Box<Source<'_, 'p>>,
 ) -> io::Result<Summary> {
     let (pool, unit) = (&PoolOf::<'p, R>::new(jobs, Feeder::Busy), report.unit());
+    let filter = if unit == Unit::Records { filter.map(Matcher::for_records) } else { filter };
     let bits = filter.as_ref().filter(|_| unit != Unit::Messages).map(|filter| RowBits::new(filter.filter()));
     let bits = bits.unwrap_or_default();
     let worker =

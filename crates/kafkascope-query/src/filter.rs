@@ -14,6 +14,7 @@ mod envelope;
 mod error;
 mod evaluation;
 mod field;
+mod key;
 pub mod lookup;
 mod matcher;
 mod packets;
@@ -47,10 +48,8 @@ use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Catalog;
 
 use self::binding::Binding;
+use self::key::KeyMeaning;
 use crate::zone::Zone;
-
-/// The name `key` is Kafka's, but those who look for records mean something else by it.
-const KEY_HINT: &str = "for the key of a record, use records.key";
 
 /// A parsed filter.
 #[derive(Debug, Clone)]
@@ -66,6 +65,10 @@ pub struct Filter {
     searched: Vec<String>,
     /// About fields that may not mean what was expected.
     notes: Vec<String>,
+    /// What each comparison of `key` is about.
+    keys: Vec<KeyMeaning>,
+    /// It is the result of [`Filter::for_records`].
+    is_for_records: bool,
     /// Time zone of times of day.
     zone: Zone,
 }
@@ -160,8 +163,31 @@ impl Filter {
         let first = self.conditions.len();
         debug_assert!(first + other.conditions.len() <= 64);
         self.conditions.extend(other.conditions);
+        for mut key in other.keys {
+            if let KeyMeaning::ApiOfMessages { number, .. } = &mut key {
+                *number += first;
+            }
+            self.keys.push(key);
+        }
         self.in_contents |= other.in_contents << first;
         self.expression = Expression::And(vec![self.expression, other.expression.renumbered(first as u8)]);
+        self.binding = Binding::new(&self.expression, &self.conditions);
+        self
+    }
+
+    /// The filter for selecting records instead of messages. Its words are also searched for in what is shown of a
+    /// record, and `key` is the key of a record, unless it selects records as an API key.
+    #[must_use]
+    pub fn for_records(mut self) -> Self {
+        self.is_for_records = true;
+        for key in &self.keys {
+            if let KeyMeaning::ApiOfMessages { number, of_record } = key
+                && let Some(condition) = self.conditions.get_mut(*number)
+            {
+                condition.clone_from(of_record);
+                self.in_contents |= 1 << number;
+            }
+        }
         self.binding = Binding::new(&self.expression, &self.conditions);
         self
     }
@@ -169,9 +195,16 @@ impl Filter {
     /// Says what may have been meant otherwise: words that became a text search without being quoted, and fields
     /// such as `key`.
     pub fn note(&self) -> Option<String> {
-        let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
-        let search = (!words.is_empty()).then(|| format!("searching for the text {}", words.join(" and ")));
-        search.into_iter().chain(self.notes.iter().cloned()).reduce(|all, note| format!("{all}; {note}"))
+        let mut notes = Vec::new();
+        if !self.searched.is_empty() {
+            let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
+            let place = if self.is_for_records { " in records and in the summaries of their messages" } else { "" };
+            notes.push(format!("searching for the text {}{place}", words.join(" and ")));
+        }
+        notes.extend(self.notes.iter().cloned());
+        notes.extend(self.keys.iter().filter_map(|key| key.note(self.is_for_records)));
+        notes.dedup();
+        notes.into_iter().reduce(|all, note| format!("{all}; {note}"))
     }
 
     /// Whether a condition is about the keys or values of records.

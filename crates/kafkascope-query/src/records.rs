@@ -1,5 +1,7 @@
 //! Reads the batches and records of a message that a filter selects.
 
+pub mod text;
+
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{
@@ -138,6 +140,8 @@ pub fn read<'m, 'p>(
         return FaultSummary::default();
     }
     let options = options.with_topics(message.topics);
+    // Words are searched for in the decoded keys and values.
+    let decoding = if filter.searches_records() { Decoding::Wanted } else { decoding };
     let mut json = Vec::new();
     let mut reader = Reader {
         message,
@@ -213,8 +217,9 @@ impl Selection<'_, '_> {
         self.contents.as_mut().map_or(0, |contents| *contents.met())
     }
 
-    /// Decides on a record, or a batch without any, and forgets the conditions that it has met.
-    fn accepts(&mut self, batch: &Batch, offset: Option<i64>, outside: u64) -> bool {
+    /// Decides on a record, or a batch without any, and forgets the conditions that it has met. `words` are the
+    /// conditions on text that it meets.
+    fn accepts(&mut self, batch: &Batch, offset: Option<i64>, words: u64, outside: u64) -> bool {
         let contents = self.contents.as_mut().map_or(0, |contents| std::mem::replace(contents.met(), outside));
         let headers = self.contents.as_mut().map(filter::Contents::take_elements);
         self.filter.is_none_or(|filter| {
@@ -226,6 +231,7 @@ impl Selection<'_, '_> {
                 codec: batch.info.map(|info| info.codec().0.into()),
                 producer: batch.producer_id,
                 contents,
+                words,
                 headers: headers.as_ref(),
             })
         })
@@ -341,7 +347,9 @@ impl<'p> Reader<'_, '_, 'p> {
     #[inline]
     fn end_record(&mut self) {
         self.batch.records += 1;
-        if self.selection.accepts(&self.batch, self.record.offset, self.selection.outside_of_record) {
+        let searchable = || text::searchable(self.options.catalog, self.history, &self.batch, &self.record);
+        let words = self.selection.filter.map_or(0, |filter| filter.words_in(searchable));
+        if self.selection.accepts(&self.batch, self.record.offset, words, self.selection.outside_of_record) {
             self.selection.has_selected = true;
             (self.found)(Found::Record(&self.batch, &self.record, &self.tallies));
         }
@@ -440,7 +448,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         }
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope {
             let selection = &mut self.selection;
-            let is_accepted = selection.accepts(&self.batch, self.batch.base_offset, selection.outside_of_batch);
+            let is_accepted = selection.accepts(&self.batch, self.batch.base_offset, 0, selection.outside_of_batch);
             if selection.has_selected || is_accepted && self.batch.records == 0 {
                 (self.found)(Found::Batch(&self.batch));
             }

@@ -3,11 +3,9 @@
 use kafkascope_base::text::escaped;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::history::History;
-use kafkascope_query::names::code_name;
+use kafkascope_query::records::text::{marker, notes, partition, readable, troubles};
 use kafkascope_query::records::{Batch, Record};
 use kafkascope_traffic::conversation::Message;
-
-use super::{notes, readable, troubles};
 
 /// Its texts are safe to print.
 #[derive(Debug)]
@@ -36,22 +34,19 @@ impl RecordCells {
         DecodeOptions { catalog, show_secrets, .. }: DecodeOptions<'_>,
     ) -> Self {
         let id = message.client_id().map(|id| id.text(show_secrets)).filter(|id| !id.is_empty());
-        let partition = batch.partition.map_or_else(|| "?".to_owned(), |number| number.to_string());
         let mut of_batch: Vec<String> = troubles(catalog, Some(history), batch).into_iter().flatten().collect();
         let has_trouble = !of_batch.is_empty() || record.faults > 0;
         of_batch.extend(message.is_forwarded().then(|| "forwarded".to_owned()));
         let notes = notes(&of_batch, record);
         let (key, value) = match record.control {
-            Some(control) => {
-                (String::new(), format!("{} marker", code_name(catalog, "ControlRecordType", control.into())))
-            }
+            Some(control) => (String::new(), marker(catalog, control)),
             None => {
                 (cut(&readable(&record.key, &record.key_decoded)), cut(&readable(&record.value, &record.value_decoded)))
             }
         };
         Self {
             client: id.map_or_else(|| message.client.to_string(), |id| cut(&escaped(&id))),
-            partition: format!("{}[{partition}]", cut(&escaped(batch.topic.as_deref().unwrap_or("?")))),
+            partition: cut(&partition(batch)),
             offset: record.offset,
             age: batch.history.produced.map(|produced| message.time.since(produced)),
             notes: notes

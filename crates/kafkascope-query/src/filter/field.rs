@@ -256,6 +256,21 @@ fn is_message(schema: &Schema) -> bool {
     matches!(schema.kind, SchemaKind::Request | SchemaKind::Response)
 }
 
+/// The keys of the APIs whose requests or responses have records.
+pub(super) fn apis_with_records(catalog: &Catalog) -> impl Iterator<Item = i16> {
+    let has_records = |schema: &Schema| {
+        let mut found = false;
+        visit(schema, &schema.fields, &mut Vec::new(), &mut |_, field| {
+            found |= matches!(field.ty, TypeName::Primitive(Primitive::Records));
+        });
+        found
+    };
+    catalog
+        .schemas()
+        .filter(move |schema| is_message(schema) && has_records(schema))
+        .filter_map(|schema| schema.api_key)
+}
+
 /// Whether any message has a field whose JSON path ends with this path.
 pub fn is_known(path: &FieldPath, catalog: &Catalog) -> bool {
     let mut messages = catalog.schemas().filter(|schema| is_message(schema));

@@ -11,7 +11,8 @@ use super::contents::Contents;
 use super::evaluation::{Evaluation, Program};
 use super::topic::Topics;
 use super::wireshark::bytes;
-use super::{Condition, Conditions, Elements, Field, Filter, Operator, RowBits, Source, Tree};
+use super::{Condition, Conditions, Elements, Field, Filter, Operator, RowBits, RowFilter, Source, Tree};
+use crate::records::{self, Decoding};
 use crate::row::RowBuilder;
 
 /// Evaluates a filter on one thread.
@@ -85,6 +86,12 @@ impl<'p> Matcher<'p> {
     #[must_use]
     pub fn for_thread(&self) -> Self {
         Self { findings: Arc::clone(&self.findings), ..Self::new(Arc::clone(&self.filter), self.decoding) }
+    }
+
+    /// A matcher for [`Filter::for_records`].
+    #[must_use]
+    pub fn for_records(self) -> Self {
+        Self::new(Arc::new(Filter::clone(&self.filter).for_records()), self.decoding)
     }
 
     pub fn filter(&self) -> &Filter {
@@ -172,6 +179,19 @@ impl<'p> Matcher<'p> {
         }
         self.skip(known);
         known
+    }
+
+    /// Whether a record of a message matches because of the words in it. The message itself doesn't match then.
+    pub fn finds_words_in_records(&mut self, message: &Message<'_, 'p>, known: Conditions, rows: RowBits) -> bool {
+        if !self.filter.is_for_records || self.stages.line == 0 {
+            return false;
+        }
+        let known = self.for_rows(message, known, rows);
+        let partitions = self.partitions(message, known, rows);
+        let filter = RowFilter::new(&self.filter, rows, message, known).with_partitions(partitions.as_ref());
+        let mut is_found = false;
+        records::read(message, (self.decoding, Decoding::Unwanted), (filter, None), &mut |_| is_found = true);
+        is_found
     }
 
     /// Where a message meets the conditions that its rows take from their partitions. `None` if it meets none.

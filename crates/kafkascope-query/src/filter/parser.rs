@@ -23,10 +23,11 @@ use nom::{IResult, Parser as _};
 
 use super::binding::Binding;
 use super::field::{self, Field, FieldType};
+use super::key::KeyMeaning;
 use super::value::{Names, Pattern, Value, convert};
 use super::wireshark::{self, Kind, WiresharkField, hints};
 use super::words::{self, After, is_lookalike};
-use super::{Condition, Expression, Filter, FilterError, KEY_HINT, MAX_CONDITIONS, Operator, lookup};
+use super::{Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup};
 use crate::zone::Zone;
 
 /// Characters that end a word, apart from spaces.
@@ -95,6 +96,7 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         after: After::Other,
         searched: Vec::new(),
         notes: Vec::new(),
+        keys: Vec::new(),
     };
     let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
     if parser.peek().is_some() {
@@ -108,6 +110,8 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         in_contents: 0,
         searched: parser.searched,
         notes: parser.notes,
+        keys: parser.keys,
+        is_for_records: false,
         zone: zone.clone(),
     };
     filter.in_contents = filter.bits(|condition| condition.field.is_in_contents(catalog));
@@ -254,6 +258,7 @@ struct Parser<'t> {
     after: After<'t>,
     searched: Vec<String>,
     notes: Vec<String>,
+    keys: Vec<KeyMeaning>,
 }
 
 impl<'t> Parser<'t> {
@@ -338,6 +343,10 @@ impl<'t> Parser<'t> {
                 return Err(self.error_at(place, problem));
             }
             Token::Word(word) => match self.peek().and_then(Token::comparison) {
+                Some(comparison) if word.eq_ignore_ascii_case("key") => {
+                    self.next += 1;
+                    self.key_comparison(word, place, comparison)?
+                }
                 Some(comparison) => {
                     self.next += 1;
                     self.comparison(word, place, comparison)?
@@ -390,6 +399,36 @@ impl<'t> Parser<'t> {
             _ => return,
         };
         self.note(format!("as in Wireshark, {} {pitfall}", field.name));
+    }
+
+    /// A condition after `key` and its operator. It is read both for the key of a record and for the API key.
+    fn key_comparison(
+        &mut self,
+        name: &'t str,
+        place: Range<usize>,
+        comparison: Comparison,
+    ) -> Result<Expression, FilterError> {
+        const OF_RECORD: &str = "records.key";
+        let start = self.next;
+        let number = self.conditions.len();
+        let of_record = match self.comparison(OF_RECORD, place.clone(), comparison) {
+            Ok(_) => self.conditions.pop(),
+            Err(_) => None,
+        };
+        self.next = start;
+        match self.comparison(name, place.clone(), comparison) {
+            Ok(expression) => {
+                if let Some(of_api) = self.conditions.get(number) {
+                    self.keys.push(KeyMeaning::of(number, of_api, of_record, self.names.catalog));
+                }
+                Ok(expression)
+            }
+            Err(error) => {
+                self.next = start;
+                self.keys.push(KeyMeaning::Record { why_no_api: error.message });
+                self.comparison(OF_RECORD, place, comparison)
+            }
+        }
     }
 
     /// A condition after its field and operator.
@@ -573,16 +612,8 @@ impl<'t> Parser<'t> {
         {
             return Err(self.error("expected a single number without a unit".to_owned()));
         }
-        let is_key = name.eq_ignore_ascii_case("key");
-        if is_key {
-            self.note(format!("key is the API key; {KEY_HINT}"));
-        }
-        self.convert(name, ty, operator, &literal, quoted.as_deref()).map_err(|mut message| {
-            if is_key {
-                message = format!("{message}; {KEY_HINT}");
-            }
-            self.error_at(self.place(self.next - 1), message)
-        })
+        let values = self.convert(name, ty, operator, &literal, quoted.as_deref());
+        values.map_err(|message| self.error_at(self.place(self.next - 1), message))
     }
 
     /// The text of a value.

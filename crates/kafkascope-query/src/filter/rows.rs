@@ -22,6 +22,8 @@ pub struct RowBits {
     headers: u64,
     /// Bound conditions on other fields, such as errors. A row meets them if its partition does.
     pub(super) around: u64,
+    /// On text. A record meets them if its own line has the text, or that of its message.
+    words: u64,
 }
 
 impl RowBits {
@@ -36,12 +38,13 @@ impl RowBits {
             contents: filter.in_contents & !offset,
             headers: if headers.count_ones() > 1 { headers } else { 0 },
             around: on_fields & filter.binding.bound & !filter.in_contents,
+            words: if filter.is_for_records { filter.conditions_on(&Field::Line) } else { 0 },
         }
     }
 
     /// Whether some records of a partition may match, and others not.
     pub fn selects_records(self) -> bool {
-        self.batch | self.offset | self.contents != 0
+        self.batch | self.offset | self.contents | self.words != 0
     }
 
     pub fn needs_offsets(self) -> bool {
@@ -49,9 +52,10 @@ impl RowBits {
     }
 
     /// What the conditions of a message say about all of its rows. A row can't meet what its message doesn't, except for
-    /// the offset that the broker assigns.
+    /// the offset that the broker assigns, and for words.
     pub fn loosen(self, message: Conditions) -> Conditions {
-        message.without((self.place | self.batch | self.contents | self.around) & message.met | self.offset)
+        let may_miss = (self.place | self.batch | self.contents | self.around) & message.met;
+        message.without(may_miss | self.offset | self.words & !message.met)
     }
 }
 
@@ -86,6 +90,8 @@ pub struct RowValues<'v> {
     pub contents: u64,
     /// Which of its headers meet them.
     pub headers: Option<&'v Elements>,
+    /// The result of [`RowFilter::words_in`].
+    pub words: u64,
 }
 
 /// A filter for the rows of one message. By default, it accepts all.
@@ -125,6 +131,28 @@ impl<'f> RowFilter<'f> {
         self.filter.is_none_or(|(filter, _)| filter.expression.evaluate(self.message) != Some(false))
     }
 
+    /// The words that the line of the message doesn't have, so that each record decides.
+    fn open_words(&self) -> u64 {
+        self.bits.words & !self.message.met
+    }
+
+    /// Whether the text of each record has to be searched.
+    pub(crate) fn searches_records(&self) -> bool {
+        self.open_words() != 0
+    }
+
+    /// The conditions on text that a record meets. Its `text` is only made if it is needed.
+    #[inline]
+    pub(crate) fn words_in(&self, text: impl FnOnce() -> String) -> u64 {
+        match self.filter {
+            Some((filter, _)) if self.searches_records() => {
+                let text = text();
+                filter.bits(|condition| condition.field == Field::Line && condition.is_in(&text))
+            }
+            _ => 0,
+        }
+    }
+
     /// Whether a partition, or some of its records, may match.
     pub fn accepts_partition(&self, topic: Option<&[u8]>, topic_id: Option<TopicId>, partition: Option<i64>) -> bool {
         self.evaluate(&RowValues { topic, topic_id, partition, ..RowValues::default() }, self.bits.place)
@@ -132,7 +160,7 @@ impl<'f> RowFilter<'f> {
 
     pub fn accepts(&self, row: &RowValues<'_>) -> bool {
         let RowBits { place, batch, offset, contents, .. } = self.bits;
-        self.evaluate(row, place | batch | offset | contents)
+        self.evaluate(row, place | batch | offset | contents | self.open_words())
     }
 
     fn evaluate(&self, row: &RowValues<'_>, mut wanted: u64) -> bool {
@@ -155,7 +183,7 @@ impl<'f> RowFilter<'f> {
             met |= tree.around(topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
             wanted |= self.bits.around;
         }
-        let met = (met | row.contents & self.bits.contents) & wanted | self.message.met & !wanted;
+        let met = (met | row.contents & self.bits.contents | row.words) & wanted | self.message.met & !wanted;
         let conditions = Conditions { evaluated: self.message.evaluated | wanted, met };
         if (met & self.bits.headers).count_ones() > 1 && filter.is_complete(conditions) {
             return filter.binding.matches(&filter.tree(met, self.bits.headers, row.headers));

@@ -51,9 +51,15 @@ fn lines_and_filters_are_those_of_the_command() {
     let tour = capture("tour.pcapng");
     with_ui(&tour, (WIDTH, 320), MONOCHROME, |ui| {
         ui.press("8");
-        for filter in
-            ["", "records.key=key-3*", "offset>=38 topic=txn", "software=*java* transaction", "time>+10s fetch"]
-        {
+        for filter in [
+            "",
+            "key-3",
+            "key=key-3",
+            "records.key=key-3*",
+            "offset>=38 topic=txn",
+            "software=*java* transaction",
+            "time>+10s fetch",
+        ] {
             ui.press(&format!("f ctrl-u \"{filter}\" enter g g"));
             let expected = printed(ui, &tour, filter);
             assert!(!expected.is_empty(), "{filter}");

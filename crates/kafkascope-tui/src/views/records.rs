@@ -10,7 +10,7 @@ use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_index::records::{self, MAX_RUNS, Update};
 use kafkascope_index::{Forgotten, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_query::filter::{Field, Filter, Source};
+use kafkascope_query::filter::{Filter, Source};
 
 use self::rows::{RecordRows, Runs};
 use super::{Context, Readiness, View};
@@ -35,6 +35,8 @@ struct Search {
     filter: Option<String>,
     /// Why the filter can't select records.
     error: Option<String>,
+    /// What the filter means among records, if it may have been meant otherwise.
+    note: Option<String>,
     runs: Arc<RwLock<Runs>>,
     /// Messages read so far.
     done: u64,
@@ -48,9 +50,6 @@ struct Search {
     /// The time format of the table, once it has its source.
     time: Option<TimeFormat>,
 }
-
-/// A word alone is looked for in the lines of messages, which don't have keys and values.
-const CONTENTS_HINT: &str = "filter contents with records.key=ID or records.value=*TEXT*";
 
 impl Records {
     pub(super) fn new<'b, 'p>(
@@ -97,7 +96,8 @@ impl Records {
         if error.is_none() {
             self.finder.start(filter.cloned());
         }
-        self.search = Some(Search { filter: filter.map(|it| it.text.to_string()), error, ..Search::default() });
+        let note = filter.and_then(|filter| filter.clone().for_records().note());
+        self.search = Some(Search { filter: filter.map(|it| it.text.to_string()), error, note, ..Search::default() });
     }
 }
 
@@ -169,6 +169,8 @@ impl View for Records {
                 .then(|| format!("{} folded", amount(search.replicated, "replicated record"))),
             search.is_limited.then(|| format!("only the first {MAX_RUNS} batches; filter to see the others")),
             (search.unreadable > 0).then(|| counted(search.unreadable, "unreadable message", "unreadable messages")),
+            // Without rows, the empty table has the note.
+            if self.table.len() > 0 { search.note.clone() } else { None },
         ];
         titles.into_iter().flatten().collect()
     }
@@ -209,12 +211,10 @@ impl View for Records {
         Some(match (&search.error, &context.filter.parsed) {
             (Some(error), _) => error.clone(),
             (None, Some(filter)) => {
-                let has_word = filter.conditions_on(&Field::Line) != 0;
-                let hints = [filter.topic_hint(&context.index.topics()), has_word.then_some(CONTENTS_HINT)];
-                hints
-                    .into_iter()
-                    .flatten()
-                    .fold(format!("no record matches the filter{yet}"), |text, hint| text + "; " + hint)
+                let mut parts = vec![format!("no record matches the filter{yet}")];
+                parts.extend(filter.topic_hint(&context.index.topics()).map(str::to_owned));
+                parts.extend(search.note.clone());
+                parts.join("; ")
             }
             (None, None) => format!("no message has records{yet}"),
         })
