@@ -2,13 +2,12 @@
 //! `KAFKASCOPE_BLESS=1 cargo test --test cli cookbook` updates it.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
-use std::thread;
+use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
+use crate::pty;
 use crate::support::project_path;
 
 /// A folder with links to the contents of the project, where commands can write files.
@@ -24,20 +23,6 @@ fn workplace() -> TempDir {
 /// Columns that fit a page.
 const WIDTH: usize = 120;
 
-/// Only on a terminal do commands fit their output to a width.
-fn on_terminal(mut command: Command) -> Output {
-    let terminal = nix::pty::openpty(None, None).unwrap();
-    let [ours, theirs] = [terminal.master, terminal.slave].map(fs::File::from);
-    command.env("COLUMNS", WIDTH.to_string()).env("NO_COLOR", "1").stdout(theirs.try_clone().unwrap());
-    thread::scope(|scope| {
-        let reader = scope.spawn(|| BufReader::new(&ours).split(0).next().unwrap().unwrap());
-        let output = command.output().unwrap();
-        // Programs of other tests may have inherited the terminal, so its end has to be marked.
-        (&theirs).write_all(&[0]).unwrap();
-        Output { stdout: reader.join().unwrap().into_iter().filter(|byte| *byte != b'\r').collect(), ..output }
-    })
-}
-
 /// Runs a command line as a shell does. A failure must be expected by the line, as in `COMMAND || echo $?`.
 fn run(line: &str, folder: &Path, is_narrow: bool) -> String {
     let programs = Path::new(env!("CARGO_BIN_EXE_kafkascope")).parent().unwrap();
@@ -45,7 +30,7 @@ fn run(line: &str, folder: &Path, is_narrow: bool) -> String {
     let mut command = Command::new("bash");
     command.args(["-o", "pipefail", "-c", line]).current_dir(folder).env("PATH", path).stdin(Stdio::null());
     command.env_remove("COLUMNS").env_remove("KAFKASCOPE_CONFIG").env_remove("SSLKEYLOGFILE");
-    let output = if is_narrow { on_terminal(command) } else { command.output().unwrap() };
+    let output = if is_narrow { pty::output(command, WIDTH) } else { command.output().unwrap() };
     // SIGPIPE ends the programs before `head`.
     let has_succeeded = matches!(output.status.code(), Some(0 | 141));
     assert!(has_succeeded, "{line}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));

@@ -1,5 +1,7 @@
 //! `kafkascope list`, and commands without a subcommand.
 
+#[cfg(unix)]
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -359,11 +361,47 @@ fn lines_fit_the_terminal() {
     assert_eq!(
         lines_in(&path, 80).lines().take(3).collect::<Vec<_>>(),
         [
-            " No.      Time Client           Broker        API          Ver  Summary",
-            "   1  0.000000 10.0.0.9:51522 → 10.0.0.1:9092 Metadata      v0  topics: orders",
-            "   2  0.000700 10.0.0.9:51522 ← 10.0.0.1:9092 Metadata      v0  1 broker, order…",
+            " No.      Time Client           API           Latency  Summary",
+            "   1  0.000000 10.0.0.9:51522 → Metadata               topics: orders",
+            "   2  0.000700 10.0.0.9:51522 ← Metadata       0.7 ms  1 broker, orders (1 part…",
         ]
     );
+}
+
+#[cfg(unix)]
+#[test]
+fn columns_on_a_terminal_stay_in_place_and_keep_addresses_whole() {
+    let capture = crate::support::project_path("captures/commit-each.pcap.gz");
+    let address = regex::Regex::new(r"[.…\d]*\.\d+:\d+").unwrap();
+    for (options, width) in [(&[][..], 80), (&[], 100), (&[], 120), (&["--exchanges"], 80)] {
+        let text = crate::pty::stdout(&[&["list", capture.to_str().unwrap()], options].concat(), width);
+        let (header, rows) = text.split_once('\n').unwrap();
+        let [api, latency] = ["API", "Latency"].map(|title| header.find(title).unwrap());
+        for row in rows.lines() {
+            let letters: Vec<char> = row.chars().collect();
+            assert!(letters[api - 1] == ' ' && letters[api].is_ascii_uppercase(), "{width}: {row}");
+            assert!(!row.contains(" ← ") || letters[latency + "Latency".len() - 1] == 's', "{width}: {row}");
+            assert!(address.find_iter(row).all(|found| found.as_str().starts_with("10.81.")), "{width}: {row}");
+        }
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn clients_on_a_terminal_stay_distinct() {
+    let capture = crate::support::project_path("captures/44-java-streams-protocol-1.pcap");
+    let capture = capture.to_str().unwrap();
+    let ids = crate::stdout(&["list", "--fields", "client_id", capture]);
+    for (command, column, width) in
+        [(&["list"][..], 2, 80), (&["list"], 2, 120), (&["list", "--fields", "api,api,client_id"], 2, 50)]
+    {
+        let text = crate::pty::stdout(&[command, &[capture]].concat(), width);
+        let shown = text.lines().skip(1).map(|line| line.split_whitespace().nth(column).unwrap());
+        let pairs: BTreeSet<(&str, &str)> = ids.lines().zip(shown).collect();
+        let (whole, short): (BTreeSet<&str>, BTreeSet<&str>) = pairs.iter().copied().unzip();
+        assert!(short.iter().any(|name| name.contains('…')), "{pairs:?}");
+        assert_eq!([whole.len(), short.len()], [pairs.len(); 2], "{width}: {pairs:?}");
+    }
 }
 
 /// Runs a command that must fail without changing its input. Returns the error.

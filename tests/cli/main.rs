@@ -70,6 +70,8 @@ mod proxy;
 #[cfg(unix)]
 mod proxy_recording;
 #[cfg(unix)]
+mod pty;
+#[cfg(unix)]
 mod recorder;
 mod records;
 mod registry;

@@ -3,12 +3,14 @@
 //! The first lines are held back until the widths that they need are known. After that, a column grows when a line needs
 //! more. Only a terminal makes the result depend on how fast lines arrive.
 
+use std::borrow::Cow;
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
-use kafkascope_base::width::{start, width};
+use kafkascope_base::width::width;
 
 use super::format::FormatOptions;
+use super::shorten::{ShortNames, cut_end, is_address};
 
 /// Precedes the end of a line that is kept even if the last cell has to be shortened for it.
 pub(crate) const NOTES: char = '\r';
@@ -28,17 +30,43 @@ pub(crate) enum Column {
     Number,
     /// Never shortened.
     Whole,
-    /// Shortened if a terminal has no room for it.
+    /// Cut at its end if a terminal has no room for it.
     Text,
+    /// Shortened if a terminal has no room for it, but so that it differs from the others.
+    Name,
+}
+
+/// A column and what its cells need.
+#[derive(Debug)]
+struct Measured {
+    kind: Column,
+    /// The width of its widest cell, and of its widest address, below which it isn't narrowed.
+    needed: usize,
+    address: usize,
+    names: ShortNames,
+}
+
+impl Measured {
+    fn may_shrink(&self) -> bool {
+        matches!(self.kind, Column::Text | Column::Name)
+    }
+
+    /// The width to which its cells are shortened, if that of texts is `limit`.
+    fn limit(&self, limit: usize) -> usize {
+        if self.may_shrink() { limit.max(self.address) } else { usize::MAX }
+    }
+
+    fn shortened<'c>(&'c self, cell: &'c str, limit: usize) -> Cow<'c, str> {
+        if self.kind == Column::Name && limit != usize::MAX { self.names.get(cell) } else { cut_end(cell, limit) }
+    }
 }
 
 /// Writes lines whose cells are separated by tabs.
 #[derive(Debug)]
 pub(crate) struct Aligner {
-    /// With the width that each needs.
-    columns: Vec<(Column, usize)>,
+    columns: Vec<Measured>,
     window: Option<usize>,
-    /// The most that fits of a [`Column::Text`].
+    /// The most that fits of a text or name.
     limit: usize,
     /// The lines that wait, their number, and since when.
     held: Option<(String, usize, Instant)>,
@@ -52,13 +80,13 @@ impl Aligner {
     const MAX_WIDTH: usize = 64;
 
     /// The widths are the least in files and pipes.
-    pub(crate) fn new(mut columns: Vec<(Column, usize)>, options: &FormatOptions<'_>) -> Self {
+    pub(crate) fn new(columns: Vec<(Column, usize)>, options: &FormatOptions<'_>) -> Self {
         let window = options.width.filter(|_| !options.verbose);
-        if window.is_some() {
-            for (_, width) in &mut columns {
-                *width = 0;
-            }
-        }
+        let measured = |(kind, least)| {
+            let needed = if window.is_some() { 0 } else { least };
+            Measured { kind, needed, address: 0, names: ShortNames::default() }
+        };
+        let columns = columns.into_iter().map(measured).collect();
         let held = (!options.is_live).then(|| (String::new(), 0, Instant::now()));
         Self { columns, window, limit: usize::MAX, held, is_bold: false, text: Vec::new() }
     }
@@ -76,6 +104,7 @@ impl Aligner {
             } else {
                 let last = self.cells(line, &mut cells);
                 self.fit(&cells, last);
+                self.learn_names(line);
                 self.draw(&cells, last);
             }
         }
@@ -96,11 +125,25 @@ impl Aligner {
     fn release(&mut self) {
         let Some((text, ..)) = self.held.take_if(|(text, ..)| !text.is_empty()) else { return };
         let mut cells = Vec::new();
-        for step in [Self::fit, Self::draw] {
-            for line in split(&text) {
-                let last = self.cells(line, &mut cells);
-                step(self, &cells, last);
-            }
+        for line in split(&text) {
+            let last = self.cells(line, &mut cells);
+            self.fit(&cells, last);
+        }
+        self.learn_names(&text);
+        for line in split(&text) {
+            let last = self.cells(line, &mut cells);
+            self.draw(&cells, last);
+        }
+    }
+
+    /// Finds short forms for the names in lines that are about to be drawn.
+    fn learn_names(&mut self, lines: &str) {
+        if self.limit == usize::MAX {
+            return;
+        }
+        for (at, column) in self.columns.iter_mut().enumerate().filter(|(_, column)| column.kind == Column::Name) {
+            column.names.resize(column.limit(self.limit));
+            column.names.add(split(lines).filter_map(|line| line.split('\t').nth(at)));
         }
     }
 
@@ -120,21 +163,31 @@ impl Aligner {
     fn fit(&mut self, cells: &[&str], last: &str) {
         let (count, mut has_grown) = (self.columns.len(), false);
         let last = Some(&last).filter(|_| cells.len() + 1 == count && self.window.is_some());
-        for ((column, needed), cell) in self.columns.iter_mut().zip(cells.iter().chain(last)) {
+        for (column, cell) in self.columns.iter_mut().zip(cells.iter().chain(last)) {
+            let may_shrink = self.window.is_some() && column.may_shrink();
             // A text has at least as many bytes as columns.
-            if cell.len() > *needed {
+            if cell.len() > column.needed {
                 let own = width(cell);
-                if own <= Self::MAX_WIDTH || *column == Column::Text && self.window.is_some() {
-                    (*needed, has_grown) = (own.max(*needed), true);
+                if own <= Self::MAX_WIDTH || may_shrink {
+                    (column.needed, has_grown) = (own.max(column.needed), true);
                 }
+            }
+            if may_shrink && cell.len() > column.address && is_address(cell) {
+                (column.address, has_grown) = (cell.len(), true);
             }
         }
         if let Some(window) = self.window.filter(|_| has_grown) {
-            let (texts, others): (Vec<_>, Vec<_>) = self.columns.iter().partition(|it| it.0 == Column::Text);
-            let taken = others.iter().map(|(_, width)| width).sum::<usize>() + GAP * count.saturating_sub(1);
-            let widths = texts.iter().map(|(_, width)| *width);
-            self.limit = fair_width(widths.collect(), window.saturating_sub(taken)).max(MIN_CUT);
+            self.limit = self.widest_fitting(window.saturating_sub(GAP * count.saturating_sub(1)));
         }
+    }
+
+    /// The highest limit for texts with which all columns fit into `room`.
+    fn widest_fitting(&self, room: usize) -> usize {
+        let total = |limit| self.columns.iter().map(|column| column.needed.min(column.limit(limit))).sum::<usize>();
+        if total(usize::MAX) <= room {
+            return usize::MAX;
+        }
+        (MIN_CUT..=room).take_while(|limit| total(*limit) <= room).last().unwrap_or(MIN_CUT)
     }
 
     fn draw(&mut self, cells: &[&str], rest: &str) {
@@ -143,12 +196,12 @@ impl Aligner {
             text.extend_from_slice(b"\x1b[1m");
         }
         let first = text.len();
-        for (&(column, needed), cell) in self.columns.iter().zip(cells) {
-            let limit = if column == Column::Text { self.limit } else { usize::MAX };
-            let cell = start(cell, limit);
+        for (column, cell) in self.columns.iter().zip(cells) {
+            let limit = column.limit(self.limit);
+            let cell = column.shortened(cell, limit);
             let own = width(&cell);
-            let padding = needed.min(limit).saturating_sub(own);
-            let before = if column == Column::Number { padding } else { 0 };
+            let padding = column.needed.min(limit).saturating_sub(own);
+            let before = if column.kind == Column::Number { padding } else { 0 };
             pad(text, before);
             text.extend_from_slice(cell.as_bytes());
             pad(text, padding - before + GAP);
@@ -161,7 +214,11 @@ impl Aligner {
         while rest.is_empty() && text.len() > first && text.last() == Some(&b' ') {
             text.pop();
         }
-        text.extend_from_slice(start(last, room).as_bytes());
+        let last = match self.columns.get(cells.len()) {
+            Some(column) if column.kind == Column::Name => column.shortened(last, column.limit(self.limit)),
+            _ => cut_end(last, room),
+        };
+        text.extend_from_slice(last.as_bytes());
         text.extend_from_slice(notes.as_bytes());
         if is_bold {
             text.extend_from_slice(b"\x1b[0m");
@@ -238,6 +295,22 @@ mod tests {
         assert_eq!(aligned(lines, None, true), (29, "1  a  x\n22  日本  y (z)\n 3\n".to_owned()));
         let (early, all) = aligned(&lines.repeat(400), None, false);
         assert_eq!(early, all.len());
+    }
+
+    #[test]
+    fn names_stay_distinct_and_addresses_whole() {
+        let catalog = Catalog::builtin();
+        let options =
+            FormatOptions { width: Some(35), ..FormatOptions::plain(DecodeOptions::new(&catalog), Zone::utc()) };
+        let mut aligner = Aligner::new(vec![(Column::Name, 0); 2], &options);
+        let mut out = Vec::new();
+        let lines = "192.168.100.200:51522\tbilling-service-a-of-the-shop\n10.0.0.1:1\tbilling-service-b-of-the-shop\n";
+        aligner.write(lines, &mut out).unwrap();
+        aligner.finish(&mut out).unwrap();
+        assert_eq!(
+            String::from_utf8(out).unwrap(),
+            "192.168.100.200:51522  bill…a…-shop\n10.0.0.1:1             bill…b…-shop\n"
+        );
     }
 
     #[test]

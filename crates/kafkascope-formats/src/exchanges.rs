@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_base::width::{start, width};
+use kafkascope_base::width::width;
 use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed};
@@ -17,7 +17,9 @@ use kafkascope_traffic::conversation::{Event, Item, Message};
 use self::table::ExchangeTable;
 use super::format::{Format, FormatOptions};
 use super::list::layout::{Canvas, Column, Ink};
+use super::list::lookahead::Lookahead;
 use super::list::{Line, ListOptions, Table};
+use super::shorten::cut_end;
 use super::tables::{RowReader, StoredRow, TableLayout};
 
 /// One line per request and response.
@@ -27,7 +29,7 @@ pub static FORMAT: Format = Format {
     has_exchanges: true,
     write: |input, options, out| {
         let FormatOptions { width, color, time, .. } = *options;
-        let writer = Writer::new(ListOptions { width, color, time, zone: options.zone.clone() });
+        let writer = Writer::new(ListOptions { width, color, time, zone: options.zone.clone() }, options.is_live);
         write(input, Destination::Lines(Box::new(writer)), options, out)
     },
 };
@@ -100,11 +102,12 @@ impl ExchangeReport<'_, '_> {
                 _ => false,
             };
             if self.left > 0 && matches {
+                self.left -= u64::from(matches!(item, Listed::Exchange(_)));
                 match &mut self.destination {
+                    Destination::Lines(writer) if writer.table.is_for_terminal() => writer.held.push(item),
                     Destination::Lines(writer) => writer.item(&mut self.text, &item),
                     Destination::Table(table) => table.item(&item, self.out)?,
                 }
-                self.left -= u64::from(matches!(item, Listed::Exchange(_)));
             }
             if self.text.len() >= pipeline::LARGE {
                 self.write_text()?;
@@ -154,6 +157,10 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
             self.write()?;
         }
         part.size = 0;
+        if let Destination::Lines(writer) = &mut self.destination {
+            let items = writer.held.take_due();
+            writer.items(&mut self.text, &items, true);
+        }
         self.write_text()
     }
 
@@ -168,8 +175,12 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
     fn finish(&mut self) -> io::Result<()> {
         self.exchanges.finish();
         self.write()?;
-        if let Destination::Table(table) = &mut self.destination {
-            table.finish(self.out)?;
+        match &mut self.destination {
+            Destination::Lines(writer) => {
+                let items = writer.held.take_all();
+                writer.items(&mut self.text, &items, false);
+            }
+            Destination::Table(table) => table.finish(self.out)?,
         }
         self.write_text()
     }
@@ -248,16 +259,30 @@ const MIN_WINDOW_FOR_BROKER: usize = 110;
 struct Writer {
     table: Table,
     has_header: bool,
+    /// Only for terminals.
+    held: Lookahead<Listed<Summarized>>,
 }
 
 impl Writer {
-    fn new(options: ListOptions) -> Self {
+    fn new(options: ListOptions, is_live: bool) -> Self {
         let is_shown: fn(Column) -> bool = if options.width.is_some_and(|width| width < MIN_WINDOW_FOR_BROKER) {
             |column| !matches!(column, Column::Version | Column::Correlation | Column::Size | Column::Broker)
         } else {
             |column| !matches!(column, Column::Version | Column::Correlation | Column::Size)
         };
-        Self { table: Table::new(options, is_shown), has_header: false }
+        Self { table: Table::new(options, is_shown), has_header: false, held: Lookahead::new(is_live) }
+    }
+
+    /// Writes lines whose columns don't move.
+    fn items(&mut self, out: &mut Vec<u8>, items: &[Listed<Summarized>], may_continue: bool) {
+        let rows = items.iter().filter_map(|item| match item {
+            Listed::Exchange(exchange) => exchange.request().or(exchange.response()).map(|half| &half.row),
+            Listed::Comment(_) => None,
+        });
+        self.table.look_ahead(rows, may_continue);
+        for item in items {
+            self.item(out, item);
+        }
     }
 
     fn item(&mut self, out: &mut Vec<u8>, item: &Listed<Summarized>) {
@@ -271,7 +296,7 @@ impl Writer {
     }
 
     fn header(&mut self, out: &mut Vec<u8>) {
-        if !std::mem::replace(&mut self.has_header, true) {
+        if self.table.take_new_columns() | !std::mem::replace(&mut self.has_header, true) {
             self.table.header(out);
         }
     }
@@ -280,7 +305,7 @@ impl Writer {
         let response = exchange.response();
         let Some(Summarized { row, .. }) = exchange.request().or(response) else { return };
         let time = self.table.time(row);
-        self.table.fit(row, &time);
+        let row = &self.table.fit(row, &time);
         self.header(out);
         let notes = [exchange.request(), response].map(|half| half.map_or("", |half| half.row.get(Cell::Notes)));
         let notes = join(notes);
@@ -326,7 +351,7 @@ pub fn describe_halves(
 ) {
     const ARROW: &str = " → ";
     let room = line.room();
-    let notes = start(notes, room / 2);
+    let notes = cut_end(notes, room / 2);
     let list = |texts: &[&str]| texts.iter().filter(|text| !text.is_empty()).map(|text| width(text) + 2).sum::<usize>();
     let fixed = width(ARROW) + list(&[resends, &notes]) + if notes.is_empty() { 0 } else { 2 };
     // Errors come first.
@@ -335,10 +360,10 @@ pub fn describe_halves(
     let (asked_room, summary_room) = share(room - error_room, width(asked), list(&[summary]));
     let answer_room = error_room + summary_room;
 
-    let has_request = put_list(line, [(resends, Ink::Error), (&start(asked, asked_room), Ink::Plain)]);
+    let has_request = put_list(line, [(resends, Ink::Error), (&cut_end(asked, asked_room), Ink::Plain)]);
     line.put(if has_request { ARROW } else { "→ " }, Ink::Response);
-    let errors = start(errors, answer_room);
-    let summary = start(summary, answer_room.saturating_sub(list(&[&errors])));
+    let errors = cut_end(errors, answer_room);
+    let summary = cut_end(summary, answer_room.saturating_sub(list(&[&errors])));
     let has_response = put_list(line, [(&errors, Ink::Error), (&summary, Ink::Plain)]);
     if !notes.is_empty() {
         line.put(if has_response { "; ! " } else { "! " }, Ink::Warning);

@@ -15,6 +15,7 @@ pub mod packets;
 pub mod records;
 pub mod rows;
 pub mod sheet;
+pub mod shorten;
 pub mod tables;
 pub mod time_format;
 pub mod tls_notes;

@@ -2,7 +2,9 @@
 
 pub mod fields;
 pub mod layout;
+pub(crate) mod lookahead;
 
+use std::borrow::Cow;
 use std::io::{self, Write};
 
 use arrayvec::ArrayString;
@@ -16,9 +18,11 @@ use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
-use self::layout::{Canvas, Column, Ink, Layout, Widths};
+use self::layout::{Canvas, Column, Ink, Layout, RowNames, Widths};
+use self::lookahead::Lookahead;
 use super::aligned::pad;
 use super::format::{Format, FormatOptions};
+use super::shorten::cut_end;
 pub use super::time_format::TimeFormat;
 
 /// One line per message.
@@ -27,9 +31,10 @@ pub static FORMAT: Format = Format {
     about: "One line per message",
     has_exchanges: false,
     write: |input, options, out| {
-        let FormatOptions { decoding, width, color, time, .. } = *options;
+        let FormatOptions { decoding, width, color, time, is_live, .. } = *options;
         let options = ListOptions { width, color, time, zone: options.zone.clone() };
-        pipeline::run(input, &mut ListReport { decoding, writer: ListWriter::new(decoding.catalog, options), out })
+        let writer = ListWriter::new(decoding.catalog, options);
+        pipeline::run(input, &mut ListReport { decoding, writer, held: Lookahead::new(is_live), out })
     },
 };
 
@@ -76,13 +81,13 @@ impl<'p> ListWriter<'p> {
 
     fn row(&mut self, out: &mut Vec<u8>, row: &Row) {
         let time = self.table.time(row);
-        self.table.fit(row, &time);
+        let row = self.table.fit(row, &time);
         self.header(out);
-        self.table.row(out, row, &time);
+        self.table.row(out, &row, &time);
     }
 
     fn header(&mut self, out: &mut Vec<u8>) {
-        if !std::mem::replace(&mut self.has_header, true) {
+        if self.table.take_new_columns() | !std::mem::replace(&mut self.has_header, true) {
             self.table.header(out);
         }
     }
@@ -101,6 +106,10 @@ pub(super) struct Table {
     widths: Widths,
     pub(super) layout: Layout,
     is_shown: fn(Column) -> bool,
+    /// Only for terminals.
+    names: RowNames,
+    /// A column was left out or added since the last header.
+    has_new_columns: bool,
     /// Time of the first packet.
     pub(super) start: Option<Time>,
     /// Time of the last message.
@@ -112,11 +121,50 @@ const MAX_ENDPOINT: usize = 47;
 /// Columns of a comment in files and pipes.
 const MAX_COMMENT: usize = 400;
 
+/// The width of a terminal from which on it has a column.
+fn min_window(column: Column) -> usize {
+    match column {
+        Column::Latency => 72,
+        Column::Version => 108,
+        Column::Size => 116,
+        Column::Correlation => 140,
+        _ => 0,
+    }
+}
+
+fn lay_out(window: Option<usize>, widths: &Widths, is_shown: fn(Column) -> bool) -> Layout {
+    Layout::new(window, widths, |column| is_shown(column) && window.is_none_or(|window| window >= min_window(column)))
+}
+
 impl Table {
     pub(super) fn new(options: ListOptions, is_shown: fn(Column) -> bool) -> Self {
         let widths = if options.width.is_some() { Widths::NARROW } else { Widths::PIPE };
-        let layout = Layout::new(options.width, &widths, is_shown);
-        Self { options, widths, layout, is_shown, start: None, previous: None }
+        let layout = lay_out(options.width, &widths, is_shown);
+        let names = RowNames::default();
+        Self { options, widths, layout, is_shown, names, has_new_columns: false, start: None, previous: None }
+    }
+
+    pub(super) fn is_for_terminal(&self) -> bool {
+        self.options.width.is_some()
+    }
+
+    /// Whether the header has to be repeated.
+    pub(super) fn take_new_columns(&mut self) -> bool {
+        std::mem::take(&mut self.has_new_columns)
+    }
+
+    /// Makes room for the next rows, so that no column moves between them, and for usual ones if more may follow.
+    pub(super) fn look_ahead<'r>(&mut self, rows: impl Iterator<Item = &'r Row> + Clone, may_continue: bool) {
+        if may_continue && rows.clone().next().is_some() && self.widths.reserve() {
+            self.lay_out_again();
+        }
+        let previous = self.previous;
+        for row in rows.clone() {
+            let time = self.time(row);
+            self.grow(row, &time);
+        }
+        self.previous = previous;
+        self.names.learn(&self.layout, rows);
     }
 
     /// Whether both draw a row in the same way.
@@ -131,14 +179,30 @@ impl Table {
         self.options.time.text(time, start, self.previous.replace(time), &self.options.zone)
     }
 
-    /// Makes room for a row.
-    pub(super) fn fit(&mut self, row: &Row, time: &str) {
-        let max = if self.options.width.is_some() { MAX_ENDPOINT } else { usize::MAX };
+    /// Makes room for a row, and returns it with names that fit.
+    pub(super) fn fit<'r>(&mut self, row: &'r Row, time: &str) -> Cow<'r, Row> {
+        self.grow(row, time);
+        let mut fitted = Cow::Borrowed(row);
+        if self.is_for_terminal() {
+            self.names.learn(&self.layout, std::iter::once(row));
+            self.names.shorten(&self.layout, &mut fitted);
+        }
+        fitted
+    }
+
+    fn grow(&mut self, row: &Row, time: &str) {
+        let max = if self.is_for_terminal() { MAX_ENDPOINT } else { usize::MAX };
         let digits = row.index.checked_ilog10().unwrap_or(0) as usize + 1;
         let widths = &mut self.widths;
         if widths.grow_to(row, max) | widths.grow(Column::Number, digits) | widths.grow(Column::Time, time.len()) {
-            self.layout = Layout::new(self.options.width, &self.widths, self.is_shown);
+            self.lay_out_again();
         }
+    }
+
+    fn lay_out_again(&mut self) {
+        let had_broker = self.layout.width(Column::Broker) > 0;
+        self.layout = lay_out(self.options.width, &self.widths, self.is_shown);
+        self.has_new_columns |= had_broker != (self.layout.width(Column::Broker) > 0);
     }
 
     fn row(&self, out: &mut Vec<u8>, row: &Row, time: &str) {
@@ -167,11 +231,50 @@ impl Table {
 }
 
 /// Draws lines on all threads, with the column widths of the last merged line. If lines merged later have changed them,
-/// the lines are drawn again.
+/// the lines are drawn again. For a terminal, lines are only drawn when they are merged.
 struct ListReport<'o, 'p> {
     out: &'o mut dyn Write,
     decoding: DecodeOptions<'p>,
     writer: ListWriter<'p>,
+    held: Lookahead<Entry>,
+}
+
+/// What a line on a terminal is made of.
+enum Entry {
+    Row(Row),
+    Comment(String),
+}
+
+impl ListReport<'_, '_> {
+    fn merge_for_terminal(&mut self, part: &mut Lines) -> io::Result<()> {
+        let Lines { rows, comments, .. } = std::mem::take(part);
+        let mut comments = comments.into_iter().peekable();
+        for (position, row) in rows.into_iter().enumerate() {
+            while let Some((_, comment)) = comments.next_if(|(before, _)| *before == position) {
+                self.held.push(Entry::Comment(comment));
+            }
+            self.held.push(Entry::Row(row));
+        }
+        comments.for_each(|(_, comment)| self.held.push(Entry::Comment(comment)));
+        let entries = self.held.take_due();
+        self.write_to_terminal(&entries, true)
+    }
+
+    fn write_to_terminal(&mut self, entries: &[Entry], may_continue: bool) -> io::Result<()> {
+        let rows = entries.iter().filter_map(|entry| match entry {
+            Entry::Row(row) => Some(row),
+            Entry::Comment(_) => None,
+        });
+        self.writer.table.look_ahead(rows, may_continue);
+        let mut text = Vec::new();
+        for entry in entries {
+            match entry {
+                Entry::Row(row) => self.writer.row(&mut text, row),
+                Entry::Comment(comment) => self.writer.comment(&mut text, comment),
+            }
+        }
+        self.out.write_all(&text)
+    }
 }
 
 impl<'p> Report<'p> for ListReport<'_, 'p> {
@@ -186,6 +289,9 @@ impl<'p> Report<'p> for ListReport<'_, 'p> {
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {
+        if self.writer.table.is_for_terminal() {
+            return self.merge_for_terminal(part);
+        }
         let is_current = part.before.take().is_some_and(|table| table.draws_like(&self.writer.table));
         if is_current {
             if !std::mem::replace(&mut self.writer.has_header, true) {
@@ -216,6 +322,11 @@ impl<'p> Report<'p> for ListReport<'_, 'p> {
 
     fn flush(&mut self) -> io::Result<()> {
         self.out.flush()
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        let entries = self.held.take_all();
+        self.write_to_terminal(&entries, false)
     }
 }
 
@@ -263,18 +374,22 @@ impl<'p> Renderer<'p> for ListRenderer<'p> {
         let Some(row) = part.rows.get_mut(part.used) else { return FaultSummary::default() };
         part.used += 1;
         self.rows.fill(row, message);
+        part.size += row.size();
+        let faults = FaultSummary { faulty: row.is_faulty, limited: false };
+        if self.table.is_for_terminal() {
+            return faults;
+        }
         let table = part.table.get_or_insert_with(|| self.table.clone());
         let is_first = part.before.is_none();
         part.before.get_or_insert_with(|| table.clone());
         let time = table.time(row);
-        table.fit(row, &time);
+        table.grow(row, &time);
         if is_first {
             part.header.clear();
             table.header(&mut part.header);
         }
         table.row(&mut part.text, row, &time);
-        part.size += row.size();
-        FaultSummary { faulty: row.is_faulty, limited: false }
+        faults
     }
 
     fn comment(&mut self, text: &str, part: &mut Lines) {
@@ -337,10 +452,10 @@ impl<'o> Line<'o> {
         if text.bytes().any(|byte| byte != b' ') {
             self.ink(ink);
         }
-        let text = start(text, self.room());
-        self.write(&text);
+        self.write(&cut_end(text, self.room()));
         if self.left != usize::MAX {
-            self.left -= width(&text).min(self.left);
+            // Nothing follows a truncated text, even if it has left some room.
+            self.left -= width(text).min(self.room());
         }
     }
 

@@ -200,9 +200,9 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
 
 /// Time, role, client, place, timestamp and headers if `is_verbose`, key and value, with their least widths.
 fn columns(is_verbose: bool) -> Vec<(Column, usize)> {
-    let start = [(Column::Number, 9), (Column::Whole, 8), (Column::Text, 16), (Column::Whole, 18)];
+    let start = [(Column::Number, 9), (Column::Whole, 8), (Column::Name, 16), (Column::Whole, 18)];
     let details = [(Column::Whole, 0); 2].into_iter().filter(|_| is_verbose);
-    start.into_iter().chain(details).chain([(Column::Text, 10), (Column::Text, 0)]).collect()
+    start.into_iter().chain(details).chain([(Column::Name, 10), (Column::Text, 0)]).collect()
 }
 
 /// What the lines of a message share, and the last of them.

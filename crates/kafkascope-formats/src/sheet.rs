@@ -11,10 +11,15 @@ use kafkascope_protocol::render::json::close_bracket;
 use kafkascope_query::sheet::{Cell, Column, Sheet};
 
 use crate::colors::Colors;
+use crate::shorten::{ShortNames, is_address};
 use crate::{escape, rows};
 
 /// Width of the widest cell in files and pipes.
 const MAX_CELL: usize = 100;
+/// Characters of a name that tell it from others.
+const MAX_NAME: usize = 256;
+/// Room for `, +99` after the first name of a list.
+const MORE: usize = 5;
 /// Texts are not shortened further than this. Less important columns are left out instead.
 const MIN_TEXT: usize = 24;
 
@@ -33,13 +38,47 @@ pub fn is_text(cell: &Cell) -> bool {
     matches!(cell, Cell::Text(_) | Cell::Names(..))
 }
 
-/// Formats a value for a terminal. Texts are truncated to `room` columns.
+/// Formats a value for a terminal. Texts are shortened to `room` columns, except for addresses.
 pub fn text(cell: &Cell, room: usize) -> String {
+    texts(std::iter::once(cell), room).pop().unwrap_or_default()
+}
+
+/// Like [`text`] for the cells of a column. Different names stay different.
+pub fn texts<'c>(cells: impl Iterator<Item = &'c Cell> + Clone, room: usize) -> Vec<String> {
+    let firsts: Vec<String> = cells.clone().filter_map(first_name).map(visible).collect();
+    let reserved = if cells.clone().any(is_followed) { MORE } else { 0 };
+    let names = ShortNames::new(room.saturating_sub(reserved), firsts.iter().map(String::as_str));
+    cells.map(|cell| formatted(cell, &names, room)).collect()
+}
+
+/// The text of a cell, or the first name of its list.
+fn first_name(cell: &Cell) -> Option<&str> {
+    match cell {
+        Cell::Text(text) => Some(text),
+        Cell::Names(items, _) => items.first().map(|item| &**item),
+        _ => None,
+    }
+}
+
+/// Whether something follows the first name of a cell.
+fn is_followed(cell: &Cell) -> bool {
+    matches!(cell, Cell::Names(items, has_more) if items.len() > 1 || *has_more)
+}
+
+/// The width below which a cell can't be shortened, because it starts with an address.
+fn address_width(cell: &Cell) -> usize {
+    match first_name(cell) {
+        Some(name) if is_address(name) => name.len() + if is_followed(cell) { MORE } else { 0 },
+        _ => 0,
+    }
+}
+
+fn formatted(cell: &Cell, names: &ShortNames, room: usize) -> String {
     let mut text = String::new();
     match cell {
         _ if cell.is_empty() => text.push('-'),
-        Cell::Text(value) => return start(&visible(value), room).into_owned(),
-        Cell::Names(items, has_more) => return list(items, *has_more, room),
+        Cell::Text(value) => return fitted(value, names, room),
+        Cell::Names(items, has_more) => return list(items, *has_more, names, room),
         Cell::Int(number @ 0..) => units::grouped(&mut text, number.cast_unsigned()),
         Cell::Size(bytes) => units::bytes(&mut text, *bytes),
         // Records can be years old.
@@ -54,25 +93,30 @@ pub fn text(cell: &Cell, room: usize) -> String {
 
 /// The beginning of a name, escaped.
 fn visible(text: &str) -> String {
-    let end = text.char_indices().nth(MAX_CELL + 1).map_or(text.len(), |(end, _)| end);
+    let end = text.char_indices().nth(MAX_NAME + 1).map_or(text.len(), |(end, _)| end);
     escaped(text.get(..end).unwrap_or_default())
 }
 
+/// A name, in its short form if it is wider than `room`.
+fn fitted(name: &str, names: &ShortNames, room: usize) -> String {
+    let name = visible(name);
+    if width(&name) <= room { name } else { names.get(&name).into_owned() }
+}
+
 /// The items that fit, and the number of the others: `orders, payments, +3`.
-fn list(items: &[Arc<str>], has_more: bool, room: usize) -> String {
+fn list(items: &[Arc<str>], has_more: bool, names: &ShortNames, room: usize) -> String {
     let mut text = String::new();
     for (shown, item) in items.iter().enumerate() {
         let left = items.len() - shown;
-        let item = visible(item);
         let separator = if shown == 0 { "" } else { ", " };
-        // Room for `, +99`, unless this is the last one.
-        let reserved = if left > 1 || has_more { 5 } else { 0 };
+        let reserved = if left > 1 || has_more { MORE } else { 0 };
+        let item = if shown == 0 { fitted(item, names, room.saturating_sub(reserved)) } else { visible(item) };
         let is_too_long = width(&text) + separator.len() + width(&item) + reserved > room;
         if shown > 0 && is_too_long {
             return format!("{text}, +{left}{}", if has_more { "…" } else { "" });
         }
         text.push_str(separator);
-        text.push_str(&start(&item, room.saturating_sub(reserved)));
+        text.push_str(&item);
     }
     if has_more {
         text.push_str(", …");
@@ -89,11 +133,13 @@ struct Shown {
     width: usize,
     /// Texts are aligned to the left and can be shortened.
     is_text: bool,
+    /// What its addresses need.
+    address_width: usize,
 }
 
 impl Shown {
     fn min_width(&self) -> usize {
-        if self.is_text { self.width.min(MIN_TEXT) } else { self.width }
+        if self.is_text { self.width.min(MIN_TEXT.max(self.address_width)) } else { self.width }
     }
 }
 
@@ -107,19 +153,27 @@ pub fn lines(sheet: &Sheet, room: Option<usize>, limit: usize, colors: Colors) -
         if column == 0 || cells().any(|cell| !cell.is_empty()) {
             let is_cut = column == 0 && sheet.rows.len() > limit;
             let title = if is_cut { format!("{title} ({limit} of {})", sheet.rows.len()) } else { title.to_string() };
-            let widest = cells().map(|cell| width(&text(cell, MAX_CELL))).max().unwrap_or(0);
+            let widest = texts(cells(), MAX_CELL).iter().map(|text| width(text)).max().unwrap_or(0);
+            let address_width = cells().map(address_width).max().unwrap_or(0);
             let is_text = column == 0 || cells().any(is_text);
-            shown.push(Shown { column, priority: *priority, width: widest.max(width(&title)), title, is_text });
+            shown.push(Shown {
+                column,
+                priority: *priority,
+                width: widest.max(width(&title)),
+                title,
+                is_text,
+                address_width,
+            });
         }
     }
     fit(&mut shown, room.unwrap_or(usize::MAX));
     let columns = shown.iter().map(|shown| (if shown.is_text { Align::Left } else { Align::Right }, shown.width));
     let mut table = Table::with_widths(columns);
     table.row(shown.iter().map(|shown| start(&shown.title, shown.width).into_owned()));
-    for row in rows() {
-        table.row(
-            shown.iter().map(|shown| row.get(shown.column).map_or_else(String::new, |cell| text(cell, shown.width))),
-        );
+    let cells = |shown: &Shown| texts(rows().map(|row| row.get(shown.column).unwrap_or(&Cell::Null)), shown.width);
+    let mut columns: Vec<_> = shown.iter().map(|shown| cells(shown).into_iter()).collect();
+    for _ in rows() {
+        table.row(columns.iter_mut().filter_map(Iterator::next));
     }
     let mut lines = table.lines(usize::MAX);
     if let Some(titles) = lines.first_mut() {
@@ -177,7 +231,7 @@ fn fit(shown: &mut Vec<Shown>, room: usize) {
         shown.remove(position);
     }
     while total(shown, |shown| shown.width) > room {
-        let texts = shown.iter_mut().filter(|shown| shown.is_text && shown.width > MIN_TEXT);
+        let texts = shown.iter_mut().filter(|shown| shown.width > shown.min_width());
         let Some(widest) = texts.max_by_key(|shown| shown.width) else { break };
         widest.width -= 1;
     }

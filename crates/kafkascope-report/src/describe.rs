@@ -13,7 +13,6 @@ mod ledger;
 mod live;
 mod marks;
 mod members;
-mod names;
 mod overview;
 mod pace;
 mod plot;

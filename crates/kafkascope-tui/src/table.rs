@@ -5,6 +5,7 @@
 
 pub(crate) mod draw;
 mod fit;
+mod names;
 pub(crate) mod scan;
 pub(crate) mod sheet;
 
@@ -51,6 +52,7 @@ pub(crate) struct Table {
     pub(crate) range: Option<RangeInclusive<u64>>,
     /// Where the rows are drawn.
     area: Rect,
+    names: names::ColumnNames,
 }
 
 /// More stored rows than these aren't kept.
@@ -74,6 +76,7 @@ impl Table {
 
     /// Shows a newer sheet with the same order and folds. The selected row stays selected.
     pub(crate) fn replace(&mut self, mut sheet: Sheet) {
+        self.names = names::ColumnNames::default();
         if let Rows::Stored(_, len) = &mut sheet.rows {
             *len = self.sheet.rows.len();
             self.sheet = sheet;

@@ -25,7 +25,7 @@ pub fn write<'p>(
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let sources: Vec<_> = columns.inherited().collect();
-    let aligner = options.width.map(|_| Aligner::new(vec![(Column::Text, 0); sources.len()], options));
+    let aligner = options.width.map(|_| Aligner::new(columns.names().map(|name| (kind(name), 0)).collect(), options));
     let mut report = FieldsReport {
         columns,
         options,
@@ -47,6 +47,15 @@ pub fn write<'p>(
     }
     summary.limits.extend(report.connections.has_forgotten.then_some("connections"));
     Ok(summary)
+}
+
+/// Whether a field has the contents of records, whose beginnings say most. The others have names and numbers.
+pub fn has_contents(field: &str) -> bool {
+    field.rsplit('.').next() == Some("value")
+}
+
+fn kind(field: &str) -> Column {
+    if has_contents(field) { Column::Text } else { Column::Name }
 }
 
 struct FieldsReport<'o, 'p> {

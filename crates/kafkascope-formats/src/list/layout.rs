@@ -8,6 +8,8 @@ use kafkascope_protocol::protocol::Side;
 use kafkascope_query::row::Pace;
 use kafkascope_query::row::{Cell, Row};
 
+use crate::shorten::{ShortNames, is_address, shorten};
+
 /// A column before the summary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Column {
@@ -35,16 +37,6 @@ impl Column {
         (Self::Size, "size", "Size"),
         (Self::Latency, "latency", "Latency"),
     ];
-
-    /// The terminal width from which on the column is shown.
-    pub(crate) fn min_window(self) -> usize {
-        match self {
-            Self::Latency => 96,
-            Self::Size => 116,
-            Self::Correlation => 140,
-            _ => 0,
-        }
-    }
 
     fn is_text(self) -> bool {
         matches!(self, Self::Client | Self::Broker | Self::Api)
@@ -92,13 +84,26 @@ pub struct Widths {
     columns: [usize; Column::ALL.len()],
     /// Widest client address. The rest of its column is for client ids.
     address: usize,
+    /// Widest address of a client that has no id.
+    lone_address: usize,
+    /// Widest broker that is shown by its IP address, which can't be shortened.
+    broker_address: usize,
 }
 
 impl Widths {
     /// For terminals.
-    pub const NARROW: Self = Self { columns: [4, 8, 9, 6, 12, 3, 4, 6, 8], address: 6 };
+    pub const NARROW: Self = Self::at_least([4, 8, 9, 6, 12, 3, 4, 6, 8]);
     /// For files and pipes.
-    pub(crate) const PIPE: Self = Self { columns: [5, 10, 25, 6, 25, 3, 4, 5, 8], address: 6 };
+    pub(crate) const PIPE: Self = Self::at_least([5, 10, 25, 6, 25, 3, 4, 5, 8]);
+
+    const fn at_least(columns: [usize; Column::ALL.len()]) -> Self {
+        Self { columns, address: PORT, lone_address: 0, broker_address: 0 }
+    }
+
+    /// The width that clients without an id need in a window. Addresses that would take too much of it are left out.
+    fn lone_address_in(&self, window: usize) -> usize {
+        if self.lone_address <= IPV4_ENDPOINT.max(window / 3) { self.lone_address } else { IPV4_ENDPOINT }
+    }
 
     pub fn get(&self, column: Column) -> usize {
         self.columns.get(column as usize).copied().unwrap_or(0)
@@ -111,6 +116,13 @@ impl Widths {
     /// Makes a column at least this wide. Returns whether it has grown.
     pub fn grow(&mut self, column: Column, width: usize) -> bool {
         self.get_mut(column).is_some_and(|current| std::mem::replace(current, width.max(*current)) < width)
+    }
+
+    /// Makes room for what most captures need sooner or later. Returns whether any column has grown.
+    pub(crate) fn reserve(&mut self) -> bool {
+        self.grow(Column::Time, "99.999999".len())
+            | self.grow(Column::Client, MIN_CLIENT)
+            | self.grow(Column::Api, "FindCoordinator".len())
     }
 
     /// Makes room for the texts of a row; host names wider than `max` are truncated. Returns whether any has grown.
@@ -126,7 +138,7 @@ impl Widths {
         ];
         let (id, address) = (row.range(Cell::ClientId), row.address_range());
         // A text has at least as many bytes as columns.
-        if address.len() <= self.address
+        if address.len() <= if id.is_empty() { self.lone_address } else { self.address }
             && id.len() + address.len() < self.get(Column::Client)
             && CELLS.iter().all(|(column, cell)| row.range(*cell).len() <= self.get(*column))
         {
@@ -139,6 +151,12 @@ impl Widths {
     fn widen(&mut self, row: &Row, max: usize, cells: &[(Column, Cell)]) -> bool {
         let (before, (id, address)) = (*self, row.client());
         self.address = self.address.max(width(address).min(max));
+        if id.is_empty() {
+            self.lone_address = self.lone_address.max(width(address).min(max));
+        }
+        if is_address(row.get(Cell::Broker)) {
+            self.broker_address = self.broker_address.max(row.get(Cell::Broker).len());
+        }
         self.grow(Column::Client, width(id) + 1 + width(address));
         for &(column, cell) in cells {
             self.grow(column, width(row.get(cell)).min(max));
@@ -149,6 +167,10 @@ impl Widths {
 
 /// Width that the summary gets if the text columns can be narrowed for it.
 const MIN_SUMMARY: usize = 30;
+/// The broker is left out if the summary would get less than this.
+const MIN_SUMMARY_BESIDE_BROKER: usize = 16;
+/// No API is shortened to less on a terminal, so that all stay distinct.
+const MIN_API: usize = 14;
 /// In files and pipes, the summary starts before column 100 if clients and addresses aren't too long.
 const MAX_BEFORE_SUMMARY: usize = 97;
 /// Width for client ids in files and pipes. A longer one only shifts its own line.
@@ -183,47 +205,62 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// Lays out the columns in a window (None: of any width). Which columns are shown depends on the window alone, not
-    /// on their content.
+    /// Lays out the columns in a window (None: of any width). Of those that are to be shown, only the broker is left
+    /// out, if there is no room for its whole address.
     pub fn new(window: Option<usize>, widths: &Widths, is_shown: impl Fn(Column) -> bool) -> Self {
-        let (client, has_hosts) = (widths.get(Column::Client), widths.address > PORT);
-        let prefers_hosts = has_hosts && window.is_some_and(|window| window < MIN_WINDOW_FOR_IDS);
-        let with_address = if prefers_hosts { 0 } else { client.min(widths.address + 1 + CLIENT_ID_BESIDE_ADDRESS) };
+        let with_address = widths.get(Column::Client).min(widths.address + 1 + CLIENT_ID_BESIDE_ADDRESS);
         let mut layout = Self { widths: *widths, truncates: window.is_some(), with_address, has_only_ids: false };
-        let max_client = match window {
-            Some(_) if prefers_hosts && client > MIN_CLIENT => widths.address,
-            // A wide window has room for both.
-            Some(window) if has_hosts && with_address <= window / 4 => with_address.max(window / 5).max(MIN_CLIENT),
-            Some(window) => (window / 6).max(MIN_CLIENT),
-            None => widths.address + 1 + CLIENT_ID_IN_PIPE,
-        };
-        layout.set_width(Column::Client, client.min(max_client));
-        for ((column, ..), width) in Column::ALL.into_iter().zip(&mut layout.widths.columns) {
-            if !is_shown(column) || window.is_some_and(|window| window < column.min_window()) {
-                *width = 0;
+        for (column, ..) in Column::ALL {
+            if !is_shown(column) {
+                layout.set_width(column, 0);
             }
         }
-        let (mut excess, min_widths) = match window {
-            Some(window) => {
-                let min_broker = if window >= WIDE { IPV4_ENDPOINT } else { 13 };
-                let min_client = match window {
-                    _ if prefers_hosts => widths.address.min(15),
-                    // Long addresses of brokers must not take all that tells clients apart.
-                    WIDE.. if has_hosts => window / 6,
-                    _ => MIN_CLIENT,
-                };
-                ((layout.total() + summary_width(window)).saturating_sub(window), [14, min_broker, min_client])
-            }
-            None => (layout.total().saturating_sub(MAX_BEFORE_SUMMARY), [12, usize::MAX, usize::MAX]),
-        };
-        for (column, min) in [Column::Api, Column::Broker, Column::Client].into_iter().zip(min_widths) {
-            if let Some(width) = layout.widths.get_mut(column) {
-                let cut = width.saturating_sub(min).min(excess);
-                *width -= cut;
-                excess -= cut;
-            }
+        if let Some(window) = window {
+            layout.fit_into(window);
+        } else {
+            layout.limit(Column::Client, widths.address + 1 + CLIENT_ID_IN_PIPE);
+            layout.narrow(&[(Column::Api, 12)], MAX_BEFORE_SUMMARY);
         }
         layout
+    }
+
+    fn fit_into(&mut self, window: usize) {
+        let Widths { address, broker_address, .. } = self.widths;
+        let has_hosts = address > PORT;
+        let prefers_hosts = has_hosts && address <= IPV4_ENDPOINT && window < MIN_WINDOW_FOR_IDS;
+        let (min_client, max_client) = if prefers_hosts {
+            self.with_address = 0;
+            (address, address.max(MIN_CLIENT))
+        } else {
+            // Long addresses of brokers must not take all that tells clients apart.
+            let min = if has_hosts && window >= WIDE { window / 6 } else { MIN_CLIENT };
+            let has_room_for_both = has_hosts && self.with_address <= window / 4;
+            let max = if has_room_for_both { self.with_address.max(window / 5) } else { window / 6 };
+            let min = min.max(self.widths.lone_address_in(window));
+            (min, max.max(min))
+        };
+        self.limit(Column::Client, max_client);
+        let min_host_name = if window >= WIDE { IPV4_ENDPOINT } else { 13 };
+        let min_widths =
+            [(Column::Api, MIN_API), (Column::Broker, min_host_name.max(broker_address)), (Column::Client, min_client)];
+        let mut narrowest = *self;
+        narrowest.narrow(&min_widths, 0);
+        if narrowest.total() + MIN_SUMMARY_BESIDE_BROKER > window {
+            self.set_width(Column::Broker, 0);
+        }
+        self.narrow(&min_widths, window.saturating_sub(summary_width(window)));
+    }
+
+    /// Narrows columns, one after the other and each down to its minimum, until all together take no more than `total`.
+    fn narrow(&mut self, min_widths: &[(Column, usize)], total: usize) {
+        for (column, min) in min_widths {
+            let excess = self.total().saturating_sub(total);
+            self.limit(*column, self.width(*column).saturating_sub(excess).max(*min));
+        }
+    }
+
+    fn limit(&mut self, column: Column, max: usize) {
+        self.set_width(column, self.width(column).min(max));
     }
 
     /// Gives client ids what the summary can spare in a wide window.
@@ -242,7 +279,37 @@ impl Layout {
     /// Shows clients in a narrow column: by their id, or by their address if they have none.
     pub fn show_only_ids(&mut self, width: usize) {
         self.has_only_ids = true;
-        self.set_width(Column::Client, width);
+        self.set_width(Column::Client, width.max(self.widths.lone_address.min(IPV4_ENDPOINT)));
+    }
+
+    /// Whether clients with an id have their whole address beside it, and not just its port.
+    fn has_client_addresses(&self) -> bool {
+        self.width(Column::Client) >= self.with_address
+    }
+
+    /// The width to which client ids are shortened. It is the same in all rows, so that an id has one short form.
+    fn id_width(&self) -> usize {
+        let beside = match self.has_client_addresses() {
+            _ if self.has_only_ids => 0,
+            true => self.widths.address + 1,
+            false => PORT + 1,
+        };
+        self.width(Column::Client).saturating_sub(beside)
+    }
+
+    /// What is shown of the address of a client. Where there isn't room for it beside the id, its port stands for it.
+    fn client_address<'r>(&self, row: &'r Row) -> &'r str {
+        match row.client() {
+            ("", address) => address,
+            _ if self.has_only_ids => "",
+            (_, address) if self.has_client_addresses() => address,
+            (_, address) => address.rfind(':').and_then(|colon| address.get(colon..)).unwrap_or(address),
+        }
+    }
+
+    /// The columns that the address of a client leaves for its id.
+    fn room_for_id(&self, address: &str) -> usize {
+        self.width(Column::Client).saturating_sub(width(address) + usize::from(!address.is_empty()))
     }
 
     /// Width of a column; 0 if it's hidden.
@@ -343,13 +410,13 @@ impl Layout {
         canvas.blanks(1);
     }
 
-    /// Draws the client's id and address. Where there isn't room for both, the port stands for the address.
+    /// Draws the client's id and address.
     fn client(&self, canvas: &mut impl Canvas, row: &Row) {
         let columns = self.widths.get(Column::Client);
         if columns == 0 {
             return;
         }
-        let (id, mut address) = row.client();
+        let (id, address) = row.client();
         if !self.truncates {
             canvas.put(id, Ink::Plain);
             canvas.blanks(columns.saturating_sub(width(id) + width(address)).max(usize::from(!id.is_empty())));
@@ -357,23 +424,17 @@ impl Layout {
             canvas.blanks(1);
             return;
         }
-        if self.has_only_ids {
-            let name = end(if id.is_empty() { address } else { id }, columns);
-            canvas.put(&name, Ink::Plain);
-            canvas.blanks(columns.saturating_sub(width(&name)) + 1);
-            return;
-        }
-        if columns < self.with_address && !id.is_empty() {
-            address = address.rfind(':').and_then(|colon| address.get(colon..)).unwrap_or(address);
-        }
-        let address = end(address, columns);
-        let room = columns - width(&address).min(columns);
-        let id_room = room.saturating_sub(1);
-        let id = if id_room < MIN_CLIENT_ID && width(id) > id_room { "".into() } else { end(id, id_room) };
+        let address = shorten(self.client_address(row), columns);
+        let id = match self.room_for_id(&address) {
+            room if room < MIN_CLIENT_ID && width(id) > room => "".into(),
+            room => shorten(id, room),
+        };
+        let spare = columns.saturating_sub(width(&id) + width(&address));
+        let (between, after) = if self.has_only_ids { (0, spare) } else { (spare, 0) };
         canvas.put(&id, Ink::Plain);
-        canvas.blanks(room - width(&id).min(room));
+        canvas.blanks(between);
         canvas.put(&address, Ink::Plain);
-        canvas.blanks(1);
+        canvas.blanks(after + 1);
     }
 
     /// Draws a text, given with its width, in its column. `excess` is the number of columns that earlier texts took
@@ -388,7 +449,7 @@ impl Layout {
         let (mut text, mut used) = text;
         if used > columns && self.truncates {
             cut = match column {
-                Column::Broker => end(text, columns),
+                Column::Broker => shorten(text, columns),
                 Column::Api => shorten_api(text, columns),
                 _ => start(text, columns),
             };
@@ -405,6 +466,37 @@ impl Layout {
         canvas.put(text, ink);
         // The marks follow the number directly.
         canvas.blanks(after + usize::from(column != Column::Number));
+    }
+}
+
+/// The short forms of the client ids and host names in the rows of a list.
+#[derive(Debug, Clone, Default)]
+pub struct RowNames {
+    clients: ShortNames,
+    brokers: ShortNames,
+}
+
+impl RowNames {
+    /// Adds the names in rows that are about to be drawn.
+    pub fn learn<'r>(&mut self, layout: &Layout, rows: impl Iterator<Item = &'r Row> + Clone) {
+        self.clients.resize(layout.id_width());
+        self.clients.add(rows.clone().map(|row| row.get(Cell::ClientId)));
+        self.brokers.resize(layout.width(Column::Broker));
+        self.brokers.add(rows.map(|row| row.get(Cell::Broker)));
+    }
+
+    /// Replaces the names in a row that don't fit into their columns.
+    pub fn shorten(&self, layout: &Layout, row: &mut Cow<'_, Row>) {
+        let id = row.get(Cell::ClientId);
+        if width(id) > layout.room_for_id(layout.client_address(row)) && layout.id_width() >= MIN_CLIENT_ID {
+            let short = self.clients.get(id).into_owned();
+            row.to_mut().replace(Cell::ClientId, &short);
+        }
+        let broker = row.get(Cell::Broker);
+        if (1..width(broker)).contains(&layout.width(Column::Broker)) {
+            let short = self.brokers.get(broker).into_owned();
+            row.to_mut().replace(Cell::Broker, &short);
+        }
     }
 }
 
@@ -470,18 +562,22 @@ mod tests {
 
     use super::*;
 
-    /// The summary gets its minimum width where other columns can be narrowed.
     #[test]
-    fn visible_columns_depend_on_window_alone() {
-        let mut full = Widths::NARROW;
-        for (column, ..) in Column::ALL {
-            full.grow(column, 47);
-        }
-        let shown = |layout: &Layout| layout.widths.columns.map(|width| width > 0);
-        for window in 42..300 {
-            let [usual, full] = [&Widths::NARROW, &full].map(|widths| Layout::new(Some(window), widths, |_| true));
-            assert_eq!(shown(&usual), shown(&full), "{window}");
-            assert!(window < 100 || usual.total() + MIN_SUMMARY <= window, "{window} {usual:?}");
+    fn addresses_are_never_narrowed() {
+        for address in [13, 21, 47] {
+            let mut widths = Widths { address, broker_address: address, ..Widths::NARROW };
+            widths.grow(Column::Client, address + 30);
+            widths.grow(Column::Broker, address);
+            for window in 42..300 {
+                let layout = Layout::new(Some(window), &widths, |_| true);
+                let broker = layout.width(Column::Broker);
+                assert!(broker == address || broker == 0 && window < 160, "{window} {layout:?}");
+                assert!(broker == 0 || layout.total() + MIN_SUMMARY_BESIDE_BROKER <= window, "{window} {layout:?}");
+                assert!(
+                    !layout.has_client_addresses() || layout.width(Column::Client) >= address,
+                    "{window} {layout:?}"
+                );
+            }
         }
     }
 

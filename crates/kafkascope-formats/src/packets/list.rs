@@ -3,12 +3,13 @@
 use std::collections::HashSet;
 use std::fmt::Write;
 
-use kafkascope_base::table::{columns, truncate};
+use kafkascope_base::table::columns;
 use kafkascope_base::time::Time;
 use kafkascope_index::packets::PacketRow;
 
 use crate::colors::Colors;
 use crate::format::FormatOptions;
+use crate::shorten::cut_end;
 
 /// Output formats of `packets`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
@@ -90,7 +91,7 @@ impl<'o, 'p> PacketList<'o, 'p> {
             if let Some(width) = self.options.width {
                 let room = width.saturating_sub(line.len() + columns(&notes) + usize::from(!notes.is_empty()));
                 let fits = room >= MIN_CONTENTS || columns(&contents) <= room;
-                contents = if fits { truncate(&contents, room) } else { String::new() };
+                contents = if fits { cut_end(&contents, room).into_owned() } else { String::new() };
             }
             if !notes.is_empty() {
                 line.extend([colors.with("33", notes).as_str(), " "]);

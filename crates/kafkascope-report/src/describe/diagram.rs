@@ -3,11 +3,11 @@
 use askama::Template;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::amount;
+use kafkascope_formats::shorten::ShortNames;
 use kafkascope_models::description::Flow;
 use kafkascope_models::model::without_number;
 use kafkascope_models::observation::Instance;
 
-use super::names::shorten;
 use super::table::rate_text;
 use super::topics::State;
 use super::{Facts, Ordered, listed};
@@ -83,9 +83,11 @@ impl Diagram {
             .fold(f64::MIN_POSITIVE, f64::max);
         let mut diagram = Self { height: TOP + rows * ROW + 4, nodes: Vec::new(), edges: Vec::new(), note: None };
         let first: Vec<&str> = bundles.iter().filter_map(|it| Some(&**it.topics.first()?)).collect();
+        let more = |count: usize| if count > 1 { format!(" +{}", count - 1) } else { String::new() };
+        let reserved = bundles.iter().map(|bundle| more(bundle.topics.len()).len()).max().unwrap_or(0);
+        let topics = ShortNames::new(MAX_LABEL - reserved, first.iter().copied());
         for (row, (bundle, name)) in bundles.iter().zip(&first).enumerate() {
-            let more = if let count @ 2.. = bundle.topics.len() { format!(" +{}", count - 1) } else { String::new() };
-            let label = format!("{}{more}", shorten(name, &first, MAX_LABEL - more.len()));
+            let label = format!("{}{}", topics.get(name), more(bundle.topics.len()));
             let (title, middle) = (listed(bundle.topics.iter().cloned(), 20), y(row, bundles.len()));
             diagram.nodes.push(Node { x: COLUMNS[1], y: middle, label, title, is_marked: bundle.is_marked });
             for ((links, ends), is_producer) in bundle.sides.iter().zip(&sides).zip([true, false]) {
@@ -110,9 +112,9 @@ impl Diagram {
             }
         }
         for (ends, x) in sides.iter().zip([COLUMNS[0], COLUMNS[2]]) {
-            let names: Vec<&str> = ends.keys().map(String::as_str).collect();
+            let names = ShortNames::new(MAX_LABEL, ends.keys().map(String::as_str));
             for (row, (name, is_marked)) in ends.iter().enumerate() {
-                let label = shorten(name, &names, MAX_LABEL).into_owned();
+                let label = names.get(name).into_owned();
                 diagram.nodes.push(Node {
                     x,
                     y: y(row, ends.len()),

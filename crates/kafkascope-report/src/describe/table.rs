@@ -3,8 +3,8 @@
 use kafkascope_base::table::{Align, Table as Aligned, columns, wrap};
 use kafkascope_base::units::{self, brief};
 use kafkascope_formats::escape;
+use kafkascope_formats::shorten::ShortNames;
 
-use super::names::shorten;
 use super::{Ordered, Scope, number, size};
 
 /// Texts are escaped for terminals.
@@ -187,10 +187,10 @@ impl Table {
     }
 
     fn column(&self, at: usize, limit: usize) -> Vec<String> {
-        let names: Vec<&str> = self.rows.iter().filter_map(|row| Some(&*row.cells.get(at)?.name)).collect();
+        let names = ShortNames::new(limit, self.rows.iter().filter_map(|row| Some(&*row.cells.get(at)?.name)));
         let text = |row: &Row| {
             let cell = row.cells.get(at).filter(|_| at >= row.repeated)?;
-            Some(format!("{}{}{}", cell.before, shorten(&cell.name, &names, limit), cell.after))
+            Some(format!("{}{}{}", cell.before, names.get(&cell.name), cell.after))
         };
         self.rows.iter().map(|row| text(row).unwrap_or_default()).collect()
     }

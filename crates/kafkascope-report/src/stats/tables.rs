@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
-use kafkascope_formats::sheet::text as shown;
+use kafkascope_formats::sheet::texts;
 use kafkascope_models::description::percent;
 use kafkascope_models::model::Models;
 use kafkascope_models::stats::{
@@ -239,9 +239,12 @@ impl Tables<'_, '_> {
         let share = |name: &str, traffic: Traffic| format!("{name} {} %", percent(traffic.bytes, total.bytes));
         let mut largest: Vec<_> = clients.rows().collect();
         largest.cold_sort_by_key(|(_, client)| Reverse(client.traffic.bytes));
-        let [first, second] = largest.first_chunk()?.map(|(id, it)| share(&shown(&self.client_id(id), 24), it.traffic));
+        let two = largest.first_chunk::<2>()?;
+        let names = texts(two.map(|(id, _)| self.client_id(id)).iter(), 24);
+        let shares: Vec<String> =
+            names.iter().zip(two).map(|(name, (_, client))| share(name, client.traffic)).collect();
         let (api, stats) = apis.rows().min_by_key(|(_, api)| Reverse(api.traffic.bytes))?;
-        Some(format!("Clients with the most bytes: {first}, {second}; API: {}", share(api, stats.traffic)))
+        Some(format!("Clients with the most bytes: {}; API: {}", shares.join(", "), share(api, stats.traffic)))
     }
 
     fn client_ids(self, clients: &Links) -> Cell {
@@ -273,7 +276,8 @@ impl Tables<'_, '_> {
     pub(super) fn refused_clients(self) -> String {
         const SHOWN: usize = 5;
         let clients = self.statistics.clients.rows().filter(|(_, client)| !self.refused(client).is_empty());
-        let mut names: Vec<String> = clients.map(|(name, _)| shown(&self.client_id(name), 30)).collect();
+        let ids: Vec<Cell> = clients.map(|(name, _)| self.client_id(name)).collect();
+        let mut names = texts(ids.iter(), 30);
         let more = names.len().saturating_sub(SHOWN);
         names.truncate(SHOWN);
         if more > 0 {

@@ -42,8 +42,8 @@ const WITH_IDS: usize = 72;
 const WITH_ADDRESSES: usize = 92;
 /// Width of client ids without addresses.
 const ID_WIDTH: usize = 14;
-/// Width of a column that the window has no room for, but that the list is sorted by.
-const MAX_ADDED: usize = 17;
+/// Width of a column that the window has no room for, but that the list is sorted by: an IPv4 address and its port.
+const MAX_ADDED: usize = 21;
 
 impl Columns {
     pub(crate) fn new(shown: Vec<Column>) -> Self {
@@ -57,6 +57,9 @@ impl Columns {
                 Column::Time if are_pairs => 92,
                 Column::Time => 56,
                 Column::Client | Column::Broker => WITH_ADDRESSES,
+                Column::Latency => 96,
+                Column::Size => 116,
+                Column::Correlation => 140,
                 _ => 0,
             };
             // Two summaries need more room.

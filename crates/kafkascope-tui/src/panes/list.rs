@@ -8,7 +8,8 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_formats::exchanges::describe_halves;
 use kafkascope_formats::list::TimeFormat;
-use kafkascope_formats::list::layout::{Canvas, Column, Ink, Layout, Widths, arrow, draw_summary};
+use kafkascope_formats::list::layout::{Canvas, Column, Ink, Layout, RowNames, Widths, arrow, draw_summary};
+use kafkascope_formats::shorten::cut_end;
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::regions::Region;
@@ -45,6 +46,7 @@ pub(crate) struct ListPane {
     /// The other message of the selected exchange.
     pub(crate) counterpart: Option<u64>,
     widths: Widths,
+    names: RowNames,
     pub(crate) columns: Columns,
     pub(crate) fields: Fields,
     pub(crate) time: TimeFormat,
@@ -68,6 +70,7 @@ impl ListPane {
             summaries: HashMap::new(),
             counterpart: None,
             widths: Widths::NARROW,
+            names: RowNames::default(),
             columns: Columns::new(columns),
             fields: Fields::default(),
             time,
@@ -207,6 +210,10 @@ impl ListPane {
             buffer.set_string(area.x, area.y, FOCUS_MARK, heading);
         }
         self.scroll.reveal_cursor(self.len(), area.height.saturating_sub(1).into());
+        let visible = (self.scroll.top..).take(area.height.into()).filter_map(|at| self.row(at));
+        let visible: Vec<u64> = visible.map(|row| row.first).collect();
+        self.names.learn(&layout, visible.iter().filter_map(|number| self.rows.get(number)));
+        self.fields.learn(&fields, &visible);
         let row_before = |row: u64| self.rows.get(&self.row(row.checked_sub(1)?)?.first);
         let mut previous = row_before(self.scroll.top).and_then(|row| row.time);
         for (y, at) in (area.y + 1..area.bottom()).zip(self.scroll.top..) {
@@ -228,7 +235,9 @@ impl ListPane {
                         .min(),
                 );
                 let marks = format!("{marks:mark_width$}");
-                let row = &with_sort_key(row, response, options);
+                let mut row = with_sort_key(row, response, options);
+                self.names.shorten(&layout, &mut row);
+                let row = &*row;
                 let draw_fields = |canvas: &mut PenCanvas<'_>| self.fields.draw(canvas, &fields, number, response);
                 if self.exchanges.is_some() {
                     let response = response.and_then(|response| self.rows.get(&response));
@@ -389,7 +398,12 @@ impl Canvas for PenCanvas<'_> {
             Ink::Error => self.theme.error(),
             Ink::Warning => self.theme.warning(),
         };
-        self.pen.put(text, style);
+        let shown = cut_end(text, self.room());
+        self.pen.put(&shown, style);
+        if shown != text {
+            // Nothing follows a truncated text, even if it has left some room.
+            self.pen.skip(self.pen.room());
+        }
     }
 
     fn room(&self) -> usize {

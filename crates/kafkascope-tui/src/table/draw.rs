@@ -4,10 +4,12 @@ use std::ops::Range;
 
 use kafkascope_base::table::{Align, wrap};
 use kafkascope_base::width::{start, width};
+use kafkascope_formats::shorten::cut_end;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
 
+use super::names::Place;
 use super::sheet::{Line, Row};
 use super::{Table, fit};
 use crate::draw::text::Pen;
@@ -156,10 +158,12 @@ impl Table {
                 let (rest, window) = (parts.collect::<Vec<_>>().join(" "), usize::from(self.area.width));
                 let indent = x.min(window.saturating_sub(width(&rest)).max(window / 3));
                 below.extend(wrap(&rest, window, indent).into_iter().map(|text| vec![(text, cell.style)]));
-            } else if is_last {
-                line.push((start(&cell.text, room).into_owned(), cell.style));
+            } else if is_last && number > 0 && number + 1 == columns.len() {
+                // The last column has sentences and values, whose beginnings say most.
+                line.push((cut_end(&cell.text, room).into_owned(), cell.style));
             } else {
-                line.push((padded(&fit::shortened(&cell.text, room), room, column.align), cell.style));
+                let name = self.short_name(&cell.text, Place { section, column: number }, room);
+                line.push((if is_last { name } else { padded(&name, room, column.align) }, cell.style));
             }
             x += room + fit::GAP;
         }

@@ -1,9 +1,7 @@
 //! Which columns fit into a window, and how wide they are.
 
-use std::borrow::Cow;
-
 use kafkascope_base::table::Align;
-use kafkascope_base::width::{end, start, width};
+use kafkascope_base::width::width;
 
 use super::sheet::Column;
 
@@ -16,14 +14,17 @@ pub(super) fn columns(columns: &[Column], room: usize, sorted: Option<usize>) ->
         number: usize,
         priority: u8,
         min: usize,
+        address: usize,
         width: usize,
     }
     let shown = columns.iter().enumerate().filter(|(_, column)| column.width > 0).map(|(number, column)| {
         let is_sorted = sorted == Some(number);
         let title = if column.heading.is_empty() { width(&column.title) + 2 * usize::from(is_sorted) } else { 0 };
         let width = column.width.max(title);
-        let min = if column.align == Align::Right { width } else { width.min(column.min_width.max(title)) };
-        Shown { number, priority: if is_sorted { 0 } else { column.priority }, min, width }
+        let address = column.address_width;
+        let min =
+            if column.align == Align::Right { width } else { width.min(column.min_width.max(title).max(address)) };
+        Shown { number, priority: if is_sorted { 0 } else { column.priority }, min, address, width }
     });
     let mut shown: Vec<Shown> = shown.collect();
     let total = |shown: &[Shown], of: fn(&Shown) -> usize| shown.iter().map(|it| of(it) + GAP).sum::<usize>();
@@ -33,22 +34,14 @@ pub(super) fn columns(columns: &[Column], room: usize, sorted: Option<usize>) ->
         shown.remove(at);
     }
     for _ in room + GAP..total(&shown, |it| it.width) {
-        // If even the minimums don't fit, the widest column gives way.
-        if let Some(widest) = shown.iter_mut().max_by_key(|it| (it.width.saturating_sub(it.min), it.width)) {
+        // If even the minimums don't fit, the widest column gives way. Addresses are the last to do so.
+        let spare =
+            |column: &Shown| (column.width.saturating_sub(column.min), column.width.saturating_sub(column.address));
+        if let Some(widest) = shown.iter_mut().max_by_key(|column| (spare(column), column.width)) {
             widest.width = widest.width.saturating_sub(1).max(1);
         }
     }
     shown.into_iter().map(|it| (it.number, it.width)).collect()
-}
-
-/// Leaves out the middle of a name. Names of one kind often differ only at their ends, as addresses do.
-pub(super) fn shortened(text: &str, columns: usize) -> Cow<'_, str> {
-    if width(text) <= columns || columns < 8 {
-        return start(text, columns);
-    }
-    let tail = end(text, columns * 2 / 5 + 1);
-    let tail = tail.strip_prefix('…').unwrap_or(&tail);
-    format!("{}{tail}", start(text, columns - width(tail))).into()
 }
 
 #[cfg(test)]
@@ -68,8 +61,9 @@ mod tests {
     }
 
     #[test]
-    fn names_keep_both_ends() {
-        assert_eq!(shortened("consumer-checkout-17", 12), "consume…t-17");
-        assert_eq!(shortened("orders", 12), "orders");
+    fn addresses_keep_their_width() {
+        let name = Column { width: 30, ..Column::new("Name", Align::Left, 0) };
+        let address = Column { width: 21, address_width: 21, ..Column::new("Address", Align::Left, 0) };
+        assert_eq!(columns(&[name, address], 33, None), [(0, 10), (1, 21)]);
     }
 }

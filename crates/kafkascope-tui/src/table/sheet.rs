@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use kafkascope_base::table::Align;
 use kafkascope_base::width::width;
+use kafkascope_formats::shorten::is_address;
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::DecodeOptions;
 use ratatui::style::Style;
@@ -67,6 +68,8 @@ pub(crate) struct Column {
     pub(crate) width: usize,
     /// Texts aren't shortened further than this.
     pub(crate) min_width: usize,
+    /// The width of the widest address that one of its cells starts with, including a `…` after it.
+    pub(crate) address_width: usize,
     /// A long text continues in the next lines. Only for the last column.
     pub(crate) wraps: bool,
 }
@@ -181,6 +184,7 @@ impl Section {
         if row.cells.len() == self.columns.len() {
             for (column, cell) in self.columns.iter_mut().zip(&row.cells).filter(|(it, _)| it.width < MAX_WIDTH) {
                 column.width = column.width.max(cell.width().min(MAX_WIDTH));
+                column.address_width = column.address_width.max(cell.address_width());
             }
         }
     }
@@ -193,7 +197,16 @@ impl Section {
 
 impl Column {
     pub(crate) fn new(title: impl Into<String>, align: Align, priority: u8) -> Self {
-        Self { title: title.into(), heading: Vec::new(), align, priority, width: 0, min_width: MIN_TEXT, wraps: false }
+        Self {
+            title: title.into(),
+            heading: Vec::new(),
+            align,
+            priority,
+            width: 0,
+            min_width: MIN_TEXT,
+            address_width: 0,
+            wraps: false,
+        }
     }
 
     /// The last column, which is shown in full.
@@ -230,6 +243,11 @@ impl Cell {
 
     pub(crate) fn styled(self, style: Style) -> Self {
         Self { style, ..self }
+    }
+
+    fn address_width(&self) -> usize {
+        let first = self.text.split([',', ' ']).next().unwrap_or_default();
+        if self.drawing.is_empty() && is_address(first) { self.text.len().min(first.len() + 1) } else { 0 }
     }
 
     fn width(&self) -> usize {

@@ -14,8 +14,10 @@ use crate::table::sheet::{Cell, Column, Line, Row, Sheet};
 /// Rows of a table at most, and before the rest is folded.
 pub(super) const MAX_ROWS: usize = 5000;
 pub(super) const FIRST_ROWS: usize = 8;
-/// Width of a name or a list of names at most.
+/// Width of a list of names at most.
 const MAX_CELL: usize = 100;
+/// The name that a row is about isn't shortened further than this. Less important columns are hidden instead.
+const MIN_SUBJECT: usize = 24;
 
 /// The columns and the first rows of a table of `stats`. Columns without a priority are hidden.
 pub(super) fn of_stats(
@@ -28,13 +30,16 @@ pub(super) fn of_stats(
     let columns = table.columns.iter().enumerate().map(|(at, column)| {
         let align = if at == 0 || cells(at).any(is_text) { Align::Left } else { Align::Right };
         let priority = priority(at).filter(|_| at == 0 || cells(at).any(|cell| !cell.is_empty()));
-        (Column::new(column.title.as_ref(), align, priority.unwrap_or(0)), priority.is_some())
+        let column = Column::new(column.title.as_ref(), align, priority.unwrap_or(0));
+        (if at == 0 { column.at_least(MIN_SUBJECT) } else { column }, priority.is_some())
     });
     let (columns, shown): (Vec<Column>, Vec<bool>) = columns.unzip();
     let cell = |(cell, is_shown): (&sheet::Cell, &bool)| {
         // A column without a width is hidden, but still copied and saved.
         let drawing = if *is_shown { Line::new() } else { vec![(String::new(), Style::new())] };
-        Cell { order: order(cell), drawing, ..text(cell, MAX_CELL).into() }
+        // The table shortens names when it knows their column.
+        let room = if matches!(cell, sheet::Cell::Text(_)) { usize::MAX } else { MAX_CELL };
+        Cell { order: order(cell), drawing, ..text(cell, room).into() }
     };
     let rows = rows().zip(0..).map(|(row, at)| Row::new(row.iter().zip(&shown).map(cell).collect(), target(at)));
     (columns, rows.collect())

@@ -1,10 +1,9 @@
 //! Draws messages as arrows between clients and brokers.
 
-use std::borrow::Cow;
-
 use kafkascope_base::table::Align;
 use kafkascope_base::units::{self, counted};
-use kafkascope_base::width::{end, start, width};
+use kafkascope_base::width::width;
+use kafkascope_formats::shorten::ShortNames;
 use kafkascope_models::model::{Cause, GroupProtocol};
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_query::row::Cell as Field;
@@ -127,32 +126,34 @@ fn describe(arrows: &[Arrow], fold: &Fold<'_>) -> String {
     text
 }
 
-/// Most names differ at the end. Those of Kafka Streams have their process id at the start.
-fn short_name<'n>(lanes: &[Lane], name: &'n str, columns: usize) -> Cow<'n, str> {
-    let is_unique = |cut: fn(&str, usize) -> Cow<'_, str>| {
-        lanes.iter().all(|Lane { name: other, .. }| other == name || cut(other, columns) != cut(name, columns))
-    };
-    if !is_unique(end) && is_unique(start) { start(name, columns) } else { end(name, columns) }
-}
-
 /// The names of the first `shown` lanes, and their ports.
-fn lane_names(lanes: &[Lane], shown: usize, column: usize) -> [String; 2] {
-    let mut rows = [String::new(), String::new()];
+fn lane_names(lanes: &[Lane], shown: usize, column: usize) -> Vec<String> {
+    let names = ShortNames::new(column - 1, lanes.iter().take(shown).map(|lane| &*lane.name));
+    let mut heading = Vec::new();
     for (at, Lane { name, port }) in lanes.iter().take(shown).enumerate() {
         let port = port.map(|port| format!(":{port}")).unwrap_or_default();
         let both = format!("{name}{port}");
         // The last name has the rest of the line.
-        let texts = if at + 1 == shown || width(&both) < column {
-            [both.into(), "".into()]
+        if at + 1 == shown || width(&both) < column {
+            place(&mut heading, at * column, &both);
         } else {
-            [short_name(lanes, name, column - 1), start(&port, column - 1)]
-        };
-        for (line, text) in rows.iter_mut().zip(texts) {
-            line.push_str(&text);
-            line.push_str(&" ".repeat(column.saturating_sub(width(&text))));
+            place(&mut heading, at * column, &names.get(name));
+            place(&mut heading, at * column, &port);
         }
     }
-    rows
+    heading
+}
+
+/// Writes a text into the first line that is free from `x` on. Addresses aren't shortened, so they can reach into the
+/// next lanes.
+fn place(lines: &mut Vec<String>, x: usize, text: &str) {
+    if text.is_empty() {
+        return;
+    }
+    match lines.iter_mut().find(|line| width(line) < x) {
+        Some(line) => line.extend([&" ".repeat(x - width(line)), text]),
+        None => lines.push(" ".repeat(x) + text),
+    }
 }
 
 /// The time since the first packet, and since the previous arrow.
