@@ -14,6 +14,7 @@ mod export;
 mod filter;
 mod folders;
 mod habits;
+mod help;
 mod input;
 mod layout;
 mod live;
@@ -30,6 +31,7 @@ mod show;
 mod slice;
 mod stats;
 mod summary;
+mod tips;
 mod topics;
 mod values;
 
@@ -39,7 +41,6 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use args::{Command, Common, RecordsArgs};
-use clap::error::{ContextKind, ContextValue, ErrorKind};
 use common::End;
 use kafkascope_formats::list::fields;
 use kafkascope_formats::records;
@@ -52,7 +53,7 @@ pub fn main() -> ExitCode {
         Ok((command, mut common)) => {
             common::exit(run(&command, &mut common).map_err(|error| input::with_advice(error, &common)))
         }
-        Err(error) => usage(error),
+        Err(error) => usage(&error),
     })
 }
 
@@ -109,13 +110,7 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
 }
 
 /// Prints a usage error, or the help that was asked for. Returns the exit code.
-fn usage(mut error: clap::Error) -> u8 {
-    let is_of_show = matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(argument))
-        if argument.starts_with("-m") || argument.starts_with("--message"));
-    if error.kind() == ErrorKind::UnknownArgument && is_of_show {
-        let hint = "'-m N' needs a command: kafkascope show -m N FILE";
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
-    }
+fn usage(error: &clap::Error) -> u8 {
     if !error.use_stderr() {
         let printed = error.print().and_then(|()| io::stdout().flush());
         return common::exit(printed.map(|()| End::Done).context("cannot write the help"));

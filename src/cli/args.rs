@@ -1,5 +1,6 @@
 //! Command line arguments. Doc comments are the texts of `--help`; `-h` shows their first paragraph.
 
+mod export;
 mod live;
 mod proxy;
 mod schema;
@@ -10,16 +11,16 @@ use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
+pub(crate) use export::{ExportArgs, ExportFormat};
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_findings::Severity;
+use kafkascope_formats::exchanges;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::list::{self, TimeFormat};
 use kafkascope_formats::records::RecordsFormat;
-use kafkascope_formats::tables::{Table, TableFormat};
-use kafkascope_formats::{EXPORT_FORMATS, exchanges};
 use kafkascope_os::files::{Readers, Replace};
 use kafkascope_pipeline::Numbers;
 use kafkascope_query::zone::Zone;
@@ -64,14 +65,15 @@ pub(super) struct Arguments {
 
 pub(super) const USAGE: &str = "kafkascope [OPTIONS] <FILE>...\n       kafkascope <COMMAND> [OPTIONS] ...";
 
-const EXAMPLES: &str = "Without a command, the options of `open` and `list` apply.
+pub(super) const EXAMPLES: &str = "Without a command, the options of `open` and `list` apply.
 
 Examples:
+  kafkascope live eth0                     browse live traffic
   kafkascope shop.pcapng                   browse a capture
+  kafkascope explain -r dump.txt           decode bytes from a log or a test
+  kafkascope export shop.pcapng | jq .api  process messages as JSON
   kafkascope list shop.pcapng              print one line per message
   kafkascope show -m 5 shop.pcapng         print message 5 as a tree
-  kafkascope export shop.pcapng | jq .api  process messages as JSON
-  kafkascope live eth0                     browse live traffic
   kafkascope layout Metadata               look up a message type";
 
 /// Options that are accepted by all commands.
@@ -127,6 +129,9 @@ pub(crate) struct Common {
     /// What it may replace.
     #[arg(skip)]
     pub(crate) replace: Replace,
+    /// The command line names the format `json`, which this command only has as lines.
+    #[arg(skip)]
+    pub(crate) has_asked_for_json: bool,
 }
 
 /// Options for reading captures.
@@ -136,15 +141,15 @@ pub(crate) struct CaptureOptions {
     #[arg(short, long, value_name = "COUNT", allow_negative_numbers = true,
           value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) count: Option<u64>,
-    /// Only messages that match FILTER: 'topic=orders error'
+    /// Only messages that match FILTER: topic=orders
     ///
     /// For example, `kafkascope list -f 'api=Produce latency>100ms'` lists slow writes. Responses also match conditions
     /// on their requests, such as the topic. `-f help` lists all fields.
     #[arg(short, long, short_alias = 'Y', value_name = "FILTER", allow_hyphen_values = true)]
     pub(crate) filter: Option<String>,
-    /// Only messages at or after TIME: 18:49:31, 2026-11-29T18:49:31Z, +5s
+    /// Only messages at or after TIME: 18:49:31, +5s
     ///
-    /// Also as in Kafka's logs, and in seconds or milliseconds since 1970. `+5s` counts from the first packet.
+    /// Also as 2026-11-29T18:49:31Z, as in Kafka's logs, and in seconds or milliseconds since 1970. `+5s` counts from the first packet.
     #[arg(long, value_name = "TIME")]
     pub(crate) from: Option<String>,
     /// Only messages before TIME
@@ -263,13 +268,13 @@ pub(crate) enum Command {
     Open(Files),
     /// Capture from a network interface; without one, list interfaces
     Live(LiveArgs),
-    /// See your own client's traffic through a local proxy, also with TLS
+    /// See your client's traffic through a local proxy, also with TLS
     Proxy(ProxyArgs),
     /// Print one line per message (default when output is piped)
     List(ListArgs),
     /// Print messages or packets as annotated trees
     Show(ShowArgs),
-    /// Print one line per packet, with sequence numbers and retransmissions
+    /// Print one line per packet, with TCP details and retransmissions
     Packets(super::packets::PacketsArgs),
     /// Print one line per produced or fetched record
     Records(RecordsArgs),
@@ -289,7 +294,7 @@ pub(crate) enum Command {
     Explain(ExplainArgs),
     /// Show the byte layout of a message type
     Layout(LayoutArgs),
-    /// Look up and compare message schemas and error codes; save a schema registry
+    /// Look up and compare schemas and error codes; save a registry
     #[command(subcommand)]
     Schema(SchemaCommand),
     /// Print a completion script for a shell
@@ -299,6 +304,8 @@ pub(crate) enum Command {
         shell: Shell,
     },
     /// Print the manual page
+    ///
+    /// A terminal gets text. Files and pipes get roff, for `man -l -`.
     #[command(after_help = MAN_EXAMPLES)]
     Man(ManArgs),
 }
@@ -341,7 +348,9 @@ pub(crate) struct ListArgs {
     /// Print one line per request and response
     #[arg(long)]
     pub(crate) exchanges: bool,
-    /// Print one line per change: leaders, brokers, topics, errors
+    /// Print one line per change, such as a new leader
+    ///
+    /// Changes are those of leaders, brokers, topics and errors.
     #[arg(long, conflicts_with = "exchanges")]
     pub(crate) events: bool,
     /// Print these fields of each message: time,api,topic,records.key
@@ -443,65 +452,6 @@ pub(crate) struct SelectionArgs {
     /// Numbers are those of `list`. `5-` selects all messages from 5 on.
     #[arg(short, long, value_name = "N", allow_hyphen_values = true, value_delimiter = ',')]
     pub(crate) message: Vec<Numbers>,
-}
-
-/// Arguments of `export`.
-#[derive(Debug, Args)]
-pub(crate) struct ExportArgs {
-    #[command(flatten)]
-    pub(super) files: Files,
-    #[command(flatten)]
-    pub(crate) selection: SelectionArgs,
-    /// Output format: ndjson, tree, csv or parquet
-    ///
-    /// ndjson is one line of JSON per message, structured like Kafka's own JSON, and the default. tree has nested nodes
-    /// with byte ranges instead. csv and parquet are tables, by default of messages.
-    #[arg(long, value_name = "FORMAT", value_parser = export_format(), default_value = "ndjson",
-          hide_default_value = true, hide_possible_values = true)]
-    pub(crate) format: ExportFormat,
-    /// Write a table: messages, exchanges, batches or records
-    ///
-    /// For databases and spreadsheets: the columns are the same for every capture.
-    #[arg(long, value_name = "TABLE", hide_possible_values = true)]
-    pub(crate) table: Option<Table>,
-    /// Add columns to the table: body.timeoutMs,mechanism
-    ///
-    /// A column is named by the path of a field in the JSON output. In the table of exchanges, the path starts with
-    /// `request` or `response`.
-    #[arg(long, value_name = "PATH", value_delimiter = ',')]
-    pub(crate) columns: Vec<String>,
-}
-
-/// An output format of `export`.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum ExportFormat {
-    Messages(&'static Format),
-    /// Only for tables.
-    Table(TableFormat),
-}
-
-fn export_format() -> impl TypedValueParser<Value = ExportFormat> {
-    let tables = TableFormat::value_variants().iter().filter(|format| **format != TableFormat::Ndjson);
-    // Named also if it isn't there, to say why.
-    let parquet = (!cfg!(feature = "parquet")).then(|| PossibleValue::new("parquet").hide(true));
-    let names = message_formats().chain(tables.filter_map(ValueEnum::to_possible_value)).chain(parquet);
-    PossibleValuesParser::new(names).try_map(|name| {
-        let format = find_format(&name).map(ExportFormat::Messages);
-        let table = || TableFormat::from_str(&name, false).map(ExportFormat::Table);
-        format.map_or_else(table, Ok).map_err(|_| "this build doesn't include Parquet; use csv or ndjson")
-    })
-}
-
-fn message_format() -> impl TypedValueParser<Value = &'static Format> {
-    PossibleValuesParser::new(message_formats()).try_map(|name| find_format(&name).ok_or("unknown format"))
-}
-
-fn message_formats() -> impl Iterator<Item = PossibleValue> {
-    EXPORT_FORMATS.iter().map(|format| PossibleValue::new(format.name).help(format.about))
-}
-
-fn find_format(name: &str) -> Option<&'static Format> {
-    EXPORT_FORMATS.iter().find(|format| format.name == name).copied()
 }
 
 /// Arguments of `records`.
@@ -642,20 +592,21 @@ const SLICE_EXAMPLES: &str = "Examples:
 
 /// Arguments of `explain`.
 #[derive(Debug, Args)]
+#[command(after_help = EXPLAIN_EXAMPLES)]
 pub(crate) struct ExplainArgs {
-    /// Bytes in any notation [default: read from standard input]
+    /// Bytes in any notation [default: standard input]
     #[arg(value_name = "BYTES", allow_negative_numbers = true)]
     pub(crate) bytes: Vec<String>,
     /// Read the bytes from FILE
     #[arg(short, long, value_name = "FILE", conflicts_with = "bytes")]
     pub(crate) read: Option<PathBuf>,
-    /// Decode the bytes as a response of this API, in version N
+    /// Decode a response of this API, in version N
     #[arg(long, value_name = "API[:N]")]
     pub(crate) response_of: Option<String>,
-    /// Decode the bytes as a request, even if they don't look like one
+    /// Decode a request, even if it looks like none
     #[arg(long, conflicts_with = "response_of")]
     pub(crate) request: bool,
-    /// Decode the bytes as a payload, such as `record-batch`
+    /// Decode a payload, such as `record-batch`
     ///
     /// NAME is that of a schema (`OffsetCommitValue`), `record-batch` for one or more batches, such as a log segment,
     /// or a family of schemas: `kraft-record`, `remote-log-record`, `offsets-key`, `txn-key`, `share-key`,
@@ -671,12 +622,16 @@ pub(crate) struct ExplainArgs {
     pub(crate) format: ExplainFormat,
 }
 
+const EXPLAIN_EXAMPLES: &str = "Examples:
+  kafkascope explain 0000000b 0012 0000 00000007 0001 63  print their tree
+  kafkascope explain --open -r dump.txt                   browse a hex dump";
+
 /// Output formats of `explain`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ExplainFormat {
     /// Annotated tree
     Text,
-    /// The same JSON as `export`
+    /// One line of JSON per message, as from `export`
     Json,
     /// JSON of nested nodes with byte ranges
     Tree,

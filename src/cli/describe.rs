@@ -47,7 +47,7 @@ impl ScopeArgs {
 }
 
 const EXAMPLES: &str = "Examples:
-  kafkascope describe shop.pcap                      brokers and topics, and where records stop flowing
+  kafkascope describe shop.pcap                      where do records stop?
   kafkascope describe shop.pcap --client 'billing*'  settings, time, records and events of clients
   kafkascope describe shop.pcap --topic orders       rates, lag, codec and sizes of each partition";
 

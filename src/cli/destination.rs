@@ -4,10 +4,13 @@ use std::path::Path;
 
 use anyhow::bail;
 use clap::ValueEnum;
+use kafkascope_formats::packets::list::PacketsFormat;
+use kafkascope_formats::records::RecordsFormat;
 use kafkascope_os::files::{Readers, Replace};
+use kafkascope_pipeline::Numbers;
 
-use super::args::{Command, Common, ExportFormat, SchemaCommand, SessionArgs};
-use super::common;
+use super::args::{Command, Common, ExportFormat, SchemaCommand, SessionArgs, ShowFormat};
+use super::{common, export};
 
 /// A kind of file that its extension announces.
 struct Kind {
@@ -71,15 +74,71 @@ pub(super) fn prepare(command: &Command, common: &mut Common) -> anyhow::Result<
     if matches!(command, Command::Open(_)) && common.output.is_some() {
         common::note("`open` writes nothing to -o; use `list`, `export` or `slice`", common);
     }
-    let (Some(path), Some(formats)) = (common::file(common), Formats::of(command)) else { return Ok(()) };
+    note_lines_of_json(command, common);
+    let (Some(path), Some(formats)) = (common::file(common), Formats::of(command, common)) else { return Ok(()) };
     common::check_output(common)?;
     let mismatch = formats.mismatch(path);
     if let Err(refusal) = common.replace.check(path) {
         let hint = mismatch.map(|text| format!("\nhint: it would get {text}")).unwrap_or_default();
         bail!("{refusal}{hint}");
     }
-    note(path, mismatch, common);
+    match mismatch {
+        // The command line names no format but that of the file, so this is more than a remark.
+        Some(text) if implies_json(command) && formats.other_format(&content_extension(path)).is_some() => {
+            common::log(&format!("{} gets {text}", path.display()));
+        }
+        mismatch => note(path, mismatch, common),
+    }
     Ok(())
+}
+
+/// Whether a command may write JSON although no `--format` says so.
+fn implies_json(command: &Command) -> bool {
+    match command {
+        Command::Export(export) => export.format.is_none(),
+        Command::Live(live) => live.session.export.is_some(),
+        Command::Proxy(proxy) => proxy.session.export.is_some(),
+        Command::Schema(SchemaCommand::Fetch(_)) => true,
+        _ => false,
+    }
+}
+
+/// Says so if the user has reason to expect one JSON document, but gets lines.
+fn note_lines_of_json(command: &Command, common: &Common) {
+    let Some(lines) = lines_of_json(command, common) else { return };
+    let extension = common::file(common).map(content_extension).unwrap_or_default();
+    let names_format = common.has_asked_for_json || matches!(command, Command::Show(_));
+    match &*extension {
+        "ndjson" | "jsonl" => {}
+        // Both the option and the file say JSON, and programs that read one document will refuse it.
+        "json" if names_format => common::log(&format!("writing {lines}")),
+        _ if extension == "json" || names_format => common::note(&format!("writing {lines}"), common),
+        _ => {}
+    }
+}
+
+/// What the lines are and how to get one document instead, if the command writes lines of JSON.
+fn lines_of_json(command: &Command, common: &Common) -> Option<String> {
+    const WITH_JQ: &str = "pass them to `jq -s`";
+    let (item, remedy) = match command {
+        Command::Export(export) if !export.pretty => match export::format(export, common).ok()? {
+            ExportFormat::Table(_) => return None,
+            ExportFormat::Messages(_) if export.table.is_some() => ("row", "use `kafkascope export --pretty`"),
+            ExportFormat::Messages(_) => ("message", "use `kafkascope export --pretty`"),
+        },
+        Command::Records(records) if records.format == RecordsFormat::Ndjson => {
+            ("record", "use `kafkascope export --table records --pretty`")
+        }
+        Command::Packets(packets) if packets.format == PacketsFormat::Ndjson => ("packet", WITH_JQ),
+        Command::Show(show) if show.format == ShowFormat::Json => match show.packet[..] {
+            [] => return None,
+            [numbers] if numbers == Numbers::one(numbers.first()) => return None,
+            _ => ("packet", WITH_JQ),
+        },
+        Command::Live(_) | Command::Proxy(_) if implies_json(command) => ("message", WITH_JQ),
+        _ => return None,
+    };
+    Some(format!("one line of JSON per {item} (NDJSON); for one document, {remedy}"))
 }
 
 /// Says so if the name for `-w` isn't that of a capture. Whether it is pcap or pcapng depends on the capturing program.
@@ -108,6 +167,12 @@ fn extension(path: &Path) -> (String, Option<String>) {
     }
 }
 
+/// The extension that says what a file contains, in lower case: `csv` for `a.CSV` and `a.csv.gz`.
+pub(super) fn content_extension(path: &Path) -> String {
+    let (extension, _) = extension(path);
+    extension
+}
+
 fn announced(extension: &str) -> Option<&'static Kind> {
     KINDS.iter().find(|kind| kind.extensions.contains(&extension))
 }
@@ -123,7 +188,7 @@ struct Formats {
 
 impl Formats {
     /// None if `-o` isn't a file that it writes.
-    fn of(command: &Command) -> Option<Self> {
+    fn of(command: &Command, common: &Common) -> Option<Self> {
         let records = |format| format!("use `kafkascope export --table records --format {format}`");
         Some(match command {
             Command::Open(_) => return None,
@@ -141,7 +206,7 @@ impl Formats {
             Command::Records(it) => {
                 Self::choice(&it.format).or("csv", records("csv")).or("parquet", records("parquet"))
             }
-            Command::Export(export) => match export.format {
+            Command::Export(export) => match export::format(export, common).ok()? {
                 ExportFormat::Table(format) => Self::choice(&format),
                 ExportFormat::Messages(format) => {
                     Self::only(format.name).or("csv", "use --format csv").or("parquet", "use --format parquet")

@@ -27,6 +27,8 @@ pub(super) struct Rewrite {
     remarks: Vec<String>,
     /// It can be run without asking.
     pub(super) is_certain: bool,
+    /// It names `json` as a format, as in `--format json`.
+    pub(super) names_json: bool,
 }
 
 /// Rewrites [normalized](super::normalize) arguments. If they are `accepted` as they are, that only happens where they
@@ -69,7 +71,7 @@ pub(super) fn rewrite(
             format!("kafkascope doesn't take {} like this", options.join(", "))
         };
         line.remarks.dedup();
-        Rewrite { problem, words, remarks: line.remarks, is_certain }
+        Rewrite { problem, words, remarks: line.remarks, is_certain, names_json: line.names_json }
     });
     let client = (named.is_none() && !is_accepted).then(|| through_proxy(words)).flatten();
     client.into_iter().chain(rewrites).find(is_valid)
@@ -91,6 +93,7 @@ fn through_proxy(words: &[String]) -> Option<Rewrite> {
         remarks: Vec::from_iter((masked != words).then(|| "put your secrets in place of ***".to_owned())),
         words: ["proxy", "--", "kcat"].map(str::to_owned).into_iter().chain(masked).collect(),
         is_certain: false,
+        names_json: false,
     })
 }
 

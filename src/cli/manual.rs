@@ -1,7 +1,8 @@
 //! `kafkascope completions` and `kafkascope man`: files for packages, generated from the arguments.
 
+use std::ffi::OsString;
 use std::fs;
-use std::io::Write;
+use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
 use anyhow::{Context, bail};
@@ -10,9 +11,9 @@ use clap_complete::{Shell, generate};
 use clap_mangen::Man;
 use kafkascope_os::files::Output;
 
-use super::args::{Arguments, Common, ManArgs};
+use super::args::{self, Arguments, Common, ManArgs};
 use super::common::{self, End};
-use super::parser::unused_options;
+use super::parser::{self, unused_options};
 
 pub(super) fn completions(shell: Shell, common: &Common) -> anyhow::Result<End> {
     let mut script = Vec::new();
@@ -34,7 +35,17 @@ pub(super) fn man(arguments: &ManArgs, common: &Common) -> anyhow::Result<End> {
         let Some(subcommand) = command.find_subcommand(name) else { bail!("unknown command '{name}'") };
         command = subcommand;
     }
+    if common::file(common).is_none() && io::stdout().is_terminal() {
+        return common::print(&page_as_text(&arguments.command), common);
+    }
     common::print(&page(command)?, common)
+}
+
+/// A terminal can't show roff. The long help has the same contents.
+fn page_as_text(command: &[String]) -> String {
+    let words = ["kafkascope"].into_iter().chain(command.iter().map(String::as_str)).chain(["--help"]);
+    let help = parser::parse(words.map(OsString::from), args::Command::list).err();
+    help.map(|help| help.to_string()).unwrap_or_default()
 }
 
 fn page(command: &Command) -> anyhow::Result<String> {

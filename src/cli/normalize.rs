@@ -118,7 +118,7 @@ mod tests {
         for (typed, meant) in [
             ("export -f tree a.pcap", "export --format tree a.pcap"),
             ("export -qftree a.pcap", "export -q --format tree a.pcap"),
-            ("-f=ndjson export a.pcap", "export a.pcap"),
+            ("-f=ndjson export a.pcap", "export --format ndjson a.pcap"),
             ("export -f error -f tree a.pcap", "export --filter error --format tree a.pcap"),
             ("export -f tree --format csv a.pcap", "export --filter tree --format csv a.pcap"),
             ("export -Y tree a.pcap", "export --filter tree a.pcap"),

@@ -19,7 +19,7 @@ use super::diff::DiffArgs;
 use super::habits::{self, Rewrite};
 use super::normalize::normalize;
 use super::packets::PacketsArgs;
-use super::{topics, values};
+use super::{help, tips, topics, values};
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
 pub(crate) fn parse(
@@ -32,9 +32,12 @@ pub(crate) fn parse(
     let parsed = parse(&arguments);
     let is_accepted = !parsed.as_ref().is_err_and(clap::Error::use_stderr);
     match habits::rewrite(&root, &arguments, is_accepted, |rewrite: &Rewrite| parse(&rewrite.arguments()).is_ok()) {
-        Some(rewrite) if rewrite.is_certain => parse(&rewrite.arguments()),
+        Some(rewrite) if rewrite.is_certain => {
+            let (command, common) = parse(&rewrite.arguments())?;
+            Ok((command, Common { has_asked_for_json: rewrite.names_json, ..common }))
+        }
         Some(rewrite) => Err(rewrite.error(&arguments.first().map(|it| it.to_string_lossy()).unwrap_or_default())),
-        None => parsed,
+        None => parsed.map_err(|error| help::own_page(tips::correct(error, &root, &arguments), &root, &arguments)),
     }
 }
 
@@ -128,12 +131,12 @@ fn show_options(command: clap::Command) -> clap::Command {
 fn own_help(command: &str, option: &str) -> Option<&'static str> {
     match (command, option) {
         ("packets", "count") => Some("Stop after COUNT packets"),
-        ("packets", "filter") => Some("Only connections that match FILTER: packet=35, topic=orders"),
-        ("packets", "from") => Some("Only packets at or after TIME: 18:49:31, 2026-11-29T18:49:31Z, +5s"),
+        ("packets", "filter") => Some("Only connections that match FILTER: packet=35"),
+        ("packets", "from") => Some("Only packets at or after TIME: 18:49:31, +5s"),
         ("packets", "to") => Some("Only packets before TIME"),
         ("records", "count") => Some("Stop after COUNT records"),
-        ("records", "filter") => Some("Only records that match FILTER: 'topic=orders key=user-42'"),
-        ("records", "verbose") => Some("Also print timestamps and headers, and don't shorten lines"),
+        ("records", "filter") => Some("Only records that match FILTER: key=user-42"),
+        ("records", "verbose") => Some("Print whole lines, with timestamps and headers"),
         ("live" | "proxy", "force") => Some("Overwrite the file of -w, or a capture or key log with -o"),
         ("slice", "force") => Some("Overwrite a file even if it is a key log or an archive"),
         ("live" | "proxy", "verbose") => Some("With --records, also print timestamps and headers"),

@@ -126,6 +126,58 @@ fn slices_are_private() {
 }
 
 #[test]
+fn the_extension_chooses_the_format_of_export() {
+    let folder = Folder::new();
+    let written = |options: &str, name: &str| {
+        folder.run(&format!("export tour.pcapng -c 2 {options} -o {name}"));
+        fs::read(folder.path(name)).unwrap()
+    };
+    assert_eq!(written("-q", "a.CSV"), written("--format csv", "a"));
+    assert_eq!(written("--table exchanges", "b.csv"), written("--table exchanges --format csv", "b"));
+    assert!(written("--format ndjson", "c.csv").starts_with(b"{"));
+    #[cfg(feature = "parquet")]
+    assert!(written("-q", "d.parquet").starts_with(b"PAR1"));
+    assert!(folder.run("export tour.pcapng --pretty -o e.csv").1.contains("--pretty indents JSON"));
+    assert!(!folder.path("e.csv").exists());
+}
+
+#[test]
+fn pretty_writes_the_lines_as_one_document() {
+    let folder = Folder::new();
+    for options in ["-c 30", "--format tree -m 324", "--table records -f key-3", "--table exchanges -c 9", "-f size=1"]
+    {
+        folder.run(&format!("export tour.pcapng {options} -o lines"));
+        folder.run(&format!("export tour.pcapng {options} --pretty -o document"));
+        let lines = folder.read("lines").lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        let document = folder.read("document");
+        assert_eq!(serde_json::from_str::<serde_json::Value>(&document).unwrap(), serde_json::Value::Array(lines));
+        assert!(document == "[]\n" || document.starts_with("[\n  {\n    \""), "{options}");
+    }
+}
+
+#[test]
+fn says_when_json_is_written_as_lines() {
+    for (arguments, is_said) in [
+        ("export --format json", true),
+        ("export -q --format json -o a.json", true),
+        ("export -o a.json", true),
+        ("records --format json", true),
+        ("packets --format json", true),
+        ("show --packet 1-2 --format json", true),
+        ("show --packet 1 --format json", false),
+        ("export", false),
+        ("export -q --format json", false),
+        ("export --format json -o a.jsonl", false),
+        ("export --format json --pretty -o a.json", false),
+        ("records --format json --pretty", false),
+        ("stats --format json -o a.json", false),
+    ] {
+        let (_, error) = Folder::new().run(&format!("{arguments} tour.pcapng -c 2"));
+        assert!(error.contains("one line of JSON per") == is_said && !error.contains("error"), "{arguments}: {error}");
+    }
+}
+
+#[test]
 fn notes_an_extension_of_another_format() {
     let note = |arguments: &str| {
         let (_, error) = Folder::new().run(&arguments.replace("IN", "tour.pcapng -c 2"));
@@ -135,7 +187,14 @@ fn notes_an_extension_of_another_format() {
         ("IN -o a.pcap.gz", "text, not a capture; to save packets, use `kafkascope slice`"),
         ("check IN -o a.HTML", "text, not a web page; use --format html"),
         ("check IN --format json -o a.xml", "JSON, not XML; use --format junit"),
-        ("export IN -o a.csv", "JSON, not CSV; use --format csv"),
+        ("export IN --format ndjson -o a.csv", "JSON, not CSV; use --format csv"),
+        ("list IN --json -o a.csv", "JSON, not CSV; use --format csv"),
+        ("export IN -o a.csv", ""),
+        ("export IN -q -o a.xlsx", "JSON, not a spreadsheet; convert the output of `kafkascope export --format csv`"),
+        (
+            "live no-such-0 -q --export -o a.csv",
+            "JSON, not CSV; save packets with -w; then use `kafkascope export --format csv`",
+        ),
         ("export IN -o a.json.gz", "uncompressed data; leave out .gz, and run gzip on the file"),
         ("records IN -o a.csv", "text, not CSV; use `kafkascope export --table records --format csv`"),
         ("stats IN -o a.csv", "text, not CSV; use --format csv with --by or --interval"),

@@ -14,27 +14,25 @@ fn help(program: &str, arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// The subcommands that a help page lists.
+/// The subcommands that a long help page lists before its arguments and options.
 fn subcommands(page: &str) -> Vec<&str> {
-    let lines = page.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    lines.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help").collect()
+    let lines = page.lines().take_while(|line| !matches!(*line, "Arguments:" | "Options:"));
+    let rows = lines.filter_map(|line| line.strip_prefix("  ")).filter(|row| !row.starts_with(' '));
+    rows.filter_map(|row| row.split_whitespace().next()).filter(|name| *name != "help").collect()
 }
 
 /// Compares the pages of a command and its subcommands with their files.
 fn check(program: &str, name: &str, command: &[&str], different: &mut Vec<String>) {
     let short = help(program, &[command, &["-h"]].concat());
-    for (file, page) in [
-        (format!("{name}-short.txt"), &short),
-        (format!("{name}.txt"), &help(program, &[command, &["--help"]].concat())),
-    ] {
+    let long = help(program, &[command, &["--help"]].concat());
+    for (file, page) in [(format!("{name}-short.txt"), &short), (format!("{name}.txt"), &long)] {
         different.extend(difference_from_file(&project_path("tests/help").join(&file), page));
     }
-    // One line per option and argument: continued lines are indented further than descriptions start.
-    let options = short.lines().take_while(|line| *line != "Examples:");
-    for line in options {
-        assert!(!line.starts_with("            "), "{name}: an option takes more than one line: {line}");
-    }
-    for subcommand in subcommands(&short) {
+    assert!(short.lines().count() < 24, "{name} -h leaves no line for the prompt:\n{short}");
+    // clap wraps the page of the capturing program for the terminal.
+    let is_wrapped = name == "kafkascope-capture";
+    assert!(is_wrapped || short.lines().all(|line| line.chars().count() <= 80), "{name} -h is too wide:\n{short}");
+    for subcommand in subcommands(&long) {
         check(program, &format!("{name}-{subcommand}"), &[command, &[subcommand]].concat(), different);
     }
 }

@@ -35,6 +35,13 @@ fn bash_completes_options_that_have_an_effect() {
     assert_eq!(complete("layout", "--fi"), "");
 }
 
+#[cfg(unix)]
+#[test]
+fn a_terminal_gets_text_instead_of_roff() {
+    let shown = crate::pty::stdout(&["man", "schema", "diff"], 100);
+    assert!(shown.starts_with("Compare two versions") && shown.contains("--descriptions"), "{shown}");
+}
+
 #[test]
 fn prints_manual_pages() {
     assert!(stdout(&["man"]).contains(r"kafkascope\-list(1)"));

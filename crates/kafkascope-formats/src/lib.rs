@@ -9,6 +9,7 @@ pub mod escape;
 pub mod exchanges;
 pub mod format;
 pub mod hex_dump;
+pub mod json_document;
 pub mod list;
 pub mod ndjson;
 pub mod packets;

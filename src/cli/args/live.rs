@@ -12,7 +12,7 @@ const INTERFACE: &str = "Interface";
 #[derive(Debug, Args)]
 #[command(override_usage = LIVE_USAGE, after_help = LIVE_EXAMPLES)]
 pub(crate) struct LiveArgs {
-    /// Interface to capture from, or `any`, and a capture filter
+    /// An interface or `any`, and a capture filter
     ///
     /// See pcap-filter(7) for the syntax. Without a filter, TCP, DNS and ICMP are captured, including tunnels and IP
     /// fragments.
@@ -23,10 +23,10 @@ pub(crate) struct LiveArgs {
     pub(crate) interface: Option<String>,
     #[command(flatten)]
     pub(crate) session: SessionArgs,
-    /// Capture in the network namespace of a process, such as a container's
+    /// Capture the traffic of a process's container
     ///
-    /// This needs root, or the owner of a rootless container. The capture ends with the process. IFACE defaults to
-    /// `any`.
+    /// This enters the network namespace of the process, and needs root, or the owner of a rootless container. The
+    /// capture ends with the process. IFACE defaults to `any`.
     #[arg(long, value_name = "PID", value_parser = pid, allow_negative_numbers = true, help_heading = INTERFACE)]
     pub(crate) pid: Option<u32>,
     /// Capture on another host, through ssh

@@ -27,7 +27,7 @@ pub(crate) struct ProxyArgs {
     /// Takes precedence over the client's settings.
     #[arg(value_name = "BOOTSTRAP")]
     pub(crate) bootstrap: Option<String>,
-    /// Run this client through the proxy, and report on it when it ends
+    /// Run this client, and report on it when it ends
     ///
     /// The proxy takes brokers and TLS settings from the arguments of kcat and Kafka's tools, and from the files of a
     /// Spring Boot jar. The command gets the proxy's address in its arguments, in a private copy of its Kafka
@@ -42,7 +42,7 @@ pub(crate) struct ProxyArgs {
     /// still logs in itself.
     #[arg(long, value_name = "FILE")]
     pub(crate) client_config: Option<PathBuf>,
-    /// Set a property for the proxy: security.protocol=SSL
+    /// Set a property of the proxy: security.protocol=SSL
     ///
     /// Takes precedence over the client's settings, and isn't passed on to the client. Can be repeated.
     #[arg(short = 'X', value_name = "KEY=VALUE")]
@@ -80,7 +80,7 @@ const PROXY_EXAMPLES: &str = "Without a command, the proxy prints the two settin
 Saved files are readable only by you, and have secrets masked unless --show-secrets is given.
 
 Examples:
-  kafkascope proxy -- kcat -F kcat.conf -C -t orders    run a client, then describe and check it
+  kafkascope proxy -- kcat -F kcat.conf -C -t orders    run and check a client
   kafkascope proxy localhost:9092 --fail-on warning -- ./integration-test
   kafkascope proxy localhost:9092                       browse the traffic to a plain cluster
   kafkascope proxy --client-config client.properties    connect with the client's TLS settings

@@ -9,7 +9,8 @@ use kafkascope_base::quantity::duration;
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::Format;
 
-use super::{message_format, severity, size};
+use super::export::message_format;
+use super::{severity, size};
 
 // Headings in the help.
 const RECORDING: &str = "Recording";
@@ -22,7 +23,7 @@ const OTHER_OUTPUTS: [&str; 7] = ["list", "fields", "exchanges", "records", "des
 #[derive(Debug, Args)]
 #[allow(clippy::struct_excessive_bools, reason = "options without a value")]
 pub(crate) struct SessionArgs {
-    /// Print one line per message (default when output is piped)
+    /// Print one line per message (default in a pipe)
     #[arg(long, conflicts_with = "export")]
     pub(crate) list: bool,
     /// Print these fields of each message: time,api,topic,records.key

@@ -25,7 +25,7 @@ pub(super) struct Printer<'c> {
     common: &'c Common,
     out: Output,
     page: MessagePage,
-    has_items: bool,
+    items: usize,
     /// These errors are reported last, and make the command fail.
     unrecognized: Vec<String>,
 }
@@ -38,15 +38,7 @@ impl<'c> Printer<'c> {
     ) -> anyhow::Result<Self> {
         common::handle_signals(None)?;
         let out = common::output(common, false)?;
-        Ok(Self {
-            format,
-            decoding,
-            common,
-            out,
-            page: MessagePage::default(),
-            has_items: false,
-            unrecognized: Vec::new(),
-        })
+        Ok(Self { format, decoding, common, out, page: MessagePage::default(), items: 0, unrecognized: Vec::new() })
     }
 
     pub(super) fn print(&mut self, found: Found<'static>) -> io::Result<()> {
@@ -75,8 +67,13 @@ impl<'c> Printer<'c> {
         for remark in &item.remarks {
             common::note(&format!("{}{remark}", item.prefix), self.common);
         }
-        let is_first = !std::mem::replace(&mut self.has_items, true);
+        self.items += 1;
+        let is_first = self.items == 1;
         if self.format == ExplainFormat::Json {
+            if self.items == 2 {
+                let note = "writing one line of JSON per message (NDJSON); for one document, pass them to `jq -s`";
+                common::note(note, self.common);
+            }
             return self.out.write_all(&item.json(self.decoding));
         }
         if self.format == ExplainFormat::Text {
@@ -126,7 +123,7 @@ impl<'c> Printer<'c> {
 
     /// Completes the output, and fails if any bytes weren't recognized.
     pub(super) fn finish(mut self) -> anyhow::Result<End> {
-        if self.format == ExplainFormat::Html && (self.has_items || self.unrecognized.is_empty()) {
+        if self.format == ExplainFormat::Html && (self.items > 0 || self.unrecognized.is_empty()) {
             for text in &self.unrecognized {
                 self.page.note(text);
             }

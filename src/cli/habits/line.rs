@@ -28,6 +28,8 @@ pub(super) struct Line {
     pub(super) remarks: Vec<String>,
     /// Even if kafkascope accepts the line, it doesn't do what was meant.
     pub(super) is_misleading: bool,
+    /// An option has the value `json`.
+    pub(super) names_json: bool,
 }
 
 impl Line {
@@ -109,6 +111,7 @@ impl Line {
     fn apply(&mut self, name: &str, value: Option<&str>, habit: &'static Habit, captured: &str) {
         // A number is a likely name for a file, too.
         self.is_misleading |= matches!(name, "-o" | "--output" | "-f" | "-V") && habit.values != "#";
+        self.names_json |= value == Some("json");
         self.habits.push((name.to_owned(), habit));
         // Other values can be passwords.
         let typed = value
@@ -303,12 +306,17 @@ impl Line {
                 table = self.take(&["--exchanges"]).map(|_| "exchanges");
                 command = Some("export");
             }
+            Some("records") if self.has(&["--pretty"]) => (command, table) = (Some("export"), Some("records")),
             Some("records" | "packets") if is_json => format = Some("ndjson"),
             Some("records") => (command, table) = (Some("export"), Some("records")),
             Some(_) => format = Some("json"),
         }
         if is_json {
             self.take(&["--format"]);
+            // Otherwise, the name of the file would choose the format.
+            if command == Some("export") && self.has(&["-o", "--output"]) {
+                format = Some("ndjson");
+            }
         }
         for (name, value) in [("--format", format.filter(|_| is_json)), ("--table", table)] {
             self.options.extend(value.map(|value| (name.to_owned(), Some(value.to_owned()))));

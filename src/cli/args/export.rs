@@ -1,0 +1,85 @@
+//! Arguments of `export`.
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Args, ValueEnum};
+use kafkascope_formats::EXPORT_FORMATS;
+use kafkascope_formats::format::Format;
+use kafkascope_formats::tables::{Table, TableFormat};
+
+use super::{Files, SelectionArgs};
+
+/// Arguments of `export`.
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct ExportArgs {
+    #[command(flatten)]
+    pub(in crate::cli) files: Files,
+    #[command(flatten)]
+    pub(crate) selection: SelectionArgs,
+    /// Output format: ndjson, tree, csv or parquet
+    ///
+    /// ndjson is one line of JSON per message, structured like Kafka's own JSON. tree has nested nodes with byte ranges
+    /// instead. csv and parquet are tables, by default of messages. The default is ndjson, unless the file of -o ends
+    /// in .csv or .parquet.
+    #[arg(long, value_name = "FORMAT", value_parser = export_format(), hide_possible_values = true)]
+    pub(crate) format: Option<ExportFormat>,
+    /// Write one indented JSON array instead of lines
+    #[arg(long)]
+    pub(crate) pretty: bool,
+    /// Write a table: messages, exchanges, batches or records
+    ///
+    /// For databases and spreadsheets: the columns are the same for every capture.
+    #[arg(long, value_name = "TABLE", hide_possible_values = true)]
+    pub(crate) table: Option<Table>,
+    /// Add columns to the table: body.timeoutMs,mechanism
+    ///
+    /// A column is named by the path of a field in the JSON output. In the table of exchanges, the path starts with
+    /// `request` or `response`.
+    #[arg(long, value_name = "PATH", value_delimiter = ',')]
+    pub(crate) columns: Vec<String>,
+}
+
+const EXAMPLES: &str = "Examples:
+  kafkascope export shop.pcapng | jq .api              a line per message
+  kafkascope export shop.pcapng --pretty -o shop.json  one JSON document
+  kafkascope export shop.pcapng -o shop.parquet        a table of messages
+  kafkascope export shop.pcapng --table records -o records.csv";
+
+/// An output format of `export`.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ExportFormat {
+    Messages(&'static Format),
+    /// Only for tables.
+    Table(TableFormat),
+}
+
+impl ExportFormat {
+    /// The format with this name for `--format`.
+    pub(crate) fn named(name: &str) -> Result<Self, &'static str> {
+        if let Some(format) = find_format(name) {
+            return Ok(Self::Messages(format));
+        }
+        let table = TableFormat::from_str(name, false);
+        table.map(Self::Table).map_err(|_| "this build doesn't include Parquet; use csv or ndjson")
+    }
+}
+
+fn export_format() -> impl TypedValueParser<Value = ExportFormat> {
+    let tables = TableFormat::value_variants().iter().filter(|format| **format != TableFormat::Ndjson);
+    // Named also if it isn't there, to say why.
+    let parquet = (!cfg!(feature = "parquet")).then(|| PossibleValue::new("parquet").hide(true));
+    let names = message_formats().chain(tables.filter_map(ValueEnum::to_possible_value)).chain(parquet);
+    PossibleValuesParser::new(names).try_map(|name| ExportFormat::named(&name))
+}
+
+pub(super) fn message_format() -> impl TypedValueParser<Value = &'static Format> {
+    PossibleValuesParser::new(message_formats()).try_map(|name| find_format(&name).ok_or("unknown format"))
+}
+
+fn message_formats() -> impl Iterator<Item = PossibleValue> {
+    EXPORT_FORMATS.iter().map(|format| PossibleValue::new(format.name).help(format.about))
+}
+
+fn find_format(name: &str) -> Option<&'static Format> {
+    EXPORT_FORMATS.iter().find(|format| format.name == name).copied()
+}

@@ -1,0 +1,148 @@
+//! Tips for unknown options and values. clap suggests whatever is spelled most alike, such as `--port` for `--sort`.
+//! These tips name the commands that have the option, or correct a word that is clearly mistyped.
+
+use std::ffi::OsString;
+use std::path::Path;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command};
+
+use super::help::commands_named;
+
+/// Replaces the tips in an error about normalized arguments.
+pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsString]) -> clap::Error {
+    match error.kind() {
+        ErrorKind::UnknownArgument => correct_option(&mut error, root, arguments.get(1..).unwrap_or_default()),
+        ErrorKind::InvalidValue => correct_value(&mut error),
+        _ => {}
+    }
+    error
+}
+
+fn text(error: &clap::Error, kind: ContextKind) -> Option<String> {
+    match error.get(kind)? {
+        ContextValue::String(text) => Some(text.clone()),
+        _ => None,
+    }
+}
+
+fn correct_value(error: &mut clap::Error) {
+    if let Some(typed) = text(error, ContextKind::InvalidValue)
+        && let Some(suggested) = text(error, ContextKind::SuggestedValue)
+        && !may_mean(&typed, &suggested)
+    {
+        error.remove(ContextKind::SuggestedValue);
+    }
+}
+
+fn correct_option(error: &mut clap::Error, root: &Command, words: &[OsString]) {
+    let Some(typed) = text(error, ContextKind::InvalidArg).filter(|typed| typed.starts_with('-')) else { return };
+    let mut root = root.clone();
+    root.build();
+    let named = commands_named(&root, words);
+    // Without a command, the options are those of `open` and `list`.
+    let used: Vec<&Command> = match named.last() {
+        Some(command) => vec![command],
+        None => ["open", "list"].iter().filter_map(|name| root.find_subcommand(name)).collect(),
+    };
+    let owners = owners(&root, &typed);
+    let tip = if Path::new(&typed).exists() {
+        format!("for the file of this name, write ./{typed}")
+    } else if named.is_empty() && matches!(&*typed, "-m" | "--message") {
+        "'-m N' needs a command: kafkascope show -m N FILE".to_owned()
+    } else if let Some((last, others)) = owners.split_last() {
+        let others = if others.is_empty() { String::new() } else { format!("{} and ", others.join(", ")) };
+        format!("'{typed}' is an option of {others}{last}")
+    } else if let Some(meant) = mistyped(&typed, &used) {
+        format!("a similar argument exists: '--{meant}'")
+    } else {
+        let command = named.last().and_then(|command| command.get_bin_name()).unwrap_or("kafkascope list");
+        format!("`{command} --help` lists the options")
+    };
+    error.remove(ContextKind::SuggestedArg);
+    error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    // clap's usage repeats the option that it has suggested.
+    let usage = named.last().copied().unwrap_or(&root).clone().render_usage();
+    error.insert(ContextKind::Usage, ContextValue::StyledStr(usage));
+}
+
+/// The options that have an effect on a command.
+fn options(command: &Command) -> impl Iterator<Item = &Arg> {
+    command.get_arguments().filter(|option| !option.is_hide_set())
+}
+
+/// The commands that have an option, in backticks.
+fn owners(root: &Command, typed: &str) -> Vec<String> {
+    let is_typed = |option: &Arg| {
+        option.get_long().is_some_and(|long| typed.strip_prefix("--") == Some(long))
+            || option.get_short().is_some_and(|short| typed == format!("-{short}"))
+    };
+    let commands = root.get_subcommands().flat_map(|command| [command].into_iter().chain(command.get_subcommands()));
+    let names = commands.filter(|command| options(command).any(is_typed)).filter_map(Command::get_bin_name);
+    names.map(|name| format!("`{}`", name.trim_start_matches("kafkascope "))).collect()
+}
+
+/// The name of the long option that was probably meant.
+fn mistyped<'c>(typed: &str, commands: &[&'c Command]) -> Option<&'c str> {
+    let typed = typed.strip_prefix("--")?;
+    let names = commands.iter().flat_map(|command| options(command)).filter_map(Arg::get_long);
+    names.filter(|name| may_mean(typed, name)).min_by_key(|name| strsim::damerau_levenshtein(typed, name))
+}
+
+/// Whether a word is the start of a name, the name with more words, or the name with a slip of the finger.
+fn may_mean(typed: &str, name: &str) -> bool {
+    /// A shorter word is like too many others.
+    const MIN_LENGTH: usize = 4;
+    /// From this length on, two letters may be wrong.
+    const LONG: usize = 8;
+    let typed = typed.to_lowercase();
+    if typed == name || name.len() >= MIN_LENGTH && typed.strip_prefix(name).is_some_and(|rest| rest.starts_with('-')) {
+        return true;
+    }
+    if typed.len() >= MIN_LENGTH && name.starts_with(&typed) || typed.strip_prefix("no-") == Some(name) {
+        return true;
+    }
+    // A short name with another letter is mostly another word: `part`, `post`, `form`.
+    let mistakes = match typed.len().max(name.len()) {
+        ..=MIN_LENGTH => 0,
+        LONG.. => 2,
+        _ => 1,
+    };
+    let is_swap = typed.len() == name.len() && strsim::hamming(&typed, name) == Ok(2);
+    let distance = strsim::damerau_levenshtein(&typed, name);
+    typed.chars().next() == name.chars().next() && (distance <= mistakes || distance == 1 && is_swap)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::cli::args::Command;
+    use crate::cli::parser::parse;
+
+    #[test]
+    fn tips_name_the_command_or_correct_a_slip() {
+        for (line, expected) in [
+            ("list --sort latency", "'--sort' is an option of `stats`"),
+            ("check --pretty", "'--pretty' is an option of `export`"),
+            ("stats -m 5", "'-m' is an option of `show`, `export` and `diff`"),
+            ("list --descriptions", "'--descriptions' is an option of `schema diff`"),
+            ("list --filtr x", "a similar argument exists: '--filter'"),
+            ("--exchange", "a similar argument exists: '--exchanges'"),
+            ("list --prot 1", "a similar argument exists: '--port'"),
+            ("list --no-color", "a similar argument exists: '--color'"),
+            ("list --output-file x", "a similar argument exists: '--output'"),
+            ("list --short", "`kafkascope list --help` lists the options"),
+            ("list --part 1", "`kafkascope list --help` lists the options"),
+            ("records --key x", "`kafkascope records --help` lists the options"),
+            // `layout` takes no filter.
+            ("layout --filtr x", "`kafkascope layout --help` lists the options"),
+            ("check --format jsno", "a similar value exists: 'json'"),
+            ("check --format xml", ""),
+        ] {
+            let words = ["kafkascope"].into_iter().chain(line.split(' ')).chain(["a.pcap"]).map(Into::into);
+            let error = parse(words, Command::list).unwrap_err().to_string();
+            let tips: Vec<&str> = error.lines().filter_map(|line| line.trim().strip_prefix("tip: ")).collect();
+            assert_eq!(tips.concat(), expected, "{line}: {error}");
+            assert_eq!(error.contains("--port"), expected.contains("--port"), "{line}: {error}");
+        }
+    }
+}
