@@ -25,7 +25,7 @@ pub(crate) struct PastedPanes {
     /// The list has had the focus, so that it is a stop on the way back.
     was_in_list: bool,
     /// The part of the list's area that has the notes.
-    notes: Rect,
+    pub(super) notes: Rect,
 }
 
 /// What an action needs a capture for, as the subject of a sentence. `None` if it works without one.

@@ -220,8 +220,8 @@ impl App<'_, '_> {
 
     /// Says what is wrong with the message that was just shown, unless there is something else to say.
     pub(super) fn name_mistake(&mut self) {
-        // Pasted bytes have the mistake in their notes.
-        let is_wanted = self.notice.is_none() && self.message.packet.is_none() && self.source.pasted().is_none();
+        // Pasted bytes have the mistake in their notes, if there is room for those.
+        let is_wanted = self.notice.is_none() && self.message.packet.is_none() && self.pasted.notes.is_empty();
         let Some(message) = self.message.original.as_ref().filter(|_| is_wanted) else { return };
         let Some(diagnosis) = message.diagnosis.as_ref().filter(|it| !it.repairs.is_empty()) else { return };
         let key = self.keymap.keys_of(Action::Repair).into_iter().next().filter(|_| !message.repaired.is_empty());

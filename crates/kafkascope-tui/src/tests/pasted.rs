@@ -59,6 +59,11 @@ fn starts_at_the_wrong_byte_and_repairs_it() {
 }
 
 #[test]
+fn a_window_without_room_for_notes_names_the_mistake() {
+    with_pasted(MALFORMED, (100, 12), |ui| ui.assert_shown(&["R repairs: the compact length of apiKeys"]));
+}
+
+#[test]
 fn a_missing_end_is_no_mistake() {
     let mut frame = frames(&capture("tour.pcapng"), &[5]);
     frame.truncate(frame.len() - 6);
