@@ -50,6 +50,8 @@ fn correct_option(error: &mut clap::Error, root: &Command, words: &[OsString]) {
         format!("for the file of this name, write ./{typed}")
     } else if named.is_empty() && matches!(&*typed, "-m" | "--message") {
         "'-m N' needs a command: kafkascope show -m N FILE".to_owned()
+    } else if !typed.starts_with("--") && used.iter().any(|command| command.get_name() == "proxy") {
+        "the client's command line goes after `--`: kafkascope proxy -- kcat -L".to_owned()
     } else if let Some((last, others)) = owners.split_last() {
         let others = if others.is_empty() { String::new() } else { format!("{} and ", others.join(", ")) };
         format!("'{typed}' is an option of {others}{last}")
@@ -125,6 +127,7 @@ mod tests {
             ("check --pretty", "'--pretty' is an option of `export`"),
             ("stats -m 5", "'-m' is an option of `show`, `export` and `diff`"),
             ("list --descriptions", "'--descriptions' is an option of `schema diff`"),
+            ("proxy ./client -k", "the client's command line goes after `--`: kafkascope proxy -- kcat -L"),
             ("list --filtr x", "a similar argument exists: '--filter'"),
             ("--exchange", "a similar argument exists: '--exchanges'"),
             ("list --prot 1", "a similar argument exists: '--port'"),

@@ -137,6 +137,7 @@ impl Aligner {
     }
 
     /// Finds short forms for the names in lines that are about to be drawn.
+    #[inline]
     fn learn_names(&mut self, lines: &str) {
         if self.limit == usize::MAX {
             return;

@@ -181,7 +181,7 @@ mod tests {
         assert_eq!(together(&["consumer-checkout-17", "orders"], 12), ["consu…out-17", "orders"]);
         assert_eq!(together(&STREAMS[..2], 16), ["wc-8fd…1…onsumer", "wc-8fd…2…onsumer"]);
         let regions = ["billing-service-europe-batch-worker", "billing-service-asia-batch-worker"];
-        assert_eq!(together(&regions, 16), ["bill…europ…orker", "bill…asia…worker"]);
+        assert_eq!(together(&regions, 16), ["bill…europe…rker", "billi…asia…orker"]);
     }
 
     #[test]

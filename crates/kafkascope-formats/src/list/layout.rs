@@ -122,7 +122,7 @@ impl Widths {
     pub(crate) fn reserve(&mut self) -> bool {
         self.grow(Column::Time, "99.999999".len())
             | self.grow(Column::Client, MIN_CLIENT)
-            | self.grow(Column::Api, "FindCoordinator".len())
+            | self.grow(Column::Api, Self::PIPE.get(Column::Api))
     }
 
     /// Makes room for the texts of a row; host names wider than `max` are truncated. Returns whether any has grown.
