@@ -452,15 +452,7 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Detail => self.panes.layout.detail = !self.panes.layout.detail,
             Action::NextBuffer => self.next_buffer(),
             Action::Repair => self.next_repair(),
-            Action::HexWidth => {
-                self.message.hex.width = self.message.hex.width.next();
-                self.resize(self.panes.areas.window());
-                let (hex, area) = (self.message.hex, self.panes.areas.hex);
-                let view = self.message.shown().filter(|_| !area.is_empty());
-                let shown = view.map(|view| view.hex.bytes_per_row(&view.message, area, hex));
-                let text = hex.width.describe(shown);
-                self.notify(text);
-            }
+            Action::HexWidth => self.next_hex_width(),
             Action::Offsets => {
                 let is_packet = self.message.packet.is_some();
                 self.message.hex.offsets = self.message.hex.offsets.next(is_packet);
@@ -612,6 +604,17 @@ impl<'b, 'p> App<'b, 'p> {
     fn follow_if_at_end(&mut self, motion: Motion, (row, len): (u64, u64)) {
         let is_end = matches!(motion, Motion::Last | Motion::LineEnd) && !self.capture.status.finished;
         self.capture.follow = row >= len && (self.capture.follow || is_end);
+    }
+
+    fn next_hex_width(&mut self) {
+        self.message.hex.width = self.message.hex.width.next();
+        self.resize(self.panes.areas.window());
+        let (hex, area) = (self.message.hex, self.panes.areas.hex);
+        let shown = match self.message.shown() {
+            Some(view) if !area.is_empty() => Some(view.hex.bytes_per_row(&view.message, area, hex)),
+            _ => None,
+        };
+        self.notify(hex.width.describe(shown));
     }
 
     fn next_time_format(&mut self) {

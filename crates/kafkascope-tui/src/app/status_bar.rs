@@ -224,7 +224,7 @@ impl App<'_, '_> {
                 add(30, "display stopped, still recording".to_owned(), theme.error());
             }
             (Some(_), RelayState::Running) if self.is_stopped() => {
-                add(12, "recording stopped".to_owned(), Style::new())
+                add(12, "recording stopped".to_owned(), Style::new());
             }
             (Some(recording), RelayState::Running) => {
                 add(12, format!("recording to {}", sanitize(&recording.name)), Style::new());

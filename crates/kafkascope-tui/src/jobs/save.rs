@@ -5,9 +5,10 @@ use std::io;
 use clap::ValueEnum;
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
-use kafkascope_formats::exchanges;
 use kafkascope_formats::format::{Format, FormatOptions};
+use kafkascope_formats::json_document::JsonDocument;
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
+use kafkascope_formats::{exchanges, ndjson};
 use kafkascope_index::{IndexError, MessageIndex, Step};
 use kafkascope_os::files::Output;
 use kafkascope_pipeline::{Input, Summary};
@@ -40,6 +41,8 @@ pub(crate) enum SaveFormat {
     /// Packets are generated from the messages. They depend on each other, so this isn't a report of the pipeline.
     Pcapng(Level),
     Report(&'static Format),
+    /// The lines of NDJSON as one indented array.
+    JsonDocument,
     Table(TableFormat, Table),
 }
 
@@ -48,6 +51,7 @@ impl SaveFormat {
         match self {
             Self::Pcapng(_) => "pcapng".to_owned(),
             Self::Report(format) => format.name.to_owned(),
+            Self::JsonDocument => "json".to_owned(),
             Self::Table(format, _) => name_of(&format),
         }
     }
@@ -141,6 +145,12 @@ impl<'p> Saver<'_, 'p> {
             SaveFormat::Report(format) => {
                 self.write_report(&messages, context, |input, options| (format.write)(input, options, &mut file))?;
             }
+            SaveFormat::JsonDocument => self.write_report(&messages, context, |input, options| {
+                let mut document = JsonDocument::new(&mut file);
+                let summary = (ndjson::FORMAT.write)(input, options, &mut document)?;
+                document.finish()?;
+                Ok(summary)
+            })?,
             SaveFormat::Table(format, table) => {
                 self.write_table(&messages, (*format, *table), &mut file, context)?;
                 if *table != Table::Messages {

@@ -319,13 +319,15 @@ impl HexPane {
         };
         let mut legend = Legend::default();
         let mut style_of = |at: u32| {
-            let region = message.node_at(self.buffer, at).map(|leaf| message.region(leaf));
-            region.into_iter().for_each(|region| legend.add(region));
-            match region {
-                _ if has_focus && at == self.cursor => theme.byte_cursor(),
-                Some(region) if highlighted.contains(&at) => theme.inverted(theme.region(region)),
-                Some(region) => theme.region_bytes(region),
-                None => Style::new(),
+            let Some(leaf) = message.node_at(self.buffer, at) else { return Style::new() };
+            let region = message.region(leaf);
+            legend.add(region);
+            if has_focus && at == self.cursor {
+                theme.byte_cursor()
+            } else if highlighted.contains(&at) {
+                theme.inverted(theme.region(region))
+            } else {
+                theme.region_bytes(region)
             }
         };
         let lines = bytes.chunks(grid.bytes as usize).zip(0..).skip(self.top as usize);

@@ -44,7 +44,7 @@ fn items() -> Vec<Item> {
         variant('r', SaveFormat::Pcapng(Level::Records)),
         variant('a', SaveFormat::Pcapng(Level::All)),
         variant('u', SaveFormat::Pcapng(Level::None)),
-        listed('j', SaveFormat::Report(&ndjson::FORMAT), "JSON       one indented document"),
+        listed('j', SaveFormat::JsonDocument, "JSON       one indented document"),
         listed('m', SaveFormat::Report(&ndjson::FORMAT), "NDJSON     one line per message"),
         variant('n', SaveFormat::Report(&ndjson::FORMAT)),
         variant('d', table(TableFormat::Ndjson)),

@@ -322,3 +322,18 @@ fn saves_tokens_with_their_handshake() {
     let mut buffer = MessageBuffer::default();
     assert_eq!(index.message(index.len(), &mut buffer).unwrap().kind, MessageKind::SaslToken);
 }
+
+#[test]
+fn json_is_saved_as_one_document() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("exchange.json");
+    with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
+        // A letter that the menu doesn't have leaves it open.
+        ui.press(r#": "280" enter s e x j"#);
+        ui.assert_shown(&["save as: exchange-280.json "]);
+        ui.enter_file_name(&path);
+    });
+    let messages: Vec<serde_json::Value> = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();
+    let numbers: Vec<_> = messages.iter().map(|message| message["index"].as_u64().unwrap()).collect();
+    assert_eq!(numbers, [280, 284]);
+}

@@ -10,6 +10,7 @@ const TO_KEY: &str = r#": "280" enter / "key-" enter tab"#;
 
 #[test]
 fn bytes_are_beside_the_tree_from_80_columns() {
+    let key = Regex::new(r#"─ key bytes = 6 bytes "key-36" .*\[0x0082, +6B\] ?│"#).unwrap();
     for (size, bytes) in [
         ((80, 24), "0080│00│0c│6b 65 79 2d 33 36"),
         ((100, 30), "0080│00│0c│6b 65 79 2d 33 36 ..key-36"),
@@ -19,7 +20,6 @@ fn bytes_are_beside_the_tree_from_80_columns() {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
             ui.press(TO_KEY);
             let text = ui.text();
-            let key = Regex::new(r#"─ key bytes = 6 bytes "key-36" .*\[0x0082, +6B\] ?│"#).unwrap();
             assert!(key.is_match(&text), "{text}");
             assert!(text.lines().any(|line| line.trim_end().ends_with(bytes)), "{text}");
             ui.assert_shown(&[" RecordBatch  Record "]);
