@@ -38,7 +38,8 @@ fn common_in_brief(command: &str) -> &'static [&'static str] {
         "live" | "proxy" => &["filter"],
         "list" | "packets" => &["filter", "count", "from", "to", "keylog"],
         "records" => &["filter", "count", "verbose", "keylog", "registry"],
-        "explain" | "layout" | "schema" | "completions" | "man" => &["output"],
+        "explain" => &["output", "show_secrets"],
+        "layout" | "schema" | "completions" | "man" => &["output"],
         _ => &["filter", "output", "keylog"],
     }
 }

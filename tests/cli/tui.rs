@@ -23,6 +23,7 @@ impl Terminal {
             .args(["sh", "-c", &program])
             .current_dir(env!("CARGO_MANIFEST_DIR"))
             .env("TERM", "xterm-256color")
+            .env("LC_ALL", "C.UTF-8")
             .output();
         match started {
             Ok(output) if output.status.success() => Some(Self { socket }),
@@ -111,7 +112,7 @@ fn browses_a_capture() {
     terminal.expect(&["MetadataResponse message v12"]);
     terminal.press(&["Tab", "j", "j", "Tab", "l"]);
     terminal.press(&["?"]);
-    terminal.expect(&["Tasks", "Find what went wrong", "Movement"]);
+    terminal.expect(&["Tasks", "Find what went wrong", "Keys for the bytes"]);
     terminal.press(&["Escape"]);
     terminal.tmux(&["resize-window", "-x", "60", "-y", "20"]);
     terminal.expect(&["Metadata       v12", "? help"]);
@@ -194,7 +195,7 @@ fn shows_piped_input_immediately() {
     terminal.expect(&["following"]);
     send_rest();
     // All complete messages are shown before the input ends.
-    terminal.expect(&["/341  following"]);
+    terminal.expect(&["341/341", ", following"]);
     terminal.quit();
 }
 
@@ -367,7 +368,7 @@ fn check_idle((name, before, input, texts): (&str, &str, &str, [&str; 2])) {
     }
     // It still reacts to keys: Escape removes the filter, and Ctrl-C quits after the search is complete.
     terminal.press(&["Enter", "?"]);
-    terminal.expect(&["any other key closes"]);
+    terminal.expect(&["esc close "]);
     terminal.press(&["x", "Escape"]);
     terminal.expect(&["341 messages", "121/341", "► #"]);
     assert!(!terminal.screen().contains("filter: fetch"));
@@ -421,7 +422,7 @@ fn follows_and_pauses_a_growing_file() {
     file.write_all(&whole[..thirds[0]]).unwrap();
     let command = format!("kafkascope --follow {}", path.display());
     let Some(terminal) = Terminal::start("follow", (120, 40), &command) else { return };
-    terminal.expect(&["growing.pcapng", "live", "msg/s", "/89  following"]);
+    terminal.expect(&["growing.pcapng", "live", "msg/s", "89/89", ", following"]);
     terminal.press(&["F"]);
     terminal.expect(&["not following"]);
     terminal.press(&["F"]);
@@ -439,12 +440,11 @@ fn follows_and_pauses_a_growing_file() {
     terminal.expect(&["     0 msg/s      0 B/s"]);
     assert_eq!(position(&terminal.screen()).1, paused);
     terminal.press(&["P"]);
-    terminal.expect(&["following", "resumed"]);
+    terminal.expect(&[", following", "resumed"]);
     let (row, all) = position(&terminal.screen());
     assert!(row == all && all > paused, "{row}/{all}");
     terminal.press(&["k"]);
-    terminal.expect(&[&format!(" {}/{all}", all - 1)]);
-    assert!(!terminal.screen().contains("following"));
+    terminal.expect(&[&format!(" {}/{all}", all - 1), "not following"]);
     terminal.quit();
 }
 

@@ -673,8 +673,12 @@ impl<'b, 'p> App<'b, 'p> {
             self.set_filter(None);
         } else if self.views.shown == ViewKind::Exchanges && self.panes.focus == Pane::List {
             self.show(ViewKind::Messages);
-        } else {
+        } else if self.panes.focus != Pane::List {
             self.panes.focus(Pane::List);
+        } else {
+            // The pattern stays for the next match.
+            self.search.counter.cancel();
+            self.search.count = None;
         }
     }
 

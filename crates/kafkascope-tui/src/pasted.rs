@@ -11,6 +11,7 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::units::{self, counted};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, Tree};
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::repair::Diagnosis;
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_report::pasted::{self, FindError, Found, Hints, Item};
 use kafkascope_traffic::capture::{Names, OpenError};
@@ -234,7 +235,7 @@ impl<'a, 'p> Collector<'a, 'p> {
         }
         let (span, text) = if let Some(diagnosis) = diagnosis {
             let label = if has_repair || diagnosis.is_unexplained() { "mistake" } else { "fault" };
-            (diagnosis.first().span, format!("{label}: {}", diagnosis.text()))
+            (diagnosis.first().span, format!("{label}: {}{}", diagnosis.text(), correction(diagnosis)))
         } else {
             let mut tree = Tree::with_options(self.decoding.impatient()).with_cancel(Arc::clone(self.cancelled));
             item.dissect(&mut tree);
@@ -292,5 +293,22 @@ impl<'a, 'p> Collector<'a, 'p> {
             None => {}
         }
         row
+    }
+}
+
+/// What the first wrong bytes should be, or how to see them. It continues the text of a mistake.
+fn correction(diagnosis: &Diagnosis) -> String {
+    const MAX_BYTES: usize = 8;
+    if diagnosis.has_withheld {
+        return "; ** marks bytes that may contain a secret, and --show-secrets shows them".to_owned();
+    }
+    let mistake = diagnosis.first();
+    let replaces_bytes = diagnosis.repairs.len() == 1 && mistake.span.buffer == 0 && mistake.span.len > 0;
+    match &mistake.expected {
+        Some(expected) if replaces_bytes && (1..=MAX_BYTES).contains(&expected.len()) => {
+            let pairs: Vec<String> = expected.iter().map(|byte| format!("{byte:02x}")).collect();
+            format!("; expected {} at 0x{:04x}", pairs.join(" "), mistake.span.start)
+        }
+        _ => String::new(),
     }
 }

@@ -75,7 +75,6 @@ impl App<'_, '_> {
         self.draw_reading(buffer);
         let cursor = self.draw_bottom(areas.bottom, buffer);
         let cursor = self.draw_popup(buffer).or(cursor);
-        self.theme.charset.apply(buffer);
         cursor
     }
 

@@ -22,6 +22,8 @@ const COLUMNS: [Column; 5] = [Column::Number, Column::Api, Column::Version, Colu
 pub(crate) struct PastedPanes {
     /// They cover something else, to which closing them returns.
     pub(crate) is_above: bool,
+    /// What they cover is a live capture, which isn't affected.
+    pub(crate) covers_live: bool,
     /// The list has had the focus, so that it is a stop on the way back.
     was_in_list: bool,
     /// The part of the list's area that has the notes.
@@ -68,7 +70,11 @@ impl App<'_, '_> {
     /// Returns true and says so if there is no capture for an action.
     pub(super) fn refuse_without_capture(&mut self, action: Action) -> bool {
         let (Some(_), Some(what)) = (self.source.pasted(), needs_capture(action)) else { return false };
-        self.notify(format!("{what} needs a capture; these are only bytes"));
+        if self.pasted.is_above {
+            self.notify(format!("{what} isn't for pasted bytes; go back first"));
+        } else {
+            self.notify(format!("{what} needs a capture; these are only bytes"));
+        }
         true
     }
 
@@ -92,7 +98,8 @@ impl App<'_, '_> {
     /// Whether there is nothing else to undo.
     fn escape_closes_paste(&self) -> bool {
         let has_range = self.message.shown().is_some_and(|view| view.hex.anchor.is_some());
-        let has_more = has_range || self.panes.layout.zoomed || self.search.worker.is_busy();
+        let has_more =
+            has_range || self.panes.layout.zoomed || self.search.worker.is_busy() || self.search.count.is_some();
         let is_at_top = self.panes.focus == Pane::List || !self.pasted.was_in_list;
         self.pasted.is_above && is_at_top && !has_more && self.sorting.rows.is_empty()
     }
@@ -128,7 +135,10 @@ impl App<'_, '_> {
     pub(super) fn draw_pasted(&self, pasted: &Pasted<'_>, buffer: &mut Buffer) {
         let (area, theme) = (self.panes.areas.status_bar, self.theme);
         let key = |action| self.keymap.keys_of(action).into_iter().next().unwrap_or_default();
-        let mut status = format!("  {}, no capture", pasted.count_text());
+        let mut status = format!("  {}", pasted.count_text());
+        if !self.pasted.is_above {
+            status.push_str(", no capture");
+        }
         if self.search.worker.is_busy() {
             status.push_str("  searching…");
         } else if let Some(matches) = self.match_count() {
@@ -137,7 +147,8 @@ impl App<'_, '_> {
         let mut right = self.list.selected().map(|number| format!("{number}/{} ", pasted.len())).unwrap_or_default();
         if self.pasted.is_above {
             let back = if self.escape_closes_paste() { Action::Escape } else { Action::Quit };
-            right = format!("{} goes back  {right}", key(back));
+            let place = if self.pasted.covers_live { " to the live capture" } else { "" };
+            right = format!("{} goes back{place}  {right}", key(back));
         }
         buffer.set_style(area, theme.status_bar());
         let mut pen = Pen::new(buffer, area);

@@ -54,7 +54,7 @@ impl App<'_, '_> {
     }
 
     /// The state of a live capture. `None` for a file.
-    pub(super) fn live_line(&self) -> Option<LiveLine> {
+    pub(crate) fn live_line(&self) -> Option<LiveLine> {
         let source = match &self.subject.switch {
             None if !self.capture.piped.is_live => return None,
             Some(switch) if switch.is_stopped() && (!self.capture.has_ended || self.is_recording()) => Source::Stopped,
@@ -236,7 +236,7 @@ impl App<'_, '_> {
             add(25, format!("{} not shown", counted(self.recording.skipped, "packet", "packets")), theme.warning());
         }
         if let discarded @ 1.. = self.subject.switch.as_ref().map_or(0, Switch::discarded) {
-            add(25, format!("{} missed while stopped", counted(discarded, "packet", "packets")), Style::new());
+            add(25, format!("{} skipped while stopped", counted(discarded, "packet", "packets")), Style::new());
         }
         if self.list.messages.forgotten > 0 {
             add(24, format!("first {} forgotten", self.list.messages.forgotten), Style::new());

@@ -103,11 +103,17 @@ impl<'p> App<'_, 'p> {
             }
         };
         let is_packet = self.views.shown == ViewKind::Packets;
-        let own = own.iter().map(|&(action, hint)| match action {
-            Action::Packet if is_packet => (action, "message"),
-            Action::NextMessage if is_packet => (action, "next packet"),
-            _ => (action, hint),
-        });
+        let clears_filter = self.filter.text.is_some() && self.views.shown.is_list() && self.trail.is_empty();
+        let is_compressed = self.message.shown().is_some_and(|view| view.message.buffers() > 1);
+        let own =
+            own.iter().filter(|(action, _)| *action != Action::NextBuffer || is_compressed).map(|&(action, hint)| {
+                match action {
+                    Action::Escape if hint == "list" && clears_filter => (action, "clear filter"),
+                    Action::Packet if is_packet => (action, "message"),
+                    Action::NextMessage if is_packet => (action, "next packet"),
+                    _ => (action, hint),
+                }
+            });
         self.pasted_hints(own.filter(|(action, _)| !self.is_for_messages(*action)).collect())
     }
 

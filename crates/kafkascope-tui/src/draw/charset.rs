@@ -1,63 +1,37 @@
-//! Replaces the symbols that a terminal can't show.
+//! Which symbols the terminal can show.
 
-use ratatui::buffer::Buffer;
-
-/// The characters that the terminal can show.
+/// The characters for the lines and fold marks of trees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Charset {
     Unicode,
-    /// The fonts of the Linux console have lines and arrows, but no fold marks.
-    Console,
     Ascii,
 }
 
 impl Charset {
     /// Reads the locale and `TERM`, which `variable` looks up. Containers often set no locale although the terminal
-    /// understands UTF-8, so only a locale that is set counts.
+    /// understands UTF-8, so only a locale that is set counts. The fonts of the Linux console have no fold marks.
     pub(crate) fn detect(variable: impl Fn(&str) -> Option<String>) -> Self {
         let mut locales = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(&variable);
         let locale = locales.find(|locale| !locale.is_empty());
         let is_utf8 = locale.is_none_or(|locale| locale.to_lowercase().replace('-', "").contains("utf8"));
-        match variable("TERM").as_deref() {
-            _ if !is_utf8 => Self::Ascii,
-            Some("linux") => Self::Console,
-            _ => Self::Unicode,
-        }
+        let is_console = variable("TERM").is_some_and(|term| term == "linux");
+        if is_utf8 && !is_console { Self::Unicode } else { Self::Ascii }
     }
 
-    /// Replaces symbols in what was drawn.
-    pub(crate) fn apply(self, buffer: &mut Buffer) {
+    /// Converts lines and fold marks. It isn't for text from the wire, which must stay as it is.
+    pub(crate) fn lines(self, drawing: String) -> String {
         if self == Self::Unicode {
-            return;
+            return drawing;
         }
-        for cell in &mut buffer.content {
-            if let Some(replacement) = cell.symbol().parse().ok().and_then(|symbol| self.replacement(symbol)) {
-                cell.set_char(replacement);
-            }
-        }
-    }
-
-    fn replacement(self, symbol: char) -> Option<char> {
-        Some(match symbol {
+        let in_ascii = |symbol| match symbol {
             '▸' => '>',
-            '▾' | '▼' => 'v',
-            '▲' => '^',
-            '●' => '*',
-            _ if self == Self::Console => return None,
-            '│' | '├' | '┤' | '┆' => '|',
+            '▾' => 'v',
+            '│' | '├' => '|',
             '└' => '`',
-            '─' | '–' => '-',
-            '═' => '=',
-            '┌'..='╋' => '+',
-            '▀'..='▟' | '■' => '#',
-            '►' | '→' => '>',
-            '◄' | '←' => '<',
-            '…' => '~',
-            '·' => '.',
-            '×' => 'x',
-            'µ' => 'u',
-            _ => return None,
-        })
+            '─' => '-',
+            other => other,
+        };
+        drawing.chars().map(in_ascii).collect()
     }
 }
 
@@ -74,6 +48,6 @@ mod tests {
         assert_eq!(detect(&[("LC_ALL", ""), ("LANG", "de_DE.utf8")]), Charset::Unicode);
         assert_eq!(detect(&[("LC_ALL", "C"), ("LANG", "en_US.UTF-8")]), Charset::Ascii);
         assert_eq!(detect(&[("LANG", "de_DE.ISO-8859-1")]), Charset::Ascii);
-        assert_eq!(detect(&[("LANG", "C.UTF-8"), ("TERM", "linux")]), Charset::Console);
+        assert_eq!(detect(&[("LANG", "C.UTF-8"), ("TERM", "linux")]), Charset::Ascii);
     }
 }

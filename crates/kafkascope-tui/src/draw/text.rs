@@ -57,7 +57,14 @@ impl<'b> Pen<'b> {
 
     pub(crate) fn put(&mut self, text: &str, style: Style) {
         let room = self.room();
-        if room == 0 || self.area.height == 0 || text.is_empty() {
+        if self.area.height == 0 || text.is_empty() {
+            return;
+        }
+        if room == 0 {
+            // What is before it must not look like the whole line.
+            if !text.trim_start().is_empty() {
+                self.mark_end();
+            }
             return;
         }
         // Long texts aren't measured beyond what can be visible.
@@ -70,6 +77,17 @@ impl<'b> Pen<'b> {
         if is_truncated {
             self.buffer.set_stringn(x, y, "…", 1, style);
             self.x = self.end();
+        }
+    }
+
+    /// Replaces the last character of a full line by `…`.
+    fn mark_end(&mut self) {
+        let Some(last) = self.end().checked_sub(1).filter(|last| *last >= self.area.x) else { return };
+        let y = self.area.y;
+        let is_second_half =
+            last > self.area.x && self.buffer.cell((last - 1, y)).is_some_and(|cell| cell.symbol().width() > 1);
+        if let Some(cell) = self.buffer.cell_mut((last - u16::from(is_second_half), y)) {
+            cell.set_symbol("…");
         }
     }
 
@@ -180,6 +198,18 @@ mod tests {
         // The work is bounded for any number of marks.
         let too_deep = format!("a{}", "\u{301}".repeat(1_000_000));
         assert!(put(&too_deep, 4).len() < 400);
+    }
+
+    #[test]
+    fn line_that_ends_at_the_edge_shows_that_more_follows() {
+        for (first, expected) in [("abcd", "abc…"), ("ab語", "ab… ")] {
+            let area = Rect::new(0, 0, 4, 1);
+            let mut buffer = Buffer::empty(area);
+            let mut pen = Pen::new(&mut buffer, area);
+            pen.put(first, Style::new());
+            pen.put(": error", Style::new());
+            assert_eq!((0..4).map(|x| buffer[(x, 0)].symbol()).collect::<String>(), expected);
+        }
     }
 
     #[test]

@@ -35,6 +35,8 @@ const TABLES: [Name; 2] = [
     Name { word: "groups", help: "The consumer groups in the overview", command: Command::Table("Group") },
 ];
 const OPEN_HELP: &str = "Open the row; `open FILE` opens a capture or a file of bytes";
+const AS_IN_VI: [(&str, Action); 4] =
+    [("q!", Action::Quit), ("e", Action::Open), ("w", Action::Save), ("noh", Action::Escape)];
 /// Actions whose question can be answered in the same line.
 const TAKING_TEXT: [Action; 4] = [Action::Filter, Action::Search, Action::GoTo, Action::Help];
 /// Fewer letters are in the help of nearly every name.
@@ -99,15 +101,15 @@ impl<'t> Command<'t> {
 /// # Errors
 /// If there is none, or more than one.
 pub(crate) fn find(word: &str) -> Result<Name, String> {
-    // As in vi.
-    let word = if word == "q!" { "quit".to_owned() } else { word.to_lowercase() };
-    let starting: Vec<Name> = names().filter(|name| name.word.starts_with(&word)).collect();
+    let word = word.to_lowercase();
+    let word = AS_IN_VI.iter().find(|(short, _)| *short == word).map_or(word.as_str(), |(_, action)| action.name());
+    let starting: Vec<Name> = names().filter(|name| name.word.starts_with(word)).collect();
     if let Some(exact) = starting.iter().find(|name| name.word == word) {
         return Ok(*exact);
     }
     match starting.as_slice() {
         [only] => Ok(*only),
-        [] => Err(format!("no action or view is called {word}{}", did_you_mean(&word, names().map(|name| name.word)))),
+        [] => Err(format!("no action or view is called {word}{}", did_you_mean(word, names().map(|name| name.word)))),
         several => {
             let words: Vec<&str> = several.iter().map(|name| name.word).collect();
             Err(format!("{word} could be {}", words.join(", ")))
@@ -168,6 +170,7 @@ mod tests {
             ("REC", Command::Run(Action::Show(ViewKind::Records))),
             ("filter fetch latency > 1s", Command::Answer(Action::Filter, "fetch latency > 1s")),
             ("open  my capture.pcap", Command::OpenFile("my capture.pcap")),
+            ("e a.pcap", Command::OpenFile("a.pcap")),
             ("280", Command::Place),
             ("c42", Command::Place),
             ("+1.2s", Command::Place),

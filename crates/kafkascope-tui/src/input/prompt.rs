@@ -78,7 +78,7 @@ impl Prompt {
         Self {
             question,
             line: text.into(),
-            is_selected: question == Question::Filter && !text.is_empty(),
+            is_selected: !text.is_empty(),
             history,
             recalled,
             completion: Completion::default(),

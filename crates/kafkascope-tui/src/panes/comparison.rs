@@ -315,13 +315,13 @@ fn draw_side(
     for (y, ((node, branch), place)) in (area.y..).zip(nodes.iter().zip(branches).zip(&places)) {
         let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
         let Some(node) = node else {
-            pen.put(&guides.passing(branch), theme.faint());
+            pen.put(&theme.charset.lines(guides.passing(branch)), theme.faint());
             continue;
         };
         if area.width >= MIN_WIDTH_FOR_OFFSETS {
             draw_place(place, &mut pen, theme);
         }
-        pen.put(&guides.before(branch), theme.faint());
+        pen.put(&theme.charset.lines(guides.before(branch)), theme.faint());
         draw_node(message, *node, branch.fold, &mut pen, theme);
     }
 }

@@ -226,7 +226,7 @@ impl TreePane {
             legend.add(region);
             let mut pen = Pen::new(buffer, line);
             row::draw_place(place, &mut pen, theme);
-            pen.put(&guides.before(branch), theme.faint());
+            pen.put(&theme.charset.lines(guides.before(branch)), theme.faint());
             match row.bits(message) {
                 Some(bits) => row::draw_bits(&bits, theme.region(region), &mut pen, theme),
                 None => row::draw_node(message, row.node, branch.fold, &mut pen, theme),

@@ -108,14 +108,16 @@ fn end(ui: &mut TestUi<'_, '_>, traffic: Traffic) {
 #[test]
 fn memory_levels_off_while_numbers_keep_counting() {
     with_limited_ui(|ui, mut traffic| {
-        let mut peak = |ui: &mut TestUi<'_, '_>| {
-            let sizes = (0..20).map(|_| {
+        // The largest size would depend on how soon the indexer gets to forget after it has listed the messages.
+        let mut median = |ui: &mut TestUi<'_, '_>| {
+            let mut sizes = [(); 20].map(|()| {
                 traffic.send(ui, 50);
                 ui.app.index.memory()
             });
-            sizes.max().unwrap()
+            sizes.sort_unstable();
+            sizes[sizes.len() / 2]
         };
-        let [early, _, _, late] = [(); 4].map(|()| peak(ui));
+        let [_, early, _, late] = [(); 4].map(|()| median(ui));
         assert!(late < early + early / 4, "{early}, then {late}");
         ui.wait_for(|ui| ui.app.list.selected() == Some(16_000));
         end(ui, traffic);

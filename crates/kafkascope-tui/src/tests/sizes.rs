@@ -91,15 +91,28 @@ fn views_have_one_name_at_all_widths() {
 }
 
 #[test]
-fn terminal_without_utf8_gets_ascii() {
+fn tree_has_an_ascii_fallback() {
     let mut theme = MONOCHROME;
     theme.charset = Charset::Ascii;
     with_ui(&capture("tour.pcapng"), (120, 35), theme, |ui| {
         ui.press(r#": "280" enter"#);
         ui.assert_shown(&["|-> Frame", "`-v ProduceRequest struct", "  |-- Acks int16 = -1 (all)"]);
-        for keys in ["", "?", "esc 3", "5", "7", ":"] {
-            ui.press(keys);
-            assert!(ui.text().is_ascii(), "{}", ui.text());
+        ui.press("r");
+        assert!(!ui.text().contains(['▸', '▾', '├', '└']), "{}", ui.text());
+    });
+}
+
+/// Its partition has failed with `INVALID_RECORD`.
+#[test]
+fn shortened_row_keeps_its_error_and_looks_shortened() {
+    with_ui(&capture("tour.pcapng"), (80, 50), MONOCHROME, |ui| {
+        ui.press(r#"f "produce response error" enter enter"#);
+        for width in 80..110 {
+            ui.terminal.backend_mut().resize(width, 50);
+            ui.draw();
+            let text = ui.text();
+            let row = text.lines().find(|line| line.contains("▾ Part") && line.contains("[0] ")).unwrap();
+            assert!(row.contains(": INVALID_RECORD ") || row.contains("… INVALID_RECORD "), "{row}");
         }
     });
 }

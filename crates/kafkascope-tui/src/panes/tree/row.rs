@@ -64,11 +64,7 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, pen: &m
     }
     match message.look(node, fold == Fold::Unfolded) {
         Look::Fault => return draw_fault(&line, pen, theme),
-        Look::Contents(contents) => {
-            pen.put(&line.name, name_style);
-            pen.skip(1);
-            draw_contents(contents, pen, theme);
-        }
+        Look::Contents(contents) => draw_contents(&line.name, name_style, &contents, pen, theme),
         Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
         Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
     }
@@ -86,8 +82,7 @@ struct Field<'a> {
 impl<'a> Field<'a> {
     fn fitting(line: &'a NodeLine, room: usize) -> Self {
         let mut field = Self { name: line.name.as_str().into(), ty: &line.ty, value: line.value.as_str().into() };
-        // Without a value, the type is all that there is to say.
-        if field.width() <= room || line.value.is_empty() {
+        if field.width() <= room {
             return field;
         }
         field.value = without_encoding(&line.value).into();
@@ -95,11 +90,11 @@ impl<'a> Field<'a> {
             return field;
         }
         field.ty = "";
-        if field.width() <= room {
+        if field.width() <= room || field.value.is_empty() {
             return field;
         }
         let number = field.value.chars().take_while(|letter| letter.is_ascii_digit() || *letter == '-').count();
-        let kept_of_value = field.value.width().min(MIN_VALUE.max(number + 1));
+        let kept_of_value = field.value.width().min(MIN_VALUE.max(number + " …".width()));
         field.name = without_middle(&line.name, room.saturating_sub(EQUALS.len() + kept_of_value).max(MIN_NAME));
         field.value = keeping_label(&field.value, room.saturating_sub(field.name.width() + EQUALS.len())).into();
         field
@@ -175,12 +170,33 @@ fn keeping_label(value: &str, columns: usize) -> String {
     format!("{} ({label})", start(id, room_for_id))
 }
 
-fn draw_contents(contents: Vec<Piece>, pen: &mut Pen<'_>, theme: Theme) {
-    for piece in contents {
+/// Draws a name and a summary. If that is too long, what precedes its first error gives way to the error.
+fn draw_contents(name: &str, name_style: Style, contents: &[Piece], pen: &mut Pen<'_>, theme: Theme) {
+    let width = |piece: &Piece| {
+        let (Piece::Name(text) | Piece::Value(text) | Piece::Error(text)) = piece;
+        text.width()
+    };
+    let room = usize::from(pen.room());
+    let error = contents.iter().position(|piece| matches!(piece, Piece::Error(_)));
+    let (before, from_error) = contents.split_at(error.unwrap_or(contents.len()));
+    let mut pieces = contents;
+    match from_error.first().map(width) {
+        Some(error) if name.width() + 1 + before.iter().map(width).sum::<usize>() + error > room => {
+            const OMISSION: &str = " … ";
+            pen.put(&without_middle(name, room.saturating_sub(OMISSION.width() + error).max(MIN_NAME)), name_style);
+            pen.put(OMISSION, theme.faint());
+            pieces = from_error;
+        }
+        _ => {
+            pen.put(name, name_style);
+            pen.skip(1);
+        }
+    }
+    for piece in pieces {
         match piece {
-            Piece::Name(text) => pen.put(&text, theme.faint()),
-            Piece::Value(text) => pen.put(&text, Style::new()),
-            Piece::Error(text) => pen.put(&text, theme.error()),
+            Piece::Name(text) => pen.put(text, theme.faint()),
+            Piece::Value(text) => pen.put(text, Style::new()),
+            Piece::Error(text) => pen.put(text, theme.error()),
         }
     }
 }
