@@ -20,11 +20,13 @@ pub(super) struct Cells {
     /// Length from which on a text gets no more values.
     limit: usize,
     pub(super) zone: Zone,
+    /// Stands between the values of a field.
+    pub(super) separator: char,
 }
 
 impl Cells {
     pub(super) fn new(count: usize, twofold: u64, limit: usize, zone: Zone) -> Self {
-        Self { texts: vec![String::new(); count], filled: 0, twofold, limit, zone }
+        Self { texts: vec![String::new(); count], filled: 0, twofold, limit, zone, separator: ',' }
     }
 
     pub(super) fn clear(&mut self) {
@@ -42,7 +44,7 @@ impl Cells {
         }
         *in_node |= bit;
         // Null keeps its place, so that the values of several fields can be paired.
-        text.extend((self.filled & bit != 0).then_some(','));
+        text.extend((self.filled & bit != 0).then_some(self.separator));
         self.filled |= bit;
         match atom {
             Atom::Null => {}

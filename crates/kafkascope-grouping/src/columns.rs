@@ -97,6 +97,15 @@ impl<'c, 'p> FieldReader<'c, 'p> {
         Self { columns, decoding, start, nest }
     }
 
+    /// Separates values by tabs. Unlike commas, these are escaped in the values themselves.
+    #[must_use]
+    pub fn with_tabs(mut self) -> Self {
+        if let Some(cells) = &mut self.nest.cells {
+            cells.separator = '\t';
+        }
+        self
+    }
+
     /// Reads the values that a message has itself.
     pub fn read(&mut self, message: &Message<'_, 'p>) -> FaultSummary {
         reader::list(&self.columns.grouping, message, (self.decoding, self.start), &mut self.nest)

@@ -13,6 +13,12 @@ pub fn code_name(catalog: &Catalog, enumeration: &str, code: i64) -> String {
     name.map_or_else(|| code.to_string(), |code| code.name.clone())
 }
 
+/// Whether brokers commonly listen on a port: 9092 to 9099, and those that add hundreds or ten thousands to them.
+pub fn is_usual_port(port: u16) -> bool {
+    // The client ports of Linux start here.
+    port < 32768 && port % 10_000 / 1000 == 9 && port % 100 >= 92 || (port == 39092 || port == 49092)
+}
+
 /// Returns the name of a host, escaped.
 pub fn host_name(names: &Names, address: IpAddr) -> Option<String> {
     names.host(address).map(|name| escaped(&name))

@@ -6,6 +6,7 @@
 
 mod collector;
 mod errors;
+pub mod outline;
 mod program;
 mod rule;
 mod slot;
@@ -201,7 +202,11 @@ fn write_outcome(
 
 /// Message names and rules.
 fn rules() -> impl Iterator<Item = (&'static str, &'static str)> {
-    SUMMARIES.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('\t'))
+    rules_in(SUMMARIES)
+}
+
+fn rules_in(table: &'static str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    table.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('\t'))
 }
 
 /// The rule for a version of a message, or else for all versions. A test checks that the embedded rules are valid.

@@ -12,6 +12,7 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::exchange::Exchange;
+use kafkascope_query::names::is_usual_port;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
 use kafkascope_traffic::stream::{Handshake, Mark, Stage, Start, Transport};
 
@@ -235,12 +236,6 @@ impl Connection {
             if transport.has_failed() { is_foreign } else { transport.closed.is_some() && (is_foreign || is_plain) }
         })
     }
-}
-
-/// Whether brokers commonly listen on a port: 9092 to 9099, and those that add hundreds or ten thousands to them.
-fn is_usual_port(port: u16) -> bool {
-    // The client ports of Linux start here.
-    port < 32768 && port % 10_000 / 1000 == 9 && port % 100 >= 92 || (port == 39092 || port == 49092)
 }
 
 const MAX_CONNECTIONS: usize = 1 << 16;

@@ -4,11 +4,11 @@
 
 pub(super) mod payload;
 
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Part, Span, TopicNames, Value, value_of};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Part, Span, TopicNames, Value};
 use kafkascope_protocol::protocol::{Catalog, Field, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldValue, ScopeId};
 
-use self::payload::{PayloadSummarizer, side_of};
+use self::payload::PayloadSummarizer;
 use super::errors::{Errors, Role, StructLabels};
 use super::program::{Action, FramePlan, Op, Program, Target};
 use super::slot::{Names, Slot};
@@ -66,7 +66,7 @@ impl Collected {
 }
 
 impl Anomalies {
-    fn clear(&mut self) {
+    pub(super) fn clear(&mut self) {
         self.fault.clear();
         (self.faults, self.is_incomplete, self.trailing, self.undecoded) = (0, false, 0, 0);
     }
@@ -260,13 +260,8 @@ impl<'p> FieldConsumer<'p, Action> for Collector<'_, 'p> {
             PayloadStyle::Hidden => return,
             PayloadStyle::Size => None,
             PayloadStyle::Summary(payloads) => {
-                let bytes = self.frame.get(offset as usize..).and_then(|bytes| value_of(member.ty(), bytes));
-                // An enclosed message is withheld as a whole because it may contain secrets. Its summary won't.
-                let may_read = matches!(value, Value::Bytes(_)) || side_of(plan).is_some();
-                match bytes.filter(|_| may_read) {
-                    Some(Value::Bytes(Some(bytes))) => payloads.summarize(self.catalog, self.topics, plan, bytes),
-                    _ => None,
-                }
+                let bytes = PayloadSummarizer::readable(self.frame, offset, member, value, plan);
+                bytes.and_then(|bytes| payloads.summarize(self.catalog, self.topics, plan, bytes))
             }
         };
         match (summary, action) {

@@ -71,6 +71,41 @@ impl StructLabels {
         }
         false
     }
+
+    /// Its error codes other than 0.
+    pub(super) fn codes(&self) -> impl Iterator<Item = i64> + use<> {
+        self.codes.into_iter().filter(|code| *code != 0)
+    }
+
+    pub(super) fn has_failure(&self) -> bool {
+        self.has_failure
+    }
+
+    /// The broker's error message, or an empty text.
+    pub(super) fn message(&self, frame: &[u8]) -> String {
+        self.message.map(|field| text_of(field, frame, MAX_MESSAGE, None)).unwrap_or_default()
+    }
+
+    /// Its partition or, if it has no name either, its position in its array.
+    pub(super) fn number(&self) -> Option<i64> {
+        match (self.number, self.name) {
+            (None, None) => self.element.map(i64::from),
+            (number, _) => number,
+        }
+    }
+
+    /// The names of nested structs, separated by slashes.
+    pub(super) fn name_of(open: &[Self], frame: &[u8], topics: &TopicNames) -> String {
+        let mut name = String::new();
+        for labels in open {
+            let Some(field) = labels.name else { continue };
+            if !name.is_empty() {
+                name.push('/');
+            }
+            name.push_str(&text_of(field, frame, MAX_NAME, labels.is_topic_id.then_some(topics)));
+        }
+        name
+    }
 }
 
 /// The errors of a message, grouped by code.
@@ -124,7 +159,7 @@ impl Errors {
                 self.more += 1;
                 return;
             }
-            let message = own.message.map(|field| text_of(field, frame, MAX_MESSAGE, None)).unwrap_or_default();
+            let message = own.message(frame);
             self.codes.push(OneCode { code, places: Vec::new(), more: 0, message });
         }
         let index = known.unwrap_or(self.codes.len().saturating_sub(1));
@@ -134,15 +169,8 @@ impl Errors {
             one.more += 1;
             return;
         }
-        let mut name = String::new();
-        for labels in open {
-            let Some(field) = labels.name else { continue };
-            if !name.is_empty() {
-                name.push('/');
-            }
-            name.push_str(&text_of(field, frame, MAX_NAME, Some(topics).filter(|_| labels.is_topic_id)));
-        }
-        let number = own.number.or_else(|| own.element.filter(|_| own.name.is_none()).map(i64::from));
+        let name = StructLabels::name_of(open, frame, topics);
+        let number = own.number();
         let known = one.places.iter().position(|place| place.name == name && number.is_some());
         if known.is_none() {
             if one.places.len() >= MAX_PLACES {

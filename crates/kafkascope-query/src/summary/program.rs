@@ -5,6 +5,7 @@ use kafkascope_protocol::protocol::{Field, Meaning, Plan, TopicField, Type};
 use kafkascope_protocol::select::{ScopeId, Selection};
 
 use super::errors::Role;
+use super::outline::Sense;
 use super::rule::{Condition, Format, Part, Rule};
 use super::slot::SlotPlan;
 
@@ -16,6 +17,7 @@ pub(super) struct Program<'p> {
     pub(super) frames: Vec<FramePlan>,
     /// Properties of the selected structs, by [`ScopeId`].
     pub(super) scopes: Vec<ScopePlan>,
+    pub(super) has_watermarks: bool,
 }
 
 /// The text about a message, or about one element of a block.
@@ -44,6 +46,9 @@ pub(super) enum Action {
     /// Identifies or describes an error.
     Error(Role),
     Throttle,
+    /// Offsets of a partition, which only outlines have.
+    HighWatermark,
+    LastStable,
 }
 
 /// A slot of an open frame.
@@ -65,7 +70,8 @@ pub(super) struct ScopePlan {
 impl<'p> Program<'p> {
     /// Compiles a rule. Alternatives with fields that this version doesn't have are dropped.
     pub(super) fn new(plan: &'p Plan, rule: &Rule) -> Self {
-        let mut program = Self { selection: Selection::new(plan), frames: Vec::new(), scopes: Vec::new() };
+        let mut program =
+            Self { selection: Selection::new(plan), frames: Vec::new(), scopes: Vec::new(), has_watermarks: false };
         program.frame(rule, ScopeId::TOP, 0);
         if plan.top().has_errors {
             program.select_errors();
@@ -75,6 +81,19 @@ impl<'p> Program<'p> {
             program.selection.select_field(ScopeId::TOP, field, Action::Throttle, Interest::All);
         }
         program
+    }
+
+    /// Also reads how far the logs of partitions reach, if the message has their records.
+    pub(super) fn select_watermarks(&mut self) {
+        for scope in self.selection.error_scopes() {
+            let find = |key: &str| self.selection.members(scope).find(|field| field.key() == key);
+            let (Some(high), Some(_)) = (find("highWatermark"), find("records")) else { continue };
+            if let Some(stable) = find("lastStableOffset") {
+                self.selection.select_field(scope, stable, Action::LastStable, Interest::All);
+            }
+            self.selection.select_field(scope, high, Action::HighWatermark, Interest::All);
+            self.has_watermarks = true;
+        }
     }
 
     pub(super) fn scope(&self, scope: ScopeId) -> ScopePlan {
@@ -125,6 +144,7 @@ impl<'p> Program<'p> {
                             enumeration: field.enumeration,
                             many: path.many,
                             topic: field.topic == Some(TopicField::Id),
+                            sense: Sense::of(field, format),
                         };
                         slots.push(self.add_slot(frame, plan));
                     }
@@ -137,7 +157,14 @@ impl<'p> Program<'p> {
                     let inner = self.selection.select_structs(scope, path)?;
                     let target = self.next_slot(frame, level);
                     let (format, condition) = (Format::Plain, Condition::Any);
-                    let plan = SlotPlan { format, condition, enumeration: None, many: true, topic: false };
+                    let plan = SlotPlan {
+                        format,
+                        condition,
+                        enumeration: None,
+                        many: true,
+                        topic: false,
+                        sense: Sense::Plain,
+                    };
                     ops.push(Op::Slot(vec![self.add_slot(frame, plan)]));
                     let block = self.frame(rule, inner, level + 1);
                     if let Some(scope) = self.scope_mut(inner) {

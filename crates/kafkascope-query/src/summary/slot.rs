@@ -3,6 +3,7 @@
 
 use std::fmt::Write;
 
+use super::outline::Sense;
 use super::rule::{Condition, Format};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -29,6 +30,33 @@ pub(super) struct SlotPlan {
     pub(super) many: bool,
     /// Whether the value is a topic id.
     pub(super) topic: bool,
+    pub(super) sense: Sense,
+}
+
+impl SlotPlan {
+    /// The value, if it is the only one of its placeholder and is written as a number.
+    #[inline]
+    pub(super) fn single_number(&self, value: &FieldValue<'_>, names: Names<'_>) -> Option<i64> {
+        let FieldValue::Value(Value::Int(number)) = value else { return None };
+        let is_number = !self.many && matches!(self.format, Format::Plain | Format::Milliseconds | Format::Time);
+        if !is_number || !meets(self.condition, value) {
+            return None;
+        }
+        let enumeration = self.enumeration.and_then(|id| names.catalog.enumerations().get(id));
+        match enumeration.and_then(|enumeration| enumeration.code(*number)) {
+            Some(_) => None,
+            None => Some(*number),
+        }
+    }
+}
+
+/// The values of a placeholder, as far as they aren't text.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Content {
+    /// A number of things or bytes.
+    Total(u64),
+    Records(RecordsOverview),
+    Other,
 }
 
 /// The values of a placeholder. Reused for each message to avoid allocations.
@@ -83,6 +111,14 @@ impl Slot {
             Kind::Texts | Kind::Numbers => self.count > 0,
             Kind::Total => self.total > 0,
             Kind::Records => self.records.bytes > 0,
+        }
+    }
+
+    pub(super) fn content(&self) -> Content {
+        match self.kind {
+            Kind::Total => Content::Total(self.total),
+            Kind::Records => Content::Records(self.records),
+            Kind::Texts | Kind::Numbers => Content::Other,
         }
     }
 

@@ -96,6 +96,16 @@ fn every_rule_fits_its_schema() {
 }
 
 #[test]
+fn every_rule_for_outlines_fits_its_schema() {
+    let catalog = Catalog::builtin();
+    for (name, text) in super::rules_in(include_str!("../../data/outlines.tsv")) {
+        let schema = catalog.schema(name).unwrap_or_else(|| panic!("there is no {name}"));
+        let rule = Rule::parse(text).unwrap_or_else(|error| panic!("{name}: {error}"));
+        check(schema, &schema.fields, &rule, name);
+    }
+}
+
+#[test]
 fn every_rule_compiles_for_every_version() {
     let catalog = Catalog::builtin();
     let rules: HashMap<_, _> = rules().collect();

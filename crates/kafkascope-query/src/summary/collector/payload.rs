@@ -1,6 +1,8 @@
 //! Summaries of payloads: partition assignments, requests in envelopes.
 
-use kafkascope_protocol::dissect::{DecodeContext, MessageLayout, TopicNames, Visitor, dissect, dissect_payload};
+use kafkascope_protocol::dissect::{
+    DecodeContext, Member, MessageLayout, TopicNames, Value, Visitor, dissect, dissect_payload, value_of,
+};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_protocol::select::{PlanMap, Selector};
 
@@ -17,6 +19,24 @@ pub(crate) struct PayloadSummarizer<'p> {
 }
 
 impl<'p> PayloadSummarizer<'p> {
+    /// The bytes of the payload that starts at `offset` with its length, if they may be summarized.
+    pub(crate) fn readable<'f>(
+        frame: &'f [u8],
+        offset: u32,
+        member: Member<'_>,
+        value: Value<'_>,
+        plan: &Plan,
+    ) -> Option<&'f [u8]> {
+        // An enclosed message is withheld as a whole because it may contain secrets. Its summary won't.
+        if !matches!(value, Value::Bytes(_)) && side_of(plan).is_none() {
+            return None;
+        }
+        match value_of(member.ty(), frame.get(offset as usize..)?)? {
+            Value::Bytes(bytes) => bytes,
+            _ => None,
+        }
+    }
+
     /// Returns `None` if there is no rule.
     pub(crate) fn summarize(
         &mut self,
@@ -58,7 +78,7 @@ impl<'p> PayloadSummarizer<'p> {
 }
 
 /// The direction of an enclosed message; `None` for other payloads.
-pub(crate) fn side_of(plan: &Plan) -> Option<Side> {
+fn side_of(plan: &Plan) -> Option<Side> {
     match plan.kind {
         SchemaKind::Request => Some(Side::Request),
         SchemaKind::Response => Some(Side::Response),
