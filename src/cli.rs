@@ -43,7 +43,7 @@ use anyhow::Context;
 use args::{Command, Common, RecordsArgs};
 use common::End;
 use kafkascope_formats::list::fields;
-use kafkascope_formats::records;
+use kafkascope_formats::{fold, records};
 use kafkascope_registry::user_info;
 
 /// Runs the command that the process was started with. Returns its exit code.
@@ -82,6 +82,14 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
         Command::Open(_) => open::run(common),
         Command::Live(live) => live::run(live, common),
         Command::Proxy(proxy) => proxy::run(proxy, common),
+        Command::List(list) if list.fold => {
+            let columns = filter::columns(&list.fields, common)?;
+            let format = list.format.unwrap_or_default();
+            let write: input::Write<'_> =
+                &|input, options, out| fold::write(input, format, columns.as_ref(), options, out);
+            let traits = filter::FormatTraits { has_exchanges: true, is_whole: true, ..Default::default() };
+            input::read_as(traits, &[], write, common)
+        }
         Command::List(list) if let Some(columns) = filter::columns(&list.fields, common)? => {
             let write: input::Write<'_> = &|input, options, out| fields::write(input, &columns, options, out);
             input::read_as(filter::FormatTraits::default(), &[], write, common)

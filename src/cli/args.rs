@@ -18,6 +18,7 @@ pub(crate) use export::{ExportArgs, ExportFormat};
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_findings::Severity;
 use kafkascope_formats::exchanges;
+use kafkascope_formats::fold::FoldFormat;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::list::{self, TimeFormat};
 use kafkascope_formats::records::RecordsFormat;
@@ -353,6 +354,15 @@ pub(crate) struct ListArgs {
     /// Changes are those of leaders, brokers, topics and errors.
     #[arg(long, conflicts_with = "exchanges")]
     pub(crate) events: bool,
+    /// Print a few lines per client: what it repeats
+    ///
+    /// A line stands for a client's exchanges of one API, subject and outcome. Clients with errors, loops, changes or
+    /// silence come first. With --fields, each line also shows what those fields did.
+    #[arg(long, conflicts_with_all = ["exchanges", "events"])]
+    pub(crate) fold: bool,
+    /// Format of --fold [default: text]
+    #[arg(long, value_enum, hide_short_help = true, requires = "fold", conflicts_with_all = ["exchanges", "events"])]
+    pub(crate) format: Option<FoldFormat>,
     /// Print these fields of each message: time,api,topic,records.key
     ///
     /// They are those of filters; `-f help` lists them. In files and pipes, tabs separate the fields, and there is no
@@ -376,7 +386,7 @@ impl ListArgs {
 impl Command {
     /// `kafkascope list FILE...`
     pub(crate) fn list(files: Files) -> Self {
-        Self::List(ListArgs { files, exchanges: false, events: false, fields: Vec::new() })
+        Self::List(ListArgs { files, exchanges: false, events: false, fold: false, format: None, fields: Vec::new() })
     }
 }
 

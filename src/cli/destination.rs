@@ -194,6 +194,7 @@ impl Formats {
             Command::Open(_) => return None,
             Command::Layout(layout) if layout.all => return None,
             Command::Man(man) if man.all.is_some() => return None,
+            Command::List(list) if list.fold => Self::choice(&list.format.unwrap_or_default()),
             Command::List(list) => Self::only(if list.fields.is_empty() { "text" } else { "tsv" }),
             Command::Slice(_) => Self::only(PCAPNG),
             Command::Live(live) => Self::of_session(&live.session, true),

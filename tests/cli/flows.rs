@@ -99,6 +99,7 @@ fn without_a_finding_check_says_what_works_and_what_it_cannot_see() {
         "{text}"
     );
     assert_eq!(lines[2], "Not visible here: the producers of 1 topic");
+    assert!(lines[3].contains("`list --fold`"), "{text}");
 }
 
 #[test]

@@ -33,6 +33,8 @@ fn output_is_the_same_for_any_number_of_threads() {
         &["describe", "--format", "json"],
         &["stats", "--by", "partition", "--format", "json"],
         &["check", "--format", "sarif"],
+        &["list", "--fold"],
+        &["list", "--fold", "--format", "ndjson"],
     ];
     for command in commands.into_iter().step_by(step(3)) {
         let output = |jobs: &str| {

@@ -37,6 +37,7 @@ mod fields;
 mod files;
 mod filter;
 mod flows;
+mod fold;
 #[cfg(unix)]
 mod folders;
 #[cfg(unix)]

@@ -286,7 +286,15 @@ fn assert_same_output(commands: &[&str]) {
 
 #[test]
 fn twins_have_the_same_messages() {
-    assert_same_output(&["export", "export --format tree", "list", "list --exchanges", "show", "show --format html"]);
+    assert_same_output(&[
+        "export",
+        "export --format tree",
+        "list",
+        "list --exchanges",
+        "list --fold --format ndjson",
+        "show",
+        "show --format html",
+    ]);
 }
 
 #[test]

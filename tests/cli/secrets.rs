@@ -145,7 +145,15 @@ fn withholds_client_ids_that_include_a_password() {
     capture.push(Side::Request, &request, &[]);
     fs::write(&path, &capture.bytes).unwrap();
     let path = path.to_str().unwrap();
-    for arguments in [&["list"][..], &["list", "--exchanges"], &["stats"], &["describe"], &["export"], &["show"]] {
+    for arguments in [
+        &["list"][..],
+        &["list", "--exchanges"],
+        &["list", "--fold"],
+        &["stats"],
+        &["describe"],
+        &["export"],
+        &["show"],
+    ] {
         let text = stdout(&[arguments, &[path]].concat());
         assert!(text.contains("withheld") && !text.contains("ter2"), "{arguments:?}: {text}");
     }

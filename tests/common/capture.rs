@@ -27,6 +27,11 @@ impl Capture {
         self.segment(side, 0x18, frame, comments);
     }
 
+    /// Lets time pass before the next packet.
+    pub(crate) fn wait(&mut self, milliseconds: u64) {
+        self.microseconds += 1000 * milliseconds;
+    }
+
     /// Closes the connection, and opens another one from the same port.
     pub(crate) fn reconnect(&mut self) {
         for flags in [0x11, 0x02] {

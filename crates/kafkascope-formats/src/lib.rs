@@ -7,6 +7,7 @@ pub mod aligned;
 pub mod colors;
 pub mod escape;
 pub mod exchanges;
+pub mod fold;
 pub mod format;
 pub mod hex_dump;
 pub mod json_document;

@@ -131,6 +131,9 @@ impl<'c, 'p> Results<'c, 'p> {
             let errors = units::counted(errors, "response has an error", "responses have errors");
             lines.push(format!("{errors} beyond the routine ones, which may be harmless (stats --by error)"));
         }
+        if is_clear && self.known == 0 && !self.is_scoped && !self.only.is_given() {
+            lines.push("The rules don't know every cause: `list --fold` shows what each client repeats".to_owned());
+        }
         let others: Vec<_> = self.others.iter().filter(|it| it.is_marked()).collect();
         if !others.is_empty() {
             lines.push(format!("{} about other flows: {}", amount(others.len() as u64, "finding"), kinds(&others)));

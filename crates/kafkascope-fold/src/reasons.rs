@@ -1,0 +1,204 @@
+//! Why a client is listed before others. docs/fold.md states the criteria for users. Durations are in nanoseconds.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use kafkascope_base::time::Time;
+use kafkascope_base::units::brief;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
+use crate::LineKind;
+use crate::key::{Action, Fate, LineKey, Variant};
+use crate::tally::Tally;
+
+/// From this many on, connects and requests that set something up are a loop.
+const MIN_LOOP: u64 = 20;
+/// The same for joining a group, and for fetches that go back or get nothing although there are records.
+const MIN_COSTLY_LOOP: u64 = 5;
+/// Empty fetches that are answered faster than this are a loop as well.
+const MIN_POLL: i64 = 10 * Time::MILLISECOND;
+/// A silence is at least this long, and three times as long as any gap before it.
+const MIN_SILENCE: i64 = 5 * Time::SECOND;
+/// Offsets by which the watermark is far ahead.
+const MIN_LEAD: i64 = 100;
+/// Exchanges that it takes to have a rhythm.
+const MIN_RHYTHM: u64 = 5;
+
+/// What stands out about a client, the most important first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Reason {
+    /// Errors, faults, missing responses, or connections that failed.
+    Errors,
+    Throttled,
+    Loops,
+    /// It has sent nothing for this long when the capture ends.
+    Silent(i64),
+    /// The same for one API, while it goes on with others.
+    Stopped(String, i64),
+    /// In its last fetch, the watermark was far ahead.
+    Behind,
+    Changes,
+    Outliers,
+}
+
+impl Reason {
+    /// Its name in JSON.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Errors => "errors",
+            Self::Throttled => "throttled",
+            Self::Loops => "loops",
+            Self::Silent(_) => "silent",
+            Self::Stopped(..) => "stopped",
+            Self::Behind => "behind",
+            Self::Changes => "changes",
+            Self::Outliers => "outliers",
+        }
+    }
+
+    pub(crate) fn rank(&self) -> u8 {
+        match self {
+            Self::Errors | Self::Throttled | Self::Loops => 0,
+            Self::Silent(_) | Self::Stopped(..) | Self::Behind | Self::Changes => 1,
+            Self::Outliers => 2,
+        }
+    }
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Silent(duration) => write!(formatter, "silent for the last {}", brief(*duration)),
+            Self::Stopped(api, duration) => write!(formatter, "no {api} for the last {}", brief(*duration)),
+            _ => formatter.write_str(self.name()),
+        }
+    }
+}
+
+/// What stands out about a client.
+#[derive(Debug, Default)]
+pub(crate) struct Standing {
+    /// Sorted.
+    pub(crate) reasons: Vec<Reason>,
+    /// The exchanges and events that have failed, were throttled or are in loops.
+    pub(crate) weight: u64,
+    /// It has got beyond setting up: it writes, reads or takes part in a group.
+    pub(crate) is_working: bool,
+}
+
+/// The exchanges of one API, or of all.
+#[derive(Debug, Clone, Copy)]
+struct Activity {
+    count: u64,
+    first: Time,
+    last: Time,
+    /// The longest gap in its busiest line, or between its lines.
+    longest_gap: i64,
+}
+
+impl Activity {
+    /// `tallies` are in the order of their first exchanges.
+    fn of<'t>(mut tallies: impl Iterator<Item = &'t Tally>) -> Option<Self> {
+        let first = tallies.next()?;
+        let mut all =
+            Self { count: first.count, first: first.first.time, last: first.end, longest_gap: first.longest_gap };
+        let mut busiest = first;
+        let mut between_lines = 0;
+        for tally in tallies {
+            if tally.count > busiest.count {
+                busiest = tally;
+            }
+            between_lines = tally.first.time.since(all.last).max(between_lines);
+            all.count += tally.count;
+            all.last = all.last.max(tally.end);
+        }
+        all.longest_gap = busiest.longest_gap.max(between_lines);
+        Some(all)
+    }
+
+    /// For how long it has stopped at a time, if that isn't just one of its gaps.
+    fn silence(self, until: Time) -> Option<i64> {
+        let silence = until.since(self.last);
+        (self.count >= MIN_RHYTHM && silence >= MIN_SILENCE.max(self.longest_gap.saturating_mul(3))).then_some(silence)
+    }
+}
+
+impl Standing {
+    /// `lines` are those of one client, in the order of their first occurrences. Its silence can be seen until
+    /// `watched_until`.
+    pub(crate) fn of(lines: &[(LineKey, Tally)], watched_until: Option<Time>, catalog: &Catalog) -> Self {
+        let mut standing = Self::default();
+        for (key, tally) in lines {
+            standing.add_line(*key, tally, catalog);
+        }
+        if lines.iter().filter_map(|(_, tally)| tally.lead).max().is_some_and(|(_, lead)| lead >= MIN_LEAD) {
+            standing.reasons.push(Reason::Behind);
+        }
+        standing.is_working = lines.iter().any(|(key, _)| key.action.is_steady(catalog));
+        if let Some(until) = watched_until {
+            standing.add_silences(lines, until, catalog);
+        }
+        standing.reasons.sort_unstable();
+        standing.reasons.dedup();
+        standing
+    }
+
+    fn add_line(&mut self, key: LineKey, tally: &Tally, catalog: &Catalog) {
+        let outcome = key.outcome;
+        let reason = match key.variant {
+            _ if outcome.has_failed() => Reason::Errors,
+            _ if outcome.is_throttled => Reason::Throttled,
+            _ if is_loop(key, tally, catalog) => Reason::Loops,
+            _ if outcome.goes_back => Reason::Changes,
+            Variant::Phase(1..) => Reason::Changes,
+            Variant::Slow | Variant::SlowBroker(_) | Variant::Large => Reason::Outliers,
+            Variant::Phase(0) | Variant::Overflow => return,
+        };
+        if reason.rank() == 0 {
+            self.weight += tally.count;
+        }
+        self.reasons.push(reason);
+    }
+
+    fn add_silences(&mut self, lines: &[(LineKey, Tally)], until: Time, catalog: &Catalog) {
+        let exchanges = lines.iter().filter(|(key, _)| key.action.kind() == LineKind::Exchange);
+        // A client that waits for a response isn't silent.
+        if exchanges.clone().any(|(key, _)| key.outcome.fate == Fate::Overdue) {
+            return;
+        }
+        let Some(all) = Activity::of(exchanges.clone().map(|(_, tally)| tally)) else { return };
+        if let Some(silence) = all.silence(until) {
+            return self.reasons.push(Reason::Silent(silence));
+        }
+        let mut by_api: BTreeMap<Action, Vec<&Tally>> = BTreeMap::new();
+        for (key, tally) in exchanges.filter(|(key, _)| key.action.is_steady(catalog)) {
+            by_api.entry(key.action).or_default().push(tally);
+        }
+        for (action, tallies) in by_api {
+            if let Some(activity) = Activity::of(tallies.into_iter())
+                && activity.silence(all.last).is_some()
+                && activity.last.since(activity.first) >= Time::SECOND
+            {
+                self.reasons.push(Reason::Stopped(action.name(catalog).to_owned(), until.since(activity.last)));
+            }
+        }
+    }
+}
+
+fn is_loop(key: LineKey, tally: &Tally, catalog: &Catalog) -> bool {
+    let outcome = key.outcome;
+    if outcome.goes_back || outcome.is_starved || key.action.is_one_of(&[ApiKey::JOIN_GROUP]) {
+        return tally.count >= MIN_COSTLY_LOOP;
+    }
+    if tally.count < MIN_LOOP {
+        return false;
+    }
+    match key.action {
+        action if action.is_fetch() => {
+            let is_fast = |time: Option<i64>| time.is_some_and(|time| time < MIN_POLL);
+            !outcome.has_records && !outcome.is_replication && is_fast(tally.median_latency()) && is_fast(tally.pace())
+        }
+        Action::Api(_) => !key.action.is_steady(catalog),
+        action => action == Action::Connect,
+    }
+}

@@ -1,0 +1,425 @@
+//! What a value did: it was constant, took a few values, rose, or moved in a range.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use kafkascope_base::sort::ColdSort;
+use kafkascope_base::units;
+use kafkascope_query::summary::outline::{Place, Sense};
+
+use crate::room::Room;
+
+/// Values that are listed.
+const FEW: usize = 3;
+/// Different values that are counted.
+const MAX_DISTINCT: usize = 64;
+/// The same for the numbers of partitions, and for the partitions whose values are followed.
+const MAX_PARTITIONS: usize = 4096;
+/// Runs of partition numbers that are listed.
+const MAX_RUNS: usize = 6;
+/// A value has to occur this often to be called the commonest, or to stand still.
+const MIN_REPEATS: u64 = 5;
+
+/// Different values, with how often each one occurred.
+#[derive(Debug, Clone)]
+struct Distinct<T> {
+    /// Sorted. A count is too low if lines were merged of which one had left the value out.
+    counts: Vec<(T, u64)>,
+    has_more: bool,
+}
+
+impl<T> Default for Distinct<T> {
+    fn default() -> Self {
+        Self { counts: Vec::new(), has_more: false }
+    }
+}
+
+impl<T: Ord + Clone> Distinct<T> {
+    /// `found` is the result of a binary search for the value.
+    #[inline]
+    fn add(&mut self, found: Result<usize, usize>, count: u64, make: impl FnOnce() -> Option<T>) {
+        match found {
+            Ok(position) => {
+                if let Some((_, known)) = self.counts.get_mut(position) {
+                    *known += count;
+                }
+            }
+            Err(_) if self.has_more => {}
+            Err(position) => match make() {
+                Some(value) => self.counts.insert(position, (value, count)),
+                None => self.has_more = true,
+            },
+        }
+    }
+
+    fn absorb(&mut self, other: &Self, limit: usize) {
+        let had_more = std::mem::take(&mut self.has_more);
+        for (value, count) in &other.counts {
+            let found = self.counts.binary_search_by(|(known, _)| known.cmp(value));
+            let has_room = self.counts.len() < limit;
+            self.add(found, *count, || has_room.then(|| value.clone()));
+        }
+        self.has_more |= had_more || other.has_more;
+    }
+
+    /// The value that makes up more than half of all.
+    fn majority(&self, total: u64) -> Option<&T> {
+        let common = self.counts.iter().find(|(_, count)| *count >= MIN_REPEATS && *count > total / 2);
+        common.map(|(value, _)| value)
+    }
+}
+
+/// The values of a text.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Texts {
+    total: u64,
+    distinct: Distinct<Box<str>>,
+}
+
+impl Texts {
+    pub(crate) fn add(&mut self, text: &str, room: &mut Room) {
+        self.total += 1;
+        let known = self.distinct.counts.len();
+        let found = self.distinct.counts.binary_search_by(|(known, _)| (**known).cmp(text));
+        self.distinct.add(found, 1, || {
+            let has_room = known < MAX_DISTINCT && room.take(text.len() + 64);
+            (has_room || known == 0).then(|| text.into())
+        });
+    }
+
+    pub(crate) fn absorb(&mut self, other: &Self) {
+        self.total += other.total;
+        self.distinct.absorb(&other.distinct, MAX_DISTINCT);
+    }
+
+    pub(crate) fn is_constant(&self) -> bool {
+        self.distinct.counts.len() == 1 && !self.distinct.has_more
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
+        self.distinct.counts.iter().map(|(text, _)| &**text)
+    }
+
+    /// Writes `a|b|c`, or the commonest ones and the number of the others: `a|b|+5`.
+    pub(crate) fn write(&self, out: &mut String, sense: Sense) {
+        let Distinct { counts, has_more } = &self.distinct;
+        if sense == Sense::Member && counts.len() > 1 {
+            let _ = write!(out, "({}{} ids)", if *has_more { "over " } else { "" }, counts.len());
+            return;
+        }
+        let mut shown: Vec<&(Box<str>, u64)> = counts.iter().collect();
+        if shown.len() > FEW || *has_more {
+            shown.cold_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+            shown.truncate(FEW - 1);
+        }
+        for (position, (text, _)) in shown.iter().enumerate() {
+            out.extend([if position > 0 { "|" } else { "" }, text]);
+        }
+        match (counts.len() - shown.len(), has_more) {
+            (0, false) => {}
+            (others, false) => drop(write!(out, "|+{others}")),
+            (others, true) => drop(write!(out, "|+{} or more", others + 1)),
+        }
+    }
+
+    /// The commonest of several values, unless they are names.
+    pub(crate) fn majority(&self, sense: Sense) -> Option<&str> {
+        if sense != Sense::Plain || self.distinct.counts.len() <= FEW {
+            return None;
+        }
+        self.distinct.majority(self.total).map(|text| &**text)
+    }
+}
+
+/// How a number has moved.
+#[derive(Debug, Clone, Copy, Default)]
+struct Series {
+    count: u64,
+    last: i64,
+    rises: u64,
+    falls: u64,
+}
+
+impl Series {
+    #[inline]
+    fn add(&mut self, number: i64) {
+        if self.count > 0 {
+            self.rises += u64::from(number > self.last);
+            self.falls += u64::from(number < self.last);
+        }
+        self.count += 1;
+        self.last = number;
+    }
+
+    /// Adds the series of another client.
+    fn absorb(&mut self, other: Self) {
+        self.count += other.count;
+        self.rises += other.rises;
+        self.falls += other.falls;
+        self.last = self.last.max(other.last);
+    }
+
+    fn changes(self) -> u64 {
+        self.rises + self.falls
+    }
+}
+
+/// The values of a number.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Numbers {
+    min: i64,
+    max: i64,
+    all: Series,
+    distinct: Distinct<i64>,
+    /// Offsets, leaders and the like can only be compared within a partition.
+    places: BTreeMap<Place, Series>,
+    has_more_places: bool,
+    is_merged: bool,
+}
+
+impl Numbers {
+    pub(crate) fn add(&mut self, sense: Sense, number: i64, place: Option<Place>, room: &mut Room) {
+        let is_first = self.all.count == 0;
+        self.min = if is_first { number } else { self.min.min(number) };
+        self.max = if is_first { number } else { self.max.max(number) };
+        self.all.add(number);
+        if matches!(sense, Sense::Bytes | Sense::Nanoseconds | Sense::Age) {
+            return;
+        }
+        let known = self.distinct.counts.len();
+        let found = self.distinct.counts.binary_search_by_key(&number, |(known, _)| *known);
+        self.distinct.add(found, 1, || (is_first || known < limit(sense) && room.take(32)).then_some(number));
+        if let (Some(place), Sense::Offset | Sense::Plain) = (place, sense) {
+            self.follow(place, number, room);
+        }
+    }
+
+    fn follow(&mut self, place: Place, number: i64, room: &mut Room) {
+        if let Some(series) = self.places.get_mut(&place) {
+            series.add(number);
+        } else if self.places.len() < MAX_PARTITIONS && room.take(96) {
+            self.places.entry(place).or_default().add(number);
+        } else {
+            self.has_more_places = true;
+        }
+    }
+
+    pub(crate) fn absorb(&mut self, other: &Self, sense: Sense) {
+        self.min = self.min.min(other.min);
+        self.max = self.max.max(other.max);
+        self.all.absorb(other.all);
+        self.distinct.absorb(&other.distinct, limit(sense));
+        for (place, series) in &other.places {
+            self.places.entry(*place).or_default().absorb(*series);
+        }
+        self.has_more_places |= other.has_more_places;
+        self.is_merged = true;
+    }
+
+    pub(crate) fn is_always(&self, number: i64) -> bool {
+        self.min == number && self.max == number
+    }
+
+    pub(crate) fn magnitude(&self) -> u64 {
+        self.min.unsigned_abs().max(self.max.unsigned_abs())
+    }
+
+    /// How it has moved, within each partition if it belongs to one. `None` if that isn't known.
+    fn movement(&self) -> Option<Series> {
+        if self.has_more_places {
+            return None;
+        }
+        if self.places.is_empty() {
+            return Some(self.all);
+        }
+        let mut sum = Series::default();
+        self.places.values().for_each(|series| sum.absorb(*series));
+        Some(sum)
+    }
+
+    /// Its ends, if it only ever moved in one direction.
+    fn trend(&self, sense: Sense) -> Option<[i64; 2]> {
+        let movement = self.movement().filter(|movement| movement.changes() > 0)?;
+        let is_one_series = self.places.len() <= 1 && !self.is_merged;
+        let is_meaningful = match sense {
+            Sense::Offset => true,
+            Sense::Plain | Sense::Lead | Sense::Timestamp if is_one_series => {
+                // The elements of a list, such as the ids of brokers, aren't a rise.
+                movement.changes() >= FEW as u64 || movement.count > movement.changes() + 1
+            }
+            // A few sizes are often in order by chance.
+            _ => is_one_series && movement.changes() >= 2 * MIN_REPEATS,
+        };
+        match (movement.rises, movement.falls) {
+            (_, 0) if is_meaningful => Some([self.min, self.max]),
+            (0, _) if is_meaningful && is_one_series && !self.is_few() => Some([self.max, self.min]),
+            _ => None,
+        }
+    }
+
+    fn is_few(&self) -> bool {
+        (1..=FEW).contains(&self.distinct.counts.len()) && !self.distinct.has_more
+    }
+
+    /// Writes `7`, `1|2|3`, `34→86` or `11…65`.
+    pub(crate) fn write(&self, out: &mut String, sense: Sense) {
+        if sense == Sense::Partition {
+            return self.write_runs(out);
+        }
+        match self.trend(sense) {
+            Some([first, last]) => write_pair(out, sense, first, "→", last),
+            None if self.is_few() => {
+                for (position, (number, _)) in self.distinct.counts.iter().enumerate() {
+                    out.extend([if position > 0 { "|" } else { "" }, &text(sense, *number)]);
+                }
+            }
+            None => write_pair(out, sense, self.min, "…", self.max),
+        }
+    }
+
+    /// Writes `0-2,5`.
+    fn write_runs(&self, out: &mut String) {
+        let runs = self.distinct.counts.chunk_by(|(number, _), (next, _)| number.checked_add(1) == Some(*next));
+        if self.distinct.has_more || runs.clone().count() > MAX_RUNS {
+            let more = if self.distinct.has_more { "over " } else { "" };
+            let _ = write!(out, "{more}{} of {}…{}", self.distinct.counts.len(), self.min, self.max);
+            return;
+        }
+        for (position, run) in runs.enumerate() {
+            out.push_str(if position > 0 { "," } else { "" });
+            let _ = match run {
+                [(first, _), (last, _)] => write!(out, "{first},{last}"),
+                [(first, _), .., (last, _)] => write!(out, "{first}-{last}"),
+                [(only, _)] => write!(out, "{only}"),
+                [] => Ok(()),
+            };
+        }
+    }
+
+    /// What the range doesn't show: the commonest value, the last one, changes, or partitions that stand still.
+    pub(crate) fn notes(&self, sense: Sense, name_of: &dyn Fn(Place) -> String) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.min == self.max {
+            return notes;
+        }
+        if sense == Sense::Partition {
+            // One of two partitions always has the majority.
+            if self.distinct.counts.len() > 2 {
+                notes.extend(self.distinct.majority(self.all.count).map(|hot| format!("mostly partition {hot}")));
+            }
+            return notes;
+        }
+        let has_trend = self.trend(sense).is_some();
+        if let Some(common) = self.distinct.majority(self.all.count)
+            && (!self.is_few() || has_trend && sense == Sense::Offset)
+        {
+            notes.push(format!("mostly {}", text(sense, *common)));
+        }
+        let changes = self.movement().map_or(0, Series::changes);
+        match sense {
+            Sense::Lead if !has_trend && !self.is_merged && self.all.last > 0 => {
+                notes.push(format!("last {}", text(sense, self.all.last)));
+            }
+            Sense::Plain if !has_trend && !self.places.is_empty() && changes > 0 => {
+                notes.push(units::amount(changes, "change"));
+            }
+            Sense::Offset if changes > 0 && !self.is_merged => notes.extend(self.standstill(name_of)),
+            _ => {}
+        }
+        notes
+    }
+
+    /// Names the partitions whose offset never changed.
+    fn standstill(&self, name_of: &dyn Fn(Place) -> String) -> Option<String> {
+        let mut still = self.places.iter().filter(|(_, series)| series.changes() == 0 && series.count >= MIN_REPEATS);
+        let (place, series) = still.next()?;
+        let note = format!("{} stays at {}", name_of(*place), series.last);
+        Some(match still.count() {
+            0 => note,
+            1 => format!("{note}, and 1 more stands still"),
+            others => format!("{note}, and {others} more stand still"),
+        })
+    }
+}
+
+fn limit(sense: Sense) -> usize {
+    if sense == Sense::Partition { MAX_PARTITIONS } else { MAX_DISTINCT }
+}
+
+fn text(sense: Sense, number: i64) -> String {
+    match sense {
+        Sense::Count | Sense::Lead => units::text(units::grouped, number.unsigned_abs()),
+        Sense::Bytes => units::text(units::bytes, number.unsigned_abs()),
+        Sense::Nanoseconds | Sense::Age => units::brief(number),
+        Sense::Timestamp => units::text(units::time, number),
+        _ => number.to_string(),
+    }
+}
+
+/// Writes two values, and their unit only once if it is the same.
+fn write_pair(out: &mut String, sense: Sense, first: i64, sign: &str, last: i64) {
+    let first = text(sense, first);
+    let last = text(sense, last);
+    if first == last {
+        return out.push_str(&first);
+    }
+    let first = match (first.split_once(' '), last.split_once(' ')) {
+        (Some((number, unit)), Some((_, last_unit))) if unit == last_unit => number,
+        _ => &first,
+    };
+    out.extend([first, sign, &last]);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each value comes with its partition.
+    fn described(sense: Sense, values: impl IntoIterator<Item = (i64, i64)>) -> String {
+        let mut numbers = Numbers::default();
+        for (partition, number) in values {
+            numbers.add(sense, number, Some(Place { topic: 0, partition }), &mut Room::default());
+        }
+        let mut text = String::new();
+        numbers.write(&mut text, sense);
+        [vec![text], numbers.notes(sense, &|place| format!("[{}]", place.partition))].concat().join("; ")
+    }
+
+    fn of_one(sense: Sense, values: &[i64]) -> String {
+        described(sense, values.iter().map(|number| (0, *number)))
+    }
+
+    #[test]
+    fn numbers_are_constant_few_rising_or_a_range() {
+        assert_eq!(of_one(Sense::Count, &[5, 5]), "5");
+        assert_eq!(of_one(Sense::Count, &[2000, 1, 2000]), "1|2,000");
+        assert_eq!(of_one(Sense::Offset, &[34, 34, 50, 86]), "34→86");
+        assert_eq!(of_one(Sense::Offset, &[34, 90, 50, 86]), "34…90");
+        assert_eq!(of_one(Sense::Count, &[9, 2, 2, 2, 2, 2, 1, 7]), "1…9; mostly 2");
+        assert_eq!(of_one(Sense::Bytes, &[2048, 1024, 1500]), "1.0…2.0 KiB");
+        assert_eq!(of_one(Sense::Bytes, &[2048, 100]), "100 B…2.0 KiB");
+        assert_eq!(of_one(Sense::Partition, &[7, 2, 0, 1, 9, 10]), "0-2,7,9,10");
+    }
+
+    #[test]
+    fn offsets_are_compared_within_their_partition() {
+        let moving = (0..10).flat_map(|step| [(0, 500 + step), (1, 22), (2, step)]);
+        assert_eq!(described(Sense::Offset, moving), "0→509; [1] stays at 22");
+        assert_eq!(described(Sense::Offset, [(0, 5), (1, 9), (0, 5), (1, 9)]), "5|9");
+        assert_eq!(described(Sense::Plain, [(0, 1), (1, 2), (0, 2), (1, 2)]), "1|2; 1 change");
+    }
+
+    #[test]
+    fn many_texts_take_limited_memory_and_say_so() {
+        let mut texts = Texts::default();
+        let mut room = Room::default();
+        for number in 0..1000 {
+            texts.add(&format!("key-{number}"), &mut room);
+            texts.add("key-7", &mut room);
+        }
+        let mut text = String::new();
+        texts.write(&mut text, Sense::Plain);
+        assert_eq!(text, "key-7|key-0|+63 or more");
+        assert_eq!((texts.iter().count(), texts.majority(Sense::Plain)), (MAX_DISTINCT, Some("key-7")));
+    }
+}

@@ -1,0 +1,267 @@
+//! `kafkascope list --fold`.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use kafkascope::protocol::Side;
+use kafkascope_testing::capture_path;
+use tempfile::TempDir;
+
+use super::capture::Capture;
+use super::json::Json;
+use super::support::{lines, project_path, step};
+use super::{frame, kafkascope, stderr_of_usage_error, stdout};
+
+fn path_of(name: &str) -> String {
+    capture_path(name).to_str().unwrap().to_owned()
+}
+
+/// The output for a capture, with single spaces between the columns.
+fn folded(path: &str, options: &[&str]) -> String {
+    let text = stdout(&[&["list", "--fold", path], options].concat());
+    text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n").collect()
+}
+
+fn folded_capture(capture: &Capture, options: &[&str]) -> String {
+    let folder = TempDir::new().unwrap();
+    let file = folder.path().join("made.pcapng");
+    fs::write(&file, &capture.bytes).unwrap();
+    folded(file.to_str().unwrap(), options)
+}
+
+/// The numbers in front of the lines of `list`.
+fn numbers(arguments: &[&str]) -> Vec<i64> {
+    let output = kafkascope(arguments).output().unwrap();
+    assert!(matches!(output.status.code(), Some(0 | 3)), "{arguments:?}: {output:?}");
+    let text = String::from_utf8(output.stdout).unwrap();
+    let first_words = text.lines().filter_map(|line| line.split([' ', '!']).find(|word| !word.is_empty()));
+    first_words.filter_map(|word| word.parse().ok()).collect()
+}
+
+fn exchange_lines(path: &str, options: &[&str]) -> Vec<Json> {
+    let output = kafkascope(&[&["list", "--fold", "--format", "ndjson", path], options].concat()).output().unwrap();
+    lines(&output.stdout).into_iter().filter(|line| line.at("kind").text() == Some("exchange")).collect()
+}
+
+/// Checks all counts, and every `stride`th filter.
+fn assert_exact(path: &str, options: &[&str], stride: usize) {
+    let all = numbers(&[&["list", "--exchanges", path], options].concat());
+    let lines = exchange_lines(path, options);
+    let sum: i64 = lines.iter().map(|line| line.at("count").int().unwrap()).sum();
+    assert_eq!(sum, i64::try_from(all.len()).unwrap(), "{path} {options:?}");
+    let mut unclaimed: BTreeSet<i64> = all.into_iter().collect();
+    for line in lines.iter().step_by(stride) {
+        let filter = line.at("filter").text().unwrap();
+        let selected = numbers(&["list", "--exchanges", "-f", filter, path]);
+        assert_eq!(i64::try_from(selected.len()).ok(), line.at("count").int(), "{path}: {filter}");
+        assert!(selected.contains(&line.at("first_number").int().unwrap()), "{path}: {filter}");
+        assert!(selected.iter().all(|number| unclaimed.remove(number)), "{path}: {filter}");
+    }
+    assert!(stride > 1 || unclaimed.is_empty(), "{path}: {unclaimed:?}");
+}
+
+#[test]
+fn counts_add_up_and_filters_select_their_exchanges() {
+    let mut captures: Vec<String> = fs::read_dir(project_path("captures"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path().to_str().unwrap().to_owned())
+        .filter(|path| path.contains(".pcap"))
+        .collect();
+    captures.sort();
+    for path in captures.iter().step_by(step(14)) {
+        assert_exact(path, &[], step(12));
+    }
+}
+
+#[test]
+fn filters_are_exact_for_interleaved_lines_and_within_a_selection() {
+    // It begins in the middle, and fetches with and without records take turns.
+    let path = path_of("44-midstream-java");
+    assert_exact(&path, &[], 1);
+    assert_exact(&path, &["-f", "Fetch index>40"], 1);
+    assert_exact(&path, &["--count", "20"], step(3));
+}
+
+#[test]
+fn a_filter_selects_both_requests_and_responses() {
+    let path = path_of("small-fetch");
+    let lines = exchange_lines(&path, &[]);
+    let selected = lines.iter().flat_map(|line| numbers(&["list", "-f", line.at("filter").text().unwrap(), &path]));
+    let mut selected: Vec<i64> = selected.collect();
+    selected.sort_unstable();
+    assert_eq!(selected, numbers(&["list", &path]));
+}
+
+/// The captures' READMEs say what happened in them.
+#[test]
+fn causes_are_on_the_first_screen() {
+    let cases = [
+        ("small-fetch", "→ 13…16 records (mostly 15), 32.0 KiB, last batch cut, watermark 19,984→16,780 ahead"),
+        ("one-lb", "3 brokers, broker 1|2|3 at 10.82.0.50:9092"),
+        ("ibp", "→ no answer, closed by the broker after 0.6…6.1 ms; v17"),
+        ("ghost-member", "latency up to 41.7 s"),
+        ("idle-reaper", "closed by the broker, open for 15…15.2 s, 15 s after its last exchange"),
+        ("listener-swap", "connect 10.82.0.11:9094|10.82.0.12:9094|10.82.0.13:9094 → refused"),
+        ("no-wscale", "accepted, without window scaling"),
+        ("dns", "DNS broker-1.shop.example → NXDOMAIN"),
+        ("tls12-expired-java-client", "TLS alert from the client"),
+        ("44-java-tls13-nokeys", "not decrypted"),
+    ];
+    for (name, text) in cases {
+        let output = folded(&path_of(name), &[]);
+        assert!(output.lines().take(40).any(|line| line.contains(text)), "{name}: {text}\n{output}");
+    }
+}
+
+#[test]
+fn errors_come_first_and_healthy_replication_is_one_line() {
+    let output = folded(&path_of("ibp"), &[]);
+    let lines: Vec<&str> = output.lines().collect();
+    assert_eq!(lines[1], "\"broker-1003-fetcher-0\" at 10.82.0.13: errors, loops");
+    assert_eq!(lines[lines.len() - 2], "replication, 2 clients at 10.82.0.11, 10.82.0.12");
+}
+
+#[test]
+fn contents_of_records_only_appear_as_fields() {
+    let path = path_of("tour.pcapng");
+    assert!(!folded(&path, &[]).contains("key-"));
+    let output = folded(&path, &["--fields", "records.key,body.maxWaitMs"]);
+    assert!(output.contains("records.key=(none)|key-0|+47") && output.contains("body.maxWaitMs=500"), "{output}");
+
+    let output = kafkascope(&["list", "--fold", "--fields", "rackId", &path_of("small-fetch")]).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("no folded message has a value for rackId"));
+}
+
+#[test]
+fn connections_explain_missing_responses_and_own_bare_tokens() {
+    // The broker closes its side, and the client never does.
+    let output = folded(&path_of("tour.pcapng"), &["-f", "client_id=librd Metadata"]);
+    assert!(output.contains("→ no answer, closed by the broker after 1.0 ms"), "{output}");
+
+    let output = folded(&path_of("39-sarama-sasl-v0-scram"), &[]);
+    assert!(output.contains(" SaslToken ") && !output.contains("no client id"), "{output}");
+}
+
+#[test]
+fn format_needs_fold() {
+    let path = path_of("small-fetch");
+    assert!(stderr_of_usage_error(&["list", "--format", "text", &path]).contains("--fold"));
+    assert!(stdout(&["list", "--exchanges", "--format", "ndjson", &path]).starts_with('{'));
+}
+
+fn string(text: &[u8]) -> Vec<u8> {
+    [&(text.len() as u16).to_be_bytes(), text].concat()
+}
+
+/// A client that sends `OffsetCommit` v2 for partitions of the topic `t`.
+struct Committer {
+    capture: Capture,
+    correlation: u32,
+}
+
+impl Committer {
+    fn new() -> Self {
+        Self { capture: Capture::new(&[]), correlation: 0 }
+    }
+
+    /// The response follows after `latency` milliseconds.
+    fn commit(&mut self, client_id: &[u8], offsets: &[(u32, u64)], latency: u64) {
+        self.correlation += 1;
+        let correlation = self.correlation.to_be_bytes();
+        let topic = [&[0, 0, 0, 1][..], &string(b"t"), &(offsets.len() as u32).to_be_bytes()].concat();
+        let mut request = [&[0, 8, 0, 2][..], &correlation, &string(client_id), &string(b"g")].concat();
+        request.extend([&[0, 0, 0, 1][..], &string(b"m"), &[0xff; 8], &topic].concat());
+        let mut response = [&correlation[..], &topic].concat();
+        for (partition, offset) in offsets {
+            request.extend([&partition.to_be_bytes()[..], &offset.to_be_bytes(), &[0, 0]].concat());
+            response.extend([&partition.to_be_bytes()[..], &[0, 0]].concat());
+        }
+        self.capture.push(Side::Request, &frame(&[&request]), &[]);
+        self.capture.wait(latency);
+        self.capture.push(Side::Response, &frame(&[&response]), &[]);
+    }
+
+    fn lines(&self) -> Vec<String> {
+        let output = folded_capture(&self.capture, &[]);
+        output.lines().skip(1).filter(|line| !line.contains(" connect ")).map(str::to_owned).collect()
+    }
+}
+
+#[test]
+fn the_order_of_partitions_splits_nothing_and_one_that_stands_still_is_named() {
+    let mut client = Committer::new();
+    for step in 0..30 {
+        let mut offsets = [(0, 100 + step), (1, 22), (2, 500 + 2 * step)];
+        offsets.rotate_left(step as usize % 3);
+        client.commit(b"app", &offsets, 0);
+        client.capture.wait(1000);
+    }
+    let line = "30× 0.0–29.0 s 1 s 0.7 ms #1 OffsetCommit group g, t[0-2] at 22→558 (t[1] stays at 22) → ok";
+    assert_eq!(client.lines(), ["\"app\" at 10.0.0.9", line]);
+}
+
+#[test]
+fn outliers_changes_and_rewinds_get_lines_of_their_own() {
+    let mut client = Committer::new();
+    for step in 0..60 {
+        let offset = if step == 50 { 3 } else { step };
+        client.commit(b"app", &[(0, offset)], if step == 10 { 900 } else { 0 });
+        client.capture.wait(if step < 40 { 200 } else { 2000 });
+    }
+    let lines = client.lines();
+    let expected = [
+        ("\"app\" at 10.0.0.9: changes, outliers", ""),
+        ("40× 0.0–8.9 s", "t[0] at 0→40 → ok"),
+        ("1× 2.0 s 900 ms", "t[0] at 10 → ok; unusually slow"),
+        ("18× 10.9–46.9 s", "t[0] at 41→59 → ok"),
+        ("1× 28.9 s", "t[0] at 3 → ok; back to an earlier offset"),
+    ];
+    let fits = |(line, (start, end)): (&String, (&str, &str))| line.starts_with(start) && line.ends_with(end);
+    assert!(lines.len() == expected.len() && lines.iter().zip(expected).all(fits), "{lines:#?}");
+}
+
+#[test]
+fn clients_that_are_alike_share_lines_and_a_silent_one_comes_first() {
+    let mut clients = Committer::new();
+    for step in 0..30 {
+        for worker in (0..5).filter(|worker| *worker != 3 || step < 10) {
+            clients.commit(format!("worker-{worker}").as_bytes(), &[(worker, step)], 0);
+        }
+        clients.capture.wait(1000);
+    }
+    let lines = clients.lines();
+    assert_eq!(lines.len(), 4, "{lines:#?}");
+    assert_eq!(lines[0], "\"worker-3\" at 10.0.0.9: silent for the last 20.1 s");
+    assert_eq!(lines[2], "\"worker-*\", 4 clients at 10.0.0.9");
+    assert!(lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at 0→29 → ok"), "{lines:#?}");
+}
+
+#[test]
+fn odd_client_ids_stay_text_and_have_exact_filters() {
+    let mut clients = Committer::new();
+    for id in [&b"a*"[..], b"ab", b"\"q\" \\", b"", "\u{202e}x".as_bytes(), b"\x1b[31m", b"\xff"] {
+        clients.commit(id, &[(0, 1)], 0);
+    }
+    assert!(!clients.lines().concat().contains(['\x1b', '\u{202e}']));
+    let folder = TempDir::new().unwrap();
+    let file = folder.path().join("ids.pcapng");
+    fs::write(&file, &clients.capture.bytes).unwrap();
+    assert_exact(file.to_str().unwrap(), &[], 1);
+}
+
+#[test]
+fn clients_beyond_the_limit_are_merged_and_counted() {
+    let mut clients = Committer::new();
+    for number in 0..10_020 {
+        clients.commit(format!("c-{number}").as_bytes(), &[], 0);
+    }
+    let folder = TempDir::new().unwrap();
+    let file = folder.path().join("many.pcapng");
+    fs::write(&file, &clients.capture.bytes).unwrap();
+    let output = kafkascope(&["list", "--fold", file.to_str().unwrap()]).output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    // The first client differs from the others, because it has opened the connection.
+    assert!(text.contains("\"c-*\", 9,999 clients at") && text.contains("all other clients\n"), "{text}");
+    assert!(text.contains(" 9,999× ") && text.contains(" 20× "), "{text}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("too many clients to track"));
+}
