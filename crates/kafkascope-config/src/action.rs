@@ -86,7 +86,9 @@ impl Action {
                 | Self::FieldColumn
                 | Self::Stop
                 | Self::Start
-                | Self::Show(ViewKind::Traffic | ViewKind::Records | ViewKind::Events | ViewKind::Packets)
+                | Self::Show(
+                    ViewKind::Traffic | ViewKind::Records | ViewKind::Events | ViewKind::Packets | ViewKind::Folded
+                )
         )
     }
 
@@ -117,6 +119,7 @@ pub enum ViewKind {
     #[default]
     Messages,
     Exchanges,
+    Folded,
     Overview,
     Findings,
     Ladder,
@@ -129,7 +132,7 @@ pub enum ViewKind {
 
 impl ViewKind {
     /// All views with their names, in the order of their keys.
-    pub const ALL: [(Self, &'static str); 10] = [
+    pub const ALL: [(Self, &'static str); 11] = [
         (Self::Messages, "messages"),
         (Self::Exchanges, "exchanges"),
         (Self::Overview, "overview"),
@@ -140,6 +143,7 @@ impl ViewKind {
         (Self::Records, "records"),
         (Self::Events, "events"),
         (Self::Packets, "packets"),
+        (Self::Folded, "folded"),
     ];
 
     pub fn name(self) -> &'static str {
@@ -237,6 +241,12 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Show(ViewKind::Records), "records", &["8"], "One line per record"),
             entry(Show(ViewKind::Events), "events", &["9"], "What changed when: leaders, brokers, topics, errors"),
             entry(Show(ViewKind::Packets), "packets", &["Z"], "All packets, with their headers and bytes"),
+            entry(
+                Show(ViewKind::Folded),
+                "fold",
+                &["u"],
+                "Exchanges folded into a few lines per client; again: unfolded",
+            ),
         ],
     ),
     (
@@ -328,8 +338,9 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
 ];
 
 /// What people come to do, and the actions that it takes. The help lists them.
-pub const TASKS: [(&str, &[(Action, &str)]); 16] = [
+pub const TASKS: [(&str, &[(Action, &str)]); 17] = [
     ("Find what went wrong", &[(Show(ViewKind::Findings), "findings"), (Action::NextProblem, "next error or fault")]),
+    ("See what repeats", &[(Show(ViewKind::Folded), "fold the exchanges"), (Action::Open, "those of a line")]),
     ("Read a message", &[(Action::Open, "its fields"), (Action::NextPane, "its bytes"), (Action::Detail, "details")]),
     (
         "Inspect bytes",
@@ -438,6 +449,11 @@ pub const RECORDS_HINTS: Hints<3> =
 pub const PACKETS_HINTS: Hints<3> =
     [(Action::Open, "headers"), (Action::NextProblem, "next !"), (Action::Packet, "its message")];
 pub const OVERVIEW_HINTS: Hints<2> = [(Action::Open, "open"), (Action::Move(Motion::Right), "next table")];
+pub const FOLDED_HINTS: Hints<3> = [
+    (Action::Open, "its exchanges"),
+    (Action::Move(Motion::Right), "next client"),
+    (Show(ViewKind::Folded), "unfold all"),
+];
 pub const EVENTS_HINTS: Hints<2> = [(Action::Open, "evidence"), (Action::NextProblem, "next !")];
 pub const FINDINGS_HINTS: Hints<2> = [(Action::Open, "evidence"), (Action::Packet, "packets")];
 pub const CONNECTIONS_HINTS: Hints<2> = [(Action::Open, "messages"), (Action::Packet, "packets")];

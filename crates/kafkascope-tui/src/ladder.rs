@@ -99,7 +99,7 @@ impl Ladder {
         let (mut ladder, entries) = reader.select(scope, listed, is_cancelled)?;
         let membership = Membership::follow(index, decoding, &entries, is_cancelled)?;
         reader.add_arrows(&mut ladder, &entries, membership);
-        folding::find_repeats(&mut ladder.arrows);
+        folding::mark_repeats(&mut ladder.arrows, index, decoding);
         Some(ladder)
     }
 

@@ -38,6 +38,7 @@ mod columns;
 mod commands;
 mod export;
 mod filter;
+mod folded;
 mod forgetting;
 mod input;
 mod navigation;

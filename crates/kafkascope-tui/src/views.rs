@@ -7,6 +7,7 @@ mod connections;
 mod description;
 mod events;
 pub(super) mod findings;
+mod folded;
 pub(super) mod ladder;
 mod overview;
 mod pace;
@@ -23,6 +24,7 @@ use kafkascope_config::action::{Action, Motion};
 use kafkascope_index::{Forgotten, MessageIndex, Status};
 
 use self::answers::Examiner;
+use self::folded::FoldedView;
 use self::ladder::LadderView;
 use self::packets::Packets;
 use self::records::Records;
@@ -117,6 +119,7 @@ pub(super) struct Views {
     pub(super) shown: ViewKind,
     pub(super) exchanges: Pairing,
     pub(super) reports: Reports,
+    folded: FoldedView,
     pub(super) ladder: LadderView,
     pub(super) traffic: Traffic,
     pub(super) records: Records,
@@ -170,6 +173,7 @@ impl Views {
             shown: ViewKind::default(),
             exchanges: Pairing::new(threads.spawn(move |messages, context| exchanges::pair(index, &messages, context))),
             reports: Reports::new(&examiner, threads),
+            folded: FoldedView::new(index, decoding, threads),
             ladder: LadderView::new(index, decoding, threads),
             traffic: Traffic::new(index, threads),
             records: Records::new(records, index, decoding, threads),
@@ -183,6 +187,7 @@ impl Views {
         Some(match self.shown {
             ViewKind::Messages | ViewKind::Exchanges => return None,
             ViewKind::Overview | ViewKind::Findings | ViewKind::Connections | ViewKind::Events => &mut self.reports,
+            ViewKind::Folded => &mut self.folded,
             ViewKind::Ladder => &mut self.ladder,
             ViewKind::Traffic => &mut self.traffic,
             ViewKind::Records => &mut self.records,
@@ -221,8 +226,8 @@ impl Views {
         }
     }
 
-    fn all(&mut self) -> [&mut dyn View; 5] {
-        [&mut self.reports, &mut self.ladder, &mut self.traffic, &mut self.records, &mut self.packets]
+    fn all(&mut self) -> [&mut dyn View; 6] {
+        [&mut self.reports, &mut self.folded, &mut self.ladder, &mut self.traffic, &mut self.records, &mut self.packets]
     }
 
     /// When there is something to do without new input.

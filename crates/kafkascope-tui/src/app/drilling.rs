@@ -14,7 +14,7 @@ use crate::views::target::Target;
 
 /// A place that `Esc` returns to. Views keep their own state, so this is only what they don't have.
 pub(super) struct Stop {
-    view: ViewKind,
+    pub(super) view: ViewKind,
     descriptions: usize,
     filter: Option<Filter>,
     opened: Option<(Target, usize)>,
@@ -104,7 +104,7 @@ impl App<'_, '_> {
 
     fn list_messages(&mut self, filter: &str) {
         self.capture.follow &= self.views.shown != ViewKind::Traffic;
-        self.descend(ViewKind::Messages);
+        self.descend(if self.views.shown == ViewKind::Folded { ViewKind::Exchanges } else { ViewKind::Messages });
         self.narrow_filter(filter);
         // The list starts at its top, not at the message that was selected before.
         (self.filter.anchor, self.list.scroll) = Default::default();

@@ -25,6 +25,9 @@ impl<'p> App<'_, 'p> {
         }
         let (selected, is_other) = (self.list.selected(), self.views.shown != view);
         match view {
+            ViewKind::Folded if !is_other => return self.show(ViewKind::Exchanges),
+            // From the exchanges of a line, it leads back to all lines.
+            ViewKind::Folded if self.trail.last().is_some_and(|stop| stop.view == view) && self.ascend() => return,
             ViewKind::Ladder => {
                 let Some(scope) = self.next_ladder_scope() else { return };
                 self.views.ladder.set_scope(scope);

@@ -1,19 +1,14 @@
-//! Folds repeated fetches and heartbeats, which would hide everything else in a ladder.
+//! Hides the arrows that `list --fold` finds to be repeats, because they would hide everything else in a ladder.
 
 use foldhash::HashMap;
-use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::row::{Cell, Pace};
+use kafkascope_fold::{self as fold, Options, Selector, Stored};
+use kafkascope_index::MessageIndex;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::row::Cell;
+use kafkascope_query::zone::Zone;
 
 use super::{Arrow, Ladder};
-
-const FETCHES: [ApiKey; 2] = [ApiKey::FETCH, ApiKey::SHARE_FETCH];
-const HEARTBEATS: [ApiKey; 5] = [
-    ApiKey::HEARTBEAT,
-    ApiKey::BROKER_HEARTBEAT,
-    ApiKey::CONSUMER_GROUP_HEARTBEAT,
-    ApiKey::SHARE_GROUP_HEARTBEAT,
-    ApiKey::STREAMS_GROUP_HEARTBEAT,
-];
+use crate::jobs::messages::pipeline_input;
 
 /// A single exchange isn't worth a fold.
 const MIN_FOLDED: usize = 3;
@@ -54,18 +49,18 @@ impl<'l> Fold<'l> {
     }
 }
 
-/// Sets [`Arrow::repeats`]. Errors, notes, slow responses and heartbeats that differ from the previous one are never
-/// repeats.
-pub(super) fn find_repeats(arrows: &mut [Arrow]) {
+/// Sets [`Arrow::repeats`].
+pub(super) fn mark_repeats<'p>(arrows: &mut [Arrow], index: &MessageIndex<'p>, decoding: DecodeOptions<'p>) {
+    let input = pipeline_input(index, arrows.iter().map(|arrow| arrow.row.index), |_, _| true);
+    let options = Options { decoding, zone: &Zone::utc(), fields: None, selector: Selector::Repeats };
+    // Only writing could fail.
+    let Ok((folded, _)) = fold::fold_stored(input, Stored::default(), options) else { return };
     let mut previous = HashMap::default();
     for arrow in arrows {
-        let Some(key) = arrow.key.filter(|key| FETCHES.contains(key) || HEARTBEATS.contains(key)) else { continue };
-        // Offsets and epochs make all fetches differ.
-        let text = HEARTBEATS.contains(&key).then(|| arrow.row.get(Cell::Summary).to_owned());
-        let last = previous.insert((arrow.client, arrow.broker, key, arrow.is_request()), (arrow.time, text.clone()));
-        let row = &arrow.row;
-        let is_routine = row.get(Cell::Errors).is_empty() && row.get(Cell::Notes).is_empty() && row.pace != Pace::Slow;
-        let last = last.filter(|(_, last)| is_routine && *last == text);
-        arrow.repeats = last.map(|(time, _)| arrow.time.saturating_sub(time));
+        let last = previous.insert((arrow.client, arrow.broker, arrow.key, arrow.is_request()), arrow.time);
+        // The index adds a note to requests that never got a response.
+        if folded.repeats.binary_search(&arrow.row.index).is_ok() && arrow.row.get(Cell::Notes).is_empty() {
+            arrow.repeats = last.map(|last| arrow.time.saturating_sub(last));
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 use crate::views::ViewKind;
 
 /// The keys of the views that are tables, each with a text that only some of its rows have, and not the first.
-const TABLES: [(&str, &str); 9] = [
+const TABLES: [(&str, &str); 10] = [
     ("3", "LeaveGroup"),
     ("3 enter", "no keys"),
     ("4", "TOPIC_AUTHORIZATION"),
@@ -14,6 +14,7 @@ const TABLES: [(&str, &str); 9] = [
     ("8", "key-22"),
     ("9", "denied"),
     ("Z", "FIN"),
+    ("u", "LeaveGroup"),
 ];
 
 #[test]
