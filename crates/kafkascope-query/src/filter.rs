@@ -200,6 +200,8 @@ impl Filter {
             let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
             let place = if self.is_for_records { " in records and in the summaries of their messages" } else { "" };
             notes.push(format!("searching for the text {}{place}", words.join(" and ")));
+        } else if self.is_for_records && self.conditions_on(&Field::Line) != 0 {
+            notes.push("text is searched for in records and in the summaries of their messages".to_owned());
         }
         notes.extend(self.notes.iter().cloned());
         notes.extend(self.keys.iter().filter_map(|key| key.note(self.is_for_records)));
