@@ -97,7 +97,7 @@ fn a_filter_selects_both_requests_and_responses() {
 fn causes_are_on_the_first_screen() {
     let cases = [
         ("small-fetch", "→ 13…16 records (mostly 15), 32.0 KiB, last batch cut, watermark 19,984→16,780 ahead"),
-        ("one-lb", "3 brokers, broker 1|2|3 at 10.82.0.50:9092"),
+        ("one-lb", "3 brokers, broker 1 at 10.82.0.50:9092"),
         ("ibp", "→ no answer, closed by the broker after 0.6…6.1 ms; v17"),
         ("ghost-member", "latency up to 41.7 s"),
         ("idle-reaper", "closed by the broker, open for 15…15.2 s, 15 s after its last exchange"),
@@ -234,6 +234,39 @@ fn clients_that_are_alike_share_lines_and_a_silent_one_comes_first() {
     assert_eq!(lines[0], "\"worker-3\" at 10.0.0.9: silent for the last 20.1 s");
     assert_eq!(lines[2], "\"worker-*\", 4 clients at 10.0.0.9");
     assert!(lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at 0→29 → ok"), "{lines:#?}");
+}
+
+#[test]
+fn shared_line_names_the_partition_of_a_stuck_client() {
+    let mut clients = Committer::new();
+    for step in 0..30 {
+        for worker in 0..3 {
+            clients.commit(format!("worker-{worker}").as_bytes(), &[(worker, if worker == 1 { 22 } else { step })], 0);
+        }
+        clients.capture.wait(1000);
+    }
+    let lines = clients.lines();
+    assert!(lines[1].ends_with("t[0-2] at 0→29 (t[1] stays at 22 for one client) → ok"), "{lines:#?}");
+}
+
+/// The messages are Metadata v0 and `OffsetFetch` v1.
+#[test]
+fn topics_keep_their_partitions_and_brokers_their_addresses() {
+    let array = |elements: &[Vec<u8>]| [&(elements.len() as u32).to_be_bytes()[..], &elements.concat()].concat();
+    let broker = |id: u32, host: &[u8], port: u32| [&id.to_be_bytes()[..], &string(host), &port.to_be_bytes()].concat();
+    let topic = |name: &[u8], partitions: &[u32]| {
+        let numbers: Vec<Vec<u8>> = partitions.iter().map(|number| number.to_be_bytes().to_vec()).collect();
+        [string(name), array(&numbers)].concat()
+    };
+    let mut capture = Capture::new(&[]);
+    capture.push(Side::Request, &frame(&[&[0, 3, 0, 0, 0, 0, 0, 1], &string(b"app"), &array(&[])]), &[]);
+    let brokers = array(&[broker(1, b"c", 9092), broker(2, b"a", 9094), broker(3, b"b", 9093)]);
+    capture.push(Side::Response, &frame(&[&[0, 0, 0, 1], &brokers, &array(&[])]), &[]);
+    let topics = array(&[topic(b"items", &[0, 1]), topic(b"orders", &[0, 1, 2])]);
+    capture.push(Side::Request, &frame(&[&[0, 9, 0, 1, 0, 0, 0, 2], &string(b"app"), &string(b"g"), &topics]), &[]);
+    let output = folded_capture(&capture, &[]);
+    assert!(output.contains("broker 1 at c:9092 | broker 2 at a:9094 | broker 3 at b:9093"), "{output}");
+    assert!(output.contains("items[0,1]|orders[0-2]"), "{output}");
 }
 
 #[test]

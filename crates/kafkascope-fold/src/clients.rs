@@ -117,9 +117,7 @@ pub(crate) fn stem(name: &str) -> String {
         let word = part.trim_end_matches(|character: char| !character.is_ascii_alphanumeric());
         let separator = part.get(word.len()..).unwrap_or_default();
         let letters = word.trim_end_matches(|character: char| character.is_ascii_digit());
-        let is_hex = word.len() >= 4 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let is_random = is_hex || letters.contains(|character: char| character.is_ascii_digit());
-        if is_random || letters.is_empty() && !word.is_empty() {
+        if is_random(word, &stem) || letters.is_empty() && !word.is_empty() {
             match stem.strip_suffix("*-") {
                 Some(before) => stem.truncate(before.len() + 1),
                 None => stem.push('*'),
@@ -132,6 +130,18 @@ pub(crate) fn stem(name: &str) -> String {
     stem
 }
 
+/// Whether a word looks like a part of a UUID or of a pod's name. `before` is the stem of the words before it.
+fn is_random(word: &str, before: &str) -> bool {
+    let is_digit = |character: char| character.is_ascii_digit();
+    let is_hex = word.len() >= 4 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    // The first word names the application, as in `s3sink` or `feed`, unless the id is a UUID.
+    if before.is_empty() {
+        return is_hex && word.len() >= 8;
+    }
+    let has_inner_digit = word.trim_end_matches(is_digit).contains(is_digit);
+    is_hex && (word.contains(is_digit) || before.ends_with("*-")) || has_inner_digit && word.len() >= 5
+}
+
 #[cfg(test)]
 mod tests {
     use super::stem;
@@ -142,6 +152,10 @@ mod tests {
         assert_eq!(stem("consumer-app2-1-020eb1a9-d634-4bcd-abcd-2ce0e09c9e95"), "consumer-app*");
         assert_eq!(stem("broker-1-fetcher-0"), "broker-*-fetcher-*");
         assert_eq!(stem("api-7d9f8x6c5b-x2k4p.producer"), "api-*.producer");
+        assert_eq!(stem("020eb1a9-d634-4bcd-abcd-2ce0e09c9e95"), "*");
+        for name in ["b2b-api", "s3sink-api", "feed-api", "api-k8s", "news-feed"] {
+            assert_eq!(stem(name), name);
+        }
         assert_eq!(stem("rdkafka"), "rdkafka");
         assert_eq!(stem("größe--"), "größe--");
     }

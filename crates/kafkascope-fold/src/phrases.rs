@@ -1,5 +1,6 @@
 //! Merges the phrases of many requests, or of many responses.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use kafkascope_base::time::Time;
@@ -7,7 +8,7 @@ use kafkascope_base::units;
 use kafkascope_query::summary::outline::{Outline, Phrase, Place, Sense, Term, hash_of};
 
 use crate::room::Room;
-use crate::values::{Numbers, Texts};
+use crate::values::{self, MAX_PARTITIONS, Numbers, Texts, write_partitions};
 
 /// Phrases of different forms in one half of a line.
 const MAX_FORMS: usize = 160;
@@ -32,6 +33,9 @@ struct Form {
     messages: u64,
     last_message: u64,
     parts: Vec<Part>,
+    /// Which topic has which partitions. The parts only know both separately.
+    places: BTreeSet<Place>,
+    has_more_places: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -142,8 +146,23 @@ impl Form {
             Term::Text(sense, _) => Part::Texts(sense, Texts::default()),
             Term::Number(sense, _) => Part::Numbers(sense, Box::default()),
         };
-        let parts = outline.terms(phrase).iter().map(part).collect();
-        Self { hash: phrase.form, is_implied: phrase.is_implied, messages: 0, last_message: 0, parts }
+        let terms = outline.terms(phrase);
+        // Apart, the ids, hosts and ports of brokers would no longer say which belong together.
+        let has_address = terms.iter().any(|term| matches!(term, Term::Number(Sense::Port, _)));
+        let parts = if has_address {
+            vec![Part::Texts(Sense::Port, Texts::default())]
+        } else {
+            terms.iter().map(part).collect()
+        };
+        Self {
+            hash: phrase.form,
+            is_implied: phrase.is_implied,
+            messages: 0,
+            last_message: 0,
+            parts,
+            places: BTreeSet::new(),
+            has_more_places: false,
+        }
     }
 
     fn add(&mut self, outline: &Outline, phrase: &Phrase, message: u64, room: &mut Room) {
@@ -151,9 +170,21 @@ impl Form {
             self.last_message = message;
             self.messages += 1;
         }
+        if let [Part::Texts(Sense::Port, addresses)] = self.parts.as_mut_slice() {
+            return addresses.add(Sense::Port, &whole_text(outline, phrase), room);
+        }
+        if let Some(place) = phrase.place
+            && !self.places.contains(&place)
+        {
+            if self.places.len() < MAX_PARTITIONS && room.take(2 * size_of::<Place>()) {
+                self.places.insert(place);
+            } else {
+                self.has_more_places = true;
+            }
+        }
         for (part, term) in self.parts.iter_mut().zip(outline.terms(phrase)) {
             match (part, term) {
-                (Part::Texts(_, texts), Term::Text(_, text)) => texts.add(outline.text(*text), room),
+                (Part::Texts(sense, texts), Term::Text(_, text)) => texts.add(*sense, outline.text(*text), room),
                 (Part::Numbers(sense, numbers), Term::Number(_, number)) => {
                     numbers.add(*sense, *number, phrase.place, room);
                 }
@@ -164,6 +195,8 @@ impl Form {
 
     fn absorb(&mut self, other: &Self) {
         self.messages += other.messages;
+        self.places.extend(&other.places);
+        self.has_more_places |= other.has_more_places;
         for parts in self.parts.iter_mut().zip(&other.parts) {
             match parts {
                 (Part::Texts(_, texts), Part::Texts(_, others)) => texts.absorb(others),
@@ -217,7 +250,20 @@ impl Form {
         let mut is_one = false;
         // They follow the unit of their value.
         let mut notes: Vec<String> = Vec::new();
-        for part in parts {
+        let mut rest = parts;
+        while let Some((part, after)) = rest.split_first() {
+            rest = after;
+            if let (
+                Part::Texts(Sense::Topic, topics),
+                [Part::Words(bracket), Part::Numbers(Sense::Partition, _), after @ ..],
+            ) = (part, rest)
+                && &**bracket == "["
+                && let Some(places) = self.partitions_by_topic(topics)
+            {
+                text.push_str(&places);
+                rest = after;
+                continue;
+            }
             match part {
                 Part::Words(words) if let Some(rest) = words.strip_prefix(']') => {
                     text.push(']');
@@ -248,6 +294,32 @@ impl Form {
         text
     }
 
+    /// Writes `items[0,1]|orders[0-2`, without the last bracket. `None` if all topics have the same partitions.
+    fn partitions_by_topic(&self, topics: &Texts) -> Option<String> {
+        let partitions_of = |topic: &str| -> Vec<i64> {
+            let topic = hash_of(topic);
+            let all = Place { topic, partition: i64::MIN }..=Place { topic, partition: i64::MAX };
+            self.places.range(all).map(|place| place.partition).collect()
+        };
+        let (shown, others) = topics.shown(Sense::Topic);
+        let first = partitions_of(shown.first()?);
+        let are_alike = !self.has_more_places
+            && self.places.len() == first.len() * topics.iter().count()
+            && topics.iter().all(|topic| partitions_of(topic) == first);
+        if are_alike || topics.is_constant() {
+            return None;
+        }
+        let mut texts = Vec::new();
+        for topic in shown {
+            let mut text = format!("{topic}[");
+            write_partitions(&mut text, &partitions_of(topic));
+            text.push_str(if self.has_more_places { "…" } else { "" });
+            texts.push(text);
+        }
+        texts.extend(others.map(|others| format!("{others}[…")));
+        Some(texts.join("]|"))
+    }
+
     fn name_of(&self, place: Place) -> String {
         let topic = self.parts.iter().find_map(|part| match part {
             Part::Texts(Sense::Topic, topics) => topics.iter().find(|topic| hash_of(topic) == place.topic),
@@ -255,6 +327,25 @@ impl Form {
         });
         format!("{}[{}]", topic.unwrap_or("…"), place.partition)
     }
+}
+
+/// A phrase with its values, as one text.
+fn whole_text(outline: &Outline, phrase: &Phrase) -> String {
+    let mut text = String::new();
+    let mut is_one = false;
+    for term in outline.terms(phrase) {
+        match *term {
+            Term::Words(words) | Term::Text(_, words) => text.push_str(outline.text(words)),
+            Term::Singular(words) if is_one => text.push_str(outline.text(words)),
+            Term::Plural(words) if !is_one => text.push_str(outline.text(words)),
+            Term::Singular(_) | Term::Plural(_) => {}
+            Term::Number(sense, number) => {
+                text.push_str(&values::text(sense, number));
+                is_one = number == 1;
+            }
+        }
+    }
+    text
 }
 
 fn write_notes(out: &mut String, notes: &mut Vec<String>) {

@@ -9,7 +9,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
 use crate::LineKind;
 use crate::key::{Action, Fate, LineKey, Variant};
-use crate::tally::Tally;
+use crate::tally::{Lead, Tally};
 
 /// From this many on, connects and requests that set something up are a loop.
 const MIN_LOOP: u64 = 20;
@@ -21,6 +21,8 @@ const MIN_POLL: i64 = 10 * Time::MILLISECOND;
 const MIN_SILENCE: i64 = 5 * Time::SECOND;
 /// Offsets by which the watermark is far ahead.
 const MIN_LEAD: i64 = 100;
+/// A broker that wasn't asked for this long may no longer lead the partition.
+const MAX_LEAD_AGE: i64 = 10 * Time::SECOND;
 /// Exchanges that it takes to have a rhythm.
 const MIN_RHYTHM: u64 = 5;
 
@@ -35,7 +37,7 @@ pub enum Reason {
     Silent(i64),
     /// The same for one API, while it goes on with others.
     Stopped(String, i64),
-    /// In its last fetch, the watermark was far ahead.
+    /// In its last fetch from a broker, the watermark was far ahead.
     Behind,
     Changes,
     Outliers,
@@ -131,7 +133,7 @@ impl Standing {
         for (key, tally) in lines {
             standing.add_line(*key, tally, catalog);
         }
-        if lines.iter().filter_map(|(_, tally)| tally.lead).max().is_some_and(|(_, lead)| lead >= MIN_LEAD) {
+        if is_behind(lines) {
             standing.reasons.push(Reason::Behind);
         }
         standing.is_working = lines.iter().any(|(key, _)| key.action.is_steady(catalog));
@@ -183,6 +185,17 @@ impl Standing {
             }
         }
     }
+}
+
+/// Whether the last fetch from any broker that the client still asks has left it far behind.
+fn is_behind(lines: &[(LineKey, Tally)]) -> bool {
+    let mut by_broker = BTreeMap::new();
+    for (broker, lead) in lines.iter().flat_map(|(_, tally)| &tally.leads) {
+        let last: &mut Lead = by_broker.entry(broker).or_insert(*lead);
+        *last = (*last).max(*lead);
+    }
+    let Some(latest) = by_broker.values().map(|lead| lead.time).max() else { return false };
+    by_broker.values().any(|lead| lead.offsets >= MIN_LEAD && latest.since(lead.time) <= MAX_LEAD_AGE)
 }
 
 fn is_loop(key: LineKey, tally: &Tally, catalog: &Catalog) -> bool {

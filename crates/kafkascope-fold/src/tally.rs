@@ -1,6 +1,6 @@
 //! Adds up the exchanges or events of a line. Durations are in nanoseconds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use foldhash::fast::RandomState;
@@ -45,8 +45,8 @@ pub(crate) struct Tally {
     pub(crate) end: Time,
     /// Its events last until then, so they have no pace.
     lasts: bool,
-    /// By how many offsets the watermark was ahead in its last fetch that shows it.
-    pub(crate) lead: Option<(Time, i64)>,
+    /// For each broker: its last fetch that shows the watermark.
+    pub(crate) leads: BTreeMap<SocketAddr, Lead>,
     /// The number of gaps between consecutive ones of the same client, their sum, and the longest one.
     gaps: u64,
     gap_sum: i64,
@@ -63,6 +63,13 @@ pub(crate) struct Tally {
     responses: Phrases,
     /// The numbers of its messages or packets, if they are kept.
     pub(crate) members: Vec<u64>,
+}
+
+/// By how many offsets a watermark was ahead after a fetch. Later ones are greater.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Lead {
+    pub(crate) time: Time,
+    pub(crate) offsets: i64,
 }
 
 /// Something that happened to a connection.
@@ -89,9 +96,15 @@ impl Tallies {
     pub(crate) fn add_exchange(&mut self, sample: &Sample, keeps_members: bool) {
         let (tally, room) = self.line(sample.key);
         tally.occur(sample.at);
-        tally.lead = tally.lead.max(sample.lead.map(|lead| (sample.at.time, lead)));
         if tally.brokers.len() < MAX_BROKERS {
             tally.brokers.insert(sample.broker);
+        }
+        if let Some(offsets) = sample.lead
+            && tally.brokers.contains(&sample.broker)
+        {
+            let lead = Lead { time: sample.at.time, offsets };
+            let last = tally.leads.entry(sample.broker).or_insert(lead);
+            *last = lead.max(*last);
         }
         for half in sample.halves() {
             tally.end = tally.end.max(half.link.time);

@@ -11,26 +11,32 @@ use crate::room::Room;
 
 /// Values that are listed.
 const FEW: usize = 3;
+/// The same for advertised addresses, each of which may be the wrong one.
+const FEW_ADDRESSES: usize = 6;
 /// Different values that are counted.
 const MAX_DISTINCT: usize = 64;
 /// The same for the numbers of partitions, and for the partitions whose values are followed.
-const MAX_PARTITIONS: usize = 4096;
+pub(crate) const MAX_PARTITIONS: usize = 4096;
 /// Runs of partition numbers that are listed.
 const MAX_RUNS: usize = 6;
 /// A value has to occur this often to be called the commonest, or to stand still.
 const MIN_REPEATS: u64 = 5;
+/// An offset that has moved stands still if it is repeated this many times as often as any before it.
+const STANDSTILL_FACTOR: u64 = 3;
 
 /// Different values, with how often each one occurred.
 #[derive(Debug, Clone)]
 struct Distinct<T> {
-    /// Sorted. A count is too low if lines were merged of which one had left the value out.
+    /// Sorted. Once values were left out, the counts are lower bounds.
     counts: Vec<(T, u64)>,
     has_more: bool,
+    /// The position of the value that the next one without room competes with.
+    rival: usize,
 }
 
 impl<T> Default for Distinct<T> {
     fn default() -> Self {
-        Self { counts: Vec::new(), has_more: false }
+        Self { counts: Vec::new(), has_more: false, rival: 0 }
     }
 }
 
@@ -50,6 +56,19 @@ impl<T: Ord + Clone> Distinct<T> {
                 None => self.has_more = true,
             },
         }
+    }
+
+    /// Lets a value without room compete with a counted one, so that a common value is found however late it appears.
+    /// As in the algorithm of Misra and Gries, counts only fall below the true ones.
+    fn compete(&mut self, position: usize, make: impl FnOnce() -> T) {
+        self.rival = (self.rival + 1) % self.counts.len().max(1);
+        let Some((_, count)) = self.counts.get_mut(self.rival) else { return };
+        if *count > 1 {
+            *count -= 1;
+            return;
+        }
+        self.counts.remove(self.rival);
+        self.counts.insert(position - usize::from(self.rival < position), (make(), 1));
     }
 
     fn absorb(&mut self, other: &Self, limit: usize) {
@@ -77,7 +96,7 @@ pub(crate) struct Texts {
 }
 
 impl Texts {
-    pub(crate) fn add(&mut self, text: &str, room: &mut Room) {
+    pub(crate) fn add(&mut self, sense: Sense, text: &str, room: &mut Room) {
         self.total += 1;
         let known = self.distinct.counts.len();
         let found = self.distinct.counts.binary_search_by(|(known, _)| (**known).cmp(text));
@@ -85,6 +104,13 @@ impl Texts {
             let has_room = known < MAX_DISTINCT && room.take(text.len() + 64);
             (has_room || known == 0).then(|| text.into())
         });
+        // Names stay, because notes and the comparison of clients look them up.
+        if let Err(position) = found
+            && sense == Sense::Plain
+            && known == MAX_DISTINCT
+        {
+            self.distinct.compete(position, || text.into());
+        }
     }
 
     pub(crate) fn absorb(&mut self, other: &Self) {
@@ -102,24 +128,31 @@ impl Texts {
 
     /// Writes `a|b|c`, or the commonest ones and the number of the others: `a|b|+5`.
     pub(crate) fn write(&self, out: &mut String, sense: Sense) {
-        let Distinct { counts, has_more } = &self.distinct;
-        if sense == Sense::Member && counts.len() > 1 {
-            let _ = write!(out, "({}{} ids)", if *has_more { "over " } else { "" }, counts.len());
+        let count = self.distinct.counts.len();
+        if sense == Sense::Member && count > 1 {
+            let _ = write!(out, "({}{count} ids)", if self.distinct.has_more { "over " } else { "" });
             return;
         }
+        let (shown, others) = self.shown(sense);
+        let texts: Vec<&str> = shown.into_iter().chain(others.as_deref()).collect();
+        out.push_str(&texts.join(if sense == Sense::Port { " | " } else { "|" }));
+    }
+
+    /// The texts that are listed, and the number of the others: `+5`.
+    pub(crate) fn shown(&self, sense: Sense) -> (Vec<&str>, Option<String>) {
+        let Distinct { counts, has_more, .. } = &self.distinct;
+        let few = if sense == Sense::Port { FEW_ADDRESSES } else { FEW };
         let mut shown: Vec<&(Box<str>, u64)> = counts.iter().collect();
-        if shown.len() > FEW || *has_more {
+        if shown.len() > few || *has_more {
             shown.cold_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-            shown.truncate(FEW - 1);
+            shown.truncate(few - 1);
         }
-        for (position, (text, _)) in shown.iter().enumerate() {
-            out.extend([if position > 0 { "|" } else { "" }, text]);
-        }
-        match (counts.len() - shown.len(), has_more) {
-            (0, false) => {}
-            (others, false) => drop(write!(out, "|+{others}")),
-            (others, true) => drop(write!(out, "|+{} or more", others + 1)),
-        }
+        let others = match (counts.len() - shown.len(), has_more) {
+            (0, false) => None,
+            (others, false) => Some(format!("+{others}")),
+            (others, true) => Some(format!("+{} or more", others + 1)),
+        };
+        (shown.into_iter().map(|(text, _)| &**text).collect(), others)
     }
 
     /// The commonest of several values, unless they are names.
@@ -138,6 +171,9 @@ struct Series {
     last: i64,
     rises: u64,
     falls: u64,
+    /// How often the last value has occurred in a row, and the most for any earlier value.
+    run: u64,
+    longest_run: u64,
 }
 
 impl Series {
@@ -147,6 +183,10 @@ impl Series {
             self.rises += u64::from(number > self.last);
             self.falls += u64::from(number < self.last);
         }
+        if number != self.last {
+            self.longest_run = self.longest_run.max(std::mem::take(&mut self.run));
+        }
+        self.run += 1;
         self.count += 1;
         self.last = number;
     }
@@ -162,6 +202,10 @@ impl Series {
     fn changes(self) -> u64 {
         self.rises + self.falls
     }
+
+    fn stands_still(self) -> bool {
+        self.run >= MIN_REPEATS.max(self.longest_run.saturating_mul(STANDSTILL_FACTOR))
+    }
 }
 
 /// The values of a number.
@@ -175,6 +219,8 @@ pub(crate) struct Numbers {
     places: BTreeMap<Place, Series>,
     has_more_places: bool,
     is_merged: bool,
+    /// After a merge: the series that stood still for a single client.
+    standstills: BTreeMap<Place, Series>,
 }
 
 impl Numbers {
@@ -189,6 +235,12 @@ impl Numbers {
         let known = self.distinct.counts.len();
         let found = self.distinct.counts.binary_search_by_key(&number, |(known, _)| *known);
         self.distinct.add(found, 1, || (is_first || known < limit(sense) && room.take(32)).then_some(number));
+        if let Err(position) = found
+            && sense != Sense::Partition
+            && known == MAX_DISTINCT
+        {
+            self.distinct.compete(position, || number);
+        }
         if let (Some(place), Sense::Offset | Sense::Plain) = (place, sense) {
             self.follow(place, number, room);
         }
@@ -205,6 +257,10 @@ impl Numbers {
     }
 
     pub(crate) fn absorb(&mut self, other: &Self, sense: Sense) {
+        if !self.is_merged {
+            self.standstills = self.standstills().collect();
+        }
+        self.standstills.extend(other.standstills());
         self.min = self.min.min(other.min);
         self.max = self.max.max(other.max);
         self.all.absorb(other.all);
@@ -277,23 +333,13 @@ impl Numbers {
         }
     }
 
-    /// Writes `0-2,5`.
     fn write_runs(&self, out: &mut String) {
-        let runs = self.distinct.counts.chunk_by(|(number, _), (next, _)| number.checked_add(1) == Some(*next));
-        if self.distinct.has_more || runs.clone().count() > MAX_RUNS {
-            let more = if self.distinct.has_more { "over " } else { "" };
-            let _ = write!(out, "{more}{} of {}…{}", self.distinct.counts.len(), self.min, self.max);
+        if self.distinct.has_more {
+            let _ = write!(out, "over {} of {}…{}", self.distinct.counts.len(), self.min, self.max);
             return;
         }
-        for (position, run) in runs.enumerate() {
-            out.push_str(if position > 0 { "," } else { "" });
-            let _ = match run {
-                [(first, _), (last, _)] => write!(out, "{first},{last}"),
-                [(first, _), .., (last, _)] => write!(out, "{first}-{last}"),
-                [(only, _)] => write!(out, "{only}"),
-                [] => Ok(()),
-            };
-        }
+        let numbers: Vec<i64> = self.distinct.counts.iter().map(|(number, _)| *number).collect();
+        write_partitions(out, &numbers);
     }
 
     /// What the range doesn't show: the commonest value, the last one, changes, or partitions that stand still.
@@ -323,17 +369,31 @@ impl Numbers {
             Sense::Plain if !has_trend && !self.places.is_empty() && changes > 0 => {
                 notes.push(units::amount(changes, "change"));
             }
-            Sense::Offset if changes > 0 && !self.is_merged => notes.extend(self.standstill(name_of)),
+            Sense::Offset if changes > 0 => notes.extend(self.standstill(name_of)),
             _ => {}
         }
         notes
     }
 
-    /// Names the partitions whose offset never changed.
+    /// The partitions whose value has never changed, or has stopped changing.
+    fn standstills(&self) -> impl Iterator<Item = (Place, Series)> {
+        let places = if self.is_merged { &self.standstills } else { &self.places };
+        places.iter().filter(|(_, series)| series.stands_still()).map(|(place, series)| (*place, *series))
+    }
+
+    /// Names the partition whose offset has stood still longest, and counts the others.
     fn standstill(&self, name_of: &dyn Fn(Place) -> String) -> Option<String> {
-        let mut still = self.places.iter().filter(|(_, series)| series.changes() == 0 && series.count >= MIN_REPEATS);
+        let mut still: Vec<(Place, Series)> = self.standstills().collect();
+        still.cold_sort_by_key(|(_, series)| std::cmp::Reverse(series.run));
+        let mut still = still.into_iter();
         let (place, series) = still.next()?;
-        let note = format!("{} stays at {}", name_of(*place), series.last);
+        let mut note = format!("{} stays at {}", name_of(place), series.last);
+        if series.changes() > 0 {
+            let _ = write!(note, " for the last {}×", units::text(units::grouped, series.run));
+        }
+        if self.is_merged {
+            note.push_str(" for one client");
+        }
         Some(match still.count() {
             0 => note,
             1 => format!("{note}, and 1 more stands still"),
@@ -342,11 +402,31 @@ impl Numbers {
     }
 }
 
+/// Writes ascending numbers as `0-2,5`.
+pub(crate) fn write_partitions(out: &mut String, numbers: &[i64]) {
+    let runs = numbers.chunk_by(|number, next| number.checked_add(1) == Some(*next));
+    if let [first, .., last] = numbers
+        && runs.clone().count() > MAX_RUNS
+    {
+        let _ = write!(out, "{} of {first}…{last}", numbers.len());
+        return;
+    }
+    for (position, run) in runs.enumerate() {
+        out.push_str(if position > 0 { "," } else { "" });
+        let _ = match run {
+            [first, last] => write!(out, "{first},{last}"),
+            [first, .., last] => write!(out, "{first}-{last}"),
+            [only] => write!(out, "{only}"),
+            [] => Ok(()),
+        };
+    }
+}
+
 fn limit(sense: Sense) -> usize {
     if sense == Sense::Partition { MAX_PARTITIONS } else { MAX_DISTINCT }
 }
 
-fn text(sense: Sense, number: i64) -> String {
+pub(crate) fn text(sense: Sense, number: i64) -> String {
     match sense {
         Sense::Count | Sense::Lead => units::text(units::grouped, number.unsigned_abs()),
         Sense::Bytes => units::text(units::bytes, number.unsigned_abs()),
@@ -410,16 +490,32 @@ mod tests {
     }
 
     #[test]
+    fn partition_that_stops_in_the_middle_is_named() {
+        let offsets = (0..200).flat_map(|step| [(0, 10 * step), (1, 10 * step.min(5))]);
+        assert_eq!(described(Sense::Offset, offsets), "0→1990; [1] stays at 50 for the last 195×");
+        let alone: Vec<i64> = (0..400).map(|step| step.min(70)).collect();
+        assert_eq!(of_one(Sense::Offset, &alone), "0→70; mostly 70; [0] stays at 70 for the last 330×");
+        // This one has always paused for as long.
+        let rhythm: Vec<i64> = (0..100).map(|step| step / 10).collect();
+        assert_eq!(of_one(Sense::Offset, &rhythm), "0→9");
+    }
+
+    #[test]
     fn many_texts_take_limited_memory_and_say_so() {
         let mut texts = Texts::default();
         let mut room = Room::default();
+        // The common one only appears when there is no room left.
         for number in 0..1000 {
-            texts.add(&format!("key-{number}"), &mut room);
-            texts.add("key-7", &mut room);
+            texts.add(Sense::Plain, &format!("key-{number}"), &mut room);
+            if number >= 100 {
+                texts.add(Sense::Plain, "hot", &mut room);
+                texts.add(Sense::Plain, "hot", &mut room);
+            }
         }
         let mut text = String::new();
         texts.write(&mut text, Sense::Plain);
-        assert_eq!(text, "key-7|key-0|+63 or more");
-        assert_eq!((texts.iter().count(), texts.majority(Sense::Plain)), (MAX_DISTINCT, Some("key-7")));
+        assert!(text.starts_with("hot|key-") && text.ends_with("|+63 or more"), "{text}");
+        assert!(texts.iter().is_sorted());
+        assert_eq!((texts.iter().count(), texts.majority(Sense::Plain)), (MAX_DISTINCT, Some("hot")));
     }
 }
