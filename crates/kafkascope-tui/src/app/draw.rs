@@ -74,8 +74,7 @@ impl App<'_, '_> {
         }
         self.draw_reading(buffer);
         let cursor = self.draw_bottom(areas.bottom, buffer);
-        let cursor = self.draw_popup(buffer).or(cursor);
-        cursor
+        self.draw_popup(buffer).or(cursor)
     }
 
     pub(super) fn resize(&mut self, window: Rect) {

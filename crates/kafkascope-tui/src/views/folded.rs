@@ -115,9 +115,9 @@ fn sheet(folded: &Folded, clock: &Clock<'_>, theme: Theme) -> Sheet {
     let [count, period, pace, latency, first, api] = TITLES;
     let columns = vec![
         Column::new(count, Align::Right, 0),
-        Column::new(period, Align::Right, 1),
+        Column::new(period, Align::Right, 3),
         Column::new(pace, Align::Right, 2),
-        Column::new(latency, Align::Right, 3),
+        Column::new(latency, Align::Right, 1),
         Column::new(first, Align::Right, 4),
         // Sorted rows, copies and files have no headings.
         Column::new("Client", Align::Left, 5).at_least(MIN_SUMMARY),
