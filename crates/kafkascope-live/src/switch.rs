@@ -123,9 +123,9 @@ mod tests {
         fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
             self.reads += 1;
             if matches!(self.reads, 2 | 3) {
-                self.switch.stop()
+                self.switch.stop();
             } else {
-                self.switch.start()
+                self.switch.start();
             }
             let piece = self.pieces.pop_front().unwrap_or_default();
             buffer[..piece.len()].copy_from_slice(&piece);
