@@ -157,11 +157,14 @@ fn string(text: &[u8]) -> Vec<u8> {
 struct Committer {
     capture: Capture,
     correlation: u32,
+    /// The group of commits, and the error code of their responses.
+    group: String,
+    error: u16,
 }
 
 impl Committer {
     fn new() -> Self {
-        Self { capture: Capture::new(&[]), correlation: 0 }
+        Self { capture: Capture::new(&[]), correlation: 0, group: "g".to_owned(), error: 0 }
     }
 
     /// The response follows after `latency` milliseconds.
@@ -169,16 +172,26 @@ impl Committer {
         self.correlation += 1;
         let correlation = self.correlation.to_be_bytes();
         let topic = [&[0, 0, 0, 1][..], &string(b"t"), &(offsets.len() as u32).to_be_bytes()].concat();
-        let mut request = [&[0, 8, 0, 2][..], &correlation, &string(client_id), &string(b"g")].concat();
+        let mut request =
+            [&[0, 8, 0, 2][..], &correlation, &string(client_id), &string(self.group.as_bytes())].concat();
         request.extend([&[0, 0, 0, 1][..], &string(b"m"), &[0xff; 8], &topic].concat());
         let mut response = [&correlation[..], &topic].concat();
         for (partition, offset) in offsets {
             request.extend([&partition.to_be_bytes()[..], &offset.to_be_bytes(), &[0, 0]].concat());
-            response.extend([&partition.to_be_bytes()[..], &[0, 0]].concat());
+            response.extend([&partition.to_be_bytes()[..], &self.error.to_be_bytes()].concat());
         }
         self.capture.push(Side::Request, &frame(&[&request]), &[]);
         self.capture.wait(latency);
         self.capture.push(Side::Response, &frame(&[&response]), &[]);
+    }
+
+    /// Sends Heartbeat v0.
+    fn heartbeat(&mut self, client_id: &[u8]) {
+        self.correlation += 1;
+        let correlation = self.correlation.to_be_bytes();
+        let body = [&string(b"g")[..], &[0, 0, 0, 1], &string(b"m")].concat();
+        self.capture.push(Side::Request, &frame(&[&[0, 12, 0, 0], &correlation, &string(client_id), &body]), &[]);
+        self.capture.push(Side::Response, &frame(&[&correlation, &[0, 0]]), &[]);
     }
 
     fn lines(&self) -> Vec<String> {
@@ -234,6 +247,98 @@ fn clients_that_are_alike_share_lines_and_a_silent_one_comes_first() {
     assert_eq!(lines[0], "\"worker-3\" at 10.0.0.9: silent for the last 20.1 s");
     assert_eq!(lines[2], "\"worker-*\", 4 clients at 10.0.0.9");
     assert!(lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at 0→29 → ok"), "{lines:#?}");
+}
+
+#[test]
+fn a_pause_hides_no_later_change() {
+    let mut client = Committer::new();
+    for step in 0..100 {
+        let latency = if step < 60 { 2 } else { 70 };
+        client.commit(b"app", &[(0, step)], latency);
+        client.capture.wait(if step == 19 { 10_000 } else { 500 - latency });
+    }
+    let lines = client.lines();
+    let counts: Vec<&str> = lines.iter().skip(1).filter_map(|line| line.split(' ').next()).collect();
+    assert_eq!(counts, ["20×", "40×", "40×"], "{lines:#?}");
+}
+
+#[test]
+fn failed_requests_are_no_pause() {
+    let mut client = Committer::new();
+    for step in 0..120 {
+        client.error = if (40..80).contains(&step) { 16 } else { 0 };
+        client.commit(b"app", &[(0, step)], 0);
+        client.capture.wait(500);
+    }
+    let lines = client.lines();
+    assert!(lines.len() == 3 && lines[1].starts_with("80× ") && lines[1].ends_with("→ ok"), "{lines:#?}");
+}
+
+#[test]
+fn a_gap_between_slow_heartbeats_is_no_silence() {
+    let mut clients = Committer::new();
+    for step in 0..50 {
+        clients.commit(b"app", &[(0, step)], 0);
+    }
+    for second in 0..79 {
+        if second % 10 == 0 {
+            clients.heartbeat(b"app");
+        }
+        clients.heartbeat(b"other");
+        clients.capture.wait(1000);
+    }
+    let lines = clients.lines();
+    assert!(lines.contains(&"\"app\" at 10.0.0.9".to_owned()), "{lines:#?}");
+}
+
+#[test]
+fn clients_that_stop_different_apis_stay_apart() {
+    let mut clients = Committer::new();
+    // Whoever opens the connection differs from the others.
+    clients.heartbeat(b"first");
+    for step in 0..40 {
+        for (name, keeps_committing) in [(b"w-1", true), (b"w-2", false)] {
+            if step < 25 || keeps_committing {
+                clients.commit(name, &[(0, step)], 0);
+            }
+            if step < 25 || !keeps_committing {
+                clients.heartbeat(name);
+            }
+        }
+        clients.capture.wait(1000);
+    }
+    let text = clients.lines().join("\n");
+    assert!(text.contains("\"w-1\" at 10.0.0.9: no Heartbeat for the last 15"), "{text}");
+    assert!(text.contains("\"w-2\" at 10.0.0.9: no OffsetCommit for the last 15"), "{text}");
+}
+
+/// The open request is Fetch v2.
+#[test]
+fn an_open_fetch_is_overdue_only_after_its_own_maximum_wait() {
+    for (max_wait, is_overdue) in [(30_000_u32, false), (500, true)] {
+        let mut clients = Committer::new();
+        let partition = [&[0, 0, 0, 1][..], &[0; 12], &[0, 16, 0, 0]].concat();
+        let body = [&[0xff; 4][..], &max_wait.to_be_bytes(), &[0, 0, 0, 1, 0, 0, 0, 1], &string(b"t"), &partition];
+        let fetch = frame(&[&[0, 1, 0, 2, 0, 0, 0, 9], &string(b"app"), &body.concat()]);
+        clients.capture.push(Side::Request, &fetch, &[]);
+        // A packet without data shows for how long the capture went on.
+        clients.capture.wait(20_000);
+        clients.capture.push(Side::Response, &[], &[]);
+        let text = clients.lines().join("\n");
+        assert_eq!(text.contains("still no answer after 20 s"), is_overdue, "{text}");
+    }
+}
+
+#[test]
+fn long_values_that_start_alike_are_told_apart() {
+    let mut client = Committer::new();
+    for step in 0..10 {
+        client.group = format!("{}-{}", "x".repeat(70), step % 5);
+        client.commit(b"app", &[(0, step)], 0);
+    }
+    let output = folded_capture(&client.capture, &["--fields", "body.groupId"]);
+    let values = output.split(' ').find(|word| word.starts_with("body.groupId=")).unwrap();
+    assert!(values.matches("x…#").count() == 2 && values.ends_with("|+3"), "{output}");
 }
 
 #[test]

@@ -15,6 +15,7 @@ use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::{Event, Item};
 use kafkascope_traffic::stream::{Spans, Transport};
 
+use crate::activity::Activities;
 use crate::clients::{Client, ClientNumber, Clients};
 use crate::connections::Connections;
 use crate::cursors::Cursors;
@@ -52,6 +53,7 @@ pub(crate) struct Folder<'o, 'p> {
     /// The changes in earlier windows, by client, API and subject.
     phases: HashMap<(ClientNumber, Action), BTreeMap<u64, u32>>,
     clients: Clients,
+    activities: Activities,
     cursors: Cursors,
     scopes: Scopes,
     repeats: Repeats,
@@ -77,6 +79,7 @@ impl<'o, 'p> Folder<'o, 'p> {
             window_size: 0,
             phases: HashMap::default(),
             clients: Clients::default(),
+            activities: Activities::default(),
             cursors: Cursors::default(),
             scopes: Scopes::default(),
             repeats: Repeats::default(),
@@ -159,6 +162,7 @@ impl<'o, 'p> Folder<'o, 'p> {
         let keeps_members = self.options.selector == Selector::Filter && !self.scopes.has_overflowed();
         for sample in self.window.drain(..count) {
             self.window_size -= sample.size();
+            self.activities.add(&sample);
             self.tallies.add_exchange(&sample, keeps_members);
             if self.options.selector == Selector::Repeats {
                 self.repeats.add(&sample, self.options.decoding.catalog);
@@ -208,6 +212,7 @@ impl<'o, 'p> Folder<'o, 'p> {
             options: self.options,
             clients: &self.clients,
             scopes: &self.scopes,
+            activities: &self.activities,
             watched_until: &|client| sees_silence.then(|| ends.get(&client).copied().unwrap_or(end)),
         };
         self.repeats.messages.sort_unstable();

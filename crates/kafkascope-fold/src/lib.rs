@@ -9,6 +9,7 @@
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
+mod activity;
 mod clients;
 mod connections;
 mod cursors;

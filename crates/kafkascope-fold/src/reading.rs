@@ -2,14 +2,16 @@
 
 use std::net::IpAddr;
 
+use kafkascope_base::time::Time;
+use kafkascope_base::width;
 use kafkascope_grouping::{FieldColumns, FieldReader};
 use kafkascope_pipeline::{Part, Renderer};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, leading_ints};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::exchange::{Half, LinkReader};
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::names::host_name;
-use kafkascope_query::summary::outline::{Outline, Outliner, Sense};
+use kafkascope_query::summary::outline::{Outline, Outliner, Sense, hash_of};
 use kafkascope_traffic::conversation::{AnsweredRequest, Event, Item, Message, MessageKind};
 
 use crate::key::Action;
@@ -35,6 +37,8 @@ pub(crate) struct Said {
     /// It was still being sent when the capture ended.
     pub(crate) is_cut: bool,
     pub(crate) answered: Option<AnsweredRequest>,
+    /// For how many nanoseconds a fetch lets the broker wait for records.
+    pub(crate) max_wait: i64,
     /// The further fields that it has values for, as bits.
     pub(crate) filled_fields: u64,
 }
@@ -87,11 +91,26 @@ impl<'p> Reader<'_, 'p> {
         outline.clone()
     }
 
-    /// Of the last message.
+    /// The further fields that have a value in the last message, as bits.
     fn filled_fields(&self) -> u64 {
-        let texts = self.fields.iter().flat_map(|(_, reader)| reader.texts());
-        texts.enumerate().fold(0, |bits, (bit, text)| bits | u64::from(!text.is_empty()) << bit)
+        let Some((_, reader)) = &self.fields else { return 0 };
+        let mut bits = 0;
+        for (position, text) in reader.texts().enumerate() {
+            if !text.is_empty() {
+                bits |= 1 << position;
+            }
+        }
+        bits
     }
+}
+
+/// For how many nanoseconds a message lets the broker wait for records.
+fn max_wait(message: &Message<'_, '_>, action: Action) -> i64 {
+    if !action.is_fetch() || message.side() != Side::Request {
+        return 0;
+    }
+    let [milliseconds] = leading_ints(&message.layout, message.frame, ["MaxWaitMs"]);
+    milliseconds.unwrap_or(0).max(0).saturating_mul(Time::MILLISECOND)
 }
 
 /// Adds a phrase for each of the values, which are separated by tabs.
@@ -107,7 +126,12 @@ fn add_field(outline: &mut Outline, name: &str, values: &str) {
         match value.parse::<i64>().ok().filter(|number| number.to_string() == value) {
             Some(number) => phrase.number(Sense::Plain, number).end(),
             None if value.is_empty() => phrase.text(Sense::Plain, "(none)").end(),
-            None => phrase.text(Sense::Plain, &kafkascope_base::width::start(value, MAX_VALUE)).end(),
+            None if width::width(value) <= MAX_VALUE => phrase.text(Sense::Plain, value).end(),
+            // Long values often start alike, as JSON with a schema does, so a hash tells them apart.
+            None => {
+                let text = format!("{}#{:08x}", width::start(value, MAX_VALUE), hash_of(value) as u32);
+                phrase.text(Sense::Plain, &text).end();
+            }
         }
     }
 }
@@ -122,8 +146,9 @@ impl<'p> Renderer<'p> for Reader<'_, 'p> {
         let faults = FaultSummary { faulty: outline.is_faulty && self.counts_faults, limited: false };
         let client_id = message.client_id().map(|id| id.name(self.decoding.show_secrets)).unwrap_or_default();
         let has_names = message.side() == Side::Request && message.names.hosts() > 0;
+        let action = self.action(message);
         let said = Said {
-            action: self.action(message),
+            action,
             version: message.version(),
             host: message.client.ip(),
             port: message.client.port(),
@@ -132,6 +157,7 @@ impl<'p> Renderer<'p> for Reader<'_, 'p> {
             is_replication: message.is_replication(),
             is_cut: message.is_cut_by_end(),
             answered: message.request,
+            max_wait: max_wait(message, action),
             filled_fields: self.filled_fields(),
             outline,
         };

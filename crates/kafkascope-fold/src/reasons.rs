@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units::brief;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
-use crate::LineKind;
+use crate::activity::ClientActivity;
 use crate::key::{Action, Fate, LineKey, Variant};
 use crate::tally::{Lead, Tally};
 
@@ -17,14 +17,10 @@ const MIN_LOOP: u64 = 20;
 const MIN_COSTLY_LOOP: u64 = 5;
 /// Empty fetches that are answered faster than this are a loop as well.
 const MIN_POLL: i64 = 10 * Time::MILLISECOND;
-/// A silence is at least this long, and three times as long as any gap before it.
-const MIN_SILENCE: i64 = 5 * Time::SECOND;
 /// Offsets by which the watermark is far ahead.
 const MIN_LEAD: i64 = 100;
 /// A broker that wasn't asked for this long may no longer lead the partition.
 const MAX_LEAD_AGE: i64 = 10 * Time::SECOND;
-/// Exchanges that it takes to have a rhythm.
-const MIN_RHYTHM: u64 = 5;
 
 /// What stands out about a client, the most important first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,6 +54,15 @@ impl Reason {
         }
     }
 
+    /// What it shares with the same reason of another client: all but the duration.
+    pub(crate) fn kind(&self) -> Self {
+        match self {
+            Self::Silent(_) => Self::Silent(0),
+            Self::Stopped(api, _) => Self::Stopped(api.clone(), 0),
+            _ => self.clone(),
+        }
+    }
+
     pub(crate) fn rank(&self) -> u8 {
         match self {
             Self::Errors | Self::Throttled | Self::Loops => 0,
@@ -88,47 +93,16 @@ pub(crate) struct Standing {
     pub(crate) is_working: bool,
 }
 
-/// The exchanges of one API, or of all.
+/// The requests of a client whose silence would have been seen.
 #[derive(Debug, Clone, Copy)]
-struct Activity {
-    count: u64,
-    first: Time,
-    last: Time,
-    /// The longest gap in its busiest line, or between its lines.
-    longest_gap: i64,
-}
-
-impl Activity {
-    /// `tallies` are in the order of their first exchanges.
-    fn of<'t>(mut tallies: impl Iterator<Item = &'t Tally>) -> Option<Self> {
-        let first = tallies.next()?;
-        let mut all =
-            Self { count: first.count, first: first.first.time, last: first.end, longest_gap: first.longest_gap };
-        let mut busiest = first;
-        let mut between_lines = 0;
-        for tally in tallies {
-            if tally.count > busiest.count {
-                busiest = tally;
-            }
-            between_lines = tally.first.time.since(all.last).max(between_lines);
-            all.count += tally.count;
-            all.last = all.last.max(tally.end);
-        }
-        all.longest_gap = busiest.longest_gap.max(between_lines);
-        Some(all)
-    }
-
-    /// For how long it has stopped at a time, if that isn't just one of its gaps.
-    fn silence(self, until: Time) -> Option<i64> {
-        let silence = until.since(self.last);
-        (self.count >= MIN_RHYTHM && silence >= MIN_SILENCE.max(self.longest_gap.saturating_mul(3))).then_some(silence)
-    }
+pub(crate) struct Watch<'a> {
+    pub(crate) activity: &'a ClientActivity,
+    pub(crate) until: Time,
 }
 
 impl Standing {
-    /// `lines` are those of one client, in the order of their first occurrences. Its silence can be seen until
-    /// `watched_until`.
-    pub(crate) fn of(lines: &[(LineKey, Tally)], watched_until: Option<Time>, catalog: &Catalog) -> Self {
+    /// `lines` are those of one client.
+    pub(crate) fn of(lines: &[(LineKey, Tally)], watch: Option<Watch<'_>>, catalog: &Catalog) -> Self {
         let mut standing = Self::default();
         for (key, tally) in lines {
             standing.add_line(*key, tally, catalog);
@@ -137,8 +111,12 @@ impl Standing {
             standing.reasons.push(Reason::Behind);
         }
         standing.is_working = lines.iter().any(|(key, _)| key.action.is_steady(catalog));
-        if let Some(until) = watched_until {
-            standing.add_silences(lines, until, catalog);
+        // A client that waits for a response isn't silent.
+        let is_waiting = lines.iter().any(|(key, _)| key.outcome.fate == Fate::Overdue);
+        if let Some(watch) = watch
+            && !is_waiting
+        {
+            standing.add_silences(watch, catalog);
         }
         standing.reasons.sort_unstable();
         standing.reasons.dedup();
@@ -162,26 +140,17 @@ impl Standing {
         self.reasons.push(reason);
     }
 
-    fn add_silences(&mut self, lines: &[(LineKey, Tally)], until: Time, catalog: &Catalog) {
-        let exchanges = lines.iter().filter(|(key, _)| key.action.kind() == LineKind::Exchange);
-        // A client that waits for a response isn't silent.
-        if exchanges.clone().any(|(key, _)| key.outcome.fate == Fate::Overdue) {
+    fn add_silences(&mut self, watch: Watch<'_>, catalog: &Catalog) {
+        let ClientActivity { all, by_api } = watch.activity;
+        if let Some(silence) = all.silence(watch.until) {
+            self.reasons.push(Reason::Silent(silence));
             return;
         }
-        let Some(all) = Activity::of(exchanges.clone().map(|(_, tally)| tally)) else { return };
-        if let Some(silence) = all.silence(until) {
-            return self.reasons.push(Reason::Silent(silence));
-        }
-        let mut by_api: BTreeMap<Action, Vec<&Tally>> = BTreeMap::new();
-        for (key, tally) in exchanges.filter(|(key, _)| key.action.is_steady(catalog)) {
-            by_api.entry(key.action).or_default().push(tally);
-        }
-        for (action, tallies) in by_api {
-            if let Some(activity) = Activity::of(tallies.into_iter())
-                && activity.silence(all.last).is_some()
-                && activity.last.since(activity.first) >= Time::SECOND
-            {
-                self.reasons.push(Reason::Stopped(action.name(catalog).to_owned(), until.since(activity.last)));
+        for (action, activity) in by_api {
+            let was_steady = action.is_steady(catalog) && activity.last.since(activity.first) >= Time::SECOND;
+            if was_steady && activity.silence(all.last).is_some() {
+                let api = action.name(catalog).to_owned();
+                self.reasons.push(Reason::Stopped(api, watch.until.since(activity.last)));
             }
         }
     }

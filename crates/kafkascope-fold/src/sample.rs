@@ -17,10 +17,9 @@ use crate::reading::Said;
 
 /// A client that closes its connection later than this has waited for the response, unless it is to a fetch.
 const PATIENCE: i64 = Time::SECOND;
-/// Without a response for this long, a request wasn't just cut off by the end of the capture. Some clients let fetches
-/// wait for 10 s.
+/// Without a response for this long, a request wasn't just cut off by the end of the capture. For a fetch, the time starts
+/// when its `MaxWaitMs` is over.
 const MIN_OVERDUE: i64 = 5 * Time::SECOND;
-const MIN_OVERDUE_FETCH: i64 = 11 * Time::SECOND;
 
 #[derive(Debug)]
 pub(crate) struct Sample {
@@ -32,6 +31,8 @@ pub(crate) struct Sample {
     pub(crate) response: Option<Box<Half<Said>>>,
     /// How long the request was seen without a response.
     pub(crate) unanswered_for: Option<i64>,
+    /// The time since the client's previous request of the same API and subject; 0 if that isn't known.
+    pub(crate) pause: i64,
     /// By how many offsets the watermark of a partition is ahead, at most.
     pub(crate) lead: Option<i64>,
 }
@@ -61,6 +62,7 @@ impl Sample {
             connection: first.link.connection,
             broker: first.link.broker,
             unanswered_for,
+            pause: 0,
             lead: None,
             request: exchange.request,
             response: exchange.response,
@@ -129,14 +131,14 @@ impl Sample {
         }
         let closed_by = closing.map(|closing| closing.by);
         let Some(waited) = self.unanswered_for else { return };
-        let is_fetch = self.key.action.is_fetch();
-        let min_overdue = if is_fetch { MIN_OVERDUE_FETCH } else { MIN_OVERDUE };
-        let is_overdue = waited >= min_overdue.max(longest_latency.saturating_mul(2));
+        let max_wait = self.request.as_ref().map_or(0, |request| request.data.max_wait);
+        let is_overdue = waited >= MIN_OVERDUE.saturating_add(max_wait).max(longest_latency.saturating_mul(2));
+        let has_waited_in_vain = if self.key.action.is_fetch() { is_overdue } else { waited >= PATIENCE };
         let fate = &mut self.key.outcome.fate;
         *fate = match (*fate, closed_by) {
             (Fate::Cut, _) if is_overdue => Fate::Overdue,
-            (Fate::Closed, Some(Side::Request)) if waited < PATIENCE || is_fetch && !is_overdue => Fate::Abandoned,
-            (Fate::Closed, Some(Side::Request)) => Fate::ClosedByClient,
+            (Fate::Closed, Some(Side::Request)) if has_waited_in_vain => Fate::ClosedByClient,
+            (Fate::Closed, Some(Side::Request)) => Fate::Abandoned,
             (Fate::Closed, Some(Side::Response)) => Fate::ClosedByBroker,
             (fate, _) => fate,
         };
@@ -146,8 +148,11 @@ impl Sample {
     pub(crate) fn instead_of_response(&self) -> Option<Outline> {
         let waited = self.unanswered_for;
         let mut outline = Outline::default();
-        if let (Fate::ClosedByBroker, Some(early @ ..0)) = (self.key.outcome.fate, waited) {
-            let phrase = outline.phrase().words("no answer, sent ").number(Sense::Nanoseconds, early.saturating_abs());
+        if self.key.outcome.fate == Fate::ClosedByBroker
+            && let Some(waited) = waited
+            && waited < 0
+        {
+            let phrase = outline.phrase().words("no answer, sent ").number(Sense::Nanoseconds, waited.saturating_abs());
             phrase.words(" after the broker had closed the connection").end();
             return Some(outline);
         }

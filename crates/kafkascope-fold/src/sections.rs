@@ -11,10 +11,11 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_protocol::protocol::ApiKey;
 
+use crate::activity::Activities;
 use crate::clients::{ClientNumber, Clients, stem};
 use crate::filters::{Scopes, in_ranges};
 use crate::key::{Action, LineKey, Outcome, Variant};
-use crate::reasons::{Reason, Standing};
+use crate::reasons::{Reason, Standing, Watch};
 use crate::tally::{Tallies, Tally};
 use crate::{Line, LineKind, Options, Section, Selector};
 
@@ -34,6 +35,7 @@ pub(crate) struct Arrangement<'a, 'p> {
     pub(crate) options: Options<'a, 'p>,
     pub(crate) clients: &'a Clients,
     pub(crate) scopes: &'a Scopes,
+    pub(crate) activities: &'a Activities,
     /// Until when everything that a client sent was folded, if that is so at all.
     pub(crate) watched_until: &'a dyn Fn(ClientNumber) -> Option<Time>,
 }
@@ -52,8 +54,18 @@ struct Party {
 struct Behavior {
     stem: String,
     is_forwarded: bool,
-    reasons: Vec<&'static str>,
+    reasons: Vec<Reason>,
     lines: BTreeSet<(Action, Outcome, Variant)>,
+}
+
+/// Decides the order of clients, field by field. The smallest comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Position {
+    best_rank: u8,
+    notable_exchanges: Reverse<u64>,
+    is_replication: bool,
+    is_working: bool,
+    exchanges: Reverse<u64>,
 }
 
 impl Arrangement<'_, '_> {
@@ -62,11 +74,7 @@ impl Arrangement<'_, '_> {
         let replication = take_replication(&mut parties);
         let mut parties = self.merge_alike(parties);
         parties.extend(replication);
-        parties.cold_sort_by_key(|party| {
-            let rank = party.standing.reasons.iter().map(Reason::rank).min().unwrap_or(u8::MAX);
-            let count: u64 = party.lines.iter().map(|(_, tally)| tally.count).sum();
-            (rank, Reverse(party.standing.weight), party.is_replication, party.standing.is_working, Reverse(count))
-        });
+        parties.cold_sort_by_key(Party::position);
         parties.into_iter().map(|party| self.section(party)).collect()
     }
 
@@ -78,7 +86,9 @@ impl Arrangement<'_, '_> {
         }
         let party = |(client, mut lines): (ClientNumber, Vec<(LineKey, Tally)>)| {
             lines.cold_sort_by_key(|(_, tally)| tally.first);
-            let standing = Standing::of(&lines, (self.watched_until)(client), self.options.decoding.catalog);
+            let watched = self.activities.of(client).zip((self.watched_until)(client));
+            let watch = watched.map(|(activity, until)| Watch { activity, until });
+            let standing = Standing::of(&lines, watch, self.options.decoding.catalog);
             Party { clients: vec![client], lines, standing, is_replication: false }
         };
         by_client.into_iter().map(party).collect()
@@ -131,7 +141,7 @@ impl Arrangement<'_, '_> {
         Some(Behavior {
             stem: stem(&client.name()),
             is_forwarded: client.is_forwarded,
-            reasons: party.standing.reasons.iter().map(Reason::name).collect(),
+            reasons: party.standing.reasons.iter().map(Reason::kind).collect(),
             lines: lines.map(|(key, _)| (key.action, key.outcome, key.variant)).collect(),
         })
     }
@@ -247,24 +257,34 @@ impl Party {
         self.lines.iter().flat_map(|(_, tally)| tally.requests.names()).collect()
     }
 
-    fn has_pace_of(&self, other: &Self) -> bool {
-        let measures = |party: &Self| {
-            let busiest = party.lines.iter().map(|(_, tally)| tally).max_by_key(|tally| tally.count);
-            let latency = busiest.and_then(Tally::median_latency).unwrap_or(0).max(MIN_LATENCY);
-            [busiest.map_or(0, |tally| tally.count), latency.unsigned_abs()]
-        };
-        let is_near = |(one, other): (u64, u64)| one.max(other) <= one.min(other).saturating_mul(MAX_RATIO);
-        measures(self).into_iter().zip(measures(other)).all(is_near)
+    fn position(&self) -> Position {
+        Position {
+            best_rank: self.standing.reasons.iter().map(Reason::rank).min().unwrap_or(u8::MAX),
+            notable_exchanges: Reverse(self.standing.weight),
+            is_replication: self.is_replication,
+            is_working: self.standing.is_working,
+            exchanges: Reverse(self.lines.iter().map(|(_, tally)| tally.count).sum()),
+        }
     }
+
+    fn busiest_line(&self) -> Option<&Tally> {
+        self.lines.iter().map(|(_, tally)| tally).max_by_key(|tally| tally.count)
+    }
+
+    fn has_pace_of(&self, other: &Self) -> bool {
+        let (Some(own), Some(others)) = (self.busiest_line(), other.busiest_line()) else { return false };
+        let latency = |tally: &Tally| tally.median_latency().unwrap_or(0).max(MIN_LATENCY).unsigned_abs();
+        is_near(own.count, others.count) && is_near(latency(own), latency(others))
+    }
+}
+
+fn is_near(one: u64, other: u64) -> bool {
+    one.max(other) <= one.min(other).saturating_mul(MAX_RATIO)
 }
 
 /// The reasons that all clients have, each with its shortest duration.
 fn common_reasons(mut reasons: Vec<Reason>, clients: usize) -> Vec<Reason> {
     reasons.sort_unstable();
-    let is_same = |one: &Reason, next: &Reason| match (one, next) {
-        (Reason::Stopped(api, _), Reason::Stopped(next_api, _)) => api == next_api,
-        _ => one.name() == next.name(),
-    };
-    let common = reasons.chunk_by(is_same).filter(|same| same.len() == clients);
+    let common = reasons.chunk_by(|one, next| one.kind() == next.kind()).filter(|same| same.len() == clients);
     common.filter_map(|same| same.first().cloned()).collect()
 }

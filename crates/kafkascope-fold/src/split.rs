@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
+use kafkascope_traffic::stream::ConnectionId;
 
 use crate::key::{Fate, LineKey, Outcome, Variant};
 use crate::sample::Sample;
@@ -22,8 +23,7 @@ const OUTLIER: i64 = 10;
 const CHANGE: i64 = 4;
 /// Smaller differences don't count, whatever their ratio.
 const MIN_SLOW: i64 = 500 * Time::MILLISECOND;
-const MIN_BROKER_DELAY: i64 = 10 * Time::MILLISECOND;
-const MIN_PHASE_DELAY: i64 = 20 * Time::MILLISECOND;
+const MIN_DELAY: i64 = 10 * Time::MILLISECOND;
 const MIN_PAUSE: i64 = 5 * Time::SECOND;
 const MIN_PHASE: i64 = 3 * Time::SECOND;
 const MIN_LARGE_RECORDS: i64 = 100;
@@ -40,6 +40,7 @@ pub(crate) fn split(samples: &mut [&mut Sample], phases: &mut BTreeMap<u64, u32>
     samples.sort_by_key(|sample| sample.key.subject);
     for samples in samples.chunk_by_mut(|one, next| one.key.subject == next.key.subject) {
         let Some(subject) = samples.first().map(|sample| sample.key.subject) else { continue };
+        note_pauses(samples);
         let earlier = phases.get(&subject).copied().unwrap_or(0);
         let changes = assign_phases(samples, earlier);
         if changes > 0 {
@@ -104,6 +105,15 @@ impl Subjects {
     }
 }
 
+fn note_pauses(samples: &mut [&mut Sample]) {
+    let mut previous = None;
+    for sample in samples {
+        let time = sample.at.time;
+        sample.pause = previous.map_or(0, |previous| time.since(previous).max(0));
+        previous = previous.max(Some(time));
+    }
+}
+
 /// Returns the number of changes.
 fn assign_phases(samples: &mut [&mut Sample], earlier: u32) -> u32 {
     mark_slow_brokers(samples);
@@ -136,7 +146,7 @@ fn mark_slow_brokers(samples: &mut [&mut Sample]) {
     let medians: BTreeMap<SocketAddr, i64> =
         delays.into_iter().filter_map(|(broker, delays)| Some((broker, median(delays)?))).collect();
     let Some(&best) = medians.values().min() else { return };
-    let limit = best.max(MIN_BROKER_DELAY).saturating_mul(CHANGE);
+    let limit = best.max(MIN_DELAY).saturating_mul(CHANGE);
     for sample in samples.iter_mut().filter(|sample| sample.key.is_routine()) {
         if medians.get(&sample.broker).is_some_and(|median| *median > limit) {
             sample.key.variant = Variant::SlowBroker(sample.broker);
@@ -181,23 +191,33 @@ fn find_changes(samples: &[&mut Sample]) -> Vec<usize> {
     if samples.len() < MIN_USUAL {
         return Vec::new();
     }
-    let gaps = gaps(samples);
-    let pauses = find_pauses(&gaps);
-    if !pauses.is_empty() {
-        return pauses;
+    let mut changes = Vec::new();
+    let mut start = 0;
+    for end in find_pauses(&gaps(samples)).into_iter().chain([samples.len()]) {
+        if start > 0 {
+            changes.push(start);
+        }
+        let between_pauses = samples.get(start..end).unwrap_or_default();
+        changes.extend(find_changes_of_level(between_pauses).into_iter().map(|position| start + position));
+        start = end;
     }
+    changes
+}
+
+/// The positions at which the delay changes, or else the pace, or else the size of batches.
+fn find_changes_of_level(samples: &[&mut Sample]) -> Vec<usize> {
     let points = |measure: &dyn Fn(&Sample) -> Option<i64>| -> Vec<Point> {
         let usual = samples.iter().enumerate().filter(|(_, sample)| sample.key.is_routine());
         usual
             .filter_map(|(position, sample)| Some(Point { position, time: sample.at.time, value: measure(sample)? }))
             .collect()
     };
-    let changes = find_steps(&points(&|sample| Some(sample.delay()?.max(MIN_PHASE_DELAY))));
+    let changes = find_steps(&points(&|sample| Some(sample.delay()?.max(MIN_DELAY))));
     // What followers fetch, and how often, only reflects the writes.
     if !changes.is_empty() || samples.iter().any(|sample| sample.key.outcome.is_replication) {
         return changes;
     }
-    let changes = find_steps(&gaps);
+    let changes = find_steps(&gaps(samples));
     if !changes.is_empty() {
         return changes;
     }
@@ -206,13 +226,8 @@ fn find_changes(samples: &[&mut Sample]) -> Vec<usize> {
 
 /// The time before each exchange.
 fn gaps(samples: &[&mut Sample]) -> Vec<Point> {
-    let pairs = samples.iter().zip(samples.iter().skip(1));
-    let gap = |(position, (previous, sample)): (usize, (&&mut Sample, &&mut Sample))| Point {
-        position: position + 1,
-        time: sample.at.time,
-        value: sample.at.time.since(previous.at.time).max(1),
-    };
-    pairs.enumerate().map(gap).collect()
+    let but_first = samples.iter().enumerate().skip(1);
+    but_first.map(|(position, sample)| Point { position, time: sample.at.time, value: sample.pause.max(1) }).collect()
 }
 
 fn find_pauses(gaps: &[Point]) -> Vec<usize> {
@@ -324,36 +339,64 @@ impl Level {
     }
 }
 
+/// What an exchange that is cut off has in common with the line that it joins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum CapturedHalf {
+    Request { subject: u64, goes_back: bool, is_resend: bool },
+    Response(Outcome),
+}
+
+impl CapturedHalf {
+    fn request(key: LineKey) -> Self {
+        Self::Request { subject: key.subject, goes_back: key.outcome.goes_back, is_resend: key.outcome.is_resend }
+    }
+}
+
+/// Where the neighbor of an exchange is looked for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum Neighborhood {
+    Connection(ConnectionId),
+    AllConnections,
+}
+
+impl Neighborhood {
+    /// The nearest comes first.
+    fn around(sample: &Sample) -> [Self; 2] {
+        [Self::Connection(sample.connection), Self::AllConnections]
+    }
+}
+
 /// Moves exchanges that the capture's start or end has cut off to the line of their nearest complete neighbor, if what
 /// was captured of them fits that line.
 fn join_cut_exchanges(samples: &mut [&mut Sample]) {
     if !samples.iter().any(|sample| sample.is_cut()) {
         return;
     }
-    let mut firsts = HashMap::default();
-    let mut lasts = HashMap::default();
+    // Responses are cut off by the start, so they join the first line that fits. Requests join the last one.
+    let mut lines: HashMap<(Neighborhood, CapturedHalf), LineKey> = HashMap::default();
     for sample in samples.iter().filter(|sample| !sample.is_cut()) {
         let key = sample.key;
         if !matches!(key.variant, Variant::Phase(_) | Variant::SlowBroker(_)) {
             continue;
         }
         // Without its request, a response has no known offset, and often no subject.
-        let as_response = Outcome { is_starved: false, goes_back: false, ..key.outcome };
-        for connection in [Some(sample.connection), None] {
-            firsts.entry((connection, as_response)).or_insert(key);
+        let response = CapturedHalf::Response(Outcome { is_starved: false, goes_back: false, ..key.outcome });
+        for neighborhood in Neighborhood::around(sample) {
+            lines.entry((neighborhood, response)).or_insert(key);
             if key.outcome.fate == Fate::Answered && !key.outcome.has_failure {
-                lasts.insert((connection, key.subject, key.outcome.goes_back, key.outcome.is_resend), key);
+                lines.insert((neighborhood, CapturedHalf::request(key)), key);
             }
         }
     }
     for sample in samples.iter_mut().filter(|sample| sample.is_cut()) {
-        let LineKey { subject, outcome, .. } = sample.key;
-        let neighbor = [Some(sample.connection), None].into_iter().find_map(|connection| match outcome.fate {
-            Fate::Cut if outcome.has_failure => None,
-            Fate::Cut => lasts.get(&(connection, subject, outcome.goes_back, outcome.is_resend)),
-            _ => firsts.get(&(connection, outcome)),
-        });
-        if let Some(key) = neighbor {
+        let outcome = sample.key.outcome;
+        let half = match outcome.fate {
+            Fate::Cut if outcome.has_failure => continue,
+            Fate::Cut => CapturedHalf::request(sample.key),
+            _ => CapturedHalf::Response(outcome),
+        };
+        let mut neighborhoods = Neighborhood::around(sample).into_iter();
+        if let Some(key) = neighborhoods.find_map(|neighborhood| lines.get(&(neighborhood, half))) {
             sample.key = *key;
         }
     }

@@ -47,10 +47,11 @@ pub(crate) struct Tally {
     lasts: bool,
     /// For each broker: its last fetch that shows the watermark.
     pub(crate) leads: BTreeMap<SocketAddr, Lead>,
-    /// The number of gaps between consecutive ones of the same client, their sum, and the longest one.
+    /// The number of gaps between consecutive ones of the same client, and their sum.
     gaps: u64,
     gap_sum: i64,
-    pub(crate) longest_gap: i64,
+    /// The longest [`Sample::pause`] within its period.
+    longest_pause: i64,
     latencies: Spread,
     /// The parts of those latencies in which they make up more than half.
     waited: Spread,
@@ -95,6 +96,9 @@ impl Tallies {
 
     pub(crate) fn add_exchange(&mut self, sample: &Sample, keeps_members: bool) {
         let (tally, room) = self.line(sample.key);
+        if tally.count > 0 {
+            tally.longest_pause = tally.longest_pause.max(sample.pause);
+        }
         tally.occur(sample.at);
         if tally.brokers.len() < MAX_BROKERS {
             tally.brokers.insert(sample.broker);
@@ -159,8 +163,6 @@ impl Tally {
             (self.first, self.last, self.end) = (at, at, at.time);
         } else {
             // An exchange that took very long may come late.
-            let gap = at.time.since(self.last.time).max(0);
-            self.longest_gap = self.longest_gap.max(gap);
             self.first = self.first.min(at);
             self.last = self.last.max(at);
             self.end = self.end.max(at.time);
@@ -198,7 +200,7 @@ impl Tally {
         self.end = self.end.max(other.end);
         self.gaps += other.gaps;
         self.gap_sum = self.gap_sum.saturating_add(other.gap_sum);
-        self.longest_gap = self.longest_gap.max(other.longest_gap);
+        self.longest_pause = self.longest_pause.max(other.longest_pause);
         self.latencies.absorb(&other.latencies);
         self.waited.absorb(&other.waited);
         self.queued.absorb(&other.queued);
@@ -312,9 +314,9 @@ impl Tally {
         if let Some(pace) = self.pace()
             && !key.action.is_fetch()
             && matches!(key.variant, Variant::Phase(_))
-            && self.longest_gap >= MIN_PAUSE.max(pace.saturating_mul(10))
+            && self.longest_pause >= MIN_PAUSE.max(pace.saturating_mul(10))
         {
-            remarks.push(format!("pauses up to {}", brief(self.longest_gap)));
+            remarks.push(format!("pauses up to {}", brief(self.longest_pause)));
         }
     }
 }

@@ -174,12 +174,17 @@ struct Series {
     /// How often the last value has occurred in a row, and the most for any earlier value.
     run: u64,
     longest_run: u64,
+    /// The positions of its first and its last value among those of all partitions.
+    first_position: u64,
+    last_position: u64,
 }
 
 impl Series {
     #[inline]
-    fn add(&mut self, number: i64) {
-        if self.count > 0 {
+    fn add(&mut self, number: i64, position: u64) {
+        if self.count == 0 {
+            self.first_position = position;
+        } else {
             self.rises += u64::from(number > self.last);
             self.falls += u64::from(number < self.last);
         }
@@ -189,6 +194,7 @@ impl Series {
         self.run += 1;
         self.count += 1;
         self.last = number;
+        self.last_position = position;
     }
 
     /// Adds the series of another client.
@@ -203,8 +209,16 @@ impl Series {
         self.rises + self.falls
     }
 
-    fn stands_still(self) -> bool {
-        self.run >= MIN_REPEATS.max(self.longest_run.saturating_mul(STANDSTILL_FACTOR))
+    /// `end` is the number of the values of all partitions.
+    fn stands_still(self, end: u64) -> bool {
+        let is_repeated = self.run >= MIN_REPEATS.max(self.longest_run.saturating_mul(STANDSTILL_FACTOR));
+        is_repeated && (self.changes() == 0 || !self.has_ended(end))
+    }
+
+    /// Whether its partition no longer occurs, as when another member of the group has taken it over.
+    fn has_ended(self, end: u64) -> bool {
+        let usual_distance = (self.last_position - self.first_position).div_ceil(self.count.max(2) - 1);
+        end - self.last_position > usual_distance.saturating_mul(MIN_REPEATS)
     }
 }
 
@@ -228,7 +242,7 @@ impl Numbers {
         let is_first = self.all.count == 0;
         self.min = if is_first { number } else { self.min.min(number) };
         self.max = if is_first { number } else { self.max.max(number) };
-        self.all.add(number);
+        self.all.add(number, self.all.count);
         if matches!(sense, Sense::Bytes | Sense::Nanoseconds | Sense::Age) {
             return;
         }
@@ -247,10 +261,11 @@ impl Numbers {
     }
 
     fn follow(&mut self, place: Place, number: i64, room: &mut Room) {
+        let position = self.all.count;
         if let Some(series) = self.places.get_mut(&place) {
-            series.add(number);
+            series.add(number, position);
         } else if self.places.len() < MAX_PARTITIONS && room.take(96) {
-            self.places.entry(place).or_default().add(number);
+            self.places.entry(place).or_default().add(number, position);
         } else {
             self.has_more_places = true;
         }
@@ -296,21 +311,33 @@ impl Numbers {
     /// Its ends, if it only ever moved in one direction.
     fn trend(&self, sense: Sense) -> Option<[i64; 2]> {
         let movement = self.movement().filter(|movement| movement.changes() > 0)?;
-        let is_one_series = self.places.len() <= 1 && !self.is_merged;
-        let is_meaningful = match sense {
+        if !self.has_meaningful_order(sense, movement) {
+            return None;
+        }
+        if movement.falls == 0 {
+            return Some([self.min, self.max]);
+        }
+        let has_only_fallen = movement.rises == 0 && self.is_one_series() && !self.is_few();
+        has_only_fallen.then_some([self.max, self.min])
+    }
+
+    fn has_meaningful_order(&self, sense: Sense, movement: Series) -> bool {
+        match sense {
             Sense::Offset => true,
-            Sense::Plain | Sense::Lead | Sense::Timestamp if is_one_series => {
-                // The elements of a list, such as the ids of brokers, aren't a rise.
-                movement.changes() >= FEW as u64 || movement.count > movement.changes() + 1
+            _ if !self.is_one_series() => false,
+            // The elements of a list, such as the ids of brokers, aren't a rise.
+            Sense::Plain | Sense::Lead | Sense::Timestamp => {
+                let has_repeats = movement.count > movement.changes() + 1;
+                movement.changes() >= FEW as u64 || has_repeats
             }
             // A few sizes are often in order by chance.
-            _ => is_one_series && movement.changes() >= 2 * MIN_REPEATS,
-        };
-        match (movement.rises, movement.falls) {
-            (_, 0) if is_meaningful => Some([self.min, self.max]),
-            (0, _) if is_meaningful && is_one_series && !self.is_few() => Some([self.max, self.min]),
-            _ => None,
+            _ => movement.changes() >= 2 * MIN_REPEATS,
         }
+    }
+
+    /// Whether all values are of one client and one partition.
+    fn is_one_series(&self) -> bool {
+        self.places.len() <= 1 && !self.is_merged
     }
 
     fn is_few(&self) -> bool {
@@ -378,7 +405,8 @@ impl Numbers {
     /// The partitions whose value has never changed, or has stopped changing.
     fn standstills(&self) -> impl Iterator<Item = (Place, Series)> {
         let places = if self.is_merged { &self.standstills } else { &self.places };
-        places.iter().filter(|(_, series)| series.stands_still()).map(|(place, series)| (*place, *series))
+        let still = places.iter().filter(|(_, series)| self.is_merged || series.stands_still(self.all.count));
+        still.map(|(place, series)| (*place, *series))
     }
 
     /// Names the partition whose offset has stood still longest, and counts the others.
@@ -495,6 +523,9 @@ mod tests {
         assert_eq!(described(Sense::Offset, offsets), "0→1990; [1] stays at 50 for the last 195×");
         let alone: Vec<i64> = (0..400).map(|step| step.min(70)).collect();
         assert_eq!(of_one(Sense::Offset, &alone), "0→70; mostly 70; [0] stays at 70 for the last 330×");
+        // This one is taken away while it waits for records.
+        let both = (0..20).flat_map(|step| [(0, step), (1, step.min(10))]);
+        assert_eq!(described(Sense::Offset, both.chain((20..40).map(|step| (0, step)))), "0→39");
         // This one has always paused for as long.
         let rhythm: Vec<i64> = (0..100).map(|step| step / 10).collect();
         assert_eq!(of_one(Sense::Offset, &rhythm), "0→9");

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use kafkascope_base::time::Time;
-use kafkascope_base::units::{self, amount, brief};
+use kafkascope_base::units::{self, brief};
 use kafkascope_base::width::width;
 use kafkascope_fold::{self as fold, Folded, LineKind, Options, Reason, Section, Selector};
 use kafkascope_grouping::FieldColumns;
@@ -152,8 +152,7 @@ fn write_text(folded: &Folded, options: &FormatOptions<'_>, out: &mut dyn Write)
         *api = "FindCoordinator".len().min(*api);
     }
     let mut writer = Writer { options, widths, text: Vec::new() };
-    let clients = amount(folded.sections.iter().map(|section| section.clients).sum(), "client");
-    let scope = format!("Summary ({clients}, {})", clock.period(folded.start, folded.end));
+    let scope = format!("Summary ({})", clock.period(folded.start, folded.end));
     writer.row(&TITLES.map(str::to_owned), &scope, Ink::Header, Ink::Header);
     for section in &folded.sections {
         writer.heading(section);

@@ -15,6 +15,8 @@ use crate::tally::Happening;
 
 /// A SYN or a hello without an answer for this long wasn't just cut off by the end of the capture.
 const PATIENCE: i64 = 2 * Time::SECOND;
+/// A connection with fewer turns is idle.
+const MIN_BUSY_TURNS: u64 = 10;
 /// Shorter stalls and silences aren't mentioned.
 const MIN_STALL: i64 = Time::SECOND;
 /// From this many lost segments on, one in a hundred is a failure.
@@ -48,6 +50,15 @@ pub(super) enum Aspect {
 
 impl Aspect {
     pub(super) const ALL: [Self; 5] = [Self::Opening, Self::Turns, Self::Silence, Self::Trouble, Self::Closing];
+}
+
+/// What a connection without messages seems to be for.
+#[derive(Debug, Clone, Copy, Hash)]
+enum Usage {
+    Idle,
+    Writes,
+    Reads,
+    Both,
 }
 
 /// What became of something, and what lets it share a line with others.
@@ -197,8 +208,9 @@ impl Story {
         } else if transport.start == Start::Established && transport.client.sent.bytes <= 1 && is_over {
             telling.state("the client sends nothing");
         }
-        let scales = [&transport.client, &transport.server].map(|peer| peer.sent.window_scale.is_some());
-        if transport.start == Start::Established && transport.server.sent.syns > 0 && scales == [true, false] {
+        let has_handshake = transport.start == Start::Established && transport.server.sent.syns > 0;
+        let is_scaling_offered = transport.client.sent.window_scale.is_some();
+        if has_handshake && is_scaling_offered && transport.server.sent.window_scale.is_none() {
             telling.state("without window scaling");
         }
     }
@@ -218,9 +230,16 @@ impl Story {
             telling.duration("longest wait ", wait, "");
         }
         // Writers, readers and idle connections have little in common.
-        let is_busy = waits.turns >= 10;
-        let direction = [client.sent.bytes > 2 * server.sent.bytes, server.sent.bytes > 2 * client.sent.bytes];
-        telling.kind = hash_of(is_busy.then_some(direction));
+        let usage = if waits.turns < MIN_BUSY_TURNS {
+            Usage::Idle
+        } else if client.sent.bytes > 2 * server.sent.bytes {
+            Usage::Writes
+        } else if server.sent.bytes > 2 * client.sent.bytes {
+            Usage::Reads
+        } else {
+            Usage::Both
+        };
+        telling.kind = hash_of(usage);
     }
 
     fn tell_silence(&self, telling: &mut Telling) {
