@@ -602,6 +602,14 @@ fn responses_in_logs_use_their_requests() {
 }
 
 #[test]
+fn size_of_a_request_is_not_taken_for_a_correlation_id() {
+    // The first request has correlation id 14, which is the size of the second one.
+    let found = run_with(&[], b"0000000e 0012 0000 0000000e 0004 73686f70 0000000e 0012 0000 00000001 0004 73686f70");
+    assert_eq!(found.out.matches("ApiVersionsRequest message v0").count(), 2, "{}", found.out);
+    assert_eq!(found.code, 0, "{}", found.err);
+}
+
+#[test]
 fn printable_values_are_not_taken_for_notations() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("string.avsc");

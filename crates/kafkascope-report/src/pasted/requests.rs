@@ -50,7 +50,10 @@ impl Requests {
         let is_sized = frame_length(frame).is_some_and(|length| length >= frame.len());
         // The size may be missing.
         let starts: &[usize] = if is_sized { &[4, 0] } else { &[0] };
-        let answered = starts.iter().find_map(|start| {
+        // The size of a flawless request is no correlation id, even if an earlier request has that number.
+        let is_sized_request = frame_length(frame) == Some(frame.len()) && request(catalog, frame, 4, true).is_some();
+        let response_starts: &[usize] = if is_sized_request { &[4] } else { starts };
+        let answered = response_starts.iter().find_map(|start| {
             let id = wire::read(frame.get(*start..)?, wire::int32)?;
             Some((id, Paired { call: *self.0.get(&id)?, has_size: *start > 0 }))
         });
