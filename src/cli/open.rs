@@ -50,7 +50,8 @@ pub(super) fn run(common: &Common) -> anyhow::Result<End> {
     let stop = Arc::new(AtomicBool::new(false));
     let (found_bytes, bytes) = channel();
     let open = move || {
-        let captures = match if is_piped { examine_standard_input(common)? } else { Piped::Untouched } {
+        let piped = if is_piped { examine_standard_input(common)? } else { Piped::Untouched };
+        let captures = match piped {
             Piped::Untouched => input::open(options, Reread::Yes, stop.clone())?,
             Piped::Capture(captures) => *captures,
             Piped::Bytes(pasted) => {
@@ -100,14 +101,14 @@ enum Piped {
 
 /// Waits until it is known whether standard input is a capture. If it isn't, it is read to its end.
 fn examine_standard_input(common: &Common) -> anyhow::Result<Piped> {
-    let refusal = |input: &mut dyn Read| CaptureReader::new(input).err().filter(may_be_input);
+    let why_no_capture = |input: &mut dyn Read| CaptureReader::new(input).err().filter(may_be_input);
     let mut stdin = io::stdin().lock();
-    if refusal(&mut stdin.fill_buf().context("cannot read standard input")?).is_none() {
+    if why_no_capture(&mut stdin.fill_buf().context("cannot read standard input")?).is_none() {
         return Ok(Piped::Untouched);
     }
     // A capture may follow the messages of tcpdump, or arrive in very small pieces.
     let mut recorder = Recorder { input: stdin, seen: Vec::new() };
-    let error = refusal(&mut recorder);
+    let error = why_no_capture(&mut recorder);
     let Recorder { input: stdin, seen: mut input } = recorder;
     let Some(error) = error else {
         drop(stdin);

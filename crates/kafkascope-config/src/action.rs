@@ -241,12 +241,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Show(ViewKind::Records), "records", &["8"], "One line per record"),
             entry(Show(ViewKind::Events), "events", &["9"], "What changed when: leaders, brokers, topics, errors"),
             entry(Show(ViewKind::Packets), "packets", &["Z"], "All packets, with their headers and bytes"),
-            entry(
-                Show(ViewKind::Folded),
-                "fold",
-                &["u"],
-                "Exchanges folded into a few lines per client; again: unfolded",
-            ),
+            entry(Show(ViewKind::Folded), "folded", &["u"], "A few lines for each client; again: all exchanges"),
         ],
     ),
     (

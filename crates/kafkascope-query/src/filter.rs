@@ -192,6 +192,11 @@ impl Filter {
         self
     }
 
+    /// Whether it searches for a text, which selects more among records than among messages.
+    pub fn searches_text(&self) -> bool {
+        self.conditions_on(&Field::Line) != 0
+    }
+
     /// Says what may have been meant otherwise: words that became a text search without being quoted, and fields
     /// such as `key`.
     pub fn note(&self) -> Option<String> {
@@ -200,7 +205,7 @@ impl Filter {
             let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
             let place = if self.is_for_records { " in records and in the summaries of their messages" } else { "" };
             notes.push(format!("searching for the text {}{place}", words.join(" and ")));
-        } else if self.is_for_records && self.conditions_on(&Field::Line) != 0 {
+        } else if self.is_for_records && self.searches_text() {
             notes.push("text is searched for in records and in the summaries of their messages".to_owned());
         }
         notes.extend(self.notes.iter().cloned());

@@ -256,8 +256,8 @@ impl<'b, 'p> App<'b, 'p> {
         let filter = threads.spawn(move |filter, context| {
             filter::filter(index, decoding, filter, context);
         });
-        let compare = threads.spawn_with(source.clone(), move |source, numbers: (u64, u64, bool), context| {
-            context.reply(reading::compare(source, decoding, numbers, &context.cancelled));
+        let compare = threads.spawn_with(source.clone(), move |source, job: reading::CompareJob, context| {
+            context.reply(reading::compare(source, decoding, job, &context.cancelled));
         });
         let resent = threads.spawn(move |resent, context| {
             filter::filter(index, decoding, resent, context);

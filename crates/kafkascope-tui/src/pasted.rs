@@ -84,7 +84,7 @@ impl<'p> Pasted<'p> {
     ) -> anyhow::Result<Self> {
         let mut collector = Collector::new(decoding, cancelled);
         match pasted::find(input, hints, decoding, &mut |found| collector.add(found)) {
-            Err(FindError::Receiver(_)) if collector.entries.len() == MAX_ITEMS => {
+            Err(FindError::Receiver(_)) if collector.has_overflowed => {
                 let text = format!("only the first {MAX_ITEMS} messages are listed; `kafkascope explain` prints all");
                 collector.notes.push(Note::warning(&text));
             }
@@ -112,8 +112,12 @@ impl<'p> Pasted<'p> {
         decoding: DecodeOptions<'p>,
         cancelled: &Arc<AtomicBool>,
     ) -> anyhow::Result<Self> {
-        if !matches!(refusal, OpenError::Capture { error, .. } if pasted::is_recognized(&input, error, hints, decoding))
-        {
+        let OpenError::Capture { error, .. } = refusal else { anyhow::bail!("{refusal}") };
+        if !pasted::is_recognized(&input, error, hints, decoding) {
+            // This refusal has recognized something, such as messages in a compressed file, and says how to go on.
+            if refusal.to_string().contains("kafkascope explain") {
+                anyhow::bail!("{refusal}");
+            }
             anyhow::bail!("{refusal} (nor was a Kafka message recognized in it)");
         }
         Self::find(name, input, hints, decoding, cancelled)
@@ -158,6 +162,8 @@ struct Collector<'a, 'p> {
     /// The numbers of requests without a response.
     unanswered: HashMap<ExchangeId, u64>,
     has_explanation: bool,
+    /// There are more than [`MAX_ITEMS`].
+    has_overflowed: bool,
     first_unrecognized: Option<String>,
 }
 
@@ -173,14 +179,15 @@ impl<'a, 'p> Collector<'a, 'p> {
             pairing: None,
             unanswered: HashMap::new(),
             has_explanation: false,
+            has_overflowed: false,
             first_unrecognized: None,
         }
     }
 
     /// Fails in order to end the search.
     fn add(&mut self, found: Found<'p>) -> io::Result<()> {
-        let is_full = self.entries.len() == MAX_ITEMS && matches!(found, Found::Item(_));
-        if is_full || self.cancelled.load(Ordering::Relaxed) {
+        self.has_overflowed = self.entries.len() == MAX_ITEMS && matches!(found, Found::Item(_));
+        if self.has_overflowed || self.cancelled.load(Ordering::Relaxed) {
             return Err(io::ErrorKind::Interrupted.into());
         }
         match found {

@@ -110,7 +110,7 @@ fn what_is_lost(app: &App<'_, '_>, options: &Options<'_>) -> Option<String> {
     if let Some(recording) = &subject.recording {
         return Some(format!("the recording to {} has ended", recording.name));
     }
-    let has_unused_filter = options.filter.is_some() && app.opening.first_input.is_none();
+    let has_unused_filter = options.filter.is_some() && app.opening.has_found_bytes();
     has_unused_filter.then(|| "the filter isn't applied, because filtering needs a capture".to_owned())
 }
 

@@ -52,12 +52,12 @@ pub fn marker(catalog: &Catalog, control: i16) -> String {
 /// What else is known about a record and its batch, in parentheses.
 pub fn notes(of_batch: &[String], record: &Record) -> String {
     let schema = record.value_decoded.schema.as_deref().or(record.key_decoded.schema.as_deref());
+    let internal_schema = if record.is_internal { schema } else { None };
+    let damage = (record.faults > 0).then_some("damaged");
     let undecoded = [decoding_note("key", &record.key_decoded), decoding_note("value", &record.value_decoded)];
-    let own =
-        (record.faults > 0).then_some("damaged").into_iter().chain(undecoded.iter().flatten().map(String::as_str));
+    let own = damage.into_iter().chain(undecoded.iter().flatten().map(String::as_str));
     let mut text = String::new();
-    for note in schema.filter(|_| record.is_internal).into_iter().chain(of_batch.iter().map(String::as_str)).chain(own)
-    {
+    for note in internal_schema.into_iter().chain(of_batch.iter().map(String::as_str)).chain(own) {
         text.reserve(note.len() + 4);
         text.extend([if text.is_empty() { "  (" } else { ", " }, note]);
     }

@@ -27,6 +27,9 @@ impl App<'_, '_> {
         let mut parts = vec![state.to_owned()];
         parts.extend(filter.and_then(|filter| filter.topic_hint(&self.index.topics())).map(str::to_owned));
         parts.extend(filter.and_then(Filter::note));
+        if filter.is_some_and(Filter::searches_text) {
+            parts.push("only :records searches the text of records".to_owned());
+        }
         parts.extend(tls_notes(&status.tls, self.subject.has_keys));
         let what = if parts.len() == 1 { "it" } else { "the filter" };
         parts.extend(has_no_match.then(|| format!("press Esc to clear {what}")));

@@ -134,6 +134,11 @@ impl App<'_, '_> {
         if is_capture || self.subject.proxy.is_some() {
             target.readers = Readers::Owner;
         }
+        match &self.export.pending {
+            Some(Pending::Messages(_, format)) => target.note_format(&format.name()),
+            Some(Pending::Table(_)) => target.note_format("csv"),
+            Some(Pending::Copied(_)) | None => {}
+        }
         Ok(target)
     }
 

@@ -23,7 +23,7 @@ pub(crate) struct PastedPanes {
     /// They cover something else, to which closing them returns.
     pub(crate) is_above: bool,
     /// What they cover is a live capture, which isn't affected.
-    pub(crate) covers_live: bool,
+    covers_live: bool,
     /// The list has had the focus, so that it is a stop on the way back.
     was_in_list: bool,
     /// The part of the list's area that has the notes.
@@ -54,6 +54,13 @@ pub(super) fn wrong_byte(pasted: &Pasted<'_>, number: u64) -> Option<Destination
 }
 
 impl App<'_, '_> {
+    /// Puts this UI of pasted bytes above another one, whose files must not be overwritten meanwhile.
+    pub(crate) fn cover(&mut self, below: &App<'_, '_>) {
+        self.pasted.is_above = true;
+        self.pasted.covers_live = below.live_line().is_some();
+        self.subject.inputs.clone_from(&below.subject.inputs);
+    }
+
     /// Starts at the first wrong byte, if there is one.
     pub(super) fn start_pasted(&mut self, pasted: &Pasted<'_>) {
         self.list.columns = Columns::new(COLUMNS.to_vec());
@@ -117,7 +124,7 @@ impl App<'_, '_> {
             own.push((Action::Escape, "back"));
         }
         let applies = |(action, _): &(Action, &str)| {
-            let is_replaced = own.iter().any(|(own, _)| own == action);
+            let is_replaced = own.iter().any(|(own_action, _)| own_action == action);
             needs_capture(*action).is_none() && *action != Action::Save && !is_replaced
         };
         let others: Vec<_> = hints.into_iter().filter(applies).collect();

@@ -26,8 +26,16 @@ pub(crate) struct Reading<'p> {
     /// An open value.
     pub(super) viewer: Option<Viewer<'p>>,
     comparison: Option<Comparison<'p>>,
-    /// Compares two messages; true for a request and its response.
-    pub(crate) worker: Worker<(u64, u64, bool), Compared<'p>>,
+    pub(crate) worker: Worker<CompareJob, Compared<'p>>,
+}
+
+/// The numbers of two messages to show side by side.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CompareJob {
+    left: u64,
+    right: u64,
+    /// They are a request and its response.
+    is_exchange: bool,
 }
 
 /// Nodes that are searched for a value to read.
@@ -62,7 +70,7 @@ const EXCHANGE_HINTS: &Hints = &[
 ];
 
 impl<'p> Reading<'p> {
-    pub(super) fn new(worker: Worker<(u64, u64, bool), Compared<'p>>) -> Self {
+    pub(super) fn new(worker: Worker<CompareJob, Compared<'p>>) -> Self {
         Self { viewer: None, comparison: None, worker }
     }
 
@@ -101,7 +109,7 @@ impl<'p> Reading<'p> {
 pub(super) fn compare<'p>(
     source: &Source<'_, 'p>,
     decoding: DecodeOptions<'p>,
-    (left, right, is_exchange): (u64, u64, bool),
+    CompareJob { left, right, is_exchange }: CompareJob,
     cancelled: &Arc<AtomicBool>,
 ) -> Compared<'p> {
     let decode = |number| source.decode(number, decoding, cancelled).map_err(|error| format!("#{number}: {error}"));
@@ -163,8 +171,10 @@ impl App<'_, '_> {
     pub(super) fn show_exchange(&mut self) {
         let Some(number) = self.selected() else { return };
         match self.source.counterpart(number) {
-            Ok(response) if self.source.is_request(number) => self.reading.worker.start((number, response, true)),
-            Ok(request) => self.reading.worker.start((request, number, true)),
+            Ok(response) if self.source.is_request(number) => {
+                self.reading.worker.start(CompareJob { left: number, right: response, is_exchange: true });
+            }
+            Ok(request) => self.reading.worker.start(CompareJob { left: request, right: number, is_exchange: true }),
             Err(reason) => self.notify(reason),
         }
     }
@@ -196,7 +206,7 @@ impl App<'_, '_> {
     pub(super) fn compare_with(&mut self, letter: char) {
         let Some(number) = self.selected() else { return };
         match self.navigation.marks.get(&letter) {
-            Some(marked) => self.reading.worker.start((*marked, number, false)),
+            Some(marked) => self.reading.worker.start(CompareJob { left: *marked, right: number, is_exchange: false }),
             None => self.notify(format!("no mark {letter}")),
         }
     }
@@ -221,11 +231,18 @@ impl App<'_, '_> {
     /// Says what is wrong with the message that was just shown, unless there is something else to say.
     pub(super) fn name_mistake(&mut self) {
         // Pasted bytes have the mistake in their notes, if there is room for those.
-        let is_wanted = self.notice.is_none() && self.message.packet.is_none() && self.pasted.notes.is_empty();
-        let Some(message) = self.message.original.as_ref().filter(|_| is_wanted) else { return };
-        let Some(diagnosis) = message.diagnosis.as_ref().filter(|it| !it.repairs.is_empty()) else { return };
-        let key = self.keymap.keys_of(Action::Repair).into_iter().next().filter(|_| !message.repaired.is_empty());
-        let start = key.map_or_else(|| "mistake".to_owned(), |key| format!("{key} repairs"));
+        if self.notice.is_some() || self.message.packet.is_some() || !self.pasted.notes.is_empty() {
+            return;
+        }
+        let Some(message) = &self.message.original else { return };
+        let Some(diagnosis) = &message.diagnosis else { return };
+        if diagnosis.repairs.is_empty() {
+            return;
+        }
+        let start = match self.keymap.keys_of(Action::Repair).into_iter().next() {
+            Some(key) if !message.repaired.is_empty() => format!("{key} repairs"),
+            _ => "mistake".to_owned(),
+        };
         self.fail(format!("{start}: {}", diagnosis.text()));
     }
 

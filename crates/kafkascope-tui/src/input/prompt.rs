@@ -111,6 +111,7 @@ impl Prompt {
             KeyCode::Esc => return Input::Cancelled,
             KeyCode::Char('c') if is_ctrl => return Input::Cancelled,
             KeyCode::Backspace if self.text().is_empty() => return Input::Cancelled,
+            KeyCode::Char('w') if is_ctrl => self.delete_to_space(),
             KeyCode::Up => self.recall(self.recalled.checked_sub(1)),
             KeyCode::Down => self.recall(Some(self.recalled + 1)),
             _ => {
@@ -137,6 +138,12 @@ impl Prompt {
         let (before, after) = self.parts();
         let before = format!("{}{text}", before.get(..start).unwrap_or(before));
         self.line = tui_input::Input::new(format!("{before}{after}")).with_cursor(before.chars().count());
+    }
+
+    /// Deletes the word before the cursor. As in a shell, only a space ends it, so `topic=my-orders` is one word.
+    fn delete_to_space(&mut self) {
+        let start = self.parts().0.trim_end().rfind(' ').map_or(0, |space| space + 1);
+        self.replace_from(start, "");
     }
 
     /// Inserts pasted text as a single line.
@@ -174,7 +181,6 @@ fn edit(code: KeyCode, is_ctrl: bool) -> Option<InputRequest> {
         (KeyCode::Right, false) | (KeyCode::Char('f'), true) => InputRequest::GoToNextChar,
         (KeyCode::Home, _) | (KeyCode::Char('a'), true) => InputRequest::GoToStart,
         (KeyCode::End, _) | (KeyCode::Char('e'), true) => InputRequest::GoToEnd,
-        (KeyCode::Char('w'), true) => InputRequest::DeletePrevWord,
         (KeyCode::Char('u'), true) => InputRequest::DeleteFromStart,
         (KeyCode::Char('k'), true) => InputRequest::DeleteTillEnd,
         (KeyCode::Char('y'), true) => InputRequest::Yank,
@@ -199,6 +205,13 @@ mod tests {
         press(&mut prompt, "ctrl-w");
         assert_eq!(press(&mut prompt, "enter"), Input::Entered(String::new()));
         assert_eq!(press(&mut prompt, "backspace"), Input::Cancelled);
+    }
+
+    #[test]
+    fn ctrl_w_deletes_back_to_a_space() {
+        let mut prompt = Prompt::new(Question::Filter, "fetch topic=my-orders", Vec::new());
+        press(&mut prompt, "ctrl-w");
+        assert_eq!(prompt.text(), "fetch ");
     }
 
     #[test]

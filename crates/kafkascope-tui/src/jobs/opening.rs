@@ -61,6 +61,11 @@ impl<'p> Opening<'p> {
         Self { worker, first_input: None, next: None, above: None }
     }
 
+    /// Whether the first input has turned out to be bytes without a capture.
+    pub(crate) fn has_found_bytes(&self) -> bool {
+        self.first_input.is_none()
+    }
+
     /// Takes what has been opened, or why it couldn't be.
     pub(crate) fn take_result(&mut self) -> Option<Result<Opened<'p>, String>> {
         if let Some(pasted) = self.first_input.as_ref().and_then(|receiver| receiver.try_recv().ok()) {

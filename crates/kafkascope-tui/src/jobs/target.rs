@@ -46,6 +46,13 @@ impl Target {
         Ok(Self { path, shown, exists, readers: Readers::Usual, replace })
     }
 
+    /// Makes all messages about the file name its format, if its extension suggests another one.
+    pub(crate) fn note_format(&mut self, format: &str) {
+        if self.path.extension().is_some_and(|extension| !extension.eq_ignore_ascii_case(format)) {
+            self.shown = format!("{} (format: {format})", self.shown);
+        }
+    }
+
     /// Opens the file. It appears under its name, or replaces the existing one, when it is published.
     pub(crate) fn create(&self) -> Result<Output, String> {
         Output::create_for(self.readers, &self.path, self.replace).map_err(|error| sentence(&error))

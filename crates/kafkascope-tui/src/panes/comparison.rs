@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use kafkascope_base::width::start;
 use kafkascope_config::action::Motion;
 use kafkascope_report::message::alignment::{MAX_PAIRS, Pair, align};
 use kafkascope_report::message::decoded::DecodedMessage;
@@ -28,6 +29,8 @@ pub(crate) struct Comparison<'p> {
     pairs: Vec<Pair>,
     /// The parent of each pair. The root is its own.
     parents: Vec<u32>,
+    left_shape: Shape,
+    right_shape: Shape,
     /// Visible pairs by row, in order.
     rows: Vec<u32>,
     unfolded: HashSet<u32>,
@@ -36,23 +39,53 @@ pub(crate) struct Comparison<'p> {
     height: u16,
 }
 
+/// Where the branches of one of the messages end.
+#[derive(Debug)]
+struct Shape {
+    /// For each pair: the last of its children that this message has, or 0.
+    last_children: Vec<u32>,
+}
+
+impl Shape {
+    fn new(pairs: &[Pair], parents: &[u32], node_of: fn(&Pair) -> Option<u32>) -> Self {
+        let mut last_children = vec![0; pairs.len()];
+        for (number, (pair, parent)) in (0..).zip(pairs.iter().zip(parents)) {
+            if node_of(pair).is_some()
+                && let Some(last_child) = last_children.get_mut(*parent as usize)
+            {
+                *last_child = number;
+            }
+        }
+        Self { last_children }
+    }
+
+    fn last_child(&self, pair: u32) -> u32 {
+        self.last_children.get(pair as usize).copied().unwrap_or_default()
+    }
+}
+
 /// Messages are unfolded level by level up to this number of rows.
 const INITIAL_ROWS: usize = 40;
 /// Columns between the messages.
 const GUTTER: u16 = 4;
-/// A narrower message needs all of its room for names and values.
+/// A narrower message needs all of its room for names and values, so its title has the offset of the selected row.
 const MIN_WIDTH_FOR_OFFSETS: u16 = 50;
+/// Columns of a title that its line and its spaces take.
+const TITLE_MARGINS: usize = 3;
 /// The pair of the headers follows that of the roots.
 const HEADERS: u32 = 1;
 
 impl<'p> Comparison<'p> {
     pub(crate) fn new(left: DecodedMessage<'p>, right: DecodedMessage<'p>, is_exchange: bool) -> Self {
         let pairs = align(&left, &right, is_exchange);
+        let parents = parents(&pairs);
         let mut comparison = Self {
             left: Arc::new(left),
             right: Arc::new(right),
             is_exchange,
-            parents: parents(&pairs),
+            left_shape: Shape::new(&pairs, &parents, |pair| pair.left),
+            right_shape: Shape::new(&pairs, &parents, |pair| pair.right),
+            parents,
             pairs,
             rows: Vec::new(),
             unfolded: HashSet::from([0]),
@@ -103,14 +136,13 @@ impl<'p> Comparison<'p> {
         }
     }
 
-    fn branch(&self, number: u32) -> Branch {
-        let last_below = |number: u32| number + self.pair(number).map_or(0, |pair| pair.descendants);
+    fn branch(&self, number: u32, shape: &Shape) -> Branch {
         let mut continues = Vec::new();
         let mut child = number;
         while child > 0
             && let Some(&parent) = self.parents.get(child as usize)
         {
-            continues.push(last_below(child) < last_below(parent));
+            continues.push(child < shape.last_child(parent));
             child = parent;
         }
         continues.reverse();
@@ -226,6 +258,19 @@ impl<'p> Comparison<'p> {
         found.is_some()
     }
 
+    /// The title of one of the messages, each of which has `width` columns.
+    fn title(&self, message: &Arc<DecodedMessage<'p>>, selected: Option<u32>, width: u16) -> String {
+        let mut end = String::new();
+        if self.pairs.len() >= MAX_PAIRS {
+            end.push_str(", only the beginning");
+        }
+        if width < MIN_WIDTH_FOR_OFFSETS {
+            end = format!("{end} {}", places(message, &[selected], Offsets::Frame, width).concat());
+        }
+        let room = usize::from(width).saturating_sub(TITLE_MARGINS + end.width());
+        format!("{}{}", shortened_heading(&message.heading, room), end.trim_end())
+    }
+
     pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme) {
         Clear.render(area, buffer);
         if area.height == 0 || area.width <= GUTTER {
@@ -238,18 +283,6 @@ impl<'p> Comparison<'p> {
             let right = area.x + width + GUTTER;
             (Rect { width, ..area }, Rect { x: right, width: area.right() - right, ..area })
         };
-        let (left_title, right_title) = columns(title);
-        let is_cut = if self.pairs.len() >= MAX_PAIRS { ", only the beginning" } else { "" };
-        let name = |message: &DecodedMessage<'_>| {
-            let heading = &message.heading;
-            // The date is the first to go.
-            let without_date = || heading.split(' ').enumerate().filter(|(at, _)| *at != 1).map(|(_, word)| word);
-            let is_short = heading.width() + 4 <= usize::from(width);
-            let heading = if is_short { heading.clone() } else { without_date().collect::<Vec<_>>().join(" ") };
-            format!("{heading}{is_cut}")
-        };
-        draw_title(&[name(&self.left)], 0, Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
-        draw_title(&[name(&self.right)], 0, right_title, buffer, theme, false);
         let is_first_drawing = std::mem::replace(&mut self.height, area.height) == 0;
         if is_first_drawing && self.is_exchange {
             self.show_result();
@@ -257,13 +290,19 @@ impl<'p> Comparison<'p> {
         self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
         let rows: Vec<u32> =
             self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
-        let branches: Vec<Branch> = rows.iter().map(|number| self.branch(*number)).collect();
+        let branches = |shape| -> Vec<Branch> { rows.iter().map(|number| self.branch(*number, shape)).collect() };
         let nodes = |side: fn(&Pair) -> Option<u32>| -> Vec<Option<u32>> {
             rows.iter().map(|number| self.pair(*number).and_then(side)).collect()
         };
         let (left_area, right_area) = columns(area);
-        draw_side(&self.left, &nodes(|pair| pair.left), &branches, left_area, buffer, theme);
-        draw_side(&self.right, &nodes(|pair| pair.right), &branches, right_area, buffer, theme);
+        draw_side(&self.left, &nodes(|pair| pair.left), &branches(&self.left_shape), left_area, buffer, theme);
+        draw_side(&self.right, &nodes(|pair| pair.right), &branches(&self.right_shape), right_area, buffer, theme);
+        let selected = self.pair(self.selected());
+        let (left_title, right_title) = columns(title);
+        let left_name = self.title(&self.left, selected.and_then(|pair| pair.left), width);
+        let right_name = self.title(&self.right, selected.and_then(|pair| pair.right), width);
+        draw_title(&[left_name], 0, Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
+        draw_title(&[right_name], 0, right_title, buffer, theme, false);
         for (y, number) in (area.y..).zip(&rows) {
             let Some(pair) = self.pair(*number) else { continue };
             let line = Rect { y, height: 1, ..area };
@@ -287,6 +326,28 @@ impl<'p> Comparison<'p> {
             }
         }
     }
+}
+
+/// Shortens `#7 DATE TIME FROM -> TO, remarks` by whole parts, so that no address is cut.
+fn shortened_heading(heading: &str, columns: usize) -> String {
+    let mut words = heading.splitn(4, ' ');
+    let (Some(number), Some(_date), Some(time), Some(rest)) = (words.next(), words.next(), words.next(), words.next())
+    else {
+        return start(heading, columns).into_owned();
+    };
+    // Pasted bytes have no time and no addresses.
+    if !rest.contains(" -> ") {
+        return start(heading, columns).into_owned();
+    }
+    let addresses = rest.split(", ").next().unwrap_or(rest);
+    let candidates = [
+        heading.to_owned(),
+        format!("{number} {time} {rest}"),
+        format!("{number} {time} {addresses}"),
+        format!("{number} {addresses}"),
+        format!("{number} {time}"),
+    ];
+    candidates.into_iter().find(|candidate| candidate.width() <= columns).unwrap_or_else(|| number.to_owned())
 }
 
 /// The parent of each pair.
@@ -323,5 +384,25 @@ fn draw_side(
         }
         pen.put(&theme.charset.lines(guides.before(branch)), theme.faint());
         draw_node(message, *node, branch.fold, &mut pen, theme);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn headings_lose_whole_parts() {
+        let heading = "#284 2026-01-02 03:04:05.6 10.0.0.1:9092 -> 10.0.0.2:36000, answers #280";
+        for (columns, expected) in [
+            (72, heading),
+            (71, "#284 03:04:05.6 10.0.0.1:9092 -> 10.0.0.2:36000, answers #280"),
+            (60, "#284 03:04:05.6 10.0.0.1:9092 -> 10.0.0.2:36000"),
+            (46, "#284 10.0.0.1:9092 -> 10.0.0.2:36000"),
+            (35, "#284 03:04:05.6"),
+            (14, "#284"),
+        ] {
+            assert_eq!(shortened_heading(heading, columns), expected);
+        }
     }
 }

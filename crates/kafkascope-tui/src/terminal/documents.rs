@@ -39,10 +39,8 @@ impl<'p> Browser<'_, 'p> {
                 Exit::End(end) => return Ok(end),
                 Exit::Covered(pasted) => pasted,
             };
-            let covers_live = app.live_line().is_some();
             exit = self.with_app(Document::Bytes(None, pasted), |browser, above| {
-                above.pasted.is_above = true;
-                above.pasted.covers_live = covers_live;
+                above.cover(app);
                 browser.screen.handle_events(above)
             })?;
             match exit {

@@ -337,3 +337,15 @@ fn json_is_saved_as_one_document() {
     let numbers: Vec<_> = messages.iter().map(|message| message["index"].as_u64().unwrap()).collect();
     assert_eq!(numbers, [280, 284]);
 }
+
+#[test]
+fn a_misleading_extension_is_pointed_out() {
+    let folder = tempfile::tempdir().unwrap();
+    with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
+        for (name, end) in [("a.csv", "a.csv (format: json)"), ("a.json", "a.json")] {
+            ui.press("s m j");
+            ui.enter_file_name(&folder.path().join(name));
+            assert!(ui.notice().ends_with(end), "{}", ui.notice());
+        }
+    });
+}

@@ -189,6 +189,29 @@ fn pasted_text_is_opened_above_the_capture() {
 }
 
 #[test]
+fn a_paste_cannot_be_saved_over_the_file_below_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("request.hex");
+    fs::write(&path, REQUEST).unwrap();
+    with_pasted(REQUEST, (120, 35), |below| {
+        below.app.subject.inputs.push(path.clone());
+        with_pasted(REQUEST, (120, 35), |above| {
+            above.app.cover(&below.app);
+            above.press(&format!(r#"c M "{}" enter"#, path.display()));
+            assert!(above.notice().ends_with("is in use; choose another name"), "{}", above.notice());
+        });
+    });
+}
+
+#[test]
+fn a_token_is_no_response() {
+    with_pasted("00616c69636500616c6963652d736563726574", (120, 35), |ui| {
+        ui.assert_shown(&["SaslToken", " body "]);
+        assert!(!ui.text().contains("response body"), "{}", ui.text());
+    });
+}
+
+#[test]
 fn only_a_readable_file_replaces_the_capture() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str, content: &[u8]| {

@@ -116,3 +116,12 @@ fn shortened_row_keeps_its_error_and_looks_shortened() {
         }
     });
 }
+
+#[test]
+fn narrow_side_by_side_has_the_offset_of_the_selected_row() {
+    with_ui(&capture("tour.pcapng"), (80, 24), MONOCHROME, |ui| {
+        // The headers start after the size.
+        ui.press(r#": "280" enter r home down"#);
+        ui.assert_shown(&["[0x0004, 24B]", "[0x0004, 5B]"]);
+    });
+}

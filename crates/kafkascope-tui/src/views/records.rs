@@ -97,7 +97,8 @@ impl Records {
             self.finder.start(filter.cloned());
         }
         let note = filter.and_then(|filter| filter.clone().for_records().note());
-        self.search = Some(Search { filter: filter.map(|it| it.text.to_string()), error, note, ..Search::default() });
+        let filter = filter.map(|filter| filter.text.to_string());
+        self.search = Some(Search { filter, error, note, ..Search::default() });
     }
 }
 

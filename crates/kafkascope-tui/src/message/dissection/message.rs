@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use kafkascope_base::text::one_line;
 use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span};
+use kafkascope_protocol::protocol::SchemaKind;
 use kafkascope_protocol::render::encoding;
 use kafkascope_protocol::render::regions::Region;
 use kafkascope_protocol::render::tree_formatter::NodeLine;
@@ -126,6 +127,18 @@ impl Dissection for Arc<DecodedMessage<'_>> {
 
     fn region(&self, node: u32) -> Region {
         DecodedMessage::region(self, node)
+    }
+
+    fn region_name(&self, region: Region) -> &'static str {
+        // A SASL token or a payload has the color of a body, but is neither a request nor a response.
+        let is_message_body = |node: &Node<'_>| match node.kind {
+            NodeKind::Scope(Scope::Body(plan)) => matches!(plan.kind, SchemaKind::Request | SchemaKind::Response),
+            _ => false,
+        };
+        match region {
+            Region::RequestBody | Region::ResponseBody if !self.tree.nodes().iter().any(is_message_body) => "body",
+            _ => region.name(),
+        }
     }
 
     fn bits(&self, node: u32) -> Vec<Bits> {
