@@ -125,3 +125,17 @@ fn narrow_side_by_side_has_the_offset_of_the_selected_row() {
         ui.assert_shown(&["[0x0004, 24B]", "[0x0004, 5B]"]);
     });
 }
+
+#[test]
+fn titles_side_by_side_have_whole_addresses_or_none() {
+    for (width, title) in [
+        (80, "► #321 [0x"),
+        (120, "► #321 127.0.0.1:34190 -> 127.0.0.1:9192 ═"),
+        (200, "► #321 2026-11-29T10:00:18.688085000Z 127.0.0.1:34190 -> 127.0.0.1:9192 ═"),
+    ] {
+        with_ui(&capture("tour.pcapng"), (width, 24), MONOCHROME, |ui| {
+            ui.press(r#": "324" enter r home"#);
+            ui.assert_shown(&[title]);
+        });
+    }
+}
