@@ -90,7 +90,7 @@ pub struct RowValues<'v> {
     pub contents: u64,
     /// Which of its headers meet them.
     pub headers: Option<&'v Elements>,
-    /// The result of [`RowFilter::words_in`].
+    /// The result of `RowFilter::words_in`.
     pub words: u64,
 }
 
