@@ -26,6 +26,8 @@ TASKS = {
     "exchanges": ["2", "j", "S", "j", ESC, "1"],
     "overview": ["3", "j", "\r", ESC, "l", "\r", ESC, "S", ESC, "/orders\r", "1"],
     "findings, connections, events": ["4", "6", "S", "9", "1"],
+    "folded": ["u", "j", "\r", ESC, "1"],
+    "names and help": [":", "t", "o", ESC, "?", "j", ESC],
     "ladder": ["5", "j", "1"],
     "traffic": ["7", "j", "+", "+", "V", "j", "\r", ESC],
     "records": ["8", "j", "\x06", "G", "\r", ESC, ESC, "1", "8", "fproduce\r", ESC, ESC],
