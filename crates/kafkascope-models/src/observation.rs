@@ -79,7 +79,8 @@ pub struct Observation<'p> {
     step: Option<Box<Step>>,
     /// Its layout is known, and all of its bytes were captured.
     pub is_decoded: bool,
-    /// Its request was sent before the capture began, or the capture ended while it was sent.
+    /// Its request was sent before the capture began, or the capture or, for a response, the connection ended while
+    /// it was sent. So what it lacks is no hole in the capture.
     pub is_at_edge: bool,
     /// A response whose client id is unknown, as opposed to null.
     pub has_unknown_client: bool,

@@ -332,13 +332,24 @@ fn totals(tables: Tables<'_, '_>, summary: &Summary) -> Vec<String> {
     size.extend([", ", &counted(connections(tables, summary), "connection", "connections"), ", ", &packets]);
     let mut lines = vec![span(tables.zone, first, last), size];
     lines.extend(tables.most_bytes());
-    let losses = summary.missing();
+    let losses = losses(summary, &tables.models.coverage);
     let refused = tables.refused_clients();
     if !refused.is_empty() {
         lines.push(format!("Refused by Kafka 4: {refused}"));
     }
     lines.push(if losses.is_empty() { "Complete".to_owned() } else { format!("Incomplete: {}", losses.join(", ")) });
     lines
+}
+
+/// What makes a capture incomplete, for `stats` and `check` alike.
+pub(crate) fn losses(summary: &Summary, coverage: &kafkascope_models::model::Coverage) -> Vec<String> {
+    let mut losses = summary.missing();
+    let undecoded = coverage.selected.undecoded;
+    // Otherwise it would only repeat the number of truncated messages.
+    if undecoded > 0 && undecoded != summary.messages.truncated {
+        losses.push(units::counted(undecoded, "message not fully decoded", "messages not fully decoded"));
+    }
+    losses
 }
 
 fn counted(count: u64, one: &str, many: &str) -> String {

@@ -194,7 +194,9 @@ impl<'p> ObservationReader<'p> {
             framing: Framing::of(message),
             step: if self.needs.findings { Step::read(self.catalog, message) } else { None },
             is_decoded: message.layout.body.is_some() && message.missing == 0,
-            is_at_edge: message.answers_earlier_request() || message.is_cut_by_end(),
+            is_at_edge: message.answers_earlier_request()
+                || message.is_cut_by_end()
+                || message.side() == Side::Response && message.layout.marks.has(Marks::UNFINISHED),
             has_unknown_client: message.has_unknown_client(),
             is_replication: message.is_replication(),
             has_corrupt_batch: false,

@@ -198,12 +198,8 @@ impl<'c, 'p> Results<'c, 'p> {
 
     /// What couldn't be examined, as sentences.
     pub(super) fn caveats(&self) -> Vec<String> {
-        let (mut lines, mut missing) = (Vec::new(), self.summary.missing());
-        let undecoded = self.analysis.models().coverage.selected.undecoded;
-        // Otherwise it would only repeat the number of truncated messages.
-        if undecoded > 0 && undecoded != self.summary.messages.truncated {
-            missing.push(units::counted(undecoded, "message not fully decoded", "messages not fully decoded"));
-        }
+        let mut lines = Vec::new();
+        let mut missing = crate::stats::losses(self.summary, &self.analysis.models().coverage);
         missing.extend(self.checked.unexamined.texts.iter().cloned());
         if !missing.is_empty() {
             lines.push(format!("Incomplete: {}", missing.join(", ")));
