@@ -1,4 +1,4 @@
-"""Captures on loopback."""
+"""Captures, by default on loopback."""
 
 import contextlib
 import subprocess
@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from .system import Command, LabError
+
+LOOPBACK = "lo" if sys.platform == "linux" else "lo0"
 
 
 @dataclass
@@ -20,9 +22,8 @@ class Capture:
 
 
 @contextlib.contextmanager
-def capturing(path: Path, expression: str, prefix: Command = ()) -> Iterator[Capture]:
+def capturing(path: Path, expression: str, prefix: Command = (), interface: str = LOOPBACK) -> Iterator[Capture]:
     """Captures during the block. `prefix` enters a namespace. Packets of the last second may be missing."""
-    interface = "lo" if sys.platform == "linux" else "lo0"
     command = [*prefix, "tcpdump", "-i", interface, "-U", "-B", "131072", "-w", "-", expression]
     # A trial, so that an existing file isn't emptied in vain.
     trial = subprocess.run([*prefix, "tcpdump", "-i", interface, "-L"], capture_output=True, text=True, check=False)
