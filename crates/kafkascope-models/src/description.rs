@@ -30,7 +30,7 @@ pub use self::failures::{Failure, failures};
 pub use self::flows::*;
 pub use self::nodes::{Node, is_outdated, nodes, unreachable};
 pub use self::peers::Difference;
-pub use self::readers::{Again, Gap, Origin, Reader, Share};
+pub use self::readers::{Advance, Again, Gap, Origin, Reader, Share};
 pub use self::scene::Scene;
 pub use self::settings::Setting;
 pub use self::story::{Evidence, StoryEvent, story};

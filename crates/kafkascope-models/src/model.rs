@@ -54,6 +54,7 @@ pub use self::memberships::{Membership, Memberships};
 pub use self::network::{IcmpError, Network, Run};
 pub use self::producers::*;
 pub use self::ranges::Ranges;
+pub(crate) use self::ranges::length;
 pub use self::sample::Sample;
 pub use self::subject::{Path, Subject, before_numbers, without_number};
 pub use self::tally::{Bursts, Citation, CitedField, Peers, Tally};

@@ -5,7 +5,7 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
 use super::{Ordered, Profile};
-use crate::model::{Committed, MAX_OVERTAKING, Models, Partition, Ranges, SessionReading, Tally, Tenure};
+use crate::model::{Committed, MAX_OVERTAKING, Models, Partition, Ranges, SessionReading, Tally, Tenure, length};
 use crate::observation::{Instance, Place, Reference, Symbol};
 
 /// A group, or a client whose group isn't known.
@@ -20,8 +20,20 @@ pub struct Reader<'m> {
     /// Offsets that it has committed past without fetching them. `None` if the capture may have missed fetches.
     pub skipped: Option<u64>,
     pub committed: Option<&'m Committed>,
-    /// Offsets after its committed one, and those that it could have fetched with its last response.
+    /// Offsets that its commits in the capture have moved past, each once. They count from the offset that the group had
+    /// looked up, or else from where it began to fetch. `None` without a commit.
+    pub committed_offsets: Option<u64>,
+    /// Its net progress in fetching: from the first offset that it asked for to the one that it needs next, which is
+    /// [`Reader::stuck_at`] if there is one. `None` if the capture has no fetch of this reader.
+    pub fetch_advance: Option<Advance>,
+    /// Its net progress in committing, from the same start as [`Reader::committed_offsets`]. `None` without a commit.
+    pub commit_advance: Option<Advance>,
+    /// The offset to which it keeps going back until its last fetch, and which it hasn't committed past. What it fetches
+    /// after that offset is no progress, although it may have advanced before it got there.
+    pub stuck_at: Option<i64>,
+    /// Offsets after its committed one.
     pub lag: Option<u64>,
+    /// Offsets that it could have fetched with its last response, counted from [`Reader::stuck_at`] if there is one.
     pub backlog: Option<u64>,
     /// If the capture shows where it began: how it got that offset, and the number of earlier ones in the log.
     pub began: Option<(Origin, u64)>,
@@ -34,6 +46,20 @@ pub struct Reader<'m> {
     pub(super) is_approximate: bool,
     /// In the order of their first records.
     pub(super) sessions: Vec<SessionReading<'m>>,
+}
+
+/// Where a position was at first, and where it was in the end. Going back and forth in between doesn't count.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Advance {
+    pub from: i64,
+    pub to: i64,
+}
+
+impl Advance {
+    /// The number of offsets; 0 if it has ended where it began, or before that.
+    pub fn offsets(self) -> u64 {
+        length(&(self.from..self.to))
+    }
 }
 
 /// Why a reader may have got records that aren't counted.
@@ -197,7 +223,10 @@ pub(super) fn of<'m>(
         reader.began = reader.origin(models, place, &sessions);
         let latest = sessions.iter().max_by_key(|it| it.reading.responses.map(|(_, last)| last.message));
         reader.lag = committed.and_then(|committed| models.ledger.lag(place, committed)).map(i64::unsigned_abs);
-        reader.backlog = latest.and_then(|session| session.reading.backlog());
+        if let Some(latest) = latest {
+            reader.follow_fetches(models, &sessions, latest);
+        }
+        reader.follow_commits(&sessions, clients);
         reader.tenure = group.and_then(|group| holders.get(&group).copied());
         reader.holder = reader.tenure.map(|it| it.instance).or(latest.map(|session| session.peers.instance));
         reader.skipped = reader.skipped(&sessions, partition.and_then(Partition::end), has_strangers);
@@ -231,7 +260,56 @@ fn group_of(models: &Models, session: &SessionReading<'_>, groups: &Ordered<Symb
     holders.next().filter(|_| holders.next().is_none()).map(|(group, _)| *group)
 }
 
+/// The first offset that any of the sessions asked for, and the message.
+fn first_fetch(sessions: &[SessionReading<'_>]) -> Option<(i64, Reference)> {
+    sessions.iter().filter_map(|session| session.reading.start).min_by_key(|(_, fetch)| fetch.message)
+}
+
 impl Reader<'_> {
+    /// Whether it got any further in the capture: by its commits or, if it has none, by its fetches. `None` if the capture
+    /// shows neither. A reader that has nothing to read doesn't advance either, see [`Reader::remaining`].
+    pub fn has_advanced(&self) -> Option<bool> {
+        self.commit_advance.or(self.fetch_advance).map(|advance| advance.offsets() > 0)
+    }
+
+    /// The offsets that it has yet to get past: those after its committed offset or, without one, after its position.
+    pub fn remaining(&self) -> Option<u64> {
+        self.lag.or(self.backlog)
+    }
+
+    /// `latest` is the session that got records last.
+    fn follow_fetches(&mut self, models: &Models, sessions: &[SessionReading<'_>], latest: &SessionReading<'_>) {
+        let (instance, reading) = (latest.peers.instance, latest.reading);
+        let last_fetch = models.clients.instances.get(&instance).and_then(|client| client.calls(ApiKey::FETCH));
+        if let Some(position) = models.ledger.positions.all.get(&(instance, latest.place))
+            && last_fetch.is_some_and(|fetches| position.is_circling(fetches.last.time))
+            && self.committed.is_none_or(|committed| committed.offset <= position.refetches.offset)
+            // Another consumer may have the same client id.
+            && reading.covered.span().is_some_and(|span| span.contains(&position.refetches.offset))
+        {
+            self.stuck_at = Some(position.refetches.offset);
+        }
+        let next = self.stuck_at.or(reading.position).or(reading.start.map(|(offset, _)| offset));
+        self.fetch_advance = first_fetch(sessions).zip(next).map(|((from, _), to)| Advance { from, to });
+        self.backlog = next.zip(reading.end).map(|(next, end)| length(&(next..end)));
+    }
+
+    /// Also credits the first commit to its client, because the ledger only knows the steps between two offsets of a group.
+    fn follow_commits(&mut self, sessions: &[SessionReading<'_>], clients: &mut Ordered<Instance, Profile<'_>>) {
+        let Some(committed) = self.committed.filter(|committed| !committed.committers.is_empty()) else { return };
+        let Some((first, message, committer)) = committed.first else { return };
+        let is_lookup = message.key == Some(ApiKey::OFFSET_FETCH);
+        let from = match first_fetch(sessions) {
+            Some((start, fetch)) if !is_lookup && fetch.message < message.message => start.min(first),
+            _ => first,
+        };
+        self.commit_advance = Some(Advance { from, to: committed.offset });
+        self.committed_offsets = Some(committed.passed.len().saturating_add(committed.passed.missing(from..first)));
+        if let Some(client) = clients.get_mut(&committer) {
+            client.advance = client.advance.saturating_add(length(&(from..first)));
+        }
+    }
+
     pub fn again(&self) -> Again {
         self.shares.values().fold(Again::default(), |sum, share| sum.plus(share.again))
     }
@@ -374,7 +452,7 @@ impl Reader<'_> {
     /// With `has_strangers`, some fetches of the partition are of unknown groups.
     fn skipped(&self, sessions: &[SessionReading<'_>], end: Option<i64>, has_strangers: bool) -> Option<u64> {
         let committed = self.committed.filter(|_| self.gap.is_none())?;
-        let (asked, request) = sessions.iter().filter_map(|it| it.reading.start).min_by_key(|(_, it)| it.message)?;
+        let (asked, request) = first_fetch(sessions)?;
         let mut covered = Ranges::default();
         for session in sessions {
             covered.absorb(&session.reading.covered);

@@ -424,14 +424,11 @@ impl Ledger {
         }
         match (message.key, request.zip(response)) {
             (Some(ApiKey::PRODUCE), _) => self.writes.exchange(exchange),
-            (Some(ApiKey::FETCH), Some((request, response))) => {
-                return self.sessions.response(
-                    request,
-                    response,
-                    (&self.cursors, &mut self.positions),
-                    client,
-                    coverage,
-                );
+            (Some(ApiKey::FETCH), _) => {
+                if let Some(response) = response {
+                    let consumers = (&self.cursors, &mut self.positions);
+                    return self.sessions.response(request, response, consumers, client, coverage);
+                }
             }
             (_, Some((request, response))) => self.client_response(request, response),
             _ => {}

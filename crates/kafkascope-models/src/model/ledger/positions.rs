@@ -23,8 +23,12 @@ pub struct Positions {
 #[derive(Debug, Default)]
 pub struct Position {
     pub delivered: Option<Delivery>,
-    /// Fetches that returned the same records as the one before.
+    /// Fetches with which it went back to one offset, without going back to another in between.
     pub refetches: Repeats,
+    /// The longest time between two of them, in nanoseconds.
+    longest_round: i64,
+    /// It has fetched from later offsets between them.
+    pub has_fetched_ahead: bool,
     /// Commits of the last committed offset, although later records had been delivered, and the consumer wasn't busy with
     /// another partition.
     pub recommits: Repeats,
@@ -228,10 +232,45 @@ impl Position {
         let previous = self.delivered.replace(Delivery { first, end, time: response.time, connection });
         // Without a group, each run of a tool may begin at the same offset.
         let is_same = |known: Delivery| known.connection == connection || self.group.is_some();
-        let refetches = self.refetches.at(first);
-        if previous.is_some_and(|known| known.first == first && is_same(known)) {
-            refetches.add(response, row.get(Field::Records));
+        let Some(previous) = previous.filter(|known| is_same(*known)) else { return self.begin_rounds(first) };
+        if first > previous.first {
+            // A reader without a group that gets to the end of the log may load the whole topic on purpose.
+            if self.is_caught_up && self.group.is_none() {
+                self.begin_rounds(first);
+            }
+            return;
         }
+        if first != self.refetches.offset {
+            self.begin_rounds(first);
+            if first != previous.first {
+                return;
+            }
+        }
+        let since = self.refetches.messages.last().unwrap_or(previous.time);
+        self.longest_round = self.longest_round.max(response.time.since(since));
+        self.has_fetched_ahead |= first != previous.first;
+        self.refetches.messages.add(response, row.get(Field::Records));
+    }
+
+    /// Expects that the consumer comes back to an offset.
+    fn begin_rounds(&mut self, offset: i64) {
+        if self.refetches.offset != offset {
+            self.refetches.at(offset);
+            self.longest_round = 0;
+            self.has_fetched_ahead = false;
+        }
+    }
+
+    /// Whether it was still going back to the offset of [`Position::refetches`] when it last fetched anything.
+    pub fn is_circling(&self, last_fetch: Time) -> bool {
+        /// Error handlers try a few times before they skip a record.
+        const MIN_ROUNDS: u64 = 4;
+        /// A backoff may grow from round to round.
+        const GROWTH: i64 = 3;
+        const MIN_PATIENCE: i64 = 2 * Time::SECOND;
+        let rounds = &self.refetches.messages;
+        let patience = self.longest_round.saturating_mul(GROWTH).max(MIN_PATIENCE);
+        rounds.count >= MIN_ROUNDS && rounds.last().is_some_and(|last| last_fetch.since(last) <= patience)
     }
 
     /// Whether a commit shows progress, and that more may be left to do. Records from other brokers may not be captured.

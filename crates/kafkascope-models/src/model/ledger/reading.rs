@@ -21,7 +21,7 @@ pub struct Reading {
     pub aborted: Ranges,
     /// All offsets that it has got past.
     pub covered: Ranges,
-    /// The first offset that it asked for, and the request.
+    /// The first offset that it asked for, and the request or, if that wasn't captured, the response.
     pub start: Option<(i64, Reference)>,
     /// The first and the last response with records.
     pub responses: Option<(Reference, Reference)>,
@@ -70,7 +70,8 @@ pub struct Moves {
 
 /// A Fetch response, and what applies to all its partitions.
 pub(super) struct Delivery<'o, 'p> {
-    pub request: &'o Observation<'p>,
+    /// `None` if it wasn't captured.
+    pub request: Option<&'o Observation<'p>>,
     pub response: &'o Observation<'p>,
     pub is_read_committed: bool,
     /// The previous response on the connection, and the last assignment of the consumer.
@@ -147,7 +148,7 @@ impl Reading {
         if self.start.is_none() && delivery.previous.is_some() && self.end == Some(range.end) {
             self.arrived = Some(range.start);
         }
-        self.start.get_or_insert((range.start, delivery.request.reference()));
+        self.start.get_or_insert((range.start, delivery.request.unwrap_or(response).reference()));
         let previous = self.responses.map(|(_, last)| last.time);
         let is_reassigned = previous.is_some_and(|time| delivery.assigned > Some(time.after(-MAX_OVERTAKING)));
         let lookup = self.lookup.filter(|(_, offset)| *offset < 0 || *offset == range.start).map(|(time, _)| time);
@@ -168,6 +169,7 @@ impl Reading {
         self.covered.insert(range.clone());
         self.responses = Some((self.responses.map_or(response.reference(), |(first, _)| first), response.reference()));
 
+        let Some(request) = delivery.request else { return };
         let served = &mut delivery.served;
         let had_backlog = known_end > Some(range.start);
         // The watermark proves that records were there. Otherwise they came after the previous response, and their
@@ -177,12 +179,10 @@ impl Reading {
         } else {
             let waited = response.answers.map_or(0, |it| it.timing.waited);
             age.map(|age| response.time.after(age.saturating_neg())).filter(|created| {
-                delivery.previous.is_some_and(|it| *created >= it)
-                    && waited <= delivery.request.time.since(*created) / 10
+                delivery.previous.is_some_and(|it| *created >= it) && waited <= request.time.since(*created) / 10
             })
         };
-        served.available =
-            served.available.into_iter().chain(available).min().filter(|it| *it <= delivery.request.time);
+        served.available = served.available.into_iter().chain(available).min().filter(|it| *it <= request.time);
         served.had_backlog |= had_backlog;
         if self.end > Some(range.end) {
             // A response also ends with its segment of the log.
@@ -190,7 +190,7 @@ impl Reading {
             let by_partition = fills(row.carried().map_or(0, |carried| carried.all.bytes), limit);
             served.has_backlog = true;
             served.is_cut[0] |= by_partition;
-            served.is_cut[1] |= !by_partition && fills(response.bytes, delivery.request.top().int(Field::MaxBytes));
+            served.is_cut[1] |= !by_partition && fills(response.bytes, request.top().int(Field::MaxBytes));
         }
     }
 

@@ -38,7 +38,7 @@ struct Session {
     /// The total of the long pauses between its fetches, in nanoseconds.
     paused: i64,
     starved: Option<Box<Starved>>,
-    /// The first request.
+    /// The first message.
     first: Moment,
     is_replication: bool,
 }
@@ -59,6 +59,8 @@ pub struct Starved {
 pub struct SessionReading<'m> {
     pub peers: Peers,
     pub connection: u64,
+    /// As the fetches name it, which may be by the id of a topic whose name became known later.
+    pub place: Place,
     pub reading: &'m Reading,
     /// The capture may have missed some of it.
     pub has_gap: bool,
@@ -164,11 +166,14 @@ impl Sessions {
         self.partitions.rows().filter_map(|((connection, place), Fetched { reading, .. })| {
             let session = self.sessions.get(connection).filter(|_| reading.start.is_some() || reading.end.is_some())?;
             let has_gap = reading.has_gap || coverage.since(session.first, connections, Aspect::Contents).is_none();
-            Some((*place, SessionReading { peers: session.peers?, connection: *connection, reading, has_gap }))
+            Some((
+                *place,
+                SessionReading { peers: session.peers?, connection: *connection, place: *place, reading, has_gap },
+            ))
         })
     }
 
-    /// Each with its first request, and whether any request has named all its partitions.
+    /// Each with its first message, and whether any request has named all its partitions.
     pub fn of_consumers(&self) -> impl Iterator<Item = (Instance, Moment, bool)> {
         let sessions = self.sessions.rows().filter(|(_, it)| !it.is_replication);
         sessions.filter_map(|(_, it)| Some((it.peers?.instance, it.first, it.start > 0)))
@@ -202,8 +207,9 @@ impl Sessions {
         }
         let Some(session) = self.sessions.entry(request.connection) else { return };
         if session.peers.replace(Peers::of(request)).is_none() {
-            (session.first, session.is_replication) = (Moment::of(request), request.is_replication);
+            session.first = Moment::of(request);
         }
+        session.is_replication = request.is_replication;
         let mut earlier = 0;
         if request.is_decoded && top.int(Field::SessionEpoch).is_none_or(|epoch| epoch <= 0) {
             (session.start, session.capacity, earlier) = (request.index, 0, session.rows.len());
@@ -231,23 +237,43 @@ impl Sessions {
         }
     }
 
+    /// A capture can begin between a request and its response, whose records count too.
+    fn begin_with(&mut self, response: &Observation<'_>) {
+        if let Some(session) = self.sessions.entry(response.connection)
+            && session.peers.is_none()
+        {
+            session.peers = Some(Peers::of(response));
+            session.first = Moment::of(response);
+        }
+    }
+
     pub(super) fn response<'p>(
         &mut self,
-        request: &Observation<'p>,
+        request: Option<&Observation<'p>>,
         response: &Observation<'p>,
         (cursors, positions): (&Cursors, &mut Positions),
         consumer: &mut Activity,
         coverage: &Coverage,
     ) -> Served {
+        if request.is_none() {
+            if response.is_replication || response.has_unknown_client || !response.has_records() {
+                return Served::default();
+            }
+            self.begin_with(response);
+        }
         let Some(session) = self.sessions.find(&response.connection) else { return Served::default() };
         let watched = coverage.between(session.first, response, Aspect::Contents);
-        session.starve(request, response);
+        if let Some(request) = request {
+            session.starve(request, response);
+        }
         let previous = std::mem::replace(&mut session.answered, response.time);
         // After a pause, it isn't known when a transaction ended.
-        let pause = Some(request.time.since(previous)).filter(|pause| *pause > MAX_PAUSE);
+        let pause = request.map(|request| request.time.since(previous)).filter(|pause| *pause > MAX_PAUSE);
         let asked_until = pause.map_or(response.time, |_| previous);
         session.paused = session.paused.saturating_add(pause.unwrap_or(0));
-        let is_read_committed = request.top().int(Field::IsolationLevel) == Some(1);
+        // Only consumers of committed records are told of aborted transactions, so without the request, that level counts
+        // the right records for both.
+        let is_read_committed = request.is_none_or(|request| request.top().int(Field::IsolationLevel) == Some(1));
         let mut delivery = Delivery {
             request,
             response,
@@ -279,11 +305,17 @@ impl Sessions {
                 position.deliver(response, row, asked.max(first), fetched.reading.delivered);
             }
             let stable = row.get(Field::LastStableOffset);
-            if let Some(stable) = stable.filter(|_| is_read_committed) {
+            if let Some(stable) = stable
+                && is_read_committed
+                && request.is_some()
+            {
                 fetched.settle(response, stable, (asked, watermark.int()), (asked_until, session.paused));
             }
             // Errors have no high watermark.
-            if let Some(offset) = asked.filter(|_| watermark.int() >= 0) {
+            if let Some(offset) = asked
+                && watermark.int() >= 0
+                && request.is_some()
+            {
                 let position = row.batches().last().map_or(offset, |batch| batch.end().max(offset));
                 // Consumers of committed records can't read further than that.
                 let limit = stable.map(Fact::int).filter(|it| *it >= 0 && (is_read_committed || *it == offset));
