@@ -71,6 +71,18 @@ fn long_polls_do_not_look_slow() {
     assert!(waited.lines().skip(1).all(|line| line.contains("waited ")), "{waited}");
 }
 
+/// The handshake of the coordinator's connection took 98 ms, and the broker delays a group's first rebalance by 3 s.
+#[test]
+fn the_wait_for_a_group_excludes_the_network() {
+    let path = project_path("captures/commit-each.pcap.gz").to_str().unwrap().to_owned();
+    let time = |filter: &str, field: &str| -> f64 {
+        stdout(&["list", "-q", "-f", filter, "--fields", field, &path]).trim().parse().unwrap()
+    };
+    assert!(time("JoinGroup error=MEMBER_ID_REQUIRED", "waited") < 0.001);
+    assert!((2950.0..3050.0).contains(&time("index=12", "waited")));
+    assert!((90.0..110.0).contains(&time("index=12", "delay")));
+}
+
 /// A Produce v7 request with one batch of an idempotent producer.
 fn produce(correlation: u8, sequence: u8) -> Vec<u8> {
     let record = [0x0e, 0, 0, 0, 1, 2, b'v', 0];

@@ -211,6 +211,9 @@ impl Repairer {
             .map_or(Some(body_start), |repairs| repairs.iter().filter_map(|repair| repair.misread_from(frame)).min());
         let is_searched = is_misfit && is_complete && found.is_some() && !is_sealed && !is_over_budget;
         let mut repairs = found.unwrap_or_default();
+        if problem.fault.is_none() {
+            prefer_as_read(&mut repairs, frame);
+        }
         let more = repairs.len().saturating_sub(MAX_REPAIRS);
         repairs.truncate(MAX_REPAIRS);
         let region = match &problem.payload {
@@ -308,6 +311,20 @@ impl Repairer {
         }
         self.known.extend(key.map(|key| (key, found.clone())));
         found
+    }
+}
+
+/// A message that only has surplus bytes is accepted with the values that the receiver reads, and its sender was tested
+/// against that. So of the repairs for the same bytes, the one that keeps the value there is the likeliest.
+fn prefer_as_read(repairs: &mut [Repair], frame: &[u8]) {
+    let Some((place, _)) = repairs.first().and_then(|repair| repair.edits.first()) else { return };
+    let as_read = frame.get(place.start..).unwrap_or_default();
+    let keeps_value = |(range, expected): &(Range<usize>, Vec<u8>)| {
+        range == place && !expected.is_empty() && as_read.starts_with(expected)
+    };
+    let position = repairs.iter().position(|repair| repair.edits.first().is_some_and(keeps_value));
+    if let Some(leading) = position.and_then(|position| repairs.get_mut(..=position)) {
+        leading.rotate_right(1);
     }
 }
 

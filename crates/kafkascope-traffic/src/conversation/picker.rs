@@ -1,4 +1,4 @@
-//! Reads the few fields of partitions that the reading thread needs, and passes over all others.
+//! Reads the few fields that the reading thread needs, and passes over all others.
 
 use kafkascope_protocol::dissect::{DecodeOutcome, Member, MessageLayout, Span, Value};
 use kafkascope_protocol::protocol::{Field, Meaning, Plan};
@@ -19,6 +19,8 @@ pub(super) enum Pick {
     LastStableOffset,
     ReplicaId,
     SessionEpoch,
+    /// The error code of a JoinGroup or SyncGroup response.
+    GroupError,
 }
 
 /// Receives the values in wire order, each with its position in the frame.
@@ -64,6 +66,7 @@ fn pick(field: &Field, is_array: bool) -> Option<Pick> {
         (_, "LastStableOffset") => Pick::LastStableOffset,
         (_, "ReplicaId") => Pick::ReplicaId,
         (_, "SessionEpoch") => Pick::SessionEpoch,
+        _ if matches!(&*field.path, "JoinGroupResponse.ErrorCode" | "SyncGroupResponse.ErrorCode") => Pick::GroupError,
         _ => return None,
     })
 }

@@ -79,6 +79,17 @@ impl Timing {
 /// Shorter times aren't waiting.
 pub const MIN_WAIT: i64 = 5 * Time::MILLISECOND;
 
+/// The errors with which a coordinator rejects a request on arrival. Others, such as REBALANCE_IN_PROGRESS and
+/// UNKNOWN_MEMBER_ID, can also end a wait.
+const IMMEDIATE_ERRORS: [i64; 6] = [
+    14, // COORDINATOR_LOAD_IN_PROGRESS
+    23, // INCONSISTENT_GROUP_PROTOCOL
+    24, // INVALID_GROUP_ID
+    26, // INVALID_SESSION_TIMEOUT
+    30, // GROUP_AUTHORIZATION_FAILED
+    79, // MEMBER_ID_REQUIRED
+];
+
 /// A response that leaves records at the broker was cut at a size limit. Those limits are at least a page in practice, so
 /// smaller responses are only read if they were slow.
 const MIN_CUT_SIZE: usize = 4096;
@@ -139,9 +150,25 @@ impl Backlogs {
             // With too few bytes, the broker has waited as long as it could.
             let network = if read.bytes >= wait.min_bytes.into() { times.round_trip } else { 0 };
             time = time.saturating_sub(times.transfer).saturating_sub(network);
+        } else if is_refused_at_once(picker, layout, frame) {
+            return 0;
+        } else {
+            time = time.saturating_sub(times.transfer).saturating_sub(times.round_trip);
         }
         if time < MIN_WAIT { 0 } else { time.min(i64::from(wait.max_ms) * Time::MILLISECOND) }
     }
+}
+
+/// Whether a coordinator refused a JoinGroup or SyncGroup before the member could wait for the others.
+#[cold]
+fn is_refused_at_once<'p>(picker: &mut Picker<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
+    let mut is_refused = false;
+    picker.read(layout, frame, &mut |pick, value, _| {
+        if let (Pick::GroupError, Value::Int(code)) = (pick, value) {
+            is_refused = IMMEDIATE_ERRORS.contains(&code);
+        }
+    });
+    is_refused
 }
 
 /// Compares the batches of a response with the backlogs, and updates these.

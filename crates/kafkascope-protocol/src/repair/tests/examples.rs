@@ -57,6 +57,13 @@ fn two_mistakes_in_one_message() {
     assert_eq!(diagnosis.repairs[0].mistakes.len(), 2);
 }
 
+/// As librdkafka asks for all topics. The broker reads the first byte as null, and answers with all of them.
+#[test]
+fn the_first_repair_keeps_what_the_receiver_reads() {
+    let (diagnosis, _) = request("0003 000d 00000003 0007 72646b61666b61 00 00000000 01 00 00");
+    assert_eq!((&*diagnosis.first().path, diagnosis.first().expected.as_deref()), ("topics", Some(&[0][..])));
+}
+
 #[test]
 fn a_body_that_is_too_short_for_any_repair() {
     let (diagnosis, _) = response(ApiKey::PRODUCE, 9, "00000003 0000");
