@@ -36,7 +36,7 @@ pub enum ObstacleKind {
     SendBuffer,
     /// The bytes flow steadily.
     Link,
-    /// The round trip isn't known.
+    /// The round trip isn't known, or the scale of a window that may be the limit.
     Unknown,
 }
 
@@ -65,6 +65,9 @@ impl Transport {
         let has_handshake = self.start == Start::Established && sender.syns > 0 && receiver.syns > 0;
         let is_unscaled = has_handshake && (sender.window_scale.is_none() || receiver.window_scale.is_none());
         let window = |scale: u8| u64::from(receiver.largest_window) << scale.min(14);
+        // Without its scale, a window is only ruled out if the flight would fill it at none of them.
+        let may_be_full = receiver.window_scale.is_none()
+            && (0..=14).map(window).any(|window| (window * 2 / 3..=window).contains(&flight));
         let window = match receiver.window_scale {
             _ if is_unscaled => Some(window(0)).filter(|window| flight >= window / 2),
             Some(scale) => Some(window(scale)).filter(|window| flight >= window * 2 / 3),
@@ -82,6 +85,7 @@ impl Transport {
             Some(_) if window.is_some() && is_unscaled => ObstacleKind::UnscaledWindow,
             Some(_) if window.is_some() && has_handshake => ObstacleKind::Window,
             Some(_) if window.is_some() => ObstacleKind::ProbableWindow,
+            Some(_) if may_be_full => ObstacleKind::Unknown,
             Some(time) if is_most(sender.paused(time / 4)) => ObstacleKind::SendBuffer,
             Some(_) => ObstacleKind::Link,
         };
