@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_base::time::Time;
-use kafkascope_models::model::{Subject, Tally};
+use kafkascope_models::model::{Subject, Tally, Watched};
 use kafkascope_models::observation::{Client, Misfit, Place, Symbol};
 use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::Side;
@@ -35,6 +35,8 @@ pub(crate) struct Case {
     /// Bounds of the problem's start that its tally doesn't show.
     earliest: Option<Time>,
     latest: Option<Time>,
+    /// The proof that the capture would have shown what its summary says didn't happen.
+    watched: Option<Watched>,
     /// A cause on the page that doesn't fit this case.
     pub ruled_out: Option<&'static str>,
     /// Who broke the protocol.
@@ -87,6 +89,7 @@ impl Cases {
             node: None,
             earliest: None,
             latest: None,
+            watched: None,
             ruled_out: None,
             side: None,
             misfit: None,
@@ -107,9 +110,32 @@ impl Cases {
             awaited: None,
         })
     }
+
+    /// Adds a case whose summary says that something didn't happen. Its page marks that summary.
+    pub(crate) fn add_absence(&mut self, subject: Subject, tally: &Tally, watched: Watched) -> &mut Case {
+        self.add(subject, tally).watched(watched)
+    }
+
+    /// The cases that may be reported: an absence never is without a [`Watched`].
+    pub(crate) fn into_proven(self) -> impl Iterator<Item = Case> {
+        self.all.into_iter().filter(|case| {
+            debug_assert!(case.is_proven(), "{} claims an absence without coverage: {}", case.info.name, case.variant);
+            case.is_proven()
+        })
+    }
 }
 
 impl Case {
+    /// Like [`Cases::add_absence`], for a case that has been added before its summary was chosen.
+    pub(crate) fn watched(&mut self, watched: Watched) -> &mut Self {
+        self.watched = Some(watched);
+        self
+    }
+
+    pub(crate) fn is_proven(&self) -> bool {
+        self.watched.is_some() || !self.info.claims_absence(&self.variant)
+    }
+
     /// See [`Finding::is_marked`](crate::Finding::is_marked).
     pub(crate) fn is_marked(&self) -> bool {
         self.severity > Severity::Note || self.is_prominent

@@ -104,7 +104,7 @@ fn apply(rule: &'static Rule, cx: &Context<'_>) -> Vec<Case> {
     let mut cases = Cases { info: &rule.info, all: Vec::new() };
     (rule.find)(&Context { rule: rule.info.name, ..*cx }, &mut cases);
     let mut kept = Ordered::<_, Case>::default();
-    for (position, mut case) in cases.all.into_iter().enumerate() {
+    for (position, mut case) in cases.into_proven().enumerate() {
         for topic in case.subject.topic.iter_mut().chain(&mut case.also.topic).chain(&mut case.topics) {
             *topic = cx.names.united(*topic);
         }

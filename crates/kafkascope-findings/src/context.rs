@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_models::description::{
     Description, Failure, Flows, Limit, Profile, Reader, Role, StoryEvent, Written, percent,
 };
-use kafkascope_models::model::{Library, Mishaps, Models, Subject, Tally};
+use kafkascope_models::model::{Aspect, Library, Mishaps, Models, Moment, Subject, Tally, Watched};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_models::survey::Survey;
 use kafkascope_protocol::dissect::ClusterKey;
@@ -91,6 +91,15 @@ impl Context<'_> {
 
     pub(crate) fn cluster_at(&self, address: SocketAddr) -> Option<ClusterKey> {
         self.cluster.at(address).map(|cluster| cluster.key)
+    }
+
+    /// From the first message of a tally on, unless any connection of its client has missed something since.
+    pub(crate) fn watched_since(&self, tally: &Tally, aspect: Aspect) -> Option<Watched> {
+        let (peers, _) = tally.peers.first()?;
+        let client = self.description.clients.get(&peers.instance)?;
+        let first = tally.citations.first()?;
+        let start = Moment { message: first.message, time: first.time, ..Moment::default() };
+        self.coverage.all_since(&client.connections, start, aspect)
     }
 
     /// The number of partitions that reassignments add to each broker of each cluster.

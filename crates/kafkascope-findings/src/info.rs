@@ -126,6 +126,8 @@ pub struct Info {
     pub(crate) is_symptom: bool,
     /// Templates by variant. The general one has an empty name.
     pub(crate) summaries: Vec<(&'static str, String)>,
+    /// The summaries that say that something didn't happen, by their names in `summaries`.
+    pub(crate) absences: Vec<&'static str>,
     pub inferences: Vec<Inference>,
     pub(crate) advice: Vec<(&'static str, Advice)>,
     /// The name of a rule whose variants of advice also apply, or empty.
@@ -198,6 +200,7 @@ impl Info {
             is_prominent: false,
             is_symptom: false,
             summaries: Vec::new(),
+            absences: Vec::new(),
             inferences: Vec::new(),
             advice: Vec::new(),
             more_advice: "",
@@ -223,10 +226,19 @@ impl Info {
     pub(crate) fn summary(&self, name: &str) -> &str {
         variant(&self.summaries, name).map_or(self.title, String::as_str)
     }
+
+    /// Whether the summary of a variant says that something didn't happen.
+    pub(crate) fn claims_absence(&self, name: &str) -> bool {
+        section(&self.summaries, name).is_some_and(|(names, _)| self.absences.contains(names))
+    }
 }
 
 /// A section can be for several variants: `## Advice: expired, premature`.
-fn variant<'v, T>(variants: &'v [(&str, T)], name: &str) -> Option<&'v T> {
+fn section<'v, 'n, T>(variants: &'v [(&'n str, T)], name: &str) -> Option<&'v (&'n str, T)> {
     let find = |name| variants.iter().find(|(names, _)| names.split(", ").any(|own| own == name));
-    find(name).or_else(|| find("")).map(|(_, variant)| variant)
+    find(name).or_else(|| find(""))
+}
+
+fn variant<'v, T>(variants: &'v [(&str, T)], name: &str) -> Option<&'v T> {
+    section(variants, name).map(|(_, variant)| variant)
 }

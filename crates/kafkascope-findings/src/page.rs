@@ -32,6 +32,7 @@ fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()
             _ => (info.name, info.title) = line.strip_prefix("# ")?.split_once(": ")?,
         },
         "Why it matters" => continue_text(&mut info.why, line),
+        "Summary" if line == "- Claims an absence" => info.absences.push(variant),
         "Summary" => continue_text(entry(&mut info.summaries, variant)?, line),
         "Inference" => {
             if info.inferences.last().is_none_or(|last| last.name != variant) {

@@ -5,6 +5,7 @@ mod batches;
 mod cluster;
 mod clusters;
 mod consumers;
+mod coverage;
 mod damage;
 mod endings;
 mod examples;

@@ -101,8 +101,9 @@ impl<'m> Description<'m> {
         }
         let partitions = accounts::all(survey, &mut clients);
         let resets = settings::offset_resets(models);
+        let moved = time::moved_clients(survey);
         for client in clients.values_mut() {
-            time::divide(client, &partitions);
+            time::divide(client, &partitions, moved.contains(&client.instance));
             client.settings = settings::of(client, resets.get(&client.instance).copied().flatten());
         }
         peers::compare(&mut clients, &models.names);

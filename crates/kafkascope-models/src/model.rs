@@ -44,7 +44,7 @@ pub use self::churn::{Churn, Series};
 pub use self::clients::*;
 pub use self::cluster::*;
 pub use self::connections::*;
-pub use self::coverage::{Aspect, Coverage, Moment, Selected, Silence, Watched};
+pub use self::coverage::{Aspect, Coverage, Moment, Recorded, Selected, Silence, Watched};
 pub use self::groups::{Cause, Change, Group, GroupEvent, GroupProtocol, Groups, Participant, Rebalance, is_heartbeat};
 pub use self::keys::{Keys, SplitKeys};
 pub use self::ledger::*;

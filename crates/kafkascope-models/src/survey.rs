@@ -76,7 +76,7 @@ impl<'m> Survey<'m> {
             }
         }
         survey.attempts = attempts::all(&survey);
-        survey.outages = restarts::outages(&survey.attempts, &models.cluster);
+        survey.outages = restarts::outages(&survey.attempts, &models.cluster, &models.coverage);
         survey.restarts = Restarts::new(&survey);
         survey.pauses = pauses::all(&survey);
         survey.lookups = lookups::all(&survey);

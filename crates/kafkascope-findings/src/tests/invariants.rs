@@ -1,7 +1,7 @@
 //! How a capture was taken changes no fact, and less evidence gives fewer claims.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, OnceLock};
 
 use kafkascope_models::description::Description;
@@ -45,7 +45,13 @@ fn word(bytes: &[u8]) -> u32 {
     u32::from_le_bytes(bytes[..4].try_into().unwrap())
 }
 
-impl Pcap<'_> {
+impl<'b> Pcap<'b> {
+    fn new(bytes: &'b [u8]) -> Self {
+        let (header, mut rest) = bytes.split_at(24);
+        let packets = std::iter::from_fn(|| rest.split_off(..16 + word(rest.get(8..12)?) as usize)).collect();
+        Self { header, packets }
+    }
+
     /// With a number of copies of the packet at each position.
     fn with(&self, mut copies: impl FnMut(usize) -> usize) -> Vec<u8> {
         let mut file = self.header.to_vec();
@@ -73,25 +79,34 @@ static RECORDINGS: LazyLock<Vec<Recording>> = LazyLock::new(|| {
 });
 
 /// Compares each recording with a changed copy of it.
-fn compare(holds: fn(&Said, &Said) -> bool, change: impl Fn(&Pcap<'_>, &mut fastrand::Rng) -> Vec<Vec<u8>>) {
+fn compare(
+    holds: impl Fn(&Path, &Said, &Said) -> bool,
+    change: impl Fn(&Pcap<'_>, &mut fastrand::Rng) -> Vec<Vec<u8>>,
+) {
     assert!(RECORDINGS.len() > 40, "{}", RECORDINGS.len());
     let mut wrong = Vec::new();
     for Recording { path, bytes, said: whole } in RECORDINGS.iter().step_by(step(2)) {
-        let (header, mut rest) = bytes.split_at(24);
-        let packets = std::iter::from_fn(|| rest.split_off(..16 + word(rest.get(8..12)?) as usize)).collect();
         let whole = whole.get_or_init(|| said(vec![bytes.clone()]));
-        let changed = said(change(&Pcap { header, packets }, &mut fastrand::Rng::with_seed(0)));
-        if !holds(whole, &changed) {
+        let changed = said(change(&Pcap::new(bytes), &mut fastrand::Rng::with_seed(0)));
+        if !holds(path, whole, &changed) {
             wrong.push(format!("{}: {changed:?} instead of {whole:?}", path.display()));
         }
     }
     report(&wrong);
 }
 
-/// Without its cause, a problem may get another name. Slow responses can be a larger share of a part.
-fn claims_no_more(whole: &Said, part: &Said) -> bool {
-    (!whole.0.is_empty() || part.0.iter().all(|name| name == "slow-broker"))
-        && part.1.iter().zip(whole.1).all(|(part, whole)| *part <= whole)
+fn is_the_same(_: &Path, whole: &Said, changed: &Said) -> bool {
+    whole == changed
+}
+
+/// The warnings that a part of a capture may have although the whole doesn't: the capture, the finding, and why it is
+/// true of that part.
+const NEW_WARNINGS: &[(&str, &str, &str)] = &[];
+
+fn claims_no_more(capture: &Path, whole: &Said, part: &Said) -> bool {
+    let is_permitted =
+        |warning: &String| NEW_WARNINGS.iter().any(|(file, name, _)| capture.ends_with(file) && name == warning);
+    part.0.difference(&whole.0).all(is_permitted) && part.1.iter().zip(whole.1).all(|(part, whole)| *part <= whole)
 }
 
 #[test]
@@ -112,9 +127,17 @@ fn a_missing_middle_adds_no_claim() {
     compare(claims_no_more, |pcap, _| vec![pcap.with(|at| (at * 3 / pcap.packets.len() != 1).into())]);
 }
 
+/// The broker has answered within 1 ms.
+#[test]
+fn a_response_in_a_gap_is_not_missing() {
+    let bytes = read(&capture_path("advertised-unreachable-java-client.pcap.gz"));
+    let part = Pcap::new(&bytes).with(|at| (!(12..=21).contains(&(at + 1))).into());
+    assert!(!said(vec![part]).0.contains("unanswered-requests"));
+}
+
 #[test]
 fn mirrored_packets_change_nothing() {
-    compare(Said::eq, |pcap, _| vec![pcap.with(|_| 2)]);
+    compare(is_the_same, |pcap, _| vec![pcap.with(|_| 2)]);
 }
 
 /// Five minutes ahead or behind. The timestamps of records stay as they are.
@@ -127,7 +150,7 @@ fn another_clock_changes_nothing() {
         })
     };
     for shift in [300, -300].into_iter().step_by(step(2)) {
-        compare(Said::eq, |pcap, _| {
+        compare(is_the_same, |pcap, _| {
             let mut file = pcap.header.to_vec();
             for packet in &pcap.packets {
                 file.extend(word(packet).wrapping_add_signed(shift).to_le_bytes());
@@ -141,7 +164,7 @@ fn another_clock_changes_nothing() {
 
 #[test]
 fn rotation_changes_nothing() {
-    compare(Said::eq, |pcap, random| {
+    compare(is_the_same, |pcap, random| {
         let size = pcap.packets.len() * random.usize(34..50) / 100 + 1;
         (0..3).rev().map(|file| pcap.with(|at| (at / size == file).into())).collect()
     });
@@ -151,7 +174,7 @@ fn rotation_changes_nothing() {
 #[test]
 fn a_neighbour_changes_nothing() {
     for milliseconds in [1000..3000, 600_000..900_000] {
-        compare(Said::eq, |pcap, random| {
+        compare(is_the_same, |pcap, random| {
             let (mut other, link) = (Scenario::new(), Link("neighbour", 1, 251));
             other.time = u64::from(word(pcap.packets[0])) * 1_000_000;
             other.exchange(link, ApiKey::LIST_OFFSETS, 5, &[], &[]);

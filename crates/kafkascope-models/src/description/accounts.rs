@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 
 use super::readers::{self, Reader, Sources};
 use super::{Ordered, Profile};
-use crate::model::{Fate, Fates, Log, Mishaps, Ranges, Stream, Truncation, Watched};
+use crate::model::{Fate, Fates, Log, Mishaps, Ranges, Recorded, Stream, Truncation};
 use crate::observation::{Instance, Place};
 use crate::survey::{Blind, Survey};
 
@@ -30,7 +30,7 @@ pub struct Account<'m> {
     /// Why a fetch that returned its records may not have been recognized.
     pub blind: Option<Blind>,
     /// For as long as its producers were captured.
-    watched: Option<Watched>,
+    watched: Option<Recorded>,
 }
 
 /// The records of one producer.

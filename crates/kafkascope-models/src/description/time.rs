@@ -2,15 +2,18 @@
 
 use std::cmp::Reverse;
 
+use foldhash::HashSet;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount, brief};
 use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER};
 use kafkascope_traffic::stream::{Direction, Obstacle, Transport};
 
 use super::{Account, Ordered, Profile, Role, percent};
-use crate::model::{Lane, Pace, Sample, SettingValue, State, Totals};
-use crate::observation::Place;
+use crate::model::{Connection, Lane, Pace, Sample, SettingValue, State, Totals};
+use crate::observation::{Instance, Place};
+use crate::survey::Survey;
 
 #[derive(Debug, Default)]
 pub struct TimeUse {
@@ -23,6 +26,8 @@ pub struct TimeUse {
     pub has_queue_times: bool,
     /// A consumer with more records left than its own rhythm explains.
     pub is_behind: bool,
+    /// The client may have spent some of its time with a broker outside the capture, so its shares aren't known.
+    pub is_partial: bool,
 }
 
 /// What keeps a client from going faster.
@@ -43,6 +48,8 @@ pub enum Limit {
     Other(State),
 }
 
+/// The errors after which a client looks for another broker.
+const REDIRECTIONS: [i64; 3] = [NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, NOT_COORDINATOR];
 /// Fewer exchanges show no pattern.
 const MIN_EXCHANGES: u64 = 5;
 /// The percentage of the time from which on something is a limit.
@@ -76,8 +83,12 @@ impl TimeUse {
         }
     }
 
-    /// The states in parts of `scale`, which they add up to exactly. The largest is first.
+    /// The states in parts of `scale`, which they add up to exactly. The largest is first. There are none if the time
+    /// [is partial](TimeUse::is_partial).
     pub fn shares(&self, scale: i64) -> Vec<(State, i64)> {
+        if self.is_partial {
+            return Vec::new();
+        }
         let total = i128::from(self.total());
         let exact = |state: State| i128::from(self.get(state)) * i128::from(scale);
         let states = State::ALL.into_iter().filter(|state| self.get(*state) > 0);
@@ -101,13 +112,31 @@ impl TimeUse {
     }
 }
 
-pub(super) fn divide(client: &mut Profile<'_>, partitions: &Ordered<Place, Account<'_>>) {
+/// The clients that may have gone on with a broker outside the capture: their host is only seen with one broker, which
+/// has sent them away or has gone away itself.
+pub(super) fn moved_clients(survey: &Survey<'_>) -> HashSet<Instance> {
+    let errors = survey.models.clients.errors.counts.rows();
+    let redirections = errors.filter(|((_, code), _)| REDIRECTIONS.contains(code));
+    let redirected = redirections.flat_map(|(_, errors)| &errors.responses.peers).map(|(peers, _)| peers.instance);
+    let was_cut_off = |connection: &&Connection| {
+        connection.closed_by_broker().is_some_and(|closed| survey.is_in_restart(connection.broker, (closed, closed)))
+    };
+    let cut_off = survey.connections().filter(was_cut_off).map(Connection::instance);
+    redirected.chain(cut_off).filter(|client| survey.sight.is_partly_seen(client.host)).collect()
+}
+
+pub(super) fn divide(client: &mut Profile<'_>, partitions: &Ordered<Place, Account<'_>>, may_have_moved: bool) {
     let [producing, consuming] = [(&client.producer, true), (&client.consumer, false)].map(|(role, is_producer)| {
         let role = role.as_ref()?;
         let used = client.connections.iter().filter(|it| role.brokers.is_empty() || role.brokers.contains(&it.broker));
         let transports: Vec<&Transport> =
             used.filter_map(|it| it.transport.as_deref()).filter(|it| !it.is_generated).collect();
         let mut time = measure(client, role, &transports);
+        time.is_partial = may_have_moved;
+        if may_have_moved {
+            // The time until its next attempt with this broker is no backoff.
+            time.shift(&[State::Backoff], State::Idle, i64::MAX);
+        }
         time.is_behind = !is_producer && is_behind(client, role, partitions);
         time.has_queue_times = is_producer && (role.pace.ages.are_fresh() || lingers(role.pace));
         if !time.has_queue_times {

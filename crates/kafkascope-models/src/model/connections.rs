@@ -71,8 +71,10 @@ pub struct Connection {
     pub trouble: Option<Box<Trouble>>,
     /// Number of Produce requests, and the first one.
     pub produced: Option<(u64, Reference)>,
-    /// For requests and responses: the last state of TCP that had more bytes missing from the capture than the one before.
-    missed: [Option<Time>; 2],
+    /// The correlation id of its last message.
+    pub(super) last_correlation: Option<i32>,
+    /// For requests and responses: the periods in which TCP has shown that the capture missed bytes, the oldest first.
+    missed: [Vec<(Time, Time)>; 2],
 }
 
 /// The furthest that a client has got on a connection.
@@ -133,7 +135,8 @@ impl Connection {
             progress: Progress::None,
             trouble: None,
             produced: None,
-            missed: [None; 2],
+            last_correlation: None,
+            missed: Default::default(),
         }
     }
 
@@ -189,19 +192,36 @@ impl Connection {
         self.first.is_none() && !self.was_readable && self.tls().map_or(has_records, has_requests)
     }
 
+    fn missed(&self, side: Side) -> &[(Time, Time)] {
+        let [requests, responses] = &self.missed;
+        if side == Side::Request { requests } else { responses }
+    }
+
     /// The time up to which bytes of a side are missing, by the acknowledgments of the other one.
     pub(super) fn last_missed(&self, side: Side) -> Option<Time> {
-        if side == Side::Request { self.missed[0] } else { self.missed[1] }
+        self.missed(side).last().map(|(_, end)| *end)
+    }
+
+    /// Whether bytes of a side may be missing from a period.
+    pub(super) fn has_missed(&self, side: Side, (start, end): (Time, Time)) -> bool {
+        self.missed(side).iter().any(|(from, to)| *from <= end && start <= *to)
     }
 
     fn update(&mut self, transport: Arc<Transport>) {
-        let missing = |it: &Arc<Transport>| [&it.client, &it.server].map(|peer| peer.sent.not_captured);
-        let (before, time) = (self.transport.as_ref().map(missing).unwrap_or_default(), transport.last);
+        let missing = |state: &Arc<Transport>| [&state.client, &state.server].map(|peer| peer.sent.not_captured);
+        let before = self.transport.as_ref().map(missing).unwrap_or_default();
+        let previous_report = self.transport.as_ref().map_or(transport.opened.time, |state| state.last);
+        let period = (previous_report, transport.last);
         self.transport = Some(transport);
         self.orient();
         let after = self.transport.as_ref().map(missing).unwrap_or_default();
-        for ((missed, before), after) in self.missed.iter_mut().zip(before).zip(after) {
-            *missed = if after > before { Some(time) } else { missed.filter(|_| after > 0) };
+        for ((periods, before), after) in self.missed.iter_mut().zip(before).zip(after) {
+            if after == 0 {
+                // The packets were only out of order.
+                periods.clear();
+            } else if after > before {
+                add_period(periods, period);
+            }
         }
     }
 
@@ -235,6 +255,17 @@ impl Connection {
                 && self.tls().is_none_or(|tls| tls.alert.is_none());
             if transport.has_failed() { is_foreign } else { transport.closed.is_some() && (is_foreign || is_plain) }
         })
+    }
+}
+
+/// With more periods of missed bytes on one side of a connection, the last one is extended.
+const MAX_MISSED: usize = 16;
+
+fn add_period(periods: &mut Vec<(Time, Time)>, (start, end): (Time, Time)) {
+    let is_full = periods.len() >= MAX_MISSED;
+    match periods.last_mut() {
+        Some((_, last_end)) if is_full || *last_end >= start => *last_end = end,
+        _ => periods.push((start, end)),
     }
 }
 
@@ -357,6 +388,7 @@ impl Connections {
                 mechanism,
                 user,
                 trouble,
+                missed: known.missed.clone(),
                 ..*known
             });
         }
@@ -464,6 +496,7 @@ impl Connections {
             }
         }
         known.client_id = known.client_id.or(message.client_id);
+        known.last_correlation = message.framing.correlation;
         (known.last, known.is_selected) = (message.time, known.is_selected || message.is_match);
         if !message.is_request() || !message.expects_response() {
             known.answered = Some(message.time);

@@ -4,6 +4,7 @@
 //! takes its period from a [`Watched`], which can only be had from here.
 
 mod blackouts;
+mod holes;
 mod watched;
 
 use std::net::SocketAddr;
@@ -17,7 +18,8 @@ use kafkascope_traffic::conversation::Unanswered;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use self::blackouts::Blackouts;
-pub use self::watched::{Moment, Silence, Watched};
+use self::holes::{Gap, Holes};
+pub use self::watched::{Moment, Recorded, Silence, Watched};
 use super::connections::Connections;
 use crate::observation::Observation;
 
@@ -32,6 +34,9 @@ pub struct Coverage {
     /// By connection, for those that have missed something, and by [`Aspect`]: the message from which on nothing is missing.
     resumed: Table<u64, [u64; 3]>,
     blackouts: Blackouts,
+    holes: Holes,
+    /// Acknowledgments show that whole packets are missing. Otherwise, gaps come from truncated packets.
+    has_missed_packets: bool,
     /// Requests that need a response, and responses whose request is known.
     pub asked: u64,
     pub answered: u64,
@@ -119,6 +124,7 @@ impl Coverage {
 
     pub(super) fn transport(&mut self, transport: &Transport) {
         self.last_packet = self.last_packet.max(Some(transport.last));
+        self.has_missed_packets |= transport.total(|sent| sent.not_captured) > 0;
     }
 
     #[inline]
@@ -148,16 +154,27 @@ impl Coverage {
         }
     }
 
+    /// Notes the time in which messages of a connection are missing before this one.
+    #[cold]
+    fn add_gap(&mut self, message: &Observation<'_>, connections: &Connections) {
+        let Some(connection) = connections.get(message.connection).filter(|known| known.first.is_some()) else {
+            return;
+        };
+        self.blackouts.gap(connection.last);
+        // The correlation ids on both sides of one lost exchange differ by two.
+        let ids = connection.last_correlation.zip(message.framing.correlation);
+        let is_long = ids.is_some_and(|(before, after)| before.abs_diff(after) > 2);
+        self.holes.add(Gap { connection: message.connection, start: connection.last, end: message.time, is_long });
+    }
+
     /// Adds a message that `connections` doesn't have yet.
     pub(super) fn message(&mut self, message: &Observation<'_>, connections: &Connections) {
         self.blackouts.pause(self.last_message.unwrap_or(message.time), message.time);
         self.last_message = self.last_message.max(Some(message.time));
         if message.follows_gap || message.is_incomplete && !message.is_at_edge {
             self.miss(message.connection, message.side, message.index, message.follows_gap);
-            if let Some(known) =
-                connections.get(message.connection).filter(|it| message.follows_gap && it.first.is_some())
-            {
-                self.blackouts.gap(known.last);
+            if message.follows_gap {
+                self.add_gap(message, connections);
             }
         }
         self.asked += u64::from(message.is_request() && message.expects_response());

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::{Unheard, Usage};
 
 use super::Survey;
-use crate::model::Connection;
+use crate::model::{Connection, Watched};
 
 /// A client that asks a broker to wait longer for records runs into the default of `request.timeout.ms`.
 const MAX_POLL: i64 = 30 * Time::SECOND;
@@ -20,6 +21,8 @@ pub struct Pause<'m> {
     /// From the first unusual wait to the broker's next data, or to the end of the last wait.
     pub times: (Time, Time),
     pub has_ended: bool,
+    /// The wait on its first connection.
+    pub watched: Watched,
     /// It has held up a request of a kind that brokers answer at once.
     is_confirmed: bool,
     pub waiting: Vec<(&'m Connection, Unheard)>,
@@ -81,11 +84,14 @@ pub(super) fn all<'m>(survey: &Survey<'m>) -> Pauses<'m> {
     let mut silences = BTreeMap::<(SocketAddr, Time), Pause<'m>>::new();
     for connection in survey.all_legs() {
         for unheard in connection.transport.iter().flat_map(|it| &it.client.sent.waits.unheard) {
-            let (start, end) = unheard.times;
-            let end = end.min(survey.models.coverage.packets(connection).end());
+            let Some(watched) = survey.models.coverage.sent_by(Side::Response, connection, unheard.times) else {
+                continue;
+            };
+            let (start, end) = (watched.start(), watched.end());
             let pause = silences.entry((connection.broker, unheard.silent_since)).or_insert(Pause {
                 times: (start, end),
                 has_ended: false,
+                watched,
                 is_confirmed: false,
                 waiting: Vec::new(),
             });

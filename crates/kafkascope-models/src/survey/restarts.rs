@@ -14,7 +14,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::ClusterKey;
 
 use super::{Attempts, Survey};
-use crate::model::{Cluster, Clusters, Departure, Duty, Tally};
+use crate::model::{Cluster, Clusters, Coverage, Departure, Duty, Tally};
 
 /// Time to stop a broker, schedule its pod, load its logs and start it; the same again to catch up. Strimzi waits as long for
 /// each step of a rolling update.
@@ -28,7 +28,7 @@ const TOLERATED: i64 = 30 * Time::SECOND;
 #[derive(Debug)]
 pub struct Outage {
     pub broker: SocketAddr,
-    /// Of all hosts.
+    /// Connection attempts from all hosts.
     pub attempts: Tally,
     pub is_refused: bool,
     /// When it closed its connections or fell silent, and its last response before that.
@@ -47,7 +47,7 @@ impl Outage {
     }
 }
 
-pub(super) fn outages(attempts: &[Attempts], clusters: &Clusters) -> Vec<Outage> {
+pub(super) fn outages(attempts: &[Attempts], clusters: &Clusters, coverage: &Coverage) -> Vec<Outage> {
     let mut all = IndexMap::<_, (&Attempts, Tally), RandomState>::default();
     for it in attempts.iter().filter(|it| it.lost.is_some() && !it.is_blocked) {
         let (first, tally) = all.entry((it.path.1, it.back)).or_insert((it, Tally::default()));
@@ -58,7 +58,9 @@ pub(super) fn outages(attempts: &[Attempts], clusters: &Clusters) -> Vec<Outage>
         let Attempts { path: (_, broker), is_refused, lost, last_response, fell_silent, back, .. } = *first;
         // A broker that hands over its partitions answers the fetches that wait for them.
         let busy = last_response.filter(|_| first.held_fetch).or(lost)?;
-        let departure = clusters.departure(broker, [busy, lost?, attempts.last()?], back);
+        let mut departure = clusters.departure(broker, [busy, lost?, attempts.last()?], back);
+        // A hole may hide that it has handed over its partitions.
+        departure.was_serving &= !coverage.has_hole((lost?.after(-Duty::SHUTDOWN), lost?));
         Some(Outage { broker, attempts, is_refused, lost: lost?, last_response, fell_silent, back, departure })
     };
     all.into_values().filter_map(outage).collect()
@@ -166,7 +168,7 @@ impl Survey<'_> {
         self.restarts.covers(Some(cluster.key), times)
     }
 
-    /// The same for any cluster.
+    /// Whether any cluster was restarting then.
     pub(super) fn is_in_any_restart(&self, times: (Time, Time)) -> bool {
         self.restarts.periods.keys().any(|cluster| self.restarts.covers(*cluster, times))
     }

@@ -1,10 +1,10 @@
 //! The coverage of clients, and of the readers of partitions: that of all connections that they may have used.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use foldhash::{HashMap, HashSet};
 
-use crate::model::{Aspect, Connection, Models, Watched};
+use crate::model::{Aspect, Connection, Models, Recorded, Silence, Watched};
 use crate::observation::{Instance, Place, Symbols};
 
 /// Why fetches of a partition may not have been recognized, the most specific reason first.
@@ -32,8 +32,10 @@ impl Blind {
 pub struct Sight {
     /// The period of the connection that was watched longest; `None` if any may have missed messages.
     clients: HashMap<Instance, Option<Watched>>,
-    /// The same, whatever they have missed.
-    periods: HashMap<Instance, Watched>,
+    /// Each client's captured period, including gaps.
+    periods: HashMap<Instance, Recorded>,
+    /// Hosts that the capture only shows with one broker of a larger cluster, as a capture at that broker does.
+    partly_seen: HashSet<IpAddr>,
     /// Clients with missing or truncated messages.
     cut: HashSet<Instance>,
     /// Here and below, `None` is any host.
@@ -44,7 +46,8 @@ pub struct Sight {
 
 impl Sight {
     pub(super) fn new(models: &Models, connections: &[&Connection]) -> Self {
-        let (mut sight, Models { coverage, names, ledger, .. }) = (Self::default(), models);
+        let Models { coverage, names, ledger, .. } = models;
+        let mut sight = Self { partly_seen: partly_seen_hosts(models, connections), ..Self::default() };
         let longer = |one, other| std::cmp::max_by_key(one, other, |it: &Watched| it.end());
         for connection in connections.iter().filter(|it| it.is_undecrypted()) {
             sight.add(connection.client.ip(), Blind::Encrypted);
@@ -56,7 +59,8 @@ impl Sight {
             sight.cut.extend((!coverage.has_contents(connection)).then_some(instance));
             let known = sight.clients.entry(instance).or_insert(watched);
             *known = known.zip(watched).map(|(known, watched)| longer(known, watched));
-            sight.periods.entry(instance).and_modify(|known| *known = longer(*known, period)).or_insert(period);
+            let longest = sight.periods.entry(instance).or_insert(period);
+            *longest = std::cmp::max_by_key(*longest, period, |recorded| recorded.end());
         }
         for (instance, first, has_start) in ledger.sessions.of_consumers() {
             if !has_start {
@@ -85,8 +89,19 @@ impl Sight {
     }
 
     /// For as long as the traffic of a client was captured.
-    pub fn period(&self, instance: Instance) -> Option<Watched> {
+    pub fn period(&self, instance: Instance) -> Option<Recorded> {
         self.periods.get(&instance).copied()
+    }
+
+    /// Whether the clients of a host may use brokers that are outside the capture.
+    pub fn is_partly_seen(&self, host: IpAddr) -> bool {
+        self.partly_seen.contains(&host)
+    }
+
+    /// Whether a client may have spent a silence with a broker outside the capture: it has left its connection, and the
+    /// capture wouldn't show where it went.
+    pub fn may_have_moved(&self, silence: Silence, host: IpAddr) -> bool {
+        silence.former_connection().is_some() && self.is_partly_seen(host)
     }
 
     /// What may hide that a host, or any, fetches a partition. An application can commit and fetch with different ids.
@@ -103,6 +118,21 @@ impl Sight {
     fn add(&mut self, host: IpAddr, blind: Blind) {
         self.blind.extend([(None, blind), (Some(host), blind)]);
     }
+}
+
+fn partly_seen_hosts(models: &Models, connections: &[&Connection]) -> HashSet<IpAddr> {
+    let clusters = &models.cluster;
+    let is_same_node = |one: SocketAddr, other: SocketAddr| {
+        one == other || clusters.owner(one).is_some_and(|id| clusters.owner(other) == Some(id))
+    };
+    // `None` for hosts with several brokers.
+    let mut only_brokers = HashMap::<IpAddr, Option<SocketAddr>>::default();
+    for connection in connections {
+        let only = only_brokers.entry(connection.client.ip()).or_insert(Some(connection.broker));
+        only.take_if(|broker| !is_same_node(*broker, connection.broker));
+    }
+    let has_peers = |broker| clusters.at(broker).is_some_and(|cluster| cluster.nodes().nth(1).is_some());
+    only_brokers.into_iter().filter(|(_, only)| only.is_some_and(has_peers)).map(|(host, _)| host).collect()
 }
 
 /// Whether it is the name of a topic that is known, unless both its name and its id are.

@@ -5,9 +5,10 @@ use crate::prelude::*;
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for quorum in cx.cluster.all().map(|cluster| &cluster.quorum) {
         let campaign = &quorum.campaign;
-        let is_watched = quorum.longest_pause.is_none_or(|it| cx.coverage.confirm(it, &cx.connections).is_some());
-        if is_watched && campaign.count > 0 && campaign.duration() >= cx.seconds() {
-            cases.add(Subject::ALL, campaign).filter("api=Vote");
+        let Some(pause) = quorum.longest_pause else { continue };
+        let Some(watched) = cx.coverage.confirm(pause, &cx.connections) else { continue };
+        if campaign.count > 0 && campaign.duration() >= cx.seconds() {
+            cases.add_absence(Subject::ALL, campaign, watched).filter("api=Vote");
         }
     }
 }

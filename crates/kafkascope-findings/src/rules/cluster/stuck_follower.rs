@@ -2,6 +2,7 @@
 
 use kafkascope_base::units;
 use kafkascope_models::description::{Follower, Trend, followers};
+use kafkascope_protocol::protocol::Side;
 
 use crate::prelude::*;
 
@@ -15,11 +16,13 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 let case = cases.add(subject, &it.starved).with("lag", it.lag);
                 case.places.extend(it.starved_of);
                 case
-            } else if let Some((silence, last)) = it.stall().filter(|(silence, _)| *silence >= cx.seconds()) {
+            } else if let Some((silence, last)) = it.stall().filter(|(silence, _)| *silence >= cx.seconds())
+                && let Some(watched) = watched_silence(cx, it, (last.time, last.time.after(silence)))
+            {
                 let mut tally = Tally::default();
                 tally.add_reference(last, it.peers);
                 tally.extend_to(last.time.after(silence));
-                cases.add(subject, &tally).variant("silent").with("silence", Duration(silence))
+                cases.add_absence(subject, &tally, watched).variant("silent").with("silence", Duration(silence))
             } else if let Some((trend, (_, _, responses))) = falling_behind(cx, it).zip(it.behind.first()) {
                 let case =
                     cases.add(subject, responses).variant("behind").with("from", trend.from).with("to", trend.to);
@@ -35,6 +38,13 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             case.severity_if(moves.contains_key(&(cx.cluster_at(it.leader), it.id)), Severity::Note);
         }
     }
+}
+
+/// The coverage of the connection on which a follower had fetched before it fell silent.
+fn watched_silence(cx: &Context<'_>, follower: &Follower, (start, end): (Time, Time)) -> Option<Watched> {
+    let connections = cx.survey.paths.get(&(follower.peers.instance.host, follower.leader))?;
+    let was_in_use = |known: &&&Connection| known.peers() == follower.peers && known.opened() <= start;
+    cx.coverage.sent_by(Side::Request, connections.iter().rfind(was_in_use)?, (start, end))
 }
 
 fn falling_behind(cx: &Context<'_>, follower: &Follower) -> Option<Trend> {

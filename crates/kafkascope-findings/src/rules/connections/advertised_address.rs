@@ -60,7 +60,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             (_, true) if has_waited && addresses.len() == 1 && differs => Severity::Note,
             _ => continue,
         };
-        let case = cases.add(Subject::of(instance), tally).also(Subject::ALL.broker(broker)).severity(severity);
+        let case = cases.add_absence(Subject::of(instance), tally, watched);
+        case.also(Subject::ALL.broker(broker)).severity(severity);
         case.filter("api in {Metadata, FindCoordinator} type=response").is_prominent = is_local || wants_work;
         case.with("name", name).with("port", port).with("is_local", is_local);
         case.infer("unreachable", is_local || !is_repeated && !wants_work).with("is_repeated", is_repeated);

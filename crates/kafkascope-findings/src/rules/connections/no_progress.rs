@@ -33,8 +33,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (instance, activity) in cx.clients.instances.rows() {
         let answers = single.get(instance).copied().filter(|_| wants_work(cx, *instance));
         let Some(lookups) = [activity.lookups.longest()].into_iter().chain(answers).find(is_long) else { continue };
+        let Some(watched) = cx.survey.sight.client(*instance) else { continue };
         if cx.survey.progress(instance.host, Some(instance.client())) != Progress::Informed
-            || cx.survey.sight.client(*instance).is_none()
             || cx.survey.restart_explains(lookups)
         {
             continue;
@@ -45,23 +45,27 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             answers.is_some() && (activity.calls(ApiKey::FIND_COORDINATOR).is_some() || !is_polling(lookups));
         let is_stuck = is_sent_on || is_refused || troubled.contains(&instance.host) && !is_polling(lookups);
         if is_stuck || !is_polling(lookups) {
-            cases.add(Subject::of(*instance), lookups).severity_if(!is_stuck, Severity::Note);
+            cases.add_absence(Subject::of(*instance), lookups, watched).severity_if(!is_stuck, Severity::Note);
         }
     }
     for (path, connections) in &cx.survey.paths {
         let mut closed = Tally::default();
-        for (connection, it) in transports(connections).filter(|(known, _)| cx.coverage.lifetime(known).is_some()) {
+        let mut watched = None;
+        for (connection, it) in transports(connections) {
+            let Some(lifetime) = cx.coverage.lifetime(connection) else { continue };
             // Health checks close their connections themselves.
             if progress(connection) <= Progress::Greeted && it.closed_by(Direction::Backward).is_some() {
                 closed.add_packets(connection.peers(), it.server.sent.closed);
+                watched = Some(lifetime);
             }
         }
+        let Some(watched) = watched else { continue };
         let is_all = closed.count == connections.len() as u64 && cx.survey.progress(path.0, None) <= Progress::Greeted;
         let has_asked = transports(connections).any(|(_, it)| it.client.sent.segments > 0);
         // A proxy accepts connections while its broker restarts.
         let is_many = closed.count >= min.max(connections.len() as u64 / 2);
         if (is_many || is_all && has_asked) && !cx.survey.restart_explains(&closed) {
-            cases.add(Subject::path(*path), &closed).variant("closed");
+            cases.add_absence(Subject::path(*path), &closed, watched).variant("closed");
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `not-kafka`: client and server expect different protocols.
 
 use kafkascope_traffic::conversation::TLS;
-use kafkascope_traffic::stream::{Stage, Start};
+use kafkascope_traffic::stream::Stage;
 
 use crate::prelude::*;
 
@@ -17,25 +17,27 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let encrypted: HashSet<_> = cx.connections.all().iter().filter(answers_tls).map(|it| it.broker).collect();
     let plain = cx.survey.connections().filter(|it| it.tls().is_none() && it.progress > Progress::None);
     let plain: HashSet<_> = plain.filter(|it| !is_generated(it)).map(|it| it.broker).collect();
-    let mut mismatches = Ordered::<_, Tally>::default();
+    let mut mismatches = Ordered::<_, (Tally, Option<Watched>)>::default();
     for connection in cx.connections.all() {
         let path @ (_, server) = (connection.client.ip(), connection.broker);
         let is_broker =
             || server.port() == KAFKA_PORT || cx.survey.brokers.has(server) || cx.survey.paths.contains_key(&path);
-        // A connection from before the capture may have had any number of answers.
-        let is_new =
-            connection.tls().is_some() || connection.transport.as_ref().is_none_or(|it| it.start != Start::Missed);
-        let sent = connection.other_protocol.filter(|_| connection.is_turned_away && is_new && is_broker());
+        let watched = if connection.is_turned_away { cx.coverage.answers(connection) } else { None };
+        let sent = if watched.is_some() && is_broker() { connection.other_protocol } else { None };
         let sent = sent.filter(|protocol| *protocol != TLS || !encrypted.contains(&server));
         let Some(protocol) = connection.other_server.or(sent) else { continue };
-        let tally = mismatches.entry((path, protocol, connection.other_server.is_some())).or_default();
+        let (tally, any_watched) = mismatches.entry((path, protocol, connection.other_server.is_some())).or_default();
+        *any_watched = any_watched.or(watched);
         tally.add_packets(connection.peers(), []);
         tally.extend_to(connection.opened());
         tally.is_selected |= connection.is_selected;
         connection.trouble.iter().for_each(|trouble| tally.cite_also(&trouble.overdue.tally));
     }
-    for ((path, protocol, is_of_server), tally) in mismatches {
-        let case = cases.add(Subject::path(path), &tally).variant_if(is_of_server, "server");
+    for ((path, protocol, is_of_server), (tally, watched)) in mismatches {
+        let case = match watched {
+            Some(watched) if !is_of_server => cases.add_absence(Subject::path(path), &tally, watched),
+            _ => cases.add(Subject::path(path), &tally).variant("server"),
+        };
         case.with("protocol", protocol).with("is_tls", protocol == TLS);
         case.with("is_plain", plain.contains(&path.1));
         case.infer("plain", is_of_server || protocol != TLS || plain.contains(&path.1));

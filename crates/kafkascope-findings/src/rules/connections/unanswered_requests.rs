@@ -23,6 +23,8 @@ struct Missing {
     requests: Requests,
     by_reason: [u64; REASONS.len()],
     longest: i64,
+    /// The latest of the waits.
+    watched: Option<Watched>,
     /// For each broker: how often it has closed a connection that was opened after it last did so, and when that was.
     closings: HashMap<SocketAddr, (u64, Option<Time>)>,
 }
@@ -32,41 +34,55 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut connections: Vec<_> = cx.survey.troubles().filter(|(known, _)| known.other_server.is_none()).collect();
     connections.cold_sort_by_key(|(known, _)| known.closed.map(|(time, _)| time).ok_or(()));
     for (connection, trouble) in connections {
-        let Missing { requests, by_reason: [by_client, by_broker, skipped, open], longest, closings } =
+        let Missing { requests, by_reason: [by_client, by_broker, skipped, open], longest, watched, closings } =
             clients.entry(connection.instance()).or_default();
-        requests.append(&trouble.skipped);
-        *skipped += trouble.skipped.tally.count;
+        // Missing requests would also make responses seem to be out of turn.
+        if let Some(first) = trouble.skipped.tally.first()
+            && let Some(wait) = cx.coverage.exchanged(connection, (first, connection.last))
+        {
+            requests.append(&trouble.skipped);
+            *skipped += trouble.skipped.tally.count;
+            *watched = Some(wait);
+        }
         let Some(first) = trouble.overdue.tally.first() else { continue };
+        let Some(end) = connection.closed.map(|(time, _)| time).or(trouble.cut_off.map(|(time, _)| time)) else {
+            continue;
+        };
+        let Some(wait) = cx.coverage.sent_by(Side::Response, connection, (first, end)) else { continue };
         let min = trouble.cut_off.map_or(MIN_WAIT, |(_, max_wait)| max_wait.saturating_add(LONG_WAIT));
-        let (count, end, min) = match (connection.closed, trouble.cut_off) {
-            (Some((end, Some(Side::Request))), _) => {
+        let (count, min) = match connection.closed {
+            Some((_, Some(Side::Request))) => {
                 // A client drops its lookups when another broker has answered, and all requests when it stops.
                 let is_work = trouble.overdue.apis.iter().any(|api| Progress::of(Some(*api)) == Progress::Working);
                 let last = cx.clients.instances.get(&connection.instance()).and_then(|it| it.times);
                 let goes_on = last.is_some_and(|(_, last)| last > end);
-                (by_client, end, if is_work && goes_on { min } else { min.max(LONG_WAIT) })
+                (by_client, if is_work && goes_on { min } else { min.max(LONG_WAIT) })
             }
             // Requests that cross the broker's FIN were never processed.
-            (Some((end, Some(Side::Response))), _) if end >= first => {
+            Some((_, Some(Side::Response))) if end >= first => {
                 let (count, last) = closings.entry(connection.broker).or_default();
                 *count += u64::from(last.replace(end) < Some(connection.opened()));
-                (by_broker, end, 0)
+                (by_broker, 0)
             }
-            (None, Some((end, _))) => (open, cx.coverage.packets(connection).until(end).end(), min),
+            None => (open, min),
             _ => continue,
         };
-        if end.since(first) >= min {
+        if wait.duration() >= min {
             requests.append(&trouble.overdue);
-            (*count, *longest) = (*count + trouble.overdue.tally.count, end.since(first).max(*longest));
+            *count += trouble.overdue.tally.count;
+            *longest = wait.duration().max(*longest);
+            *watched = Some(wait);
         }
     }
     let min = cx.threshold("count").max(1);
     let crashed: HashSet<_> = cx.survey.outages.iter().filter(|it| it.is_abrupt()).map(|it| it.broker).collect();
-    for (instance, Missing { requests: Requests { tally, apis }, by_reason, longest, closings }) in clients {
+    for (instance, Missing { requests: Requests { tally, apis }, by_reason, longest, watched, closings }) in clients {
+        let Some(watched) = watched else { continue };
         if tally.count >= min || longest >= LONG_WAIT {
             let [_, by_broker, ..] = by_reason;
             let reasons: Vec<_> = REASONS.into_iter().zip(by_reason).filter(|it| it.1 > 0).map(|it| it.0).collect();
-            let case = cases.add(Subject::of(instance), &tally).variant_if(by_broker * 2 > tally.count, "closed");
+            let case = cases.add_absence(Subject::of(instance), &tally, watched);
+            case.variant_if(by_broker * 2 > tally.count, "closed");
             case.filter_list(["type=request api in {", ", ", "}"], apis.iter().map(|key| cx.api(*key)));
             case.with("reasons", reasons.join(", or "));
             case.with("longest", (longest >= LONG_WAIT).then_some(Duration(longest)));

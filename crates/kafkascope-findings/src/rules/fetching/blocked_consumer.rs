@@ -1,6 +1,7 @@
 //! `blocked-consumer`: an open transaction keeps a consumer from reading.
 
 use kafkascope_models::description::{Standing, longest_transactions};
+use kafkascope_models::model::Aspect;
 
 use crate::prelude::*;
 
@@ -15,6 +16,13 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
     }
     for (instance, place, block, blocked) in cx.ledger.sessions.blocks(&cx.ledger.owners) {
+        if blocked < cx.seconds() {
+            continue;
+        }
+        // A response that is missing or truncated may have ended the block, so it is only certain while it is repeated.
+        let repeated = block.responses.first().map_or(0, |first| block.listed.since(first));
+        let is_watched = cx.watched_since(&block.responses, Aspect::Contents).is_some();
+        let blocked = if is_watched { blocked } else { blocked.min(repeated) };
         if blocked < cx.seconds() {
             continue;
         }

@@ -1,14 +1,21 @@
 //! `heartbeat-gap`: a consumer sends heartbeats too late.
 
+use kafkascope_models::model::{Silence, Silences};
+
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for ((group, instance), silences) in cx.members.silences.rows() {
-        let Some(longest) = silences.longest.and_then(|it| cx.coverage.confirm(it, &cx.connections)) else { continue };
+        let Some(silence) = silences.longest else { continue };
+        let Some(longest) = cx.coverage.confirm(silence, &cx.connections) else { continue };
+        if was_elsewhere(cx, *instance, silences, silence) {
+            continue;
+        }
         let min = (silences.timeout.unwrap_or(0) / 100).saturating_mul(cx.threshold("percent").cast_signed());
         // A new coordinator starts all sessions anew.
         if longest.duration() >= min && (silences.removals > 0 || !silences.has_moved) {
-            let case = cases.add(Subject::of(*instance).group(*group), &silences.messages).extent(longest.duration());
+            let case = cases.add_absence(Subject::of(*instance).group(*group), &silences.messages, longest);
+            case.extent(longest.duration());
             case.with("longest", Duration(longest.duration())).with("timeout", silences.timeout.map(Duration));
             case.may_begin_at(silences.messages.first().map(|heard| heard.after(-longest.duration())));
             if silences.removals > 0 {
@@ -20,6 +27,17 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             }
         }
     }
+}
+
+/// Whether a member may have sent its heartbeats to a coordinator outside the capture.
+fn was_elsewhere(cx: &Context<'_>, member: Instance, silences: &Silences, longest: Silence) -> bool {
+    let may_have_moved = cx.survey.sight.may_have_moved(longest, member.host);
+    if silences.removals > 0 {
+        // The removal confirms the silence, unless the group had to move.
+        return may_have_moved && cx.survey.restart_explains(&silences.messages);
+    }
+    // A session that has outlasted its timeout was kept alive by something that the capture doesn't have.
+    may_have_moved || silences.timeout.is_some_and(|timeout| longest.duration() > timeout)
 }
 
 #[cfg(test)]

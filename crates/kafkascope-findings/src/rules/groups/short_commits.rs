@@ -10,8 +10,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         topics.entry((*instance, *topic)).or_default().push(position);
     }
     for ((instance, topic), positions) in topics {
-        if let Some(tally) = short_commits(positions).filter(|_| cx.survey.sight.client(instance).is_some()) {
-            cases.add(Subject::of(instance).topic(topic), &tally).filter("api=OffsetCommit");
+        if let Some(tally) = short_commits(positions)
+            && let Some(watched) = cx.survey.sight.client(instance)
+        {
+            cases.add_absence(Subject::of(instance).topic(topic), &tally, watched).filter("api=OffsetCommit");
         }
     }
 }

@@ -14,6 +14,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             };
             let mut last = it.client.sent.last_stall.into_iter().chain(it.server.sent.last_stall);
             let Some(stall) = last.find(is_dropped) else { continue };
+            let Some(watched) = cx.coverage.exchanged(connection, (stall.start.time, it.last)) else { continue };
             // If the next attempt fails too, the broker is gone.
             let next = connections.get(connections.partition_point(|known| known.opened() <= stall.start.time));
             // A broker that has restarted meanwhile no longer knows it either.
@@ -23,15 +24,17 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 let reset = it.server.sent.closed.filter(|_| stall.is_reset);
                 tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat).chain(reset));
                 tally.extend_to(it.last);
-                stalls.push((stall, next.is_some()));
+                stalls.push((stall, next.is_some(), watched));
             }
         }
-        if let Some((worst, has_reconnected)) = stalls.iter().rev().max_by_key(|(it, _)| (it.size > 0, it.duration)) {
-            let case = cases.add(Subject::path(*path), &tally).with("has_reconnected", *has_reconnected);
-            case.with("idle", stalls.iter().map(|(stall, _)| stall.idle).min().map(Duration));
+        let worst = stalls.iter().rev().max_by_key(|(stall, ..)| (stall.size > 0, stall.duration));
+        if let Some((worst, has_reconnected, watched)) = worst {
+            let case =
+                cases.add_absence(Subject::path(*path), &tally, *watched).with("has_reconnected", *has_reconnected);
+            case.with("idle", stalls.iter().map(|(stall, ..)| stall.idle).min().map(Duration));
             case.with("has_data", worst.size > 0).with("waited", Duration(worst.duration));
             case.with("is_reset", worst.is_reset && worst.repeats == 0);
-            case.severity_if(stalls.iter().all(|(stall, _)| stall.size == 0 || stall.is_reset), Severity::Warning);
+            case.severity_if(stalls.iter().all(|(stall, ..)| stall.size == 0 || stall.is_reset), Severity::Warning);
             // Without a later sign of life, either machine may just be gone.
             let is_heard = |it: &Transport| {
                 it.closed.is_none() && it.client.sent.last_stall.or(it.server.sent.last_stall).is_none()

@@ -24,6 +24,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let reconnected = connections.iter().filter(|known| known.has_start()).map(|known| known.opened()).max();
         let delivered = transports(connections).map(|(_, it)| sent(it).largest_delivered).max().unwrap_or(0);
         let (mut tally, mut longest) = (Tally::default(), Stall::default());
+        let mut watched = None;
         for (connection, it) in transports(connections) {
             // A sender that probes the MTU gets through in the end, as one that has just lost a few packets does.
             let ended = sent(it).longest_stall.filter(|stall| stall.repeats >= 4 && stall.is_heard);
@@ -33,14 +34,18 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 outages.range((path.1, from)..=(path.1, to)).next().is_some()
             };
             let mut stalls = sent(it).last_stall.into_iter().chain(ended).filter(|stall| !is_outage(stall));
-            if let Some(stall) = stalls.find(|stall| is_stuck(stall, it, delivered, reconnected)) {
+            if let Some(stall) = stalls.find(|stall| is_stuck(stall, it, delivered, reconnected))
+                && let Some(period) =
+                    cx.coverage.exchanged(connection, (stall.start.time, stall.start.time.after(stall.duration)))
+            {
+                watched = Some(period);
                 tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat));
                 tally.extend_to(it.last);
                 longest = if stall.duration >= longest.duration { stall } else { longest };
             }
         }
-        if tally.count > 0 {
-            let case = cases.add(Subject::path(*path), &tally).with("is_from_client", is_from_client);
+        if let Some(watched) = watched {
+            let case = cases.add_absence(Subject::path(*path), &tally, watched).with("is_from_client", is_from_client);
             case.with("delivered", delivered).with("size", longest.size).with("is_unseen", longest.is_unseen);
             case.with("longest", (longest.duration >= MIN_STALL).then_some(Duration(longest.duration)));
             case.infer("mtu", false);

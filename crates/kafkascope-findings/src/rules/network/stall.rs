@@ -27,18 +27,19 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 for (stall, has_ended) in [(sender.sent.longest_stall, true), (sender.sent.last_stall, false)] {
                     // The last FIN of a connection may go unanswered without harm.
                     let stall = stall.filter(|stall| it.closed.is_none_or(|closed| closed.time > stall.start.time));
-                    let Some(stall) = stall.filter(|stall| stall.is_proven() && stall.duration >= min) else {
-                        continue;
-                    };
+                    let Some(stall) = stall.filter(|stall| stall.duration >= min) else { continue };
+                    let Some(watched) = cx.coverage.stall(connection, &stall) else { continue };
                     tally.add_packets(connection.peers(), [stall.start].into_iter().chain(stall.last_repeat));
                     tally.extend_to(stall.start.time.after(stall.duration));
-                    stalls.push((stall, sender.address, receiver.address, has_ended));
+                    stalls.push((stall, sender.address, receiver.address, has_ended, watched));
                 }
             }
         }
         let transfers = connections.iter().filter_map(|known| Some((known, known.trouble.as_ref()?.slowest_transfer?)));
-        if let Some((stall, from, to, has_ended)) = stalls.into_iter().rev().max_by_key(|(stall, ..)| stall.duration) {
-            let case = cases.add(Subject::path(*path), &tally).with("from", from).with("to", to).extent(stall.duration);
+        let longest = stalls.into_iter().rev().max_by_key(|(stall, ..)| stall.duration);
+        if let Some((stall, from, to, has_ended, watched)) = longest {
+            let case = cases.add_absence(Subject::path(*path), &tally, watched);
+            case.with("from", from).with("to", to).extent(stall.duration);
             case.with("longest", Duration(stall.duration)).with("missing", stall.is_unseen.then_some(stall.size));
             case.with("attempts", u64::from(stall.repeats) + 1)
                 .with("has_data", stall.size > 0)

@@ -26,21 +26,27 @@ type Reason = (&'static str, Option<String>);
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (path, connections) in &cx.survey.paths {
         let working = connections.iter().filter(|known| progress(known) > Progress::None).count() as u64;
-        let mut failures = Ordered::<_, (Tally, Option<Alert>)>::default();
+        let mut failures = Ordered::<_, (Tally, Option<Alert>, Option<Watched>)>::default();
         for (connection, it) in transports(connections).filter(|(known, _)| known.first.is_none()) {
             let Some(tls) = connection.tls() else { continue };
-            let Some(reason) = reason(tls, it, cx.coverage.packets(connection)) else { continue };
+            let end = it.closed.map_or(cx.coverage.packets(connection).end(), |closed| closed.time);
+            let Some(reason) = reason(tls, it, end) else { continue };
+            // Without an alert, only the missing rest of the handshake shows a failure.
+            let watched = cx.coverage.exchanged(connection, (tls.hello.time, end));
+            if tls.alert.is_none() && watched.is_none() {
+                continue;
+            }
             // A broker that stops or starts breaks off handshakes, and so does a proxy in front of it.
             if tls.alert.is_none() && cx.survey.is_in_restart(path.1, (tls.hello.time, tls.hello.time)) {
                 continue;
             }
             let closed = it.client.sent.closed.into_iter().chain(it.server.sent.closed).min();
             let key = (reason, tls.alert.map(|alert| alert.description));
-            let (tally, _) = failures.entry(key).or_insert((Tally::default(), tls.alert));
+            let (tally, ..) = failures.entry(key).or_insert((Tally::default(), tls.alert, watched));
             tally
                 .add_packets(connection.peers(), [tls.hello].into_iter().chain(tls.alert.map(|it| it.mark).or(closed)));
         }
-        for (((variant, detail), _), (tally, alert)) in failures {
+        for (((variant, detail), _), (tally, alert, watched)) in failures {
             let readable = alert.filter(|alert| alert.description.is_some());
             // Clients that stop break off handshakes too.
             if readable.is_some() || working == 0 || tally.count > working.max(3) {
@@ -50,6 +56,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                     (None, None) => "the client closed the connection without a request",
                 };
                 let case = cases.add(Subject::path(*path), &tally).variant(variant);
+                if let Some(watched) = watched {
+                    case.watched(watched);
+                }
                 case.ruled_out = (variant != "unanswered").then_some("slow-broker");
                 case.with("detail", detail).with("sign", sign);
                 case.severity_if(alert.is_none(), if tally.count > 1 { Severity::Warning } else { Severity::Note });
@@ -64,8 +73,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     }
 }
 
-fn reason(tls: &Handshake, transport: &Transport, watched: Watched) -> Option<Reason> {
-    let has_waited = transport.closed.map_or(watched.end(), |closed| closed.time).since(tls.hello.time) >= MIN_WAIT;
+fn reason(tls: &Handshake, transport: &Transport, end: Time) -> Option<Reason> {
+    let has_waited = end.since(tls.hello.time) >= MIN_WAIT;
     // A broker that closes without a ServerHello has no TLS: see `not-kafka`.
     Some(match (tls.alert, tls.stage, transport.closed.map(|closed| closed.by)) {
         (Some(alert), ..) if alert.is_from_client => by_client(tls, transport.server.address),

@@ -11,6 +11,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if duration >= cx.seconds() || is_abandoned {
             let case = cases.add(Subject::of(transaction.instance).transaction(id), &transaction.requests);
             case.variant_if(is_abandoned, "abandoned").extent(duration).with("open", Duration(duration));
+            // A transaction only counts as abandoned if its producer was watched.
+            if let Some(watched) = cx.survey.sight.client(transaction.instance) {
+                case.watched(watched);
+            }
             case.with("has_timed_out", has_timed_out).with("timeout", transaction.timeout.map(Duration));
             case.with("is_committed", transaction.outcome == Some(TransactionOutcome::Committed));
             case.with("is_aborted", matches!(transaction.outcome, Some(TransactionOutcome::Aborted(_))));

@@ -11,7 +11,7 @@ use kafkascope_base::time::Time;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum State {
     Throttled,
-    /// Of offsets, or any step of a transaction.
+    /// Waiting for a commit of offsets, or for any request of a transaction.
     Commit,
     /// From the first to the last byte of a message.
     Transfer,

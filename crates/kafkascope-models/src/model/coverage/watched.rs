@@ -5,6 +5,7 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::stream::{Stall, Start, Transport};
 
 use super::{Aspect, Coverage};
 use crate::model::connections::{Connection, Connections};
@@ -18,6 +19,10 @@ pub struct Watched {
 }
 
 impl Watched {
+    pub fn start(self) -> Time {
+        self.start
+    }
+
     pub fn end(self) -> Time {
         self.end
     }
@@ -31,6 +36,25 @@ impl Watched {
     #[must_use]
     pub fn until(self, end: impl Into<Option<Time>>) -> Self {
         Self { end: end.into().map_or(self.end, |end| end.min(self.end)), ..self }
+    }
+}
+
+/// A period in which a connection was captured, possibly with gaps. It says how long something lasted, but is no proof
+/// that something didn't happen.
+#[derive(Debug, Clone, Copy)]
+pub struct Recorded {
+    start: Time,
+    end: Time,
+}
+
+impl Recorded {
+    pub fn end(self) -> Time {
+        self.end
+    }
+
+    /// In nanoseconds.
+    pub fn duration(self) -> i64 {
+        self.end.since(self.start)
     }
 }
 
@@ -61,6 +85,12 @@ impl Silence {
     pub fn duration(self) -> i64 {
         self.period.duration()
     }
+
+    /// The connection that the client had used before, if it has changed its connection.
+    pub fn former_connection(self) -> Option<u64> {
+        let [old, new] = self.connections;
+        (old != new).then_some(old)
+    }
 }
 
 impl Coverage {
@@ -82,38 +112,107 @@ impl Coverage {
         let is_whole = (new.has_start() || new.opened() <= period.start)
             && old.last_missed(Side::Request) < Some(period.start)
             && self.packets(old).end >= period.end
-            && self.blackouts.first_after(period.start).is_none_or(|start| start >= period.end);
+            && !self.has_hole((period.start, period.end));
         is_whole.then_some(period)
     }
 
+    /// The start of the first time that isn't over at `time`, and in which any connection may have lost packets.
+    fn next_hole(&self, time: Time) -> Option<Time> {
+        let hole = if self.has_missed_packets { self.holes.first_after(time) } else { None };
+        hole.into_iter().chain(self.blackouts.first_after(time)).min()
+    }
+
+    /// Whether packets of any connection may be missing from a period without a trace on that connection.
+    pub fn has_hole(&self, (start, end): (Time, Time)) -> bool {
+        start < end && self.next_hole(start).is_some_and(|hole| hole < end)
+    }
+
     /// From the first packet of a connection for as long as its path was captured, even if it was closed earlier.
-    pub fn packets(&self, connection: &Connection) -> Watched {
+    pub fn packets(&self, connection: &Connection) -> Recorded {
         let transport = connection.transport.as_deref();
-        let last = transport.map_or(connection.last, |it| it.last.max(connection.last));
+        let (start, last) = (connection.opened(), last_packet(connection));
+        if transport.is_some_and(has_vanished) {
+            return Recorded { start, end: last };
+        }
         let ends = [
             self.last_packet.max(self.last_message),
             transport.and_then(|it| self.spans.early_end(it.client.address, it.server.address)),
             // It may have ended then. If it goes on, its sequence numbers show what was missed.
             self.blackouts.first_after(last),
         ];
-        Watched { start: connection.opened(), end: ends.into_iter().flatten().min().map_or(last, |end| end.max(last)) }
+        Recorded { start, end: ends.into_iter().flatten().min().map_or(last, |end| end.max(last)) }
     }
 
     /// The part of that from which the models got messages.
-    pub fn messages(&self, connection: &Connection) -> Watched {
-        self.packets(connection).until(self.last_message.filter(|_| self.has_range))
+    pub fn messages(&self, connection: &Connection) -> Recorded {
+        let Recorded { start, end } = self.packets(connection);
+        match self.last_message {
+            Some(last) if self.has_range => Recorded { start, end: end.min(last) },
+            _ => Recorded { start, end },
+        }
+    }
+
+    /// For what one side of a connection didn't send in a period: the capture has all of its packets. The result ends
+    /// earlier if the [recording](Coverage::packets) of the connection does.
+    pub fn sent_by(&self, side: Side, connection: &Connection, (start, end): (Time, Time)) -> Option<Watched> {
+        let end = end.min(self.packets(connection).end);
+        // Up to its last packet, the sequence numbers show what is missing.
+        let unproven = (last_packet(connection).max(start), end);
+        let is_whole = !connection.has_missed(side, (start, end)) && !self.has_hole(unproven);
+        is_whole.then_some(Watched { start, end })
+    }
+
+    /// The same for both sides.
+    pub fn exchanged(&self, connection: &Connection, period: (Time, Time)) -> Option<Watched> {
+        self.sent_by(Side::Request, connection, period).and(self.sent_by(Side::Response, connection, period))
+    }
+
+    /// For an acknowledgment that didn't come, rather than one that the capture has missed.
+    pub fn stall(&self, connection: &Connection, stall: &Stall) -> Option<Watched> {
+        let end = stall.start.time.after(stall.duration);
+        // An acknowledgment has no sequence number of its own, so only a retransmission shows that there was none.
+        let last_proof = stall.last_repeat.unwrap_or(stall.start).time;
+        if !stall.is_proven() || self.has_hole((last_proof, end)) {
+            return None;
+        }
+        self.exchanged(connection, (stall.start.time, end))
+    }
+
+    /// For what a server never answered: the capture has all that it has sent on a connection.
+    pub fn answers(&self, connection: &Connection) -> Option<Watched> {
+        let began_earlier = connection.transport.as_ref().is_some_and(|it| it.start == Start::Missed);
+        // A ClientHello is the first data of its connection.
+        if began_earlier && connection.tls().is_none() {
+            return None;
+        }
+        self.sent_by(Side::Response, connection, (connection.opened(), last_packet(connection)))
     }
 
     /// From a message to the end of [that period](Coverage::messages), unless its connection has missed something since.
+    /// It ends at a hole in which the connection may have ended.
     pub fn since(&self, from: Moment, connections: &Connections, aspect: Aspect) -> Option<Watched> {
         let connection = connections.get(from.connection)?;
-        self.is_whole(connection, from, aspect).then(|| Watched { start: from.time, ..self.messages(connection) })
+        let watched = self.all_since(&[connection], from, aspect)?;
+        let last = last_packet(connection);
+        Some(watched.until(self.next_hole(last).map(|hole| hole.max(last))))
+    }
+
+    /// From a message for as long as any of a client's connections was captured, unless one has missed something since.
+    pub fn all_since(&self, connections: &[&Connection], from: Moment, aspect: Aspect) -> Option<Watched> {
+        if !connections.iter().all(|connection| self.is_whole(connection, from, aspect)) {
+            return None;
+        }
+        let end = connections.iter().map(|connection| self.messages(connection).end).max()?;
+        Some(Watched { start: from.time, end })
     }
 
     /// For what never happened on a connection: all of its messages in the time of the capture are known.
     pub fn throughout(&self, connection: &Connection) -> Option<Watched> {
-        let is_whole = !self.has_range && self.is_whole(connection, Moment::default(), Aspect::Messages);
-        is_whole.then(|| self.packets(connection))
+        if self.has_range || !self.is_whole(connection, Moment::default(), Aspect::Messages) {
+            return None;
+        }
+        let Recorded { start, end } = self.packets(connection);
+        Some(Watched { start, end })
     }
 
     /// The same, if the capture also has its start.
@@ -132,4 +231,23 @@ impl Coverage {
             && connection.number.is_none_or(|number| self.resumed(number, aspect) <= from.message)
             && !connection.is_undecrypted()
     }
+}
+
+fn last_packet(connection: &Connection) -> Time {
+    connection.transport.as_ref().map_or(connection.last, |transport| transport.last.max(connection.last))
+}
+
+/// Whether the capture has lost sight of an open connection: its last data was neither acknowledged nor sent again.
+/// TCP always does one of the two.
+fn has_vanished(transport: &Transport) -> bool {
+    let sides = [&transport.client.sent, &transport.server.sent];
+    // A capture filter may only let packets with data pass.
+    let has_acknowledgments = sides.iter().any(|sent| sent.packets > sent.segments + u64::from(sent.syns));
+    let is_left_hanging = |stall: Stall| stall.size > 0 && stall.repeats == 0 && !stall.is_unseen;
+    transport.is_final
+        && transport.closed.is_none()
+        && !transport.is_generated
+        && has_acknowledgments
+        && sides.iter().all(|sent| sent.packets > 0)
+        && sides.iter().any(|sent| sent.last_stall.is_some_and(is_left_hanging))
 }

@@ -94,6 +94,7 @@ impl<'s, 'm> Silent<'s, 'm> {
             case.tally.extend_to(pause.times.1);
         }
         case.severity(case.severity.max(self.severity)).variant("silent").extent(longest.duration());
+        case.watched(longest.watched);
         case.with("silence", Duration(longest.duration())).with("is_lasting", !longest.has_ended);
         case.with("waiting", longest.waiting.len() as u64).with("is_repeated", pauses.len() > 1);
         case.with("occasions", (pauses.len() > 1).then_some(pauses.len() as u64));
