@@ -21,7 +21,7 @@ pub struct Node<'m> {
     pub id: Option<i64>,
     pub is_broker: bool,
     pub is_controller: bool,
-    /// As advertised, registered and seen.
+    /// As advertised, seen, and registered for it alone.
     pub addresses: Vec<String>,
     pub listeners: &'m [Listener],
     pub host: Option<IpAddr>,
@@ -87,7 +87,7 @@ pub fn nodes<'m>(models: &'m Models, cluster: &'m Cluster, catalog: &Catalog) ->
 /// Whether the leader of a partition has gone away since any message has named it.
 pub fn is_outdated(cluster: &Cluster, leadership: &Leadership) -> bool {
     // The metadata log would have had any change.
-    let seen = Some(leadership.in_sync_times.1.max(leadership.since.time)).max(cluster.followed);
+    let seen = Some(leadership.confirmed()).max(cluster.followed);
     let leader = leadership.leader().and_then(|id| cluster.node(id));
     leader.is_some_and(|node| node.downtimes.iter().any(|it| it.began > seen))
 }
@@ -124,7 +124,7 @@ impl<'m> Node<'m> {
             ..Self::default()
         };
         let advertised = known.advertised.iter().map(|it| (shown(names.bytes(it.host)), it.port));
-        for (host, port) in advertised.chain(known.listeners.iter().map(|it| (it.host.clone(), it.port))) {
+        for (host, port) in advertised.chain(known.own_listeners().map(|it| (it.host.clone(), it.port))) {
             let address = address_of(host.as_bytes()).zip(u16::try_from(port).ok()).map(SocketAddr::from);
             node.add_address(address.map_or_else(|| format!("{host}:{port}"), |it| it.to_string()));
         }

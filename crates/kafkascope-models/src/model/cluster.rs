@@ -131,7 +131,12 @@ impl Clusters {
     pub fn owner(&self, address: SocketAddr) -> Option<i64> {
         let (roster, server) = (&self.at(address)?.roster, self.servers.get(&address));
         let stated = roster.advertiser(address).or_else(|| roster.listener(address));
-        stated.or_else(|| server?.acting_node()).or_else(|| roster.on_host(address.ip()))
+        if stated.is_some() {
+            return stated;
+        }
+        let is_possible = |node: &i64| !server.is_some_and(|server| server.is_followed_by(*node));
+        let acting = server.and_then(Server::acting_node).filter(is_possible);
+        acting.or_else(|| roster.on_host(address.ip()).filter(is_possible))
     }
 
     pub fn node(&self, address: SocketAddr) -> Option<&ClusterNode> {
@@ -196,11 +201,16 @@ impl Clusters {
         if let Some(node) = server.advertiser.1 {
             return self.leaders.serve(response, node, timeline);
         }
+        if response.is_replication
+            && let Some((_, follower)) = request.rows_with(Field::Sender).find(|(_, id)| id.int() >= 0)
+        {
+            server.add_follower(follower.int());
+        }
         let node = match response.partitions().next() {
             // A consumer with a rack may be fetching from a follower.
             _ if response.has(Field::Error) || request.has(Field::Rack) => None,
             Some(_) if response.is_of_metadata_log => cluster.quorum.leader.map(|(id, _)| id),
-            partition => partition.and_then(|(_, place)| self.leaders.leader(place)),
+            partition => partition.and_then(|(_, place)| server.implied_by(self.leaders.get(place)?, response.time)),
         };
         if let Some(node) = node {
             server.act_as(node);

@@ -111,6 +111,11 @@ impl Leadership {
         self.leader.filter(|_| !self.is_disowned)
     }
 
+    /// When a message last named its leader, within a few seconds.
+    pub fn confirmed(&self) -> Time {
+        self.in_sync_times.1.max(self.since.time)
+    }
+
     /// Also if that may be outdated.
     pub fn last_leader(&self) -> Option<i64> {
         self.leader

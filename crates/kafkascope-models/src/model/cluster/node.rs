@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use kafkascope_base::time::Time;
 
+use super::address_of;
 use super::duty::Duty;
 use crate::model::tally::Tally;
 use crate::observation::{Listener, NodeState, Place, Symbol};
@@ -76,6 +77,17 @@ impl ClusterNode {
         self.downtimes.iter().filter(|it| it.is_announced).any(|it| {
             it.began.is_some_and(|began| began.since(to) <= Time::SECOND) && it.back.is_none_or(|back| back >= from)
         })
+    }
+
+    /// The listeners that are known to lead to this node alone. If it has registered several IP addresses, those other than
+    /// its host's may be of a load balancer that all nodes share.
+    pub fn own_listeners(&self) -> impl Iterator<Item = &Listener> {
+        let ip = |listener: &Listener| address_of(listener.host.as_bytes());
+        let mut ips = self.listeners.iter().filter_map(ip);
+        let has_several = ips.next().is_some_and(|first| ips.any(|other| other != first));
+        self.listeners
+            .iter()
+            .filter(move |listener| !has_several || ip(listener).is_none_or(|own| Some(own) == self.host))
     }
 
     /// Whether it left the cluster or came back in a period.

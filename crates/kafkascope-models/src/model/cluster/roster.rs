@@ -42,7 +42,7 @@ impl Roster {
         let is_at = |it: &Listener| {
             it.port == i64::from(address.port()) && address_of(it.host.as_bytes()) == Some(address.ip())
         };
-        self.only(|node| node.listeners.iter().any(is_at))
+        self.only(|node| node.own_listeners().any(is_at))
     }
 
     /// The only node that sends requests from a host, or is advertised on it.

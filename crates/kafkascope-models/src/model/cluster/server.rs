@@ -6,6 +6,7 @@ use kafkascope_protocol::protocol::ApiKey;
 
 use super::delays::Delays;
 use super::duty::Periods;
+use super::leaders::Leadership;
 use crate::model::tally::Tally;
 use crate::observation::{Field, Observation};
 
@@ -35,10 +36,15 @@ pub struct Server {
     pub(super) advertiser: (u64, Option<i64>),
     /// The nodes for which it has answered as a leader or as the active controller, and how often.
     roles: Vec<(i64, u64)>,
+    /// The first nodes that have fetched from it. It is none of them, because no node follows itself.
+    followers: Vec<i64>,
 }
 
 /// An address that answers for more nodes is none of them.
 const MAX_ROLES: usize = 8;
+const MAX_FOLLOWERS: usize = 64;
+/// Leaders move without a trace in the capture. A client that was told a leader gets to it within this time.
+const FRESH: i64 = 15 * Time::SECOND;
 
 impl Server {
     pub fn max_version(&self, api: ApiKey) -> Option<i64> {
@@ -52,6 +58,24 @@ impl Server {
         usual.filter(|_| self.roles.len() < MAX_ROLES).map(|(node, _)| *node)
     }
 
+    /// The node that it must be if it serves a partition at this time. `None` if the partition may have moved since its
+    /// leader was named: that was long ago, or before this server last gave up a partition.
+    pub(super) fn implied_by(&self, leadership: &Leadership, time: Time) -> Option<i64> {
+        let named = leadership.confirmed();
+        let may_have_moved = time.since(named) > FRESH || self.declining.last() >= Some(named);
+        if may_have_moved { None } else { leadership.leader() }
+    }
+
+    pub(super) fn is_followed_by(&self, node: i64) -> bool {
+        self.followers.contains(&node)
+    }
+
+    pub(super) fn add_follower(&mut self, node: i64) {
+        if self.followers.len() < MAX_FOLLOWERS && !self.is_followed_by(node) {
+            self.followers.push(node);
+        }
+    }
+
     pub(super) fn act_as(&mut self, node: i64) {
         if let Some((_, count)) = self.roles.iter_mut().find(|(known, _)| *known == node) {
             *count += 1;
@@ -63,7 +87,7 @@ impl Server {
     /// Node ids only mean something within a cluster.
     pub(super) fn join(&mut self, cluster: ClusterKey) {
         if std::mem::replace(&mut self.cluster, cluster) != cluster {
-            (self.advertiser, self.roles) = Default::default();
+            (self.advertiser, self.roles, self.followers) = Default::default();
         }
     }
 
