@@ -39,12 +39,6 @@ pub fn setting(key: &str, library: Library) -> Option<&'static str> {
     row.split('\t').nth(library as usize).map(without_purpose).filter(|name| *name != "-")
 }
 
-/// The default of a setting in the current version of a library, as Java would write it.
-pub fn default(name: &str, library: Library) -> Option<&'static str> {
-    let row = include_str!("defaults.tsv").lines().find(|row| row.split('\t').next() == Some(name))?;
-    row.split('\t').nth(library as usize + 1).filter(|value| *value != "-")
-}
-
 fn without_purpose(key: &str) -> &str {
     key.split_once(':').map_or(key, |(name, _)| name)
 }

@@ -11,6 +11,7 @@ mod case;
 mod causes;
 mod check;
 mod context;
+mod defaults;
 mod fallbacks;
 mod finding;
 mod folding;
@@ -25,8 +26,9 @@ mod template;
 mod tests;
 mod thresholds;
 
-pub use self::advice::{Advice, default, setting};
+pub use self::advice::{Advice, setting};
 pub use self::check::{Checked, check, check_scene};
+pub use self::defaults::is_default;
 pub use self::finding::{About, Finding, Identity};
 pub use self::info::{Area, Basis, Inference, Info, Severity};
 pub use self::onset::Precursor;

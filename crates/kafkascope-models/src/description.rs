@@ -104,7 +104,7 @@ impl<'m> Description<'m> {
         let moved = time::moved_clients(survey);
         for client in clients.values_mut() {
             time::divide(client, &partitions, moved.contains(&client.instance));
-            client.settings = settings::of(client, resets.get(&client.instance).copied().flatten());
+            client.settings = settings::of(client, resets.get(&client.instance).copied().flatten(), &models.names);
         }
         peers::compare(&mut clients, &models.names);
         let bytes = clients.values().filter(|client| !client.is_broker).map(|client| client.activity.bytes()).sum();

@@ -8,7 +8,7 @@ use kafkascope_base::time::Time;
 
 use super::Profile;
 use crate::model::{Library, Models, SettingValue, Stated};
-use crate::observation::Instance;
+use crate::observation::{Instance, Symbols};
 
 #[derive(Debug)]
 pub struct Setting {
@@ -44,9 +44,9 @@ impl Profile<'_> {
     }
 }
 
-pub(super) fn of(client: &Profile<'_>, offset_reset: Option<&'static str>) -> Vec<Setting> {
+pub(super) fn of(client: &Profile<'_>, offset_reset: Option<&'static str>, names: &Symbols) -> Vec<Setting> {
     let mut stated: Vec<&Stated> =
-        client.activity.settings.stated.iter().filter(|it| is_faithful(client, it)).collect();
+        client.activity.settings.stated.iter().filter(|it| is_faithful(client, it, names)).collect();
     stated.cold_sort_by_key(|stated| (stated.name, Reverse(stated.requests)));
     let stated = stated.chunk_by(|one, other| one.name == other.name).filter_map(|values| {
         let (first, others) = values.split_first()?;
@@ -78,9 +78,17 @@ pub(super) fn of(client: &Profile<'_>, offset_reset: Option<&'static str>) -> Ve
 }
 
 /// Whether a value in a request is that of the setting.
-fn is_faithful(client: &Profile<'_>, stated: &Stated) -> bool {
-    let values = |name| client.activity.settings.values(name);
+fn is_faithful(client: &Profile<'_>, stated: &Stated, names: &Symbols) -> bool {
+    let settings = &client.activity.settings;
+    let values = |name| settings.values(name);
     match stated.name {
+        // Flink takes a new id for each checkpoint, so the first few would pass for all.
+        "transactional.id" | "group.id" | "group.instance.id" if !settings.has_all_values(stated.name) => false,
+        "group.protocol" | "max.poll.interval.ms" | "partition.assignment.strategy"
+            if settings.is_other_member(names) =>
+        {
+            false
+        }
         // Several libraries send a batch uncompressed if it wouldn't get smaller.
         "compression.type" => stated.value != SettingValue::Word("none") || values(stated.name).count() == 1,
         // Producers and kafka-python always allow it. Others only do for some of their requests.

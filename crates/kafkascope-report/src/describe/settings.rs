@@ -1,6 +1,6 @@
 //! The settings of a client, as its library names them.
 
-use kafkascope_findings::{default, setting};
+use kafkascope_findings::setting;
 use kafkascope_models::description::{Profile, Setting};
 use kafkascope_models::model::{Library, SettingValue};
 use kafkascope_models::observation::{Symbol, Symbols};
@@ -16,6 +16,7 @@ pub(crate) fn name_in(library: Option<Library>, name: &str) -> &str {
     let key = match name {
         "max.poll.interval.ms" => "max.poll.interval.ms:rebalance",
         "auto.offset.reset" => "auto.offset.reset:start",
+        "enable.idempotence" => "enable.idempotence:observed",
         _ => name,
     };
     library.and_then(|library| setting(key, library)).unwrap_or(name)
@@ -25,6 +26,7 @@ pub(crate) fn name_in(library: Option<Library>, name: &str) -> &str {
 pub(crate) fn value_as(name: &str, value: String) -> String {
     match name {
         "readUncommitted" | "fromBeginning" => matches!(&*value, "read_uncommitted" | "earliest").to_string(),
+        "DisableIdempotentWrite" => (value == "false").to_string(),
         _ => value,
     }
 }
@@ -46,19 +48,8 @@ pub(crate) fn json(value: &SettingValue, names: &Symbols) -> Value {
     }
 }
 
-/// `None` if the library isn't known, and libraries differ.
 pub(super) fn is_default(facts: &Facts<'_>, client: &Profile<'_>, setting: &Setting) -> Option<bool> {
-    let is_default_in = |library| {
-        default(setting.name, library).is_some_and(|default| match (&setting.value, default.parse::<i64>()) {
-            (SettingValue::Number(own), Ok(default)) if setting.is_estimate() => {
-                own.abs_diff(default) <= (default.unsigned_abs() / 5).max(5)
-            }
-            (value, _) => setting.others.is_empty() && value.text(facts.names) == default,
-        })
-    };
-    let mut verdicts =
-        Library::ALL.into_iter().filter(|it| client.library.is_none_or(|own| own == *it)).map(is_default_in);
-    verdicts.next().filter(|first| verdicts.all(|verdict| verdict == *first))
+    kafkascope_findings::is_default(client, setting, facts.names)
 }
 
 /// Those that no library that it may use has by default, without names of its own choice.

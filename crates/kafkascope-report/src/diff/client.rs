@@ -160,7 +160,8 @@ impl Client {
         for (name, witness, api, version) in OPTIONAL {
             let would_show = profile.setting(witness).is_some()
                 && profile.activity.calls(api).is_some_and(|it| it.version >= version);
-            self.facts.state(Kind::Setting, name, unset().filter(|_| would_show && profile.setting(name).is_none()));
+            let is_unset = profile.setting(name).is_none() && profile.activity.settings.has_all_values(name);
+            self.facts.state(Kind::Setting, name, unset().filter(|_| would_show && is_unset));
         }
     }
 

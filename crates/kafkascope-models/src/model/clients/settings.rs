@@ -53,6 +53,10 @@ pub struct Stated {
 pub struct Settings {
     /// A setting has several values if it changes, or if clients on one host share an id.
     pub stated: Vec<Stated>,
+    /// The settings that have had more values than `stated` keeps.
+    varying: Vec<&'static str>,
+    /// As in its last JoinGroup.
+    protocol_type: Option<Symbol>,
     /// Times between the requests on one connection.
     pub heartbeats: Sample,
     pub commits: Sample,
@@ -98,6 +102,16 @@ impl Settings {
         self.stated.iter().filter(move |stated| stated.name == name).map(|stated| &stated.value)
     }
 
+    pub fn has_all_values(&self, name: &str) -> bool {
+        !self.varying.contains(&name)
+    }
+
+    /// Whether it joins a group as something else than a consumer, as the workers of Kafka Connect and schema registries
+    /// do. These have their own names and defaults for what a JoinGroup states.
+    pub fn is_other_member(&self, names: &Symbols) -> bool {
+        self.protocol_type.is_some_and(|name| !matches!(names.bytes(name), b"consumer" | b""))
+    }
+
     pub(super) fn request(&mut self, request: &Observation<'_>) {
         let Some(api) = request.key.filter(|_| request.is_decoded) else { return };
         self.time(api, request);
@@ -117,6 +131,9 @@ impl Settings {
         if let Some(protocol) = GroupProtocol::of(request.key).name() {
             self.state(request, "group.protocol", SettingValue::Word(protocol));
         }
+        if api == ApiKey::JOIN_GROUP {
+            self.protocol_type = request.top().name(Field::ProtocolType);
+        }
         if request.has(Field::Assignor) {
             let names = request.rows_with(Field::Assignor).filter_map(|(_, it)| it.name()).take(MAX_ASSIGNORS);
             self.state(request, "partition.assignment.strategy", SettingValue::Names(names.collect()));
@@ -133,6 +150,8 @@ impl Settings {
             known.requests += 1;
         } else if self.values(name).count() < MAX_VALUES {
             self.stated.push(Stated { name, value, message: request.index, requests: 1 });
+        } else if self.has_all_values(name) {
+            self.varying.push(name);
         }
     }
 
