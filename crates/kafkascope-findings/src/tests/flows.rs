@@ -157,7 +157,7 @@ pub(super) fn example(rule: &str, fires: bool) -> Option<Vec<u8>> {
         "uncommitted-records" => member_until(40, if fires { 20 } else { 30 }),
         "under-replicated" => cluster(2, if fires { 2 } else { 3 }),
         "idle-broker" => cluster(if fires { 2 } else { 3 }, 3),
-        "disruption" => dialing(if fires { 3 } else { 0 }),
+        "disruption" => dialing(if fires { 2 } else { 0 }),
         _ => return None,
     };
     Some(scenario.capture)
@@ -373,8 +373,8 @@ fn brokers_are_compared_with_their_siblings() {
 #[test]
 fn an_event_is_a_finding_unless_another_one_is_about_it() {
     assert_eq!(
-        marked(dialing(3)),
-        ["10.0.0.200 couldn't connect to 10.0.0.61:9092, and 2 more like it in 10 s [disruption]"]
+        marked(dialing(2)),
+        ["10.0.0.200 couldn't connect to 10.0.0.61:9092, and 1 more like it in 5 s [disruption]"]
     );
     let names = super::check_file("unreachable-broker.pcap").iter().map(|it| it.info.name).collect::<Vec<_>>();
     assert!(names.contains(&"unreachable-broker") && !names.contains(&"disruption"), "{names:?}");

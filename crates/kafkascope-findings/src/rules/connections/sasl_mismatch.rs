@@ -23,6 +23,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     {
         if let Some((request, _)) = Survey::fatal_request(connection)
             && Progress::of(request.key) > Progress::Greeted
+            && (is_negotiated(cx, connection) || guarded.contains(&connection.broker))
             && cx.survey.lower_version(connection).is_none()
             && !cx.survey.has_removed_version(connection)
         {
@@ -33,4 +34,11 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let case = cases.add(Subject::of(peers.instance).broker(peers.broker), &closes.requests);
         case.with("has_logins", guarded.contains(&peers.broker)).infer("required", false).may_begin_at(closes.opened);
     }
+}
+
+/// Whether the broker has named its versions. Otherwise, the client may as well have sent one that it doesn't know.
+fn is_negotiated(cx: &Context<'_>, connection: &Connection) -> bool {
+    // KafkaJS only asks on its first connection.
+    let has_offered = cx.cluster.servers.get(&connection.broker).is_some_and(|server| !server.versions.is_empty());
+    has_offered || connection.progress == Progress::Greeted
 }

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use kafkascope_models::model::{Duty, address_of};
 use kafkascope_models::survey::{Attempts, RESTART};
+use kafkascope_traffic::stream::Sent;
 
 use crate::prelude::*;
 
@@ -33,7 +34,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         lookups.flat_map(|it| it.run.answer.iter().flatten().map(|address| (it.host, *address))).collect();
     let orderly = cx.survey.outages.iter().filter(|it| it.departure.is_controlled);
     let orderly: HashSet<_> = orderly.map(|it| (it.broker, it.back)).collect();
-    for attempts in &cx.survey.attempts {
+    let unheard = hosts_without_incoming_packets(cx);
+    for attempts in cx.survey.attempts.iter().filter(|attempts| !unheard.contains(&attempts.path.0)) {
         let Attempts { path: (host, broker), lost, back, syns, is_blocked, is_refused, .. } = *attempts;
         let by_address = listed.get(&(Some(broker.ip()), broker.port().into()));
         let found = used.get(&(host, broker.port())).map_or(0, HashSet::len);
@@ -42,22 +44,27 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             .filter(|(.., names)| found < *names || resolved.contains(&(host, broker.ip())));
         let listing = by_address.or(by_port);
         let (are_many, progress) = (syns >= cx.threshold("count"), cx.survey.progress(host, None));
+        let is_long = attempts.connections.duration() >= cx.seconds();
+        let is_in_restart = cx.survey.restart_explains(&attempts.connections);
         let is_expected = || match cx.cluster.node(broker).zip(attempts.connections.times) {
             _ if lost.is_some() => orderly.contains(&(broker, back)),
-            _ if back.is_some() => true,
+            // Nothing else reports a broker that was already away when the capture began.
+            _ if back.is_some() => false,
             Some((node, (first, last))) => node.was_away((first.after(-RESTART), last.after(Duty::SHUTDOWN))),
-            None => progress == Progress::Working,
+            // An address that nothing lists needn't be that of the broker that restarts.
+            None => progress == Progress::Working && (listing.is_some() || !is_long),
         };
         let (variant, applies) = match (lost.or(back), listing) {
             _ if is_blocked => ("blocked", are_many),
-            _ if cx.survey.restart_explains(&attempts.connections) && is_expected() => {
+            _ if is_in_restart && is_expected() => {
                 continue;
             }
-            (Some(_), _) => ("stopped", are_many && attempts.connections.duration() >= cx.seconds()),
+            (Some(_), _) => ("stopped", are_many && is_long),
             // Clients try all addresses of a name.
             _ if by_address.is_none() && reached.contains(&(!host.is_ipv6(), broker.port())) => continue,
             (None, Some(_)) => ("", are_many || progress < Progress::Working),
-            (None, None) => ("bootstrap", progress == Progress::None),
+            (None, None) if progress == Progress::None => ("bootstrap", true),
+            (None, None) => ("unlisted", are_many),
         };
         if applies && reported.insert(attempts.path) {
             let case = cases.add(Subject::of(Instance { id: None, host }), &attempts.connections);
@@ -82,8 +89,25 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             case.with("is_back", back.is_some()).with("is_lost", lost.is_some());
             // `broker-outage` says whether that was a problem.
             case.severity_if(variant == "stopped", Severity::Note);
+            if variant == "unlisted" {
+                // The host works with other addresses, but another client on it may need this one.
+                case.severity(Severity::Note).is_prominent = is_long && !is_in_restart;
+            }
         }
     }
+}
+
+/// The hosts of which the capture only has one direction: it has no packet for them, although their data is evidently
+/// acknowledged, since they never repeat it.
+fn hosts_without_incoming_packets(cx: &Context<'_>) -> HashSet<IpAddr> {
+    let transports = || cx.survey.all_legs().filter_map(|known| known.transport.as_deref());
+    let is_delivered = |sent: &Sent| sent.segments > 0 && sent.retransmissions == 0;
+    let senders = transports().filter(|transport| is_delivered(&transport.client.sent));
+    let mut hosts: HashSet<IpAddr> = senders.map(|transport| transport.client.address.ip()).collect();
+    for transport in transports().filter(|transport| transport.server.sent.packets > 0) {
+        hosts.remove(&transport.client.address.ip());
+    }
+    hosts
 }
 
 #[cfg(test)]
