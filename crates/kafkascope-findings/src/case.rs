@@ -37,11 +37,13 @@ pub(crate) struct Case {
     latest: Option<Time>,
     /// The proof that the capture would have shown what its summary says didn't happen.
     watched: Option<Watched>,
-    /// A cause on the page that doesn't fit this case.
-    pub ruled_out: Option<&'static str>,
+    /// Whether a cause on the page, by its name, can have this case as its effect.
+    pub can_follow: fn(&str) -> bool,
     /// Who broke the protocol.
     pub side: Option<Side>,
     pub misfit: Option<Misfit>,
+    /// The other side went on after this violation.
+    pub is_tolerated: bool,
     /// Its cause is a violation of the protocol. Inferences and advice assume that both sides are correct.
     pub follows_violation: bool,
     pub inference: Option<&'static Inference>,
@@ -90,9 +92,10 @@ impl Cases {
             earliest: None,
             latest: None,
             watched: None,
-            ruled_out: None,
+            can_follow: |_| true,
             side: None,
             misfit: None,
+            is_tolerated: false,
             follows_violation: false,
             inference: None,
             count: tally.count,

@@ -4,9 +4,11 @@ use std::net::{IpAddr, SocketAddr};
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
-use kafkascope_models::model::Peers;
+use kafkascope_models::description::Limit;
+use kafkascope_models::model::{Peers, State};
 use kafkascope_models::observation::{Client, Symbol};
 use kafkascope_protocol::dissect::ClusterKey;
+use kafkascope_protocol::protocol::ApiKey;
 
 use crate::case::Case;
 use crate::info::{Area, Link, PossibleCause, Severity};
@@ -17,6 +19,18 @@ const ATTEMPT: i64 = Time::SECOND;
 const TIMEOUT: i64 = 45 * Time::SECOND;
 /// Further cases of a rule with the same subject aren't considered as causes, so that the work stays linear.
 const MAX_CAUSES: usize = 256;
+/// Requests that a broker refuses at once. They make a client pause or start over, but no exchange slow.
+const REFUSALS: [&str; 9] = [
+    "authorization-failed",
+    "commit-rejected",
+    "fenced-member",
+    "fenced-producer",
+    "message-too-large",
+    "offset-out-of-range",
+    "out-of-order-sequence",
+    "rejected-request",
+    "unknown-topic",
+];
 
 /// The cause of a case.
 #[derive(Debug, Clone, Copy)]
@@ -55,7 +69,7 @@ pub(crate) fn link(cases: &[Case], cluster: &dyn Fn(&Case) -> Option<ClusterKey>
         let is_reported = |position: &usize| !earlier.get(*position).copied().flatten().is_some_and(|it| it.replaces);
         for ((case, own), cause) in cases.iter().zip(&clusters).zip(&mut found).filter(|(_, cause)| cause.is_none()) {
             let mut possible =
-                case.info.causes.iter().filter(|it| case.ruled_out != Some(it.name) && it.replaces == replaces);
+                case.info.causes.iter().filter(|it| (case.can_follow)(it.name) && it.replaces == replaces);
             *cause = possible.find_map(|PossibleCause { name, link, .. }| {
                 let candidates = keys(case, *link).into_iter().filter_map(|key| index.get(&(name, key))).flatten();
                 let candidates = candidates.copied().take(MAX_CAUSES).filter(is_reported);
@@ -88,7 +102,8 @@ fn keys(case: &Case, link: Link) -> Vec<Key> {
 
 /// The first candidate that concerns a case, if they account for at least half of its messages together.
 fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize, &'c Case)>) -> Option<usize> {
-    let mut candidates = candidates.filter(|(_, cause)| precedes(cause, case)).filter(|(_, cause)| match link {
+    let candidates = candidates.filter(|(_, cause)| precedes(cause, case) && can_harm(cause, case));
+    let mut candidates = candidates.filter(|(_, cause)| match link {
         Link::Member => cause.severity == Severity::Error,
         _ => may_be(cause.subject.topic, case.subject.topic) && may_be(cause.subject.group, case.subject.group),
     });
@@ -108,6 +123,28 @@ fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize,
         }
     }
     None
+}
+
+/// A violation that the other side has tolerated broke no connection and failed no request. It can only have passed on
+/// wrong values, which show in the same topic or API. Those of ApiVersions were good enough for the next request.
+fn can_harm(cause: &Case, effect: &Case) -> bool {
+    if !cause.is_tolerated {
+        return true;
+    }
+    let is_affected = |topic: &Symbol| effect.topics.contains(topic) || effect.subject.topic == Some(*topic);
+    let api = cause.tally.citations.first().and_then(|citation| citation.key);
+    let is_cited = |api| effect.tally.citations.iter().any(|citation| citation.key == Some(api));
+    cause.topics.iter().any(is_affected) || api.is_some_and(|api| api != ApiKey::API_VERSIONS && is_cited(api))
+}
+
+/// The causes that a producer's or consumer's limit can follow from, of those on its page.
+pub(crate) fn of_limit(limit: Limit) -> fn(&str) -> bool {
+    match limit {
+        // These are timers of the client.
+        Limit::Linger | Limit::Cadence => |cause| cause == "single-records",
+        Limit::Other(State::Backoff | State::Lookup | State::Rebalance | State::Paused) => |_| true,
+        _ => |cause| !REFUSALS.contains(&cause),
+    }
 }
 
 fn reaches(link: Link, cause: &Peers, consequence: &Peers, is_of_host: bool) -> bool {

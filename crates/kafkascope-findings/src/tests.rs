@@ -18,6 +18,7 @@ mod mistakes;
 mod offsets;
 mod pages;
 mod produce;
+mod proofs;
 mod restarts;
 mod risks;
 mod rounds;

@@ -10,8 +10,11 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for failure in cx.failures.iter().filter(|it| is_general(it.code) && !it.is_of_startup) {
         let burst = failure.errors.bursts.longest();
         if burst.responses.count >= cx.threshold("count") && (is_final(failure) || burst.failing >= cx.seconds()) {
+            let case = add(cx, cases, failure, &burst.responses);
             // An outage only explains errors that can end with it.
-            add(cx, cases, failure, &burst.responses).ruled_out = (!failure.is_retried).then_some("broker-outage");
+            if !failure.is_retried {
+                case.can_follow = |cause| cause != "broker-outage";
+            }
         }
     }
 }

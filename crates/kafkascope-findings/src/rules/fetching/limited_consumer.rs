@@ -3,12 +3,14 @@
 use kafkascope_models::description::Limit;
 use kafkascope_models::model::State;
 
+use crate::causes;
 use crate::prelude::*;
 use crate::rules::network::stall::remedy;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (client, consumer) in cx.description.consumers() {
         let Some((limit, case)) = cx.limited(client, consumer, cases) else { continue };
+        case.can_follow = causes::of_limit(limit);
         case.filter("api in {Fetch, OffsetCommit}").variant(match limit {
             Limit::Commits => "commits",
             Limit::FetchSize("fetch.max.bytes") => "response",

@@ -59,7 +59,12 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 if let Some(watched) = watched {
                     case.watched(watched);
                 }
-                case.ruled_out = (variant != "unanswered").then_some("slow-broker");
+                case.can_follow = match variant {
+                    "unanswered" => |_| true,
+                    // An alert is a decision of one side, which neither the network nor an outage makes for it.
+                    _ if readable.is_some() => |cause| cause == "not-kafka",
+                    _ => |cause| cause != "slow-broker",
+                };
                 case.with("detail", detail).with("sign", sign);
                 case.severity_if(alert.is_none(), if tally.count > 1 { Severity::Warning } else { Severity::Note });
                 // Health checks look like that, and a host that works with the broker has accepted its certificate.

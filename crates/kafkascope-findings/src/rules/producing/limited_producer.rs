@@ -3,12 +3,14 @@
 use kafkascope_models::description::Limit;
 use kafkascope_models::model::State;
 
+use crate::causes;
 use crate::prelude::*;
 use crate::rules::network::stall::remedy;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (client, producer) in cx.description.producers() {
         let Some((limit, case)) = cx.limited(client, producer, cases) else { continue };
+        case.can_follow = causes::of_limit(limit);
         case.filter("api in {Produce, EndTxn}").variant(match limit {
             Limit::Responses => "responses",
             Limit::Linger => "linger",

@@ -20,6 +20,7 @@ pub(super) fn add<'c>(
     let (api, is_accepted) = (api.map(|api| cx.api(api)), violation.is_accepted());
     let case = cases.add(sender.subject(), &violation.messages).variant(rule.variant);
     (case.side, case.kind) = (Some(sender.side()), Some(rule.variant).filter(|variant| !variant.is_empty()));
+    case.is_tolerated = is_accepted;
     case.topics.clone_from(&violation.topics);
     let api_condition = api.as_ref().map(|api| format!("api={api} ")).unwrap_or_default();
     case.filter(format!("{api_condition}type={}", sender.side().as_str()));
