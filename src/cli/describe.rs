@@ -17,6 +17,9 @@ pub(crate) struct DescribeArgs {
     pub(super) files: Files,
     #[command(flatten)]
     scope: ScopeArgs,
+    /// Also show idle topics, working clients, healthy followers and routine events
+    #[arg(long)]
+    all: bool,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(super) format: DescribeFormat,
@@ -48,8 +51,8 @@ impl ScopeArgs {
 
 const EXAMPLES: &str = "Examples:
   kafkascope describe shop.pcap                      where do records stop?
-  kafkascope describe shop.pcap --client 'billing*'  settings, time, records and events of clients
-  kafkascope describe shop.pcap --topic orders       rates, lag, codec and sizes of each partition";
+  kafkascope describe shop.pcap --client 'billing*'  records, latencies, settings and events of clients
+  kafkascope describe shop.pcap --topic orders       offsets, lag, codec and sizes of each partition";
 
 /// The captures as words of a command, unless they would need quoting or are too many.
 fn typed_files(common: &Common) -> Option<String> {
@@ -63,6 +66,7 @@ pub(super) fn run(arguments: &DescribeArgs, common: &Common) -> anyhow::Result<E
     let describe = DescribeOptions {
         scope: arguments.scope.scope(),
         format: arguments.format,
+        all: arguments.all,
         thresholds: check::thresholds(common)?,
         subject: filter::subject(common),
         files: typed_files(common),

@@ -31,6 +31,8 @@ pub struct Checked {
     /// What was seen to work, and what the capture can't show: in general, and of single flows.
     pub achievements: Vec<String>,
     pub blind_spots: [Vec<String>; 2],
+    /// The clients that make no progress, as clauses.
+    pub standstills: Vec<String>,
     /// Number of selected connections and attempts to connect whose TCP and TLS could be examined.
     pub connections: u64,
     /// What there was too much of for exact counts.
@@ -94,6 +96,7 @@ fn judge(scene: Scene<'_>, thresholds: &Thresholds, names: &[&str]) -> Checked {
         unexamined: rules::unexamined(cx),
         achievements: scene.achievements(),
         blind_spots: [false, true].map(|of_flows| scene.blind_spots(of_flows)),
+        standstills: scene.standstills(|_| true),
         limit: cx.description.limit(),
         connections: connections.iter().filter(|known| !is_generated(known)).count() as u64,
     }

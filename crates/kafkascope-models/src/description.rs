@@ -4,6 +4,7 @@
 mod accounts;
 mod changes;
 mod cluster;
+mod count;
 mod endings;
 mod failures;
 mod flows;
@@ -25,6 +26,7 @@ use kafkascope_protocol::protocol::ApiKey;
 pub use self::accounts::{Account, Written};
 pub use self::changes::{Folded, fold};
 pub use self::cluster::{Follower, followers, replicated};
+pub use self::count::{Behind, Count, Offsets, Records, Unit};
 pub use self::endings::Ending;
 pub use self::failures::{Failure, failures};
 pub use self::flows::*;
@@ -51,6 +53,8 @@ pub struct Description<'m> {
     pub partitions: Ordered<Place, Account<'m>>,
     /// Of all clients that aren't brokers.
     pub bytes: u64,
+    /// The account of any partition that no client uses.
+    unused: Account<'m>,
 }
 
 /// A client on one host.
@@ -108,7 +112,7 @@ impl<'m> Description<'m> {
         }
         peers::compare(&mut clients, &models.names);
         let bytes = clients.values().filter(|client| !client.is_broker).map(|client| client.activity.bytes()).sum();
-        Self { models, clients, partitions, bytes }
+        Self { models, clients, partitions, bytes, unused: Account::default() }
     }
 
     pub fn producers(&self) -> impl Iterator<Item = (&Profile<'m>, &Role<'m>)> {
@@ -174,6 +178,17 @@ impl<'m> Profile<'m> {
 
     pub fn duration(&self) -> i64 {
         self.period.1.since(self.period.0)
+    }
+
+    /// The records that the capture shows it to have fetched. [`Flows::fetched_by`] knows whether these are all.
+    fn records_fetched(&self) -> u64 {
+        self.consumer.as_ref().map_or(0, |consumer| self.fetched.unwrap_or(consumer.pace.data.records))
+    }
+
+    /// The protocol type of its group, if that isn't a group of consumers.
+    pub fn foreign_protocol(&self, models: &Models) -> Option<Symbol> {
+        let protocol_type = models.groups.groups.get(self.groups.first()?)?.protocol_type?;
+        (models.names.bytes(protocol_type) != b"consumer").then_some(protocol_type)
     }
 
     /// Name and version, escaped.

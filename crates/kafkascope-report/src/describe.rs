@@ -9,13 +9,16 @@ mod events;
 mod focus;
 mod formats;
 mod json;
+mod lag;
 mod ledger;
 mod live;
 mod marks;
 mod members;
 mod overview;
 mod pace;
+mod partitions;
 mod plot;
+mod restarts;
 mod scope;
 pub(crate) mod settings;
 pub mod table;
@@ -33,9 +36,9 @@ use kafkascope_base::units::{self, amount};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::analysis::Analysis;
-use kafkascope_models::description::{Description, Flows, Profile, Scene, StoryEvent};
+use kafkascope_models::description::{Description, Flows, Profile, Progress, Reader, Scene, StoryEvent};
 use kafkascope_models::model::{Subject, without_number};
-use kafkascope_models::observation::{Client, Instance, Needs, Symbol, Symbols};
+use kafkascope_models::observation::{Client, Instance, Needs, Place, Symbol, Symbols};
 use kafkascope_models::survey::Survey;
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_protocol::dissect::ClusterKey;
@@ -100,10 +103,15 @@ impl Section {
     fn add(&mut self, label: &'static str, text: String) {
         self.lines.extend((!text.is_empty()).then_some(Line { label, text }));
     }
+
+    fn add_all(&mut self, label: &'static str, texts: impl IntoIterator<Item = String>) {
+        texts.into_iter().for_each(|text| self.add(label, text));
+    }
 }
 
 /// What the tables and sections are made from.
 pub(crate) struct Facts<'a> {
+    scene: Scene<'a>,
     description: &'a Description<'a>,
     survey: &'a Survey<'a>,
     flows: &'a Flows<'a>,
@@ -115,14 +123,27 @@ pub(crate) struct Facts<'a> {
     marks: Marks,
     /// Nothing is left out to fit a screen.
     is_complete: bool,
+    /// With `--all`: also connects, the steps of restarts, and healthy followers.
+    shows_routine: bool,
+    /// A sentence for each time that a broker went away.
+    restarts: Vec<String>,
+    progress: HashMap<ReaderKey, &'a Progress<'a>>,
+    /// The partitions that each client had last.
+    held: HashMap<Instance, Vec<&'a Progress<'a>>>,
     /// Time of the first packet.
     start: Time,
     events: Vec<&'a StoryEvent>,
     /// By client, host, group or topic alone.
     stories: HashMap<Subject, Vec<&'a StoryEvent>>,
-    /// Numbers of instances, and of the partitions that the cluster names.
+    /// The number of hosts with each client id.
     replicas: HashMap<Client, u64>,
-    sizes: HashMap<Symbol, u64>,
+}
+
+/// A reader of a partition: its group or, without one, its client.
+type ReaderKey = (Place, Option<Symbol>, Option<Instance>);
+
+fn reader_key(place: Place, reader: &Reader<'_>) -> ReaderKey {
+    (place, reader.group, reader.shares.keys().next().copied())
 }
 
 /// Without a scope: clients, and topics and groups with findings. With one: sections of each kind.
@@ -132,11 +153,15 @@ const MAX_CHOSEN: usize = 200;
 /// Rows of a table, and sections of a kind, on a web page.
 const MAX_COMPLETE: usize = 2000;
 
+const INCOMPLETE: &str = "Incomplete, so counts may be off";
+
 /// What to describe, and how.
 #[derive(Debug)]
 pub struct DescribeOptions {
     pub scope: Scope,
     pub format: DescribeFormat,
+    /// Leave nothing out, not even what is routine.
+    pub all: bool,
     /// Those of `check`, whose findings are marked.
     pub thresholds: Thresholds,
     pub subject: html::Subject,
@@ -170,7 +195,7 @@ pub fn page(analysis: &Analysis<'_>, scope: &Scope, thresholds: &Thresholds, sum
 pub fn flows(analysis: &Analysis<'_>, thresholds: &Thresholds, summary: &Summary) -> Table {
     let scope = &Scope::default();
     with_results(analysis, (scope, thresholds), summary, |facts, _| {
-        topics::topics(&Facts { is_complete: true, ..facts })
+        topics::table(&Facts { is_complete: true, ..facts })
     })
 }
 
@@ -178,10 +203,22 @@ impl<'a> Facts<'a> {
     pub(crate) fn new(scene: Scene<'a>, scope: &'a Scope, summary: &Summary) -> Self {
         let (Scene { survey, description, flows, events, catalog }, models) = (scene, scene.survey.models);
         let events: Vec<_> = events.iter().filter(|event| event.is_selected).collect();
-        let (mut replicas, mut sizes) = (HashMap::default(), HashMap::default());
+        let mut replicas = HashMap::default();
         description.clients.keys().for_each(|instance| *replicas.entry(instance.client()).or_default() += 1);
-        models.cluster.leaders.all().for_each(|((topic, _), _)| *sizes.entry(topic).or_default() += 1);
+        let mut progress = HashMap::default();
+        let mut held = HashMap::<_, Vec<_>>::default();
+        for partition in flows.readers().flat_map(|(_, reader)| &reader.partitions) {
+            progress.insert(reader_key(partition.place, partition.reader), partition);
+            if let Some(holder) = partition.holder {
+                held.entry(holder).or_default().push(partition);
+            }
+        }
         let facts = Self {
+            scene,
+            progress,
+            held,
+            shows_routine: false,
+            restarts: Vec::new(),
             description,
             survey,
             flows,
@@ -195,13 +232,27 @@ impl<'a> Facts<'a> {
             stories: events::by_subject(&events),
             events,
             replicas,
-            sizes,
         };
-        Self { focus: (!scope.is_all()).then(|| Focus::new(&facts)).flatten(), ..facts }
+        let focus = if scope.is_all() { None } else { Focus::new(&facts) };
+        Self { focus, restarts: restarts::sentences(&facts), ..facts }
+    }
+
+    fn progress(&self, place: Place, reader: &Reader<'_>) -> Option<&'a Progress<'a>> {
+        self.progress.get(&reader_key(place, reader)).copied()
+    }
+
+    /// Whether sections only have what matters at first sight, because the user has asked for nothing in particular.
+    fn is_brief(&self) -> bool {
+        self.scope.is_all() && !self.is_complete
     }
 
     pub(crate) fn mark(&mut self, findings: &[Finding]) {
         self.marks = Marks::new(findings);
+    }
+
+    /// The clients in the scope that make no progress, as clauses.
+    pub(crate) fn standstills(&self) -> Vec<String> {
+        self.scene.standstills(|instance| self.focus.as_ref().is_none_or(|focus| focus.neighbors.contains(&instance)))
     }
 
     pub(crate) fn has_focus(&self) -> bool {
@@ -271,9 +322,18 @@ impl<'a> Facts<'a> {
             .find_map(|it| self.next_options(it));
         page.overview.findings = findings;
         page.overview.remarks.extend(results.remarks(&rest));
-        page.overview
-            .remarks
-            .extend(next.zip(files).map(|(options, files)| format!("Next: kafkascope describe {options} {files}")));
+        // The verdict is only as good as the capture, so this stands beside it.
+        if let Some(at) = page.closing.iter().position(|line| line.starts_with(INCOMPLETE)) {
+            page.overview.remarks.push(page.closing.remove(at));
+        }
+        if let Some(files) = files {
+            let next = next.map(|options| format!("Next: kafkascope describe {options} {files}"));
+            page.overview.remarks.extend(next);
+        }
+        if !page.sections.is_empty() {
+            page.closing
+                .push("`list --fold` shows the requests that each client repeats, and how long they take".to_owned());
+        }
         page
     }
 
@@ -284,6 +344,14 @@ impl<'a> Facts<'a> {
         }
         let mut clients = self.ranked_clients();
         let applications = clients.iter().filter(|client| !client.is_broker).count();
+        if self.is_brief() {
+            // What brokers and tools have done is in the table of brokers, and among the changes.
+            let is_aside = |client: &Profile<'_>| {
+                client.is_broker
+                    || applications > 1 && client.roles().next().is_none() && self.scene.motion(client).is_routine()
+            };
+            clients.retain(|client| !is_aside(client) || self.marks.clients.contains(&client.instance));
+        }
         let shown = self.limit(if scope.is_broker_only() { applications.clamp(1, MAX_CLIENTS) } else { MAX_CHOSEN });
         let busiest = busiest(clients.iter().copied());
         let mut rest = clients.split_off(clients.len().min(shown));
@@ -307,7 +375,7 @@ impl<'a> Facts<'a> {
             let ids: Ordered<_, ()> = rest.iter().map(|client| (client.instance.client(), ())).collect();
             let ids = listed(ids.keys().map(|id| self.names.quoted_client(*id)), 8);
             page.closing.push(format!(
-                "{}: {ids} (choose with --client, --group or --topic)",
+                "{}: {ids} (choose with --client, or see --all)",
                 amount(rest.len() as u64, "more client")
             ));
         }
@@ -319,8 +387,7 @@ impl<'a> Facts<'a> {
         }
         page.closing.extend(self.names.inference_note());
         let missing = self.missing(summary);
-        page.closing
-            .extend((!missing.is_empty()).then(|| format!("Incomplete, so counts may be off: {}", missing.join(", "))));
+        page.closing.extend((!missing.is_empty()).then(|| format!("{INCOMPLETE}: {}", missing.join(", "))));
         page
     }
 
@@ -333,7 +400,7 @@ impl<'a> Facts<'a> {
     fn ranked_clients(&self) -> Vec<&Profile<'_>> {
         let mut clients: Vec<_> = self.clients().collect();
         clients.cold_sort_by_key(|it| {
-            let is_still = members::motion(self, it) <= members::Motion::Stopped;
+            let is_still = self.scene.motion(it).is_standstill();
             Reverse((self.marks.clients.contains(&it.instance), is_still, it.activity.bytes()))
         });
         let mut seen = foldhash::HashSet::default();
@@ -409,6 +476,7 @@ pub fn write<'p>(
     summary.limits.extend(analysis.limits());
     with_results(&analysis, (&describe.scope, &describe.thresholds), &summary, |facts, results| {
         let files = describe.files.as_deref();
+        let facts = Facts { is_complete: describe.all, shows_routine: describe.all, ..facts };
         let text = match describe.format {
             DescribeFormat::Json => return json::write(&facts, &summary, out),
             DescribeFormat::Text => formats::text(&facts.judged_page(results, files), options),
@@ -429,6 +497,11 @@ pub(crate) fn number(number: u64) -> String {
 
 pub(crate) fn size(bytes: u64) -> String {
     units::text(units::bytes, bytes)
+}
+
+/// ` and 2 more` after the first of three.
+fn and_more(count: usize) -> String {
+    if count > 1 { format!(" and {} more", count - 1) } else { String::new() }
 }
 
 /// `3 refused`, or nothing for 0.

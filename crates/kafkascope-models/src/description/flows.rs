@@ -3,7 +3,9 @@
 #![allow(clippy::cast_precision_loss, reason = "rates are approximate")]
 
 mod aliases;
+mod balance;
 mod idle;
+mod motion;
 mod progress;
 mod stalls;
 mod trend;
@@ -13,13 +15,16 @@ use std::net::SocketAddr;
 use foldhash::fast::RandomState;
 use foldhash::{HashMap, HashSet};
 use indexmap::IndexSet;
+use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 
+pub use self::balance::Balance;
 pub use self::idle::IdleMember;
+pub use self::motion::{Motion, NOTABLE};
 pub use self::progress::Progress;
 pub use self::stalls::{Stage, Stall};
 pub use self::trend::Trend;
-use super::{Account, Description, Ordered, replicated};
+use super::{Account, Count, Description, Offsets, Ordered, Profile, Records, replicated};
 use crate::model::{Fate, Models, Partition, without_number};
 use crate::observation::{Instance, Place, Shape, Symbol};
 use crate::survey::Survey;
@@ -33,6 +38,9 @@ pub struct Flows<'a> {
     /// By name.
     pub topics: Ordered<Symbol, Flow<'a>>,
     pub idle_members: Vec<IdleMember>,
+    pulses: HashMap<Instance, motion::Pulse>,
+    /// The consumers that may have fetched more from their partitions than the capture has.
+    partly_seen: HashSet<Instance>,
 }
 
 /// A topic.
@@ -44,7 +52,7 @@ pub struct Flow<'a> {
     /// The topic that it may be, if only its name or only its id is known: they have the same offsets at the same broker.
     pub alias: Option<Symbol>,
     pub producers: Clients,
-    /// The partitions that clients use, by number.
+    /// The partitions that clients use, and the others whose ends the capture shows, by number.
     pub partitions: Vec<Inflow<'a>>,
     pub readers: Vec<Outflow<'a>>,
     /// Any reader would be in the capture. That of one host doesn't have the other members of a group, and consumers with a
@@ -60,6 +68,8 @@ pub struct Inflow<'a> {
     pub partition: Option<&'a Partition>,
     /// By how much its log grew, and that per second. `None` if no message shows it.
     pub written: Option<(u64, f64)>,
+    /// That is all of its growth in the time of the capture.
+    is_whole: bool,
     /// Of the batches that clients have sent and fetched.
     pub shape: Shape,
 }
@@ -74,6 +84,9 @@ pub struct Outflow<'a> {
 
 /// Two looks at the end of a log must be this far apart for a rate, or half as far as a shorter capture lasts.
 const MIN_SPAN: i64 = 2 * Time::SECOND;
+/// A look this near an end of the capture counts as one at that end. Fetches wait for up to half a second by default, and
+/// those of a starting client follow a few lookups.
+const EDGE: i64 = 2 * Time::SECOND;
 
 impl<'a> Flows<'a> {
     pub fn new(description: &'a Description<'a>, survey: &Survey<'a>) -> Self {
@@ -85,12 +98,20 @@ impl<'a> Flows<'a> {
             .filter(|(_, it)| !it.replicas.is_empty())
             .for_each(|((topic, _), _)| *sizes.entry(topic).or_default() += 1);
         let visibility = stalls::Visibility::new(description, survey);
+        let replication = models.cluster.followers.fetchers.rows().filter_map(|(_, fetcher)| fetcher.responses.times);
+        let times = Times { capture: period, replication: replication.reduce(hull) };
+        let mut unused = HashMap::<Symbol, Vec<Place>>::default();
+        for (place, partition) in models.ledger.partitions.rows() {
+            if partition.ends.first().is_some() && !description.partitions.contains_key(place) {
+                unused.entry(place.0).or_default().push(*place);
+            }
+        }
         let accounts: Vec<_> = description.partitions.iter().collect();
         let topics = accounts.chunk_by(|(one, _), (other, _)| one.0 == other.0).filter_map(|accounts| {
             let topic = accounts.first()?.0.0;
             let (mut partitions, mut readers) = (Vec::new(), Ordered::<_, Outflow<'a>>::default());
             for &(place, account) in accounts {
-                let inflow = Inflow::new(*place, account, models, period);
+                let inflow = Inflow::new(*place, account, survey, times);
                 // Namesakes that read the same partition each get all its records, so their rates don't add up.
                 let mut namesakes = HashMap::<_, usize>::default();
                 for reader in &account.readers {
@@ -105,6 +126,10 @@ impl<'a> Flows<'a> {
                 }
                 partitions.push(inflow);
             }
+            // At a broker, replication shows the partitions that others lead.
+            let others = unused.get(&topic).into_iter().flatten();
+            partitions.extend(others.map(|place| Inflow::new(*place, &description.unused, survey, times)));
+            partitions.cold_sort_by_key(|inflow| inflow.place.1);
             let mut readers: Vec<_> = readers.into_values().collect();
             readers.iter_mut().for_each(stalls::forgive_turns);
             let producers: Clients =
@@ -117,7 +142,14 @@ impl<'a> Flows<'a> {
         });
         let mut topics = topics.collect();
         aliases::find(&mut topics, &models.names);
-        Self { period, idle_members: idle::members(&topics, &visibility), topics }
+        let pulses = motion::of_clients(&topics, &visibility, period.1);
+        Self {
+            period,
+            idle_members: idle::members(&topics, &visibility),
+            pulses,
+            partly_seen: partly_seen(&topics),
+            topics,
+        }
     }
 
     /// In nanoseconds.
@@ -129,9 +161,29 @@ impl<'a> Flows<'a> {
         per_second(count, self.duration())
     }
 
+    /// The records that a consumer has fetched from the partitions that it is known to read, each once.
+    pub fn fetched_by(&self, client: &Profile<'_>) -> Option<Count<Records>> {
+        client.consumer.as_ref()?;
+        Count::new(client.records_fetched(), !self.partly_seen.contains(&client.instance))
+    }
+
     pub fn readers(&self) -> impl Iterator<Item = (&Flow<'a>, &Outflow<'a>)> {
         self.topics.values().flat_map(|flow| flow.readers.iter().map(move |reader| (flow, reader)))
     }
+}
+
+fn partly_seen(topics: &Ordered<Symbol, Flow<'_>>) -> HashSet<Instance> {
+    let mut clients = HashSet::default();
+    for progress in topics.values().flat_map(|flow| &flow.readers).flat_map(|reader| &reader.partitions) {
+        if progress.reader.gap.is_some() {
+            clients.extend(progress.reader.shares.keys());
+        }
+        if progress.is_fetched_elsewhere() {
+            let committers = progress.reader.committed.iter().flat_map(|committed| &committed.committers);
+            clients.extend(committers.map(|committer| committer.peers.instance));
+        }
+    }
+    clients
 }
 
 /// A shorter time counts as a second.
@@ -163,8 +215,17 @@ impl<'a> Flow<'a> {
     }
 }
 
+/// The periods in which writes can be seen.
+#[derive(Debug, Clone, Copy)]
+struct Times {
+    capture: (Time, Time),
+    /// From the first response to a follower to the last one.
+    replication: Option<(Time, Time)>,
+}
+
 impl<'a> Inflow<'a> {
-    fn new(place: Place, account: &'a Account<'a>, models: &'a Models, period: (Time, Time)) -> Self {
+    fn new(place: Place, account: &'a Account<'a>, survey: &Survey<'a>, times: Times) -> Self {
+        let (models, period) = (survey.models, times.capture);
         let (partition, sessions) = (models.ledger.get(place), || account.readers.iter().flat_map(|it| &it.sessions));
         let readings = || sessions().map(|it| it.reading);
         let streams = || account.writers.iter().map(|it| it.stream);
@@ -186,7 +247,46 @@ impl<'a> Inflow<'a> {
         let span = span.filter(|span| *span >= MIN_SPAN.min(period.1.since(period.0) / 2));
         let written = growth.max(sent).zip(span).map(|(count, span)| (count, per_second(count, span)));
         let shapes = streams().map(|it| it.shape).chain(readings().map(|it| it.landmarks.seen));
-        Self { place, account, partition, written, shape: shapes.fold(Shape::default(), Shape::and) }
+        let shape = shapes.fold(Shape::default(), Shape::and);
+        let mut inflow = Self { place, account, partition, written, is_whole: false, shape };
+        let is_all_sent = sent.is_some() && sent >= growth && inflow.has_all_requests(survey);
+        inflow.is_whole = is_all_sent || inflow.was_followed_throughout(models, times);
+        inflow
+    }
+
+    /// The offsets that were added to its log.
+    pub fn total(&self) -> Option<Count<Offsets>> {
+        Count::new(self.written?.0, self.is_whole)
+    }
+
+    /// Whether the capture has everything that its producers sent to it.
+    fn has_all_requests(&self, survey: &Survey<'_>) -> bool {
+        self.partition.is_some_and(|partition| !partition.has_moved)
+            && self.account.writers.iter().all(|written| survey.sight.has_contents(written.instance))
+    }
+
+    /// Whether the end of its log is known at both ends of the capture.
+    fn was_followed_throughout(&self, models: &Models, times: Times) -> bool {
+        let Some(partition) = self.partition else { return false };
+        let Some((first, last)) = partition.ends.first().zip(partition.ends.last()) else { return false };
+        let mut seen = (first.time, last.time);
+        // A fetch that waits would have been answered if anything had been written, but only by the leader.
+        if !partition.has_moved {
+            let followers = times.replication.filter(|_| partition.volume.replicated > 0);
+            seen = followers.into_iter().chain(self.waits(models, times.capture)).fold(seen, hull);
+        }
+        let (start, end) = times.capture;
+        (first.offset == 0 || seen.0.since(start) <= EDGE) && end.since(seen.1) <= EDGE
+    }
+
+    /// For each consumer that has reached the end of the log, the time in which it asked for more.
+    fn waits(&self, models: &Models, (start, end): (Time, Time)) -> impl Iterator<Item = (Time, Time)> {
+        let sessions = self.account.readers.iter().flat_map(|reader| &reader.sessions);
+        sessions.filter(|session| session.reading.backlog() == Some(0) && !session.has_gap).filter_map(move |session| {
+            let connection = models.connections.get(session.connection)?;
+            let from = if connection.has_start() { session.reading.start?.1.time } else { start };
+            Some((from, connection.last.min(end)))
+        })
     }
 
     /// The broker that last served it.

@@ -3,12 +3,21 @@
 use foldhash::HashSet;
 use kafkascope_base::units::{amount, counted};
 
-use super::{Scene, followers, nodes};
+use super::{Count, Flow, Offsets, Profile, Scene, followers, nodes};
 use crate::model::Fate;
+use crate::observation::Instance;
 use crate::survey::is_generated;
 
 /// Brokers that are named by their ids.
 const MAX_NAMED: usize = 6;
+/// Topics and clients that are named in a list.
+const MAX_LISTED: usize = 2;
+
+/// `a, b and 7 more`.
+fn listed(mut names: Vec<String>) -> String {
+    let more = names.split_off(names.len().min(MAX_LISTED)).len();
+    if more == 0 { names.join(" and ") } else { format!("{} and {more} more", names.join(", ")) }
+}
 
 impl Scene<'_> {
     /// The work that has succeeded, as parts of a list. Its counts are of all messages, so there is none with a filter.
@@ -16,12 +25,6 @@ impl Scene<'_> {
         if self.survey.models.coverage.is_filtered {
             return Vec::new();
         }
-        let clients = || self.description.clients.values();
-        let part = |count: fn(&super::Profile<'_>) -> u64, (noun, verb): (&str, &str), who: &str| {
-            let counts = || clients().map(count).filter(|count| *count > 0);
-            let total = counts().reduce(u64::saturating_add)?;
-            Some(format!("{} {verb} {}", amount(counts().count() as u64, who), amount(total, noun)))
-        };
         let (mut caught_up, mut behind) = (HashSet::default(), HashSet::default());
         for it in followers(self.survey) {
             if it.lag == Some(0) { &mut caught_up } else { &mut behind }
@@ -29,16 +32,51 @@ impl Scene<'_> {
         }
         let caught_up = caught_up.difference(&behind).count() as u64;
         let parts = [
-            part(|it| it.sent.get(Fate::Acknowledged), ("record", "got acknowledgments for"), "producer"),
-            part(
-                |it| it.consumer.as_ref().map_or(0, |role| it.fetched.unwrap_or(role.pace.data.records)),
-                ("record", "fetched"),
-                "consumer",
-            ),
-            part(|it| it.advance, ("offset", "committed"), "client"),
+            self.acknowledgments(),
+            self.fetches(),
+            self.commits(),
             (caught_up > 0).then(|| format!("{} had no lag", amount(caught_up, "follower"))),
         ];
         parts.into_iter().flatten().collect()
+    }
+
+    fn acknowledgments(&self) -> Option<String> {
+        let counts = self.description.clients.values().map(|client| client.sent.get(Fate::Acknowledged));
+        let counts: Vec<u64> = counts.filter(|count| *count > 0).collect();
+        let total = counts.iter().copied().reduce(u64::saturating_add)?;
+        Some(format!("{} got acknowledgments for {}", amount(counts.len() as u64, "producer"), amount(total, "record")))
+    }
+
+    fn fetches(&self) -> Option<String> {
+        let consumers = self.description.clients.values().filter(|client| client.records_fetched() > 0);
+        let counts: Vec<_> = consumers.map(|client| self.flows.fetched_by(client)).collect();
+        let consumers = amount(counts.len() as u64, "consumer");
+        Some(format!("{consumers} fetched {}", Count::sum(counts)?))
+    }
+
+    fn commits(&self) -> Option<String> {
+        let partitions = self.flows.readers().flat_map(|(_, reader)| &reader.partitions);
+        let moved: Vec<_> = partitions.filter(|progress| progress.has_committed()).collect();
+        let total: Count<Offsets> = Count::sum(moved.iter().map(|progress| progress.total_committed()))?;
+        let groups: HashSet<_> = moved.iter().map(|progress| progress.reader.group).collect();
+        Some(format!("{} committed {total} as read", amount(groups.len() as u64, "group")))
+    }
+
+    /// The first clients that make no progress, each as a clause. No verdict may call such a capture free of problems.
+    pub fn standstills(&self, is_wanted: impl Fn(Instance) -> bool) -> Vec<String> {
+        let names = &self.survey.models.names;
+        let is_still = |client: &&Profile<'_>| {
+            client.activity.is_selected && is_wanted(client.instance) && self.motion(client).is_standstill()
+        };
+        let mut clients = self.description.clients.values().filter(is_still);
+        let clause = |client: &Profile<'_>| {
+            format!("{} {}", names.quoted_client(client.instance.client()), self.motion_text(client))
+        };
+        let mut clauses: Vec<String> = clients.by_ref().take(MAX_LISTED).map(clause).collect();
+        if let more @ 1.. = clients.count() {
+            clauses.push(amount(more as u64, "more client"));
+        }
+        clauses
     }
 
     /// What the capture can't show, as parts of a list: in general, or of single topics and consumers.
@@ -58,15 +96,17 @@ impl Scene<'_> {
         let unread = topics().filter(|it| {
             it.readers.is_empty() && it.alias.is_none() && it.partitions.iter().all(|it| !it.account.is_shared)
         });
-        let ungrouped = self.description.consumers().filter(|(it, _)| it.groups.is_empty() && it.fetched > Some(0));
         let part = |count: usize, before: &str, one: &str, many: &str| {
             (count > 0).then(|| format!("{before}{}", counted(count as u64, one, many)))
         };
+        let who = |verb: &str, flows: Vec<&Flow<'_>>| {
+            let names: Vec<String> = flows.iter().map(|flow| models.names.text(flow.topic)).collect();
+            (!names.is_empty()).then(|| format!("who {verb} {}", listed(names)))
+        };
         let parts = if of_flows {
             vec![
-                part(unwritten.count(), "the producers of ", "topic", "topics"),
-                part(unread.count(), "any consumers of ", "topic", "topics"),
-                part(ungrouped.count(), "any group or commits of ", "consumer", "consumers"),
+                who("writes", unwritten.collect()),
+                who("reads", unread.collect()),
                 part(
                     absent.fold(0, u64::saturating_add) as usize,
                     "",

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::net::SocketAddr;
 
-use foldhash::{HashMap, HashSet};
+use foldhash::HashSet;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::table::Align::{Left, Right};
 use kafkascope_base::time::Time;
@@ -15,15 +15,14 @@ use kafkascope_query::filter::Pattern;
 
 use super::events::since;
 use super::table::{Cell, Heading, Link, Row, Table};
-use super::{Facts, Scope, joined, listed};
+use super::{Facts, Scope};
 
 const HEADINGS: &[Heading] = &[
     Heading("Broker", Left, 0),
     Heading("Address", Left, 0),
     Heading("Cluster", Left, 2),
-    Heading("Leads", Right, 0),
-    Heading("Requests/s", Right, 1),
-    Heading("p99", Right, 0),
+    Heading("Requests", Right, 1),
+    Heading("p99 without fetches", Right, 0),
     Heading("State", Left, 0),
 ];
 const MAX_ROWS: usize = 5;
@@ -44,20 +43,11 @@ pub(super) fn name(facts: &Facts<'_>, address: SocketAddr) -> String {
 }
 
 pub(super) fn table(facts: &Facts<'_>) -> Table {
-    let (models, mut table, mut all) = (facts.survey.models, Table::new("Brokers", HEADINGS), all(facts));
-    // Consumers with a rack may fetch from followers.
-    let has_racks = facts.description.clients.values().any(|it| it.setting("client.rack").is_some());
-    let mut led = HashMap::<SocketAddr, u64>::default();
-    for broker in
-        models.ledger.partitions.rows().filter(|(_, it)| !has_racks && !it.has_moved).filter_map(|(_, it)| it.broker)
-    {
-        *led.entry(broker).or_default() += 1;
-    }
-    let mut coordinated = HashMap::<SocketAddr, Vec<String>>::default();
-    let chosen = facts.focus.iter().filter(|_| !facts.scope.is_broker_only()).flat_map(|it| &it.groups);
-    for (group, broker) in chosen.filter_map(|it| Some((it, models.groups.groups.get(it)?.coordinator?))) {
-        coordinated.entry(broker).or_default().push(facts.names.quoted(*group));
-    }
+    let mut table = Table::new("Brokers", HEADINGS);
+    let mut all = all(facts);
+    let applications = facts.description.clients.values().filter(|client| !client.is_broker);
+    let used: HashSet<SocketAddr> =
+        applications.flat_map(|client| &client.connections).map(|connection| connection.broker).collect();
     let is_chosen = |node: &Node<'_>| {
         facts.scope.broker.is_some()
             && facts.has_node(node.id.iter().map(i64::to_string).chain(node.addresses.iter().cloned()))
@@ -70,23 +60,26 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
         });
         table.folded = Some(format!("{} (choose with --broker)", amount((all.len() - limit) as u64, "more node")));
     }
-    let with_leaders: HashSet<_> = all.iter().filter(|(it, _)| it.leads > 0).map(|(it, _)| it.cluster).collect();
+    let has_ids = all.iter().any(|(node, _)| node.id.is_some());
     for (node, lost) in all.iter().take(limit) {
-        let least = node.servers.iter().filter_map(|it| led.get(it)).sum::<u64>();
-        let count =
-            (with_leaders.contains(&node.cluster) && node.id.is_some() || least > 0).then(|| node.leads.max(least));
-        let mut groups: Vec<_> = node.servers.iter().filter_map(|it| coordinated.get(it)).flatten().cloned().collect();
-        groups.sort_unstable();
-        let groups = (!groups.is_empty()).then(|| format!("coordinator of {}", listed(groups.into_iter(), 2)));
-        let address = node.addresses.first().cloned().or(node.host.map(|it| it.to_string()));
+        let is_marked = facts.marks.has_node(node);
+        let served = node.servers.iter().find(|address| used.contains(address));
+        // At one broker, the capture has only its own requests to the others, which says nothing about their load.
+        let has_figures = node.answering.is_some() && (served.is_some() || is_marked);
+        let name_of_node = match node.id {
+            Some(id) if node.is_controller && !node.is_broker => format!("controller {id}"),
+            Some(id) => id.to_string(),
+            None if node.is_controller => "a controller".to_owned(),
+            None if has_ids => "id unknown".to_owned(),
+            None => String::new(),
+        };
         let cells = vec![
-            Cell::ordered(node.id.map_or_else(|| "?".to_owned(), |id| id.to_string()), node.id.map(i64::unsigned_abs)),
-            Cell::name("", address.unwrap_or_else(|| "unknown".to_owned()), more(node.addresses.len())),
+            Cell::ordered(name_of_node, node.id.map(i64::unsigned_abs)),
+            Cell::name("", address(node, served), String::new()),
             facts.cluster_cell(node.cluster),
-            Cell::count(count.filter(|_| node.is_broker)),
-            Cell::rate(node.answering.map(|_| facts.flows.rate(node.requests))),
-            Cell::latency(node.delays.percentile(99)),
-            joined([Some(state(facts, node, *lost)), groups]).into(),
+            Cell::count(has_figures.then_some(node.requests)),
+            Cell::latency(if has_figures { node.delays.percentile(99) } else { None }),
+            state(facts, node, *lost, served.is_some() || used.is_empty()).into(),
         ];
         let link = node.servers.iter().min().map(|address| Link {
             name: format!("broker {}", name(facts, *address)),
@@ -94,32 +87,32 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
             filter: Subject::ALL.broker(*address).filter(facts.names),
             next: None,
         });
-        table.rows.push(Row { is_marked: facts.marks.has_node(node), repeated: 0, cells, link });
+        table.rows.push(Row { is_marked, repeated: 0, cells, link });
     }
     table
 }
 
-/// ` +2` after the first of three.
-pub(super) fn more(count: usize) -> String {
-    if count > 1 { format!(" +{}", count - 1) } else { String::new() }
+/// The address at which clients reach a node, as it is advertised. `--broker` shows all its addresses.
+fn address(node: &Node<'_>, served: Option<&SocketAddr>) -> String {
+    let port = served.map_or_else(String::new, |address| format!(":{}", address.port()));
+    let for_clients = node.addresses.iter().find(|address| address.ends_with(&port)).or(node.addresses.first());
+    for_clients.cloned().or(node.host.map(|host| host.to_string())).unwrap_or_else(|| "unknown".to_owned())
 }
 
-fn state(facts: &Facts<'_>, node: &Node<'_>, lost: Option<Time>) -> String {
-    let seen = match (lost, node.answering) {
-        (Some(time), _) => format!("unreachable since {}", since(facts.start, time)),
-        (_, Some((_, latest))) if facts.flows.period.1.since(latest) >= QUIET => {
-            format!("last response at {}", since(facts.start, latest))
+fn state(facts: &Facts<'_>, node: &Node<'_>, lost: Option<Time>, has_clients: bool) -> String {
+    if let Some(time) = lost {
+        return format!("unreachable since {}", since(facts.start, time));
+    }
+    if let Some(state) = node.state.filter(|state| *state != NodeState::Active) {
+        let reported = facts.survey.models.cluster.get(node.cluster).and_then(|cluster| cluster.reported);
+        return format!("{} {}", state.name(), super::cluster::as_of(facts, reported));
+    }
+    match node.answering {
+        None => "not captured".to_owned(),
+        Some((_, last)) if facts.flows.period.1.since(last) >= QUIET => {
+            format!("last response at {}", since(facts.start, last))
         }
-        (_, Some(_)) => "answering".to_owned(),
-        (_, None) => "not captured".to_owned(),
-    };
-    let reported = facts.survey.models.cluster.get(node.cluster).and_then(|it| it.reported);
-    joined([
-        (node.is_controller && !node.is_broker).then(|| "controller".to_owned()),
-        (!node.is_controller && !node.is_broker).then(|| "an address of another node".to_owned()),
-        node.state
-            .filter(|it| *it != NodeState::Active)
-            .map(|it| format!("{} {}", it.name(), super::cluster::as_of(facts, reported))),
-        Some(seen),
-    ])
+        Some(_) if has_clients || !node.is_broker => "answering".to_owned(),
+        Some(_) => "answering other brokers".to_owned(),
+    }
 }

@@ -4,20 +4,22 @@ use std::cmp::Reverse;
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
-use kafkascope_base::units::{amount, duration};
-use kafkascope_models::description::{Account, Profile, Role, percent};
+use kafkascope_base::units::amount;
+use kafkascope_models::description::{Profile, Progress, Role};
 use kafkascope_models::model::{Lane, Subject, short_commits};
 use kafkascope_models::observation::{Place, Symbol};
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes;
 
+use super::events::since;
 use super::ledger::{Read, Sent};
-use super::pace::{ages, commits, heartbeats, time};
-use super::{Facts, Ordered, Section, counted, events, joined, listed, number, settings, size};
+use super::pace::{self, commits};
+use super::{Facts, Ordered, Section, counted, events, joined, lag, listed, number, settings, size};
 
 /// Two of the default intervals of commits, and some time to join a group.
 const COMMIT_PERIOD: i64 = 12 * Time::SECOND;
-/// Of a partition, for each of its clients.
-const MAX_READERS: usize = 256;
+/// Groups of one client whose lags are shown.
+const MAX_GROUPS: usize = 8;
 
 pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
     let subject = Subject::of(client.instance);
@@ -25,17 +27,20 @@ pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
     if let Some(producer) = &client.producer {
         writes(facts, client, producer, &mut section);
     }
-    if let Some(consumer) = &client.consumer {
+    if let Some(protocol) = client.foreign_protocol(facts.description.models) {
+        section.add("member", format!("of {}, protocol type {}", groups(facts, client), facts.names.quoted(protocol)));
+    }
+    if let Some(consumer) = client.consumer.as_ref().filter(|consumer| is_reader(facts, client, consumer)) {
         reads(facts, client, consumer, &mut section);
     }
-    heartbeats(client, &mut section);
-    if client.roles().next().is_none() && !client.activity.wanted.is_empty() {
-        let text =
-            format!("{}, but sent and fetched no records in {}", wanted(facts, client), duration(client.duration()));
-        section.add("looked up", text);
+    if client.roles().next().is_none() {
+        section.add("looked up", wanted(facts, client));
+        section.add("sent", requests(facts, client));
     }
-    section.add("requests", requests(facts, client));
-    section.add("settings", settings::text(facts, client));
+    if !facts.is_brief() {
+        pace::heartbeats(client, &mut section);
+    }
+    settings::add(facts, client, &mut section);
     let differences = client.differences.iter().map(|it| {
         format!(
             "{} {} where {} have {}",
@@ -61,7 +66,7 @@ fn title(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     let replicas = facts.replicas.get(&client.instance.client()).filter(|count| **count > 1);
     joined([
         Some(format!("{id} at {}{about}", client.instance.host)),
-        replicas.map(|count| format!("1 of {count} instances")),
+        replicas.map(|count| format!("one of {count} hosts with this id")),
     ])
 }
 
@@ -76,80 +81,109 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
         let text = Some(wanted(facts, client)).filter(|it| !it.is_empty()).map(|it| format!("looked up {it}"));
         section.add("writes", joined([Some("no records in this capture".to_owned()), text]));
     } else {
-        let volume = format!(
-            "{}: {} in {}",
-            places(facts, client, producer.places.iter()),
-            amount(sent.fates.total(), "record"),
-            duration(client.duration())
-        );
         let data = &producer.pace.data;
-        let keys = (data.compressed == 0 && data.keyless == data.requests.count && data.keyless > 0)
-            .then(|| "batches start without a key".to_owned());
-        section.add("writes", joined([Some(volume), batching(data, "request"), keys]));
-        let error = sent.error.map(|code| format!("last error {}", codes::name(facts.catalog, code)));
-        section.add("records", joined([Some(sent.text()), error]));
+        let records = amount(sent.fates.total(), "record");
+        let volume = format!("{}: {records}{}", places(facts, client, producer.places.iter()), period(facts, data));
+        if sent.is_plain() {
+            section.add("writes", volume + ", all acknowledged");
+        } else {
+            let error = sent.error.map(|code| format!("last error {}", codes::name(facts.catalog, code)));
+            section.add("writes", volume);
+            section.add("records", joined([Some(sent.text()), error]));
+        }
+        if !facts.is_brief() {
+            section.add("batches", batching(data, "request").unwrap_or_default());
+        }
     }
-    time(client, producer, section);
-    ages(producer, true, section);
+    pace::of_producer(producer, section);
     section.add("commits", commits(client, producer, "transaction").unwrap_or_default());
 }
 
+/// ` from 0.2 s to 11.0 s`, when the requests with records were made. A burst isn't spread over the whole capture.
+fn period(facts: &Facts<'_>, lane: &Lane) -> String {
+    match lane.requests.times.map(|(first, last)| (since(facts.start, first), since(facts.start, last))) {
+        Some((first, last)) if first == last => format!(" at {first}"),
+        Some((first, last)) => format!(" from {first} to {last}"),
+        None => String::new(),
+    }
+}
+
+/// Workers of Kafka Connect and others join groups without reading anything.
+fn is_reader(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>) -> bool {
+    !consumer.places.is_empty() || client.foreign_protocol(facts.description.models).is_none()
+}
+
+/// `group "billing"`, or nothing.
+fn groups(facts: &Facts<'_>, client: &Profile<'_>) -> String {
+    let names = listed(client.groups.iter().map(|group| facts.names.quoted(*group)), 3);
+    match client.groups.len() {
+        0 => String::new(),
+        1 => format!("group {names}"),
+        _ => format!("groups {names}"),
+    }
+}
+
 fn reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: &mut Section) {
-    let (mut read, mut by_group) = (Read::default(), Ordered::<_, Read>::default());
+    let mut read = Read::default();
     for account in consumer.places.iter().filter_map(|place| facts.description.partitions.get(place)) {
         account.readers_of(client.instance).for_each(|reader| read.add(reader, Some(client.instance)));
-        for reader in account.held_by(client.instance) {
-            by_group.entry(reader.group).or_default().add(reader, Some(client.instance));
-        }
     }
     // Commits may name the topics that fetches only have the ids of.
     let has_ids = consumer.places.iter().any(|(topic, _)| facts.names.generation(*topic).is_none());
-    let is_listed = |place: &&Place| {
-        !has_ids
-            || read.fetched.is_none()
-            || facts
-                .description
-                .partitions
-                .get(*place)
-                .is_some_and(|it| it.readers_of(client.instance).next().is_some())
+    let is_fetched = |place: &Place| {
+        facts.description.partitions.get(place).is_some_and(|it| it.readers_of(client.instance).next().is_some())
     };
-    read.partitions = consumer.places.iter().filter(is_listed).count() as u64;
-    let accounts = consumer.places.iter().filter(is_listed).filter_map(|place| facts.description.partitions.get(place));
-    read.handed_over = accounts.filter(|account| is_handed_over(client, account)).count() as u64;
-    let groups = listed(client.groups.iter().map(|group| facts.names.quoted(*group)), 3);
-    let what = joined([
-        Some(places(facts, client, consumer.places.iter().filter(is_listed))),
-        (!groups.is_empty())
-            .then(|| format!("in {} {groups}", if client.groups.len() == 1 { "group" } else { "groups" })),
-    ]);
-    let records = client.fetched.unwrap_or(consumer.pace.data.records);
-    let volume = format!("{what}: {} in {}", amount(records, "record"), duration(client.duration()));
-    let lag = if client.groups.len() > 1 {
-        let lags = by_group.iter().map(|(group, read)| (group, read.lag_text())).filter(|(_, text)| !text.is_empty());
-        let named = |group: Option<Symbol>| group.map(|it| format!(" for group {}", facts.names.quoted(it)));
-        let lags: Vec<_> = lags.map(|(group, text)| text + &named(*group).unwrap_or_default()).collect();
-        listed(lags.into_iter(), 3)
-    } else {
-        read.lag_text()
+    let own = consumer.places.iter().filter(|place| !has_ids || read.fetched.is_none() || is_fetched(place));
+    let own: Vec<&Place> = own.collect();
+    read.partitions = own.len() as u64;
+    let what =
+        if own.is_empty() { without_partitions(client).to_owned() } else { places(facts, client, own.into_iter()) };
+    let groups = groups(facts, client);
+    let what = if groups.is_empty() { what } else { format!("{what}, in {groups}") };
+    let volume = match facts.flows.fetched_by(client) {
+        Some(records) if records.at_least() == 0 => records.to_string(),
+        Some(records) => format!("{records}{}", period(facts, &consumer.pace.data)),
+        None => "its records weren't captured".to_owned(),
     };
-    let parts = [Some(volume), batching(&consumer.pace.data, "non-empty fetch"), Some(lag)];
-    section.add("reads", joined(parts));
+    section.add("reads", format!("{what}: {volume}"));
+    section.add_all("lag", lags(facts, client));
     section.add("began", read.beginning());
-    if read.fetched > Some(0) {
+    if read.fetched.is_some() && !read.is_plain() || read.fetched > Some(0) && !facts.is_brief() {
         section.add("records", read.text());
     }
-    time(client, consumer, section);
-    ages(consumer, false, section);
+    if !facts.is_brief() {
+        section.add("batches", batching(&consumer.pace.data, "response with records").unwrap_or_default());
+    }
+    pace::of_consumer(consumer, section);
     // Share consumers acknowledge records in their fetches.
-    if client.fetched.is_some() {
+    if client.activity.calls(ApiKey::SHARE_FETCH).is_none() {
         committing(facts, client, consumer, &read, section);
     }
 }
 
-/// Whether another member of one of its groups had the partition last.
-fn is_handed_over(client: &Profile<'_>, account: &Account<'_>) -> bool {
-    let mut groups = account.readers.iter().take(MAX_READERS).filter_map(|reader| reader.holder.and(reader.group));
-    account.held_by(client.instance).next().is_none() && groups.any(|group| client.groups.contains(&group))
+/// For each of its groups, in the partitions that it had last. The lag of one that it has handed over is its successor's.
+fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
+    let mut by_group = Ordered::<Option<Symbol>, Vec<&Progress<'_>>>::default();
+    for progress in facts.held.get(&client.instance).into_iter().flatten() {
+        by_group.entry(progress.reader.group).or_default().push(progress);
+    }
+    let lags = by_group.iter().filter_map(|(group, partitions)| {
+        let lag = lag::text(partitions)?;
+        Some(match group {
+            Some(group) if by_group.len() > 1 => format!("{lag} for group {}", facts.names.quoted(*group)),
+            _ => lag,
+        })
+    });
+    lags.take(MAX_GROUPS).collect()
+}
+
+fn without_partitions(client: &Profile<'_>) -> &'static str {
+    let fetches = client.activity.calls(ApiKey::FETCH).is_some();
+    if fetches && !client.connections.iter().all(|connection| connection.has_start()) {
+        "partitions that it chose before the capture began"
+    } else {
+        "no partition in this capture"
+    }
 }
 
 fn committing(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, read: &Read, section: &mut Section) {
@@ -175,7 +209,7 @@ fn wanted(facts: &Facts<'_>, client: &Profile<'_>) -> String {
 
 /// `orders (2 of 6 partitions)`. If some topics are left out, they are those with the fewest records.
 fn places<'p>(facts: &Facts<'_>, client: &Profile<'_>, places: impl Iterator<Item = &'p Place>) -> String {
-    let (mut topics, limit) = (Ordered::<_, (u64, u64)>::default(), if facts.scope.is_all() { 2 } else { 8 });
+    let (mut topics, limit) = (Ordered::<_, (u64, u64)>::default(), if facts.is_brief() { 2 } else { 8 });
     for place in places {
         let (count, records) = topics.entry(place.0).or_default();
         *count += 1;
@@ -191,12 +225,15 @@ fn places<'p>(facts: &Facts<'_>, client: &Profile<'_>, places: impl Iterator<Ite
     let texts = topics.iter().map(|(topic, (count, _))| {
         let (name, basis) =
             (facts.names.text(*topic), facts.names.inferred_id(*topic).map_or("", |_| "name inferred, "));
-        match facts.sizes.get(topic).filter(|size| *size > count) {
+        let flow = facts.flows.topics.get(topic);
+        let seen = flow.map_or(0, |flow| flow.partitions.len() as u64);
+        match flow.and_then(|flow| flow.size).filter(|size| size > count) {
             Some(size) => format!("{name} ({basis}{count} of {size} partitions)"),
+            None if seen > *count => format!("{name} ({basis}{count} of at least {seen} partitions)"),
             None => format!("{name} ({basis}{})", amount(*count, "partition")),
         }
     });
-    if topics.is_empty() { "no partition in this capture".to_owned() } else { listed(texts, limit) }
+    listed(texts, limit)
 }
 
 fn batching(lane: &Lane, noun: &str) -> Option<String> {
@@ -207,9 +244,10 @@ fn batching(lane: &Lane, noun: &str) -> Option<String> {
         bytes if bytes * 2 > lane.bytes => "mostly compressed",
         _ => "mostly uncompressed",
     };
-    Some(format!("{} {compression}, {} per {noun} on average", size(lane.bytes), number(each)))
+    Some(format!("{} {compression}, {} per {noun} on average", size(lane.bytes), amount(each, "record")))
 }
 
+/// The requests of a client that is neither a producer nor a consumer, those with errors first.
 fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     let mut calls: Vec<_> = client.activity.calls.iter().filter(|calls| calls.requests > 0).collect();
     calls.cold_sort_by_key(|calls| Reverse((calls.failures > 0, calls.requests)));
@@ -217,8 +255,5 @@ fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {
         let failed = counted(calls.failures, "failed").map(|it| format!(" ({it})")).unwrap_or_default();
         format!("{} {}{failed}", number(calls.requests), codes::api(facts.catalog, calls.api))
     });
-    let (calls, bytes) = (listed(calls, if facts.scope.is_all() { 4 } else { 16 }), client.activity.bytes());
-    let share = Some(percent(bytes, facts.description.bytes)).filter(|it| (1..100).contains(it) && !client.is_broker);
-    let share = share.map(|share| format!(" ({share} % of all)")).unwrap_or_default();
-    format!("{calls}; {}{share} on {}", size(bytes), amount(client.connections.len() as u64, "connection"))
+    listed(calls, if facts.is_brief() { 4 } else { 16 })
 }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
-use kafkascope_models::description::{Follower, Node, followers, is_outdated, nodes, percent, replicated, unreachable};
+use kafkascope_models::description::{Follower, Node, followers, is_outdated, nodes, replicated, unreachable};
 use kafkascope_models::model::{Cluster, Leadership, Models, Subject};
 use kafkascope_models::observation::{NodeState, Place};
 use serde_json::{Value, json};
@@ -65,15 +65,18 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Sect
         };
         section.add(label, node_text(node, &as_of(facts, cluster.reported)));
     }
-    quorum(cluster, &mut section);
+    let is_detailed = facts.shows_routine || facts.scope.broker.is_some();
+    if is_detailed || cluster.quorum.campaign.count > 0 {
+        quorum(cluster, &mut section);
+    }
     partitions(facts, cluster, &mut section);
     let is_here = |it: &&Follower| facts.survey.models.cluster.at(it.leader).is_some_and(|it| it.key == cluster.key);
     let mut followers: Vec<_> = followers.iter().filter(is_here).collect();
+    followers.retain(|follower| is_detailed || follower.stands_out() || !follower.behind.is_empty());
     followers.cold_sort_by_key(|it| Reverse((it.stands_out(), it.lag)));
-    for follower in followers.iter().take(limit) {
-        section.add("follower", follower_text(follower));
-    }
-    section.add("follower", counted(followers.len().saturating_sub(limit) as u64, "more").unwrap_or_default());
+    let more = counted(followers.len().saturating_sub(limit) as u64, "more");
+    section
+        .add_all("followers", followers.iter().take(limit).map(|follower| follower_text(facts, follower)).chain(more));
     events::add(facts, &[Subject::ALL], &mut section);
     section
 }
@@ -102,7 +105,7 @@ fn node_text(node: &Node<'_>, as_of: &str) -> String {
         state(node).map(|state| format!("{state} {as_of}")),
         node.rack.map(|rack| format!("rack {rack}")),
         node.release.map(|release| format!("Kafka {release} or later")),
-        (node.leads > 0 || node.replicas > 0).then(|| format!("leads {}", amount(node.leads, "partition"))),
+        (node.leads > 0).then(|| format!("leads at least {}", amount(node.leads, "partition"))),
     ])
 }
 
@@ -132,50 +135,36 @@ fn is_moving(leadership: &Leadership) -> bool {
 
 fn partitions(facts: &Facts<'_>, cluster: &Cluster, section: &mut Section) {
     let all = || replicated(facts.survey.models).filter(|((topic, _), _)| facts.names.cluster(*topic) == cluster.key);
+    // The metadata log would have had any change.
+    let seen = |it: &Leadership| it.in_sync_times.1.max(it.since.time).max(cluster.followed.unwrap_or_default());
     let those = |is: fn(&Leadership) -> bool, what: &str| {
+        let last_seen = all().filter(|(_, it)| is(it)).map(|(_, it)| seen(it)).max()?;
         let places: Vec<Place> = all().filter(|(_, it)| is(it)).map(|(place, _)| place).collect();
-        counted(places.len() as u64, &format!("{what} ({})", facts.names.places(places)))
+        let count = number(places.len() as u64);
+        Some(format!("{count} {what} {}: {}", as_of(facts, Some(last_seen)), facts.names.places(places)))
     };
-    let odd = joined([
+    let count =
+        |is: &dyn Fn(&Leadership) -> bool, what: &str| counted(all().filter(|(_, it)| is(it)).count() as u64, what);
+    let is_displaced =
+        |it: &Leadership| it.leader().zip(it.replicas.first()).is_some_and(|(id, first)| id != i64::from(*first));
+    let mut lines = vec![
         those(Leadership::is_offline, "offline"),
         those(Leadership::is_under_replicated, "under-replicated"),
         those(is_moving, "being reassigned"),
-    ]);
-    let displaced =
-        all().filter(|(_, it)| it.leader().zip(it.replicas.first()).is_some_and(|(id, first)| id != i64::from(*first)));
-    let assigned = all().filter(|(_, it)| !it.replicas.is_empty()).count();
-    let extent =
-        if assigned < all().count() { format!("of the {assigned} with known replicas ") } else { String::new() };
-    let single = all().filter(|(_, it)| it.replicas.len() == 1).count() as u64;
-    // The metadata log would have had any change.
-    let seen = |(since, last): (Time, Time)| (since, cluster.followed.map_or(last, |followed| followed.max(last)));
-    let is_odd = |it: &Leadership| it.is_offline() || it.is_under_replicated() || is_moving(it);
-    let last_seen = all().filter(|(_, it)| is_odd(it)).map(|(_, it)| seen(it.in_sync_times).1.max(it.since.time)).max();
-    let parts = [
-        counted(all().count() as u64, "known"),
-        Some(odd).filter(|it| !it.is_empty()).map(|odd| format!("{odd} {}", as_of(facts, last_seen))),
-        counted(displaced.count() as u64, &format!("{extent}not on their preferred leader")),
-        counted(single, "with one replica"),
-        counted(
-            all().filter(|(_, it)| is_outdated(cluster, it)).count() as u64,
-            "not seen since their leader went away",
-        ),
+        count(&|it| is_outdated(cluster, it), "not seen since their leader went away"),
     ];
-    section.add("partitions", joined(parts));
+    if !facts.is_brief() {
+        lines.push(count(&is_displaced, "seen away from their preferred leader"));
+        lines.push(count(&|it| it.replicas.len() == 1, "seen with only one replica"));
+    }
+    section.add_all("partitions", lines.into_iter().flatten());
 }
 
-fn follower_text(it: &Follower) -> String {
-    let shares = [
-        (it.waiting, "waiting for records"),
-        (it.busy, "being served"),
-        (it.total.saturating_sub(it.waiting).saturating_sub(it.busy), "with no fetch in flight"),
-    ];
-    let shares = shares
-        .map(|(time, what)| counted(percent(time.saturating_add(it.total / 200), it.total), &format!("% {what}")));
+fn follower_text(facts: &Facts<'_>, it: &Follower) -> String {
+    let leader = super::brokers::name(facts, it.leader);
     joined([
-        Some(format!("{} of {}: {}/s", it.id, it.leader, size(it.bytes_per_second()))),
+        Some(format!("broker {} replicates from broker {leader}: {}/s", it.id, size(it.bytes_per_second()))),
         it.lag.map(|lag| format!("lag {} in {}", number(lag), amount(it.measured, "partition"))),
-        Some(joined(shares)),
         it.write_delay.filter(|_| it.is_saturated()).map(|delay| {
             format!("fetches of a backlog took up to {}, and writes up to {}", duration(it.slowest.0), duration(delay))
         }),

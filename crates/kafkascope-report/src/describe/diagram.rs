@@ -4,13 +4,12 @@ use askama::Template;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::amount;
 use kafkascope_formats::shorten::ShortNames;
-use kafkascope_models::description::Flow;
+use kafkascope_models::description::{Balance, Flow};
 use kafkascope_models::model::without_number;
 use kafkascope_models::observation::Instance;
 
-use super::table::rate_text;
 use super::topics::State;
-use super::{Facts, Ordered, listed};
+use super::{Facts, Ordered, and_more, listed};
 
 #[derive(Debug, Template)]
 #[template(path = "diagram.html", whitespace = "minimize")]
@@ -41,8 +40,8 @@ struct Edge {
 /// A client or group at one end of some topics.
 #[derive(Debug, Clone, Copy, Default)]
 struct Link {
-    /// Per second.
-    rate: f64,
+    /// The records that it sent in the capture, or the offsets that it read.
+    volume: u64,
     is_marked: bool,
 }
 
@@ -75,19 +74,14 @@ impl Diagram {
         let sides = [0, 1].map(|side| ends(&bundles, side));
         let rows = sides.iter().map(Ordered::len).fold(bundles.len(), usize::max);
         let y = |row: usize, count: usize| TOP + (2 * row + 1) * rows * ROW / (2 * count.max(1));
-        let most = bundles
-            .iter()
-            .flat_map(|it| &it.sides)
-            .flat_map(Ordered::values)
-            .map(|it| it.rate)
-            .fold(f64::MIN_POSITIVE, f64::max);
+        let most =
+            bundles.iter().flat_map(|it| &it.sides).flat_map(Ordered::values).map(|it| it.volume).fold(1, u64::max);
         let mut diagram = Self { height: TOP + rows * ROW + 4, nodes: Vec::new(), edges: Vec::new(), note: None };
         let first: Vec<&str> = bundles.iter().filter_map(|it| Some(&**it.topics.first()?)).collect();
-        let more = |count: usize| if count > 1 { format!(" +{}", count - 1) } else { String::new() };
-        let reserved = bundles.iter().map(|bundle| more(bundle.topics.len()).len()).max().unwrap_or(0);
+        let reserved = bundles.iter().map(|bundle| and_more(bundle.topics.len()).len()).max().unwrap_or(0);
         let topics = ShortNames::new(MAX_LABEL - reserved, first.iter().copied());
         for (row, (bundle, name)) in bundles.iter().zip(&first).enumerate() {
-            let label = format!("{}{}", topics.get(name), more(bundle.topics.len()));
+            let label = format!("{}{}", topics.get(name), and_more(bundle.topics.len()));
             let (title, middle) = (listed(bundle.topics.iter().cloned(), 20), y(row, bundles.len()));
             diagram.nodes.push(Node { x: COLUMNS[1], y: middle, label, title, is_marked: bundle.is_marked });
             for ((links, ends), is_producer) in bundle.sides.iter().zip(&sides).zip([true, false]) {
@@ -99,14 +93,17 @@ impl Diagram {
                     let gap = COLUMNS[1] - COLUMNS[0] - BOX;
                     diagram.edges.push(Edge {
                         path: format!("M{x} {from}C{half} {from} {half} {to} {} {to}", x + gap, half = x + gap / 2),
-                        width: format!("{:.1}", 1.2 + 8.0 * (link.rate / most).sqrt()),
-                        class: match (link.is_marked, link.rate > 0.0) {
+                        width: format!("{:.1}", stroke(link.volume, most)),
+                        class: match (link.is_marked, link.volume > 0) {
                             (true, true) => "marked",
                             (true, false) => "marked still",
                             (false, true) => "",
                             (false, false) => "still",
                         },
-                        title: format!("{end}: {}/s", rate_text(link.rate)),
+                        title: format!(
+                            "{end}: {} in this capture",
+                            amount(link.volume, if is_producer { "record" } else { "offset" })
+                        ),
                     });
                 }
             }
@@ -136,6 +133,12 @@ impl Diagram {
     }
 }
 
+/// The width of a line. Its square root keeps small flows visible beside large ones.
+#[allow(clippy::cast_precision_loss, reason = "it is only drawn")]
+fn stroke(volume: u64, most: u64) -> f64 {
+    1.2 + 8.0 * (volume as f64 / most as f64).sqrt()
+}
+
 fn bundles(facts: &Facts<'_>, flows: &[(State, &Flow<'_>)]) -> Vec<Bundle> {
     let stem = |client: &Instance| client.id.map(|id| without_number(facts.names.bytes(id)));
     let mut families = Ordered::<_, Ordered<_, ()>>::default();
@@ -152,14 +155,14 @@ fn bundles(facts: &Facts<'_>, flows: &[(State, &Flow<'_>)]) -> Vec<Bundle> {
         let (mut producers, mut consumers) = (Ordered::<String, Link>::default(), Ordered::<String, Link>::default());
         for written in flow.partitions.iter().flat_map(|it| &it.account.writers) {
             let link = producers.entry(name(&written.instance)).or_default();
-            link.rate += facts.flows.rate(written.stream.fates.total());
+            link.volume = link.volume.saturating_add(written.stream.fates.total());
             link.is_marked |= facts.marks.clients.contains(&written.instance);
         }
         for reader in &flow.readers {
             let group = reader.group.map(|group| format!("group {}", facts.names.text(group)));
             let link = consumers.entry(group.or(reader.clients.first().map(name)).unwrap_or_default()).or_default();
-            let fetched = reader.fetched().map(|it| facts.flows.rate(it));
-            link.rate += fetched.or_else(|| reader.committed(facts.flows.period)).unwrap_or(0.0);
+            let committed = Balance::of_reader(flow, reader).committed.map(|count| count.at_least());
+            link.volume = link.volume.saturating_add(reader.fetched().max(committed).unwrap_or(0));
             link.is_marked |= facts.marks.has_reader(flow.topic, reader);
         }
         let sides = [producers, consumers];
@@ -171,7 +174,10 @@ fn bundles(facts: &Facts<'_>, flows: &[(State, &Flow<'_>)]) -> Vec<Bundle> {
         for (known, links) in bundle.sides.iter_mut().zip(sides) {
             for (end, link) in links {
                 let known = known.entry(end).or_default();
-                *known = Link { rate: known.rate + link.rate, is_marked: known.is_marked || link.is_marked };
+                *known = Link {
+                    volume: known.volume.saturating_add(link.volume),
+                    is_marked: known.is_marked || link.is_marked,
+                };
             }
         }
     }

@@ -40,10 +40,6 @@ pub(super) fn section(facts: &Facts<'_>) -> Section {
     let more = [(brokers.len(), "broker"), (hosts.len(), "host")];
     let more = joined(more.map(|(count, what)| (count > limit).then(|| amount((count - limit) as u64, what))));
     section.add("more", if more.is_empty() { more } else { format!("{more} (--format json has all)") });
-    if !brokers.is_empty() {
-        let text = "a turn is data of a client and then of its broker; a wait may be a long poll";
-        section.add("terms", text.to_owned());
-    }
     section
 }
 
@@ -60,9 +56,9 @@ fn line(end: impl Display, traffic: &Traffic, is_broker: bool) -> String {
         Some(format!("{end}: {}", amount(traffic.connections, "connection"))),
         sent.map(|bytes| format!("sent {}", size(bytes))),
         received.map(|bytes| format!("received {}", size(bytes))),
-        traffic.turns.map(|turns| amount(turns, "turn")),
+        traffic.turns.map(|turns| format!("about {} with a reply", amount(turns, "request"))),
         traffic.round_trip.map(|time| format!("round trip {}", units::text(units::latency, time))),
-        traffic.longest_wait.map(|time| format!("longest wait {}", units::text(units::latency, time))),
+        traffic.longest_wait.map(|time| format!("slowest reply or long poll {}", units::text(units::latency, time))),
     ])
 }
 

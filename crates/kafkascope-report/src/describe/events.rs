@@ -1,4 +1,4 @@
-//! The events of a subject, in one line.
+//! The events of a subject, a line each. Routine ones are left to `--all`.
 
 use std::net::SocketAddr;
 
@@ -11,10 +11,10 @@ use kafkascope_models::description::{Profile, StoryEvent};
 use kafkascope_models::model::{Subject, address_of};
 use kafkascope_models::observation::{Client, EventType};
 
-use super::{Facts, Ordered, Section};
+use super::{Facts, Ordered, Section, restarts};
 
 /// Without and with a scope.
-const MAX_SHOWN: [usize; 2] = [5, 24];
+const MAX_SHOWN: [usize; 2] = [3, 24];
 /// The attempts of a host are looked at for each of its clients.
 const MAX_OF_HOST: usize = 64;
 
@@ -48,7 +48,9 @@ pub(super) fn add(facts: &Facts<'_>, subjects: &[Subject], section: &mut Section
     let is_here = |event: &&StoryEvent| event.cluster.zip(section.cluster).is_none_or(|(one, other)| one == other);
     let all: Vec<_> =
         subjects.iter().filter_map(|subject| facts.stories.get(subject)).flatten().copied().filter(is_here).collect();
-    section.add("events", line(facts, &all, false));
+    // The first screen has the latest commands.
+    let all: Vec<_> = all.into_iter().filter(|event| !event.is_command || !facts.is_brief()).collect();
+    section.add_all("events", lines(facts, &all, false));
 }
 
 /// A failed connection has no client id, so it is its host's. It only concerns the clients that have used its address or
@@ -66,37 +68,56 @@ pub(super) fn add_of_client(facts: &Facts<'_>, client: &Profile<'_>, section: &m
     let [own, of_host] = [Subject::of(client.instance), Subject::ALL.host(client.instance.host)]
         .map(|subject| facts.stories.get(&subject).into_iter().flatten().copied());
     let (tied, others): (Vec<_>, Vec<_>) = of_host.partition(|event| event.subject.broker.is_none_or(concerns));
-    section.add("events", line(facts, &own.chain(tied).collect::<Vec<_>>(), true));
+    section.add_all("events", lines(facts, &own.chain(tied).collect::<Vec<_>>(), true));
     // Without a scope, the section of the cluster has them.
     if !facts.scope.is_all() {
-        section.add("host", line(facts, &others, false));
+        section.add_all("host", lines(facts, &others, false));
     }
 }
 
-fn line(facts: &Facts<'_>, all: &[&StoryEvent], is_of_client: bool) -> String {
-    // Events of one kind are folded into the first one if they are routine, or if there is no room for all.
-    let mut folded = Ordered::<_, (&StoryEvent, usize)>::default();
-    let limit = if facts.scope.is_all() { MAX_SHOWN[0] } else { MAX_SHOWN[1] };
+/// Whether every healthy client has such an event. `joins` is how often its subject joined a group.
+fn is_routine(facts: &Facts<'_>, event: &StoryEvent, joins: usize) -> bool {
+    match event.kind {
+        _ if event.is_notable => false,
+        EventType::Connected | EventType::LoggedIn | EventType::Closed => true,
+        EventType::Joined | EventType::Assigned | EventType::Revoked | EventType::Left => {
+            joins <= 1 && facts.scope.is_all()
+        }
+        _ => restarts::includes(facts, event),
+    }
+}
+
+fn lines(facts: &Facts<'_>, all: &[&StoryEvent], is_of_client: bool) -> Vec<String> {
+    let joins = all.iter().filter(|event| event.kind == EventType::Joined).count();
+    let all: Vec<_> = all.iter().filter(|event| facts.shows_routine || !is_routine(facts, event, joins)).collect();
+    // Events of one kind are folded into the first one if they are about connections, or if there is no room for all.
+    let mut folded = Ordered::<_, (&StoryEvent, u64)>::default();
+    let limit = if facts.is_brief() { MAX_SHOWN[0] } else { MAX_SHOWN[1] };
     for (position, event) in all.iter().enumerate() {
         let is_single = event.kind == EventType::Error || all.len() <= limit && event.subject.broker.is_none();
         folded.entry((event.kind, event.is_notable, is_single.then_some(position))).or_insert((event, 0)).1 += 1;
     }
     let mut shown: Vec<_> = folded.into_values().collect();
     shown.cold_sort_by_key(|(event, _)| (!event.is_notable, event.subject.broker.is_some()));
-    let more: usize = shown.split_off(shown.len().min(limit)).iter().map(|(_, count)| count).sum();
+    let more: u64 = shown.split_off(shown.len().min(limit)).iter().map(|(_, count)| count).sum();
     shown.cold_sort_by_key(|(event, _)| event.time);
     let texts = shown.iter().map(|(event, count)| {
-        let who = event
-            .subject
-            .client
-            .or(event.subject.host.map(Client::Address))
-            .filter(|_| !is_of_client || event.subject.client.is_none())
-            .map(|it| facts.names.quoted_client(it) + " ")
-            .unwrap_or_default();
-        let again = if *count > 1 { format!(", {} more like it", count - 1) } else { String::new() };
-        format!("{} {who}{} ({}{again})", since(facts.start, event.time), event.summary(facts.names), event.evidence)
+        let subject = event.subject;
+        let who = match subject.client {
+            Some(_) if is_of_client => None,
+            client => client.or(subject.host.map(Client::Address)),
+        };
+        let who = who.map(|client| facts.names.quoted_client(client) + " ").unwrap_or_default();
+        let similar =
+            if *count > 1 { format!("; {} later", amount(count - 1, "similar event")) } else { String::new() };
+        format!(
+            "at {}, {who}{} ({}){similar}",
+            since(facts.start, event.time),
+            event.summary(facts.names),
+            event.evidence
+        )
     });
-    texts.chain((more > 0).then(|| format!("{more} more"))).collect::<Vec<_>>().join("; ")
+    texts.chain((more > 0).then(|| amount(more, "more event"))).collect()
 }
 
 /// The latest requests with which someone changed the cluster, or a topic or group in the focus.
@@ -119,11 +140,8 @@ pub(super) fn changes(facts: &Facts<'_>) -> Vec<String> {
         let text = truncate(&event.summary(facts.names), MAX_COLUMNS);
         format!("At {}, {who}{text} ({})", since(facts.start, event.time), event.evidence)
     });
-    let mut lines: Vec<String> = lines.collect();
-    if let Some(first) = lines.first_mut().filter(|_| more > 0) {
-        first.extend([", after ", &amount(more as u64, "other change"), " (list --events)"]);
-    }
-    lines
+    let earlier = (more > 0).then(|| format!("`list --events` has {}", amount(more as u64, "earlier change")));
+    lines.chain(earlier).collect()
 }
 
 pub(super) fn since(start: Time, time: Time) -> String {

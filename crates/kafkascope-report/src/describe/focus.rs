@@ -13,6 +13,7 @@ use kafkascope_models::model::without_number;
 use kafkascope_models::observation::{Instance, Symbol};
 use kafkascope_query::filter::Pattern;
 
+use super::scope::host_of;
 use super::{Facts, Ordered, listed};
 
 #[derive(Debug, Default)]
@@ -176,6 +177,14 @@ impl Facts<'_> {
             }
             _ => ("of that form".to_owned(), String::new()),
         };
+        if let Some(Pattern::Exact(name)) = pattern
+            && let Some(option) = self.other_option(&String::from_utf8_lossy(name), kind)
+        {
+            return Some(format!(
+                "Nothing matches: this capture has no {kind} {typed}{near}{} try {option}",
+                if near.is_empty() { ";" } else { " Or" }
+            ));
+        }
         let hint = match self.flows.topics.keys().filter(|it| !is_named(it)).count() as u64 {
             count @ 1.. if kind == "topic" => {
                 format!(" (it has only the id of {}; see --topics)", amount(count, "topic"))
@@ -188,5 +197,31 @@ impl Facts<'_> {
             () => format!("; it has {}", listed(names.into_keys(), MAX_NAMED)),
         };
         Some(format!("Nothing matches: this capture has no {kind} {typed}{hint}{others}"))
+    }
+
+    /// An option that finds a name, or one like it, among the subjects of another kind. People know an application by one
+    /// name, and not whether that is its client id, its group or its topic.
+    fn other_option(&self, typed: &str, tried: &str) -> Option<String> {
+        let instances = || self.description.clients.keys();
+        let ids = instances().map(|instance| ("client", self.names.client(instance.client())));
+        let hosts = instances().map(|instance| ("client", instance.host.to_string()));
+        let groups = self.survey.models.groups.groups.rows().map(|(name, _)| ("group", self.names.text(*name)));
+        let topics = self.flows.topics.keys().map(|topic| ("topic", self.names.text(*topic)));
+        let servers = brokers(self).into_iter().filter_map(|address| Some(("broker", host_of(&address)?.to_owned())));
+        let all = ids.chain(hosts).chain(groups).chain(topics).chain(servers);
+        // The address of a client is that of its host.
+        let typed_host = host_of(typed);
+        let wanted = typed.to_ascii_lowercase();
+        let distance = |kind: &str, name: &str| {
+            let rest = name.to_ascii_lowercase().strip_prefix(&wanted).map(str::to_owned);
+            match rest {
+                _ if typed_host == Some(name) => Some(0),
+                _ if kind == tried => None,
+                Some(rest) if rest.is_empty() || rest.starts_with(['-', '_']) => Some(rest.len()),
+                _ => None,
+            }
+        };
+        let near = all.filter_map(|(kind, name)| Some((distance(kind, &name)?, kind, name)));
+        near.min().map(|(_, kind, name)| format!("--{kind} {name}"))
     }
 }

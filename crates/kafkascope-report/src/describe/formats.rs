@@ -18,9 +18,12 @@ const INDENT: usize = 13;
 
 impl Line {
     /// Its rows in a terminal, each with what stands in the column of labels.
-    fn rows(&self, width: usize) -> impl Iterator<Item = (String, String)> {
-        let mut label = format!("  {}", self.label);
-        let rows = wrap(&self.text, width.saturating_sub(INDENT).max(20), 0).into_iter();
+    fn rows(&self, width: usize, previous: Option<&Self>) -> impl Iterator<Item = (String, String)> {
+        let is_repeated = previous.is_some_and(|previous| previous.label == self.label);
+        let mut label = if is_repeated { String::new() } else { format!("  {}", self.label) };
+        // Further rows are indented, which tells them from further lines with the same label.
+        let rows = wrap(&self.text, width.saturating_sub(INDENT).max(20), 2).into_iter().enumerate();
+        let rows = rows.map(|(number, row)| if number == 0 { row.trim_start().to_owned() } else { row });
         rows.map(move |row| (format!("{:INDENT$}", std::mem::take(&mut label)), row))
     }
 }
@@ -43,8 +46,9 @@ pub(super) fn text(page: &Page, options: &FormatOptions<'_>) -> String {
     lines.extend((!lines.is_empty()).then(String::new));
     for section in &page.sections {
         lines.push(colors.with("1", &section.title));
+        let mut previous = None;
         for line in &section.lines {
-            lines.extend(line.rows(width).map(|(label, row)| colors.with("2", &label) + &row));
+            lines.extend(line.rows(width, previous.replace(line)).map(|(label, row)| colors.with("2", &label) + &row));
         }
         lines.push(String::new());
     }

@@ -1,13 +1,13 @@
 //! Sums of the ledger in words, and the sections of topics and groups.
 
 use kafkascope_base::units::amount;
-use kafkascope_models::description::{Account, Again, Gap, Reader, Written};
+use kafkascope_models::description::{Account, Again, Count, Gap, Progress, Reader, Records, Written};
 use kafkascope_models::model::{Fate, Fates, Subject};
 use kafkascope_models::observation::{Instance, Place, Symbol};
 use kafkascope_models::survey::Blind;
 
 use super::cluster::as_of;
-use super::{Facts, Ordered, Section, counted, events, joined, listed, number};
+use super::{Facts, Ordered, Section, counted, events, joined, lag, listed, number};
 
 /// Lines of one kind in a section, without and with a scope.
 const MAX_LINES: [usize; 2] = [3, 32];
@@ -44,6 +44,13 @@ impl Sent {
         }
     }
 
+    /// Whether every record was acknowledged at its first attempt.
+    pub(super) fn is_plain(&self) -> bool {
+        self.fates.get(Fate::Acknowledged) == self.fates.total()
+            && self.resent + self.duplicates == 0
+            && self.error.is_none()
+    }
+
     pub(super) fn text(&self) -> String {
         joined([
             Some(format!("{} acknowledged", number(self.fates.get(Fate::Acknowledged)))),
@@ -51,7 +58,7 @@ impl Sent {
             counted(self.fates.get(Fate::Unanswered), "without a response"),
             counted(self.fates.get(Fate::Unrequested), "unconfirmed (acks=0)"),
             counted(self.fates.get(Fate::Unknown), "with an unknown outcome"),
-            counted(self.resent, "in retries"),
+            counted(self.resent, "sent again in retries"),
             counted(self.duplicates, "written twice"),
             counted(self.possible_duplicates, "perhaps written twice"),
             counted(self.reordered, "out of order"),
@@ -67,31 +74,19 @@ pub(super) struct Read {
     overlap: u64,
     skipped: Option<u64>,
     jumped: u64,
-    /// Offsets after the committed ones, and after those that were fetched.
-    pub lag: Option<u64>,
-    pub backlog: u64,
     pub has_commits: bool,
     gap: Option<Gap>,
     /// Why fetches of some partitions may be hidden.
     blind: Option<Blind>,
-    /// Numbers of partitions: all, and those that each sum covers.
+    /// Numbers of partitions: all, and those with a known fetch.
     pub partitions: u64,
     with_fetches: u64,
-    with_backlog: u64,
-    with_lag: u64,
-    /// Those that another client had last.
-    pub handed_over: u64,
     /// Offsets before those at which it began: committed ones, and those of a reset.
     earlier: [u64; 2],
 }
 
 fn plus(sum: Option<u64>, more: Option<u64>) -> Option<u64> {
     sum.into_iter().chain(more).reduce(u64::saturating_add)
-}
-
-/// ` in 3 of 10 partitions`, unless a sum covers all.
-fn extent(known: u64, all: u64) -> String {
-    if known < all { format!(" in {} of {} partitions", number(known), number(all)) } else { String::new() }
 }
 
 impl Read {
@@ -105,11 +100,6 @@ impl Read {
             self.overlap = self.overlap.saturating_add(share.overlap);
         }
         self.skipped = plus(self.skipped, reader.skipped);
-        // The lag of a partition that a client has handed over is that of its successor.
-        let is_own = client.is_none() || client == reader.holder;
-        let (lag, backlog) = (reader.lag.filter(|_| is_own), reader.backlog.filter(|_| is_own));
-        self.lag = plus(self.lag, lag);
-        self.backlog = self.backlog.saturating_add(backlog.unwrap_or(0));
         self.has_commits |= reader.committed.is_some_and(|committed| !committed.committers.is_empty());
         if let Some((origin, offsets)) = reader.began
             && let Some(earlier) = self.earlier.get_mut(origin as usize)
@@ -119,8 +109,6 @@ impl Read {
         self.gap = self.gap.into_iter().chain(reader.gap).min();
         self.partitions += 1;
         self.with_fetches += u64::from(reader.fetched.is_some());
-        self.with_backlog += u64::from(backlog.is_some());
-        self.with_lag += u64::from(lag.is_some());
     }
 
     /// Adds a whole reader, which may have no known fetch.
@@ -135,25 +123,32 @@ impl Read {
         }
     }
 
+    /// Whether it got each record once, as far as the capture shows.
+    pub(super) fn is_plain(&self) -> bool {
+        self.again.total() + self.overlap + self.aborted + self.jumped + self.skipped.unwrap_or(0) == 0
+    }
+
     pub(super) fn text(&self) -> String {
         let Some(fetched) = self.fetched else {
             return self.blind.map_or_else(
                 || "no fetch in this capture".to_owned(),
-                |it| format!("fetches unknown ({})", it.text()),
+                |it| format!("fetches unknown, because {}", it.text()),
             );
         };
         let Again { seek, rebalance, restart, concurrent, .. } = self.again;
-        let causes = joined([
-            counted(seek, "after going back"),
-            counted(rebalance, "after a rebalance or rejoin"),
-            counted(restart, "on a new connection"),
+        let is_exact = self.gap.is_none();
+        let bound = if is_exact { "" } else { "at least " };
+        let extent = if self.with_fetches < self.partitions {
+            format!(" from {} of its {} partitions", number(self.with_fetches), number(self.partitions))
+        } else {
+            String::new()
+        };
+        let counts = joined([
+            Some(format!("{bound}{} fetched{extent}", number(fetched))),
+            counted(seek, "again after going back"),
+            counted(rebalance, "again after a rebalance or rejoin"),
+            counted(restart, "again on a new connection"),
             counted(concurrent, "also by another client"),
-        ]);
-        let (is_exact, extent) = (self.gap.is_none(), extent(self.with_fetches, self.partitions));
-        let count = format!("{} fetched{extent}", number(fetched));
-        joined([
-            Some(if let Some(gap) = self.gap { format!("at least {count} ({})", gap.text()) } else { count }),
-            counted(self.again.total(), &format!("again ({causes})")),
             counted(self.overlap, "again on other connections with the same client id"),
             (is_exact && self.again.total() == 0 && self.overlap == 0).then(|| "none twice".to_owned()),
             counted(self.aborted, "more in aborted transactions"),
@@ -162,7 +157,8 @@ impl Read {
                 0 => (is_exact && self.jumped == 0).then(|| "none skipped".to_owned()),
                 _ => Some(format!("{} committed without a fetch", amount(skipped, "offset"))),
             }),
-        ])
+        ]);
+        self.gap.map_or(counts.clone(), |gap| format!("{counts} ({})", gap.text()))
     }
 
     pub(super) fn beginning(&self) -> String {
@@ -172,19 +168,24 @@ impl Read {
             (count > 0).then(|| format!("{how}, after {} in the log", amount(count, "earlier offset")))
         }))
     }
+}
 
-    pub(super) fn lag_text(&self) -> String {
-        let kept = self.partitions.saturating_sub(self.handed_over);
-        joined([
-            (self.backlog > 0).then(|| {
-                format!("{} left at the last fetch{}", amount(self.backlog, "offset"), extent(self.with_backlog, kept))
-            }),
-            self.lag.map(|lag| format!("lag {}{}", number(lag), extent(self.with_lag, kept))),
-        ])
+/// A whole reader of some partitions.
+#[derive(Default)]
+struct Reading<'a> {
+    read: Read,
+    partitions: Vec<&'a Progress<'a>>,
+}
+
+impl<'a> Reading<'a> {
+    fn add(&mut self, facts: &Facts<'a>, place: Place, reader: &Reader<'_>) {
+        self.read.add_group(facts, place, reader);
+        self.partitions.extend(facts.progress(place, reader));
     }
 
-    fn with_lag(&self, name: &str) -> String {
-        format!("{name}: {}", joined([Some(self.text()), Some(self.lag_text())]))
+    fn text(&self, name: &str) -> String {
+        let lag = lag::text(&self.partitions).map(|lag| format!("; lag {lag}")).unwrap_or_default();
+        format!("{name}: {}{lag}", self.read.text())
     }
 }
 
@@ -200,9 +201,9 @@ fn add_lines(
     label: &'static str,
     lines: impl ExactSizeIterator<Item = String>,
 ) {
-    let limit = if facts.scope.is_all() { MAX_LINES[0] } else { MAX_LINES[1] };
+    let limit = if facts.is_brief() { MAX_LINES[0] } else { MAX_LINES[1] };
     let more = counted(lines.len().saturating_sub(limit) as u64, "more (--format json has all)");
-    lines.take(limit).chain(more).for_each(|text| section.add(label, text));
+    section.add_all(label, lines.take(limit).chain(more));
 }
 
 pub(super) fn topics(facts: &Facts<'_>) -> Vec<Section> {
@@ -225,16 +226,18 @@ fn topic(facts: &Facts<'_>, topic: Symbol, accounts: &[(Place, &Account<'_>)]) -
     // Their readers may be outside of the capture, and Kafka Streams deletes what it has read.
     let deleted = counted(all().map(|account| account.deleted).sum(), "without a fetch in this capture");
     section.add("deleted", deleted.unwrap_or_default());
-    let mut readers = Ordered::<String, Read>::default();
+    let mut readers = Ordered::<String, Reading<'_>>::default();
     for (place, reader) in accounts.iter().flat_map(|(place, account)| facts.readers(account).map(|it| (*place, it))) {
-        readers.entry(reader_name(facts, reader)).or_default().add_group(facts, place, reader);
+        readers.entry(reader_name(facts, reader)).or_default().add(facts, place, reader);
     }
-    add_lines(facts, &mut section, "read by", readers.iter().map(|(name, read)| read.with_lag(name)));
+    add_lines(facts, &mut section, "read by", readers.iter().map(|(name, read)| read.text(name)));
     let unread: Vec<Place> =
         accounts.iter().filter(|(_, account)| account.is_unread()).map(|(place, _)| *place).collect();
     let blind = all().filter(|account| account.is_unread()).filter_map(|account| account.blind).min();
-    let is_partly_read = readers.values().any(|read| read.fetched.is_some());
-    if !unread.is_empty() && (blind.is_none() || is_partly_read) {
+    let is_partly_read = readers.values().any(|reading| reading.read.fetched.is_some());
+    // A capture of a producer's host can't show that nobody reads.
+    let has_all_readers = facts.flows.topics.get(&topic).is_some_and(|flow| flow.has_all_readers);
+    if has_all_readers && !unread.is_empty() && (blind.is_none() || is_partly_read) {
         let claim = blind.map_or_else(
             || "no consumer in this capture asks for them".to_owned(),
             |it| format!("no consumer is known to ask for them ({})", it.text()),
@@ -267,10 +270,13 @@ fn partition(facts: &Facts<'_>, place: Place, account: &Account<'_>) -> String {
     let written = (!account.writers.is_empty()).then(|| Sent::of([account]).text());
     let readers = facts.readers(account).take(MAX_LINES[0]).map(|reader| {
         let parts = [
-            reader.fetched.map(|it| format!("fetched {}", number(it))),
+            reader
+                .fetched
+                .and_then(|it| Count::<Records>::new(it, reader.gap.is_none()))
+                .map(|it| format!("fetched {it}")),
             counted(reader.aborted, "more aborted"),
-            reader.committed.map(|it| format!("committed {}", it.offset)),
-            reader.lag.map(|it| format!("lag {}", number(it))),
+            reader.committed.map(|it| format!("committed offset {}", it.offset)),
+            facts.progress(place, reader).and_then(|progress| lag::text(&[progress])).map(|lag| format!("lag {lag}")),
         ];
         format!("{} {}", reader_name(facts, reader), joined(parts))
     });
@@ -278,19 +284,19 @@ fn partition(facts: &Facts<'_>, place: Place, account: &Account<'_>) -> String {
 }
 
 #[derive(Default)]
-struct Membership {
+struct Membership<'a> {
     clients: Vec<Instance>,
-    topics: Ordered<Symbol, Read>,
+    topics: Ordered<Symbol, Reading<'a>>,
 }
 
 pub(super) fn groups(facts: &Facts<'_>) -> Vec<Section> {
-    let (groups, mut all) = (&facts.description.models.groups.groups, Ordered::<Symbol, Membership>::default());
+    let (groups, mut all) = (&facts.description.models.groups.groups, Ordered::<Symbol, Membership<'_>>::default());
     for client in facts.clients() {
         client.groups.iter().for_each(|group| all.entry(*group).or_default().clients.push(client.instance));
     }
     for (place @ (topic, _), account) in facts.partitions() {
         for (group, reader) in account.readers.iter().filter_map(|reader| Some((reader.group?, reader))) {
-            all.entry(group).or_default().topics.entry(topic).or_default().add_group(facts, place, reader);
+            all.entry(group).or_default().topics.entry(topic).or_default().add(facts, place, reader);
         }
     }
     let sections = all.iter().filter(|(name, _)| facts.has_group([**name])).filter_map(
@@ -311,7 +317,7 @@ pub(super) fn groups(facts: &Facts<'_>) -> Vec<Section> {
                 facts,
                 &mut section,
                 "reads",
-                topics.iter().map(|(topic, read)| read.with_lag(&facts.names.text(*topic))),
+                topics.iter().map(|(topic, read)| read.text(&facts.names.text(*topic))),
             );
             events::add(facts, &[subject], &mut section);
             Some(section)

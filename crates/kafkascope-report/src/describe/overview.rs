@@ -6,7 +6,7 @@ use kafkascope_base::units::{amount, duration};
 use kafkascope_findings::Finding;
 
 use super::table::Table;
-use super::{Facts, brokers, events, joined, members, topics};
+use super::{Facts, brokers, events, joined, members, partitions, topics};
 
 /// Texts are escaped for terminals.
 #[derive(Debug, Default)]
@@ -57,13 +57,12 @@ impl Overview {
 impl Facts<'_> {
     /// Without findings and the verdict.
     pub(crate) fn overview(&self) -> Overview {
-        let tables =
-            [brokers::table(self), topics::topics(self), topics::partitions_of_focus(self), members::table(self)];
+        let tables = [brokers::table(self), topics::table(self), partitions::table(self), members::table(self)];
         Overview {
             heading: self.mismatch().into_iter().chain(self.heading()).collect(),
             tables: tables.into_iter().filter(|it| !it.rows.is_empty()).collect(),
             findings: Vec::new(),
-            remarks: events::changes(self),
+            remarks: [self.restarts.clone(), events::changes(self)].concat(),
         }
     }
 

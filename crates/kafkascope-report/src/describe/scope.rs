@@ -84,12 +84,22 @@ impl Facts<'_> {
         )
     }
 
-    /// `names` are its id and its addresses.
+    /// `names` are its id and its addresses, which may be given without their ports.
     pub(super) fn has_node(&self, mut names: impl Iterator<Item = String>) -> bool {
-        self.scope.broker.as_ref().is_none_or(|pattern| names.any(|name| pattern.matches(name.as_bytes())))
+        let Some(pattern) = &self.scope.broker else { return true };
+        names.any(|name| {
+            pattern.matches(name.as_bytes()) || host_of(&name).is_some_and(|host| pattern.matches(host.as_bytes()))
+        })
     }
 
     fn has_name(&self, pattern: Option<&Pattern>, names: impl IntoIterator<Item = Symbol>) -> bool {
         pattern.is_none_or(|pattern| names.into_iter().any(|name| pattern.matches(self.names.bytes(name))))
     }
+}
+
+/// `::1` of `[::1]:9092`, and `kafka-1` of `kafka-1:9092`.
+pub(super) fn host_of(address: &str) -> Option<&str> {
+    let (host, port) = address.rsplit_once(':')?;
+    port.parse::<u16>().ok()?;
+    Some(host.trim_start_matches('[').trim_end_matches(']'))
 }

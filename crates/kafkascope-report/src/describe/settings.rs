@@ -6,7 +6,7 @@ use kafkascope_models::model::{Library, SettingValue};
 use kafkascope_models::observation::{Symbol, Symbols};
 use serde_json::{Value, json};
 
-use super::Facts;
+use super::{Facts, Section};
 
 pub(super) fn name(client: &Profile<'_>, name: &'static str) -> &'static str {
     name_in(client.library, name)
@@ -52,35 +52,33 @@ pub(super) fn is_default(facts: &Facts<'_>, client: &Profile<'_>, setting: &Sett
     kafkascope_findings::is_default(client, setting, facts.names)
 }
 
-/// Those that no library that it may use has by default, without names of its own choice.
-pub(super) fn unusual(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
-    let settings = client.settings.iter().filter(|it| !it.is_pace() && it.value.names().is_empty());
-    settings.filter(|it| is_default(facts, client, it) == Some(false)).map(|it| assignment(facts, client, it)).collect()
-}
-
-pub(super) fn text(facts: &Facts<'_>, client: &Profile<'_>) -> String {
+/// A line for the settings that differ from the library's defaults, one for those whose default isn't known, and one for the
+/// rest. The first screen only has those that are unusual for any library.
+pub(super) fn add(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section) {
     // The group is named with what it reads, and paces with what they are the pace of.
     let settings = client.settings.iter().filter(|setting| setting.name != "group.id" && !setting.is_pace());
-    let all: Vec<_> = settings.map(|it| (is_default(facts, client, it), assignment(facts, client, it))).collect();
-    let parts =
-        [(Some(false), "non-default: "), (None, "observed: "), (Some(true), "default: ")].map(|(kind, prefix)| {
-            let texts: Vec<&str> = all.iter().filter(|(own, _)| *own == kind).map(|(_, text)| &**text).collect();
-            match kind {
-                _ if texts.is_empty() => None,
-                Some(true) if facts.scope.is_all() => Some(format!(
-                    "{} at {}",
-                    texts.len(),
-                    if texts.len() == 1 { "its default" } else { "their defaults" }
-                )),
-                _ => Some(format!("{prefix}{}", texts.join(" "))),
-            }
-        });
-    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
+    let all: Vec<_> = settings.map(|setting| (is_default(facts, client, setting), setting)).collect();
+    let kinds = [(Some(false), "non-default"), (None, "observed"), (Some(true), "default")];
+    let lines = kinds.into_iter().filter_map(|(kind, word)| {
+        let is_shown = |setting: &Setting| {
+            !facts.is_brief() || kind == Some(false) || kind.is_none() && is_unusual(facts, setting)
+        };
+        let own = all.iter().filter(|(own, setting)| *own == kind && is_shown(setting));
+        let texts: Vec<String> = own.map(|(_, setting)| assignment(facts, client, setting)).collect();
+        (!texts.is_empty()).then(|| format!("{word}: {}", texts.join(", ")))
+    });
+    section.add_all("settings", lines);
+}
+
+/// Whether no current library has this value by default.
+fn is_unusual(facts: &Facts<'_>, setting: &Setting) -> bool {
+    let value = setting.value.text(facts.names);
+    Library::ALL.into_iter().all(|library| default(setting.name, library).is_none_or(|default| default != value))
 }
 
 fn assignment(facts: &Facts<'_>, client: &Profile<'_>, setting: &Setting) -> String {
     let name = name(client, setting.name);
     let text = |value: &SettingValue| value_as(name, value.text(facts.names)) + unit_in(client.library, setting.name);
     let values: Vec<String> = [&setting.value].into_iter().chain(&setting.others).map(text).collect();
-    format!("{name}{}{}", if setting.is_estimate() { '≈' } else { '=' }, values.join("|"))
+    format!("{name}={}{}", values.join(" or "), if setting.is_estimate() { " (inferred)" } else { "" })
 }

@@ -1,9 +1,10 @@
 //! The tables of the overview, and how they fit into a terminal.
 
 use kafkascope_base::table::{Align, Table as Aligned, columns, wrap};
-use kafkascope_base::units::{self, brief};
+use kafkascope_base::units::brief;
 use kafkascope_formats::escape;
 use kafkascope_formats::shorten::ShortNames;
+use kafkascope_models::description::{Count, Unit};
 
 use super::{Ordered, Scope, number, size};
 
@@ -15,6 +16,8 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// What was left out.
     pub folded: Option<String>,
+    /// What its figures count.
+    pub legend: Option<String>,
 }
 
 /// Its title, its alignment and its priority. On narrow terminals, those with the highest numbers are hidden first.
@@ -83,8 +86,8 @@ impl Cell {
         nanoseconds.map(|it| Self::ordered(brief(it), Some(it.unsigned_abs()))).unwrap_or_default()
     }
 
-    pub(super) fn rate(rate: impl Into<Option<f64>>) -> Self {
-        rate.into().map(|it| Self { order: Some(it), ..rate_text(it).into() }).unwrap_or_default()
+    pub(super) fn total<U: Unit>(count: Option<Count<U>>) -> Self {
+        count.map(|count| Self::ordered(count.figure(), Some(count.at_least()))).unwrap_or_default()
     }
 
     pub fn text(&self) -> String {
@@ -98,17 +101,6 @@ impl From<String> for Cell {
     }
 }
 
-/// Only a rate of nothing is written as 0.
-#[allow(clippy::cast_sign_loss, reason = "rates are positive")]
-pub(super) fn rate_text(rate: f64) -> String {
-    match rate {
-        ..=0.0 => "0".to_owned(),
-        ..0.05 => "<0.1".to_owned(),
-        ..9.95 => format!("{rate:.1}"),
-        _ => units::text(units::grouped, rate.round() as u64),
-    }
-}
-
 /// Columns for the mark, for the last cell at least, and for a name at least and at most.
 const MARK: usize = 2;
 const MIN_LAST: usize = 20;
@@ -116,7 +108,12 @@ const NAMES: std::ops::RangeInclusive<usize> = 16..=48;
 
 impl Table {
     pub(super) fn new(title: &'static str, headings: &'static [Heading]) -> Self {
-        Self { title, headings, rows: Vec::new(), folded: None }
+        Self { title, headings, rows: Vec::new(), folded: None, legend: None }
+    }
+
+    /// The lines below it.
+    pub fn notes(&self) -> impl Iterator<Item = &String> {
+        self.folded.iter().chain(&self.legend)
     }
 
     /// The positions of the columns that aren't empty.
@@ -182,8 +179,7 @@ impl Table {
         let rows = rows.flat_map(|(line, (is_marked, rest))| {
             [(is_marked, line)].into_iter().chain(rest.into_iter().map(|it| (false, it)))
         });
-        rows.chain(self.folded.iter().flat_map(|it| wrap(it, width.saturating_sub(MARK), 0)).map(|it| (false, it)))
-            .collect()
+        rows.chain(self.notes().flat_map(|it| wrap(it, width.saturating_sub(MARK), 0)).map(|it| (false, it))).collect()
     }
 
     fn column(&self, at: usize, limit: usize) -> Vec<String> {
@@ -206,6 +202,7 @@ impl Table {
             let cells = shown.iter().filter_map(|at| row.cells.get(*at)).map(|it| escape::markdown(&it.text()));
             text += &line(if row.is_marked { "**!**" } else { "" }, cells.collect());
         }
-        text + &self.folded.as_ref().map(|it| format!("\n{}.\n", escape::markdown(it))).unwrap_or_default()
+        text.extend(self.notes().map(|note| format!("\n{}.\n", escape::markdown(note))));
+        text
     }
 }

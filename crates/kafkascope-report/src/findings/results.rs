@@ -17,6 +17,8 @@ pub(crate) struct Results<'c, 'p> {
     pub(super) known: usize,
     others: Vec<Finding>,
     is_scoped: bool,
+    /// The clients in the scope that make no progress, as clauses.
+    standstills: Vec<String>,
     /// Why nothing fits the scope.
     pub(super) mismatch: Option<String>,
     pub(super) only: &'c Only,
@@ -33,6 +35,7 @@ impl<'c, 'p> Results<'c, 'p> {
             known: 0,
             others: Vec::new(),
             is_scoped: false,
+            standstills: checked.standstills.clone(),
             mismatch: None,
             only,
             checked,
@@ -52,7 +55,8 @@ impl<'c, 'p> Results<'c, 'p> {
     pub(crate) fn within(self, facts: &mut Facts<'_>) -> Self {
         let (findings, others) = facts.select(self.findings);
         facts.mark(&findings);
-        Self { findings, others, is_scoped: facts.has_focus(), mismatch: facts.mismatch(), ..self }
+        let standstills = facts.standstills();
+        Self { findings, others, standstills, is_scoped: facts.has_focus(), mismatch: facts.mismatch(), ..self }
     }
 
     /// What decides whether the capture passes a test.
@@ -107,32 +111,55 @@ impl<'c, 'p> Results<'c, 'p> {
             format!("{found} with {}{place}", self.only.option())
         } else if !self.is_quiet() {
             return None;
-        } else if self.findings.iter().any(|it| it.info.area == Area::Protocol) {
-            "the protocol was violated without visible harm".to_owned()
+        } else if !self.standstills().is_empty() {
+            "no findings, but not every client makes progress".to_owned()
         } else {
-            format!("no {}problems found{place}", if self.known > 0 { "new " } else { "" })
+            let new = if self.known > 0 { "new " } else { "" };
+            match self.findings.iter().filter(|it| it.info.area == Area::Protocol).count() as u64 {
+                0 => format!("no {new}problems found{place}"),
+                quirks => format!("only {} without visible harm{place}", amount(quirks, "protocol quirk")),
+            }
         })
     }
 
-    /// What was seen to work, what couldn't be seen, and what was left out.
-    fn outlook(&self) -> Vec<String> {
-        let (is_clear, mut lines) = (self.is_quiet() && self.inconclusive().is_none(), Vec::new());
-        let Checked { achievements, blind_spots: [general, of_flows], .. } = self.checked;
-        // With a scope, the tables have those of its own flows.
-        let blind_spots = if self.is_scoped { general.clone() } else { [&general[..], of_flows].concat() };
-        if is_clear && !self.is_scoped && !achievements.is_empty() {
+    /// The clients that make no progress, unless findings or options say what matters.
+    fn standstills(&self) -> &[String] {
+        let is_open = self.is_quiet() && self.known == 0 && !self.only.is_given() && self.inconclusive().is_none();
+        if is_open { &self.standstills } else { &[] }
+    }
+
+    /// What was seen to work, and what wasn't. `describe` has both in its tables.
+    fn progress(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if let standstills @ [_, ..] = self.standstills() {
+            lines.push(format!("No progress: {}", standstills.join("; ")));
+        }
+        let achievements = &self.checked.achievements;
+        if self.is_clear() && !self.is_scoped && !achievements.is_empty() {
             lines.push(format!("Seen to work: {}", achievements.join("; ")));
         }
+        lines
+    }
+
+    fn is_clear(&self) -> bool {
+        self.is_quiet() && self.inconclusive().is_none()
+    }
+
+    /// Where to look if no rule has found anything.
+    fn next_step(&self) -> Option<String> {
+        let is_general = self.known == 0 && !self.is_scoped && !self.only.is_given();
+        (self.is_clear() && is_general)
+            .then(|| "The rules don't know every cause: `list --fold` shows what each client repeats".to_owned())
+    }
+
+    /// What couldn't be seen, and what was left out.
+    fn outlook(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        let [general, of_flows] = &self.checked.blind_spots;
+        // With a scope, the tables have those of its own flows.
+        let blind_spots = if self.is_scoped { general.clone() } else { [&general[..], of_flows].concat() };
         if !blind_spots.is_empty() && self.inconclusive().is_none() {
-            lines.push(format!("Not visible here: {}", blind_spots.join("; ")));
-        }
-        let errors = self.analysis.models().coverage.selected.errors;
-        if is_clear && self.known == 0 && !self.only.is_given() && errors > 0 {
-            let errors = units::counted(errors, "response has an error", "responses have errors");
-            lines.push(format!("{errors} beyond the routine ones, which may be harmless (stats --by error)"));
-        }
-        if is_clear && self.known == 0 && !self.is_scoped && !self.only.is_given() {
-            lines.push("The rules don't know every cause: `list --fold` shows what each client repeats".to_owned());
+            lines.push(format!("Not in this capture: {}", blind_spots.join("; ")));
         }
         let others: Vec<_> = self.others.iter().filter(|it| it.is_marked()).collect();
         if !others.is_empty() {
@@ -176,7 +203,7 @@ impl<'c, 'p> Results<'c, 'p> {
         let (messages, subjects) = (amount(examined.messages, "message"), subjects.collect::<Vec<_>>().join(", "));
         let verdict = self.verdict().map(|it| format!("; {it}")).unwrap_or_default();
         let text = format!("Examined {messages} of {subjects} in {}{verdict}", units::duration(last.since(first)));
-        [vec![text], self.outlook(), self.caveats()].concat()
+        [vec![text], self.progress(), self.outlook(), Vec::from_iter(self.next_step()), self.caveats()].concat()
     }
 
     fn without_messages(&self) -> String {

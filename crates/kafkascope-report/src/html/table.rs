@@ -73,7 +73,7 @@ impl From<&describe::table::Table> for Table {
         Self {
             columns: headings.map(|it| Column { title: it.0.to_owned(), is_number: it.1 == Align::Right }).collect(),
             rows: table.rows.iter().map(row).collect(),
-            note: table.folded.clone(),
+            note: table.notes().cloned().reduce(|notes, note| format!("{notes}. {note}")),
         }
     }
 }

@@ -236,15 +236,14 @@ impl Tables<'_, '_> {
     /// Who has the largest shares of the bytes. The tables of clients and APIs are sorted by messages.
     pub(super) fn most_bytes(self) -> Option<String> {
         let Statistics { clients, apis, total, .. } = self.statistics;
-        let share = |name: &str, traffic: Traffic| format!("{name} {} %", percent(traffic.bytes, total.bytes));
+        let share = |name: &str, traffic: Traffic| format!("{name} ({} %)", percent(traffic.bytes, total.bytes));
         let mut largest: Vec<_> = clients.rows().collect();
         largest.cold_sort_by_key(|(_, client)| Reverse(client.traffic.bytes));
-        let two = largest.first_chunk::<2>()?;
-        let names = texts(two.map(|(id, _)| self.client_id(id)).iter(), 24);
-        let shares: Vec<String> =
-            names.iter().zip(two).map(|(name, (_, client))| share(name, client.traffic)).collect();
+        // With one client, the tables say it all.
+        let [(id, client), _] = largest.first_chunk::<2>()?;
+        let name = texts([self.client_id(id)].iter(), 48).pop()?;
         let (api, stats) = apis.rows().min_by_key(|(_, api)| Reverse(api.traffic.bytes))?;
-        Some(format!("Clients with the most bytes: {}; API: {}", shares.join(", "), share(api, stats.traffic)))
+        Some(format!("Most bytes: client {}, API {}", share(&name, client.traffic), share(api, stats.traffic)))
     }
 
     fn client_ids(self, clients: &Links) -> Cell {

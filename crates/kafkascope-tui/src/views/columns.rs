@@ -58,6 +58,7 @@ pub(super) fn add_described(sheet: &mut Sheet, table: Table, shown: usize, faint
     if let Some(last) = columns.last_mut() {
         *last = Column::wrapped(&last.title);
     }
+    let notes: Vec<String> = table.notes().cloned().collect();
     let rows = table.rows.into_iter().map(|row| Row {
         cells: row.cells.iter().map(|cell| Cell { order: cell.order, ..cell.text().into() }).collect(),
         target: row.link.map(|link| Target::Subject(Arc::new(link))).unwrap_or_default(),
@@ -66,5 +67,5 @@ pub(super) fn add_described(sheet: &mut Sheet, table: Table, shown: usize, faint
         ..Row::default()
     });
     sheet.folded_table(columns, rows.collect(), shown);
-    table.folded.into_iter().for_each(|rest| sheet.text(rest, faint));
+    notes.into_iter().for_each(|note| sheet.text(note, faint));
 }

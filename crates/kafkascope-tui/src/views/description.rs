@@ -29,8 +29,9 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, su
     for table in tables {
         let is_of_partitions = table.title == "Partitions";
         if is_of_partitions && subject.scope.client.is_none() {
-            // The way down goes on at the partition with the highest lag, which is in the last column.
-            let lags = table.rows.iter().map(|row| row.cells.last().and_then(|lag| lag.order).unwrap_or(-1.0));
+            // The way down goes on at the partition with the highest lag.
+            let column = table.headings.iter().position(|heading| heading.0 == "Lag");
+            let lags = table.rows.iter().map(|row| column.and_then(|at| row.cells.get(at)?.order).unwrap_or(-1.0));
             let highest = (0..).zip(lags).reduce(|one, other| if other.1 > one.1 { other } else { one });
             sheet.first_selected = sheet.next_position() + highest.map_or(0, |(row, _)| row);
         }

@@ -5,7 +5,7 @@ use kafkascope_base::time::Time;
 
 use super::Inflow;
 use super::stalls::{self, Stage, Stall, Visibility};
-use crate::description::{Gap, Reader};
+use crate::description::{Behind, Count, Gap, Offsets, Reader};
 use crate::model::{Landmark, Partition, Point, Ranges, SessionReading, Tally};
 use crate::observation::{Instance, Place, Shape};
 
@@ -25,6 +25,8 @@ pub struct Progress<'a> {
     pub stall: Option<Stall>,
     /// When the end of the log was last seen to move.
     pub grown: Option<Time>,
+    /// The end of the log may be the high watermark of a follower, which lags behind that of the leader.
+    may_read_follower: bool,
     /// Its positions and its committed offsets, in order of time.
     fetches: Vec<Point>,
     commits: Vec<Point>,
@@ -53,7 +55,10 @@ impl<'a> Progress<'a> {
             end.map_or(point, |end| Point::new(point.time, point.offset, Some(end)))
         });
         let committer = reader.committed.and_then(|it| it.committers.first()).map(|it| it.peers.instance);
+        let mut clients = reader.shares.keys().filter_map(|instance| visibility.description.clients.get(instance));
+        let is_of_leader = inflow.partition.is_some_and(|it| it.volume.produced + it.volume.replicated > 0);
         let mut progress = Self {
+            may_read_follower: !is_of_leader && clients.any(|client| client.setting("client.rack").is_some()),
             place: inflow.place,
             reader,
             holder: reader.holder.or(committer),
@@ -84,6 +89,34 @@ impl<'a> Progress<'a> {
         let backlog = if is_outdated { current() } else { backlog };
         progress.lag = if has_commits { reader.lag.or(backlog) } else { unfetched.or(backlog) };
         progress
+    }
+
+    pub(super) fn total_fetched(&self) -> Option<Count<Offsets>> {
+        Count::new(self.fetched?, self.reader.gap.is_none())
+    }
+
+    pub fn total_committed(&self) -> Option<Count<Offsets>> {
+        let committed = self.reader.committed?;
+        Count::new(committed.passed.len(), !committed.is_outdated)
+    }
+
+    pub fn total_lag(&self) -> Option<Count<Behind>> {
+        Count::new(self.lag?, !self.may_read_follower)
+    }
+
+    /// Whether its group's offset has moved on.
+    pub fn has_committed(&self) -> bool {
+        self.reader.committed.is_some_and(|committed| !committed.passed.is_empty())
+    }
+
+    /// Whether its commits advance without a captured fetch, so that another broker must serve it.
+    pub(super) fn is_fetched_elsewhere(&self) -> bool {
+        self.fetched.is_none() && self.has_committed()
+    }
+
+    /// Whether it fetches the same offsets again and again, and gets no further.
+    pub fn is_looping(&self) -> bool {
+        self.reader.again().is_wasteful(self.fetched.unwrap_or(0))
     }
 
     pub fn points(&self, stage: Stage) -> &[Point] {

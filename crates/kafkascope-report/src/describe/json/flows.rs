@@ -2,12 +2,12 @@
 
 use std::io::{self, Write};
 
-use kafkascope_models::description::{Flow, Inflow, Outflow, Progress, Stage, commit_rate};
+use kafkascope_models::description::{Balance, Count, Flow, Inflow, Outflow, Progress, Stage, Unit, commit_rate};
 use kafkascope_models::observation::{Facet, Instance};
 use serde_json::{Value, json};
 
 use super::{array, milliseconds, name};
-use crate::describe::{Facts, brokers, topics};
+use crate::describe::{Facts, brokers, lag, topics};
 
 pub(super) fn write(facts: &Facts<'_>, out: &mut dyn Write) -> io::Result<()> {
     write!(out, ",\n\"flows\":{{\"duration_ms\":{}", milliseconds(facts.flows.duration()))?;
@@ -43,8 +43,25 @@ fn topic(facts: &Facts<'_>, flow: &Flow<'_>, is_marked: bool) -> Value {
         "producers": flow.producers.iter().map(|it| client(facts, it)).collect::<Value>(),
         "written_per_second": rate(flow.written().map(|(_, rate)| rate)),
         "partitions": flow.partitions.iter().map(partition).collect::<Value>(),
-        "consumers": flow.readers.iter().map(|it| consumer(facts, it)).collect::<Value>(),
+        "consumers": flow.readers.iter().map(|it| consumer(facts, flow, it)).collect::<Value>(),
+        "partition_count": flow.size,
+        "totals": totals(&Balance::of_writes(flow)),
     })
+}
+
+/// The figures of a row of the text, with the partitions that they cover.
+fn totals(balance: &Balance) -> Value {
+    json!({
+        "partitions": balance.partitions,
+        "written": count(balance.written),
+        "fetched": count(balance.fetched),
+        "committed": count(balance.committed),
+        "lag": count(balance.lag),
+    })
+}
+
+fn count<U: Unit>(count: Option<Count<U>>) -> Value {
+    count.map(|count| json!({ "offsets": count.at_least(), "is_exact": count.is_exact() })).into()
 }
 
 fn partition(inflow: &Inflow<'_>) -> Value {
@@ -60,7 +77,7 @@ fn partition(inflow: &Inflow<'_>) -> Value {
     })
 }
 
-fn consumer(facts: &Facts<'_>, reader: &Outflow<'_>) -> Value {
+fn consumer(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -> Value {
     json!({
         "group": name(facts, reader.group),
         "clients": reader.clients.iter().map(|it| client(facts, it)).collect::<Value>(),
@@ -69,6 +86,7 @@ fn consumer(facts: &Facts<'_>, reader: &Outflow<'_>) -> Value {
         "lag": reader.lag().map(|(lag, _)| lag),
         "trend": trend(&Vec::from_iter(&reader.partitions)),
         "partitions": reader.partitions.iter().map(|it| progress(facts, it)).collect::<Value>(),
+        "totals": totals(&Balance::of_reader(flow, reader)),
     })
 }
 
@@ -87,7 +105,7 @@ fn progress(facts: &Facts<'_>, progress: &Progress<'_>) -> Value {
 }
 
 fn trend(partitions: &[&Progress<'_>]) -> Value {
-    let trend = topics::trend(partitions);
+    let trend = lag::trend(partitions);
     trend.map(|(own, it)| json!({ "stage": stage(own), "from": it.from, "to": it.to, "duration_ms": milliseconds(it.duration) })).into()
 }
 

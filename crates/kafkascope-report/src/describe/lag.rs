@@ -1,0 +1,150 @@
+//! The lag of a reader in words. Tables and sections take it from the same [`Progress`], so they agree.
+
+use kafkascope_base::time::Time;
+use kafkascope_base::units::{amount, duration};
+use kafkascope_models::description::{Flow, NOTABLE, Outflow, Progress, Stage, Trend};
+use kafkascope_models::observation::Instance;
+use kafkascope_protocol::protocol::ApiKey;
+
+use super::{Facts, listed, number};
+
+/// `3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any.
+pub(super) fn text(partitions: &[&Progress<'_>]) -> Option<String> {
+    let known: Vec<_> = partitions.iter().filter_map(|progress| progress.total_lag()).collect();
+    let sum = number(known.iter().map(|lag| lag.at_least()).reduce(u64::saturating_add)?);
+    let bound = if known.iter().all(|lag| lag.is_exact()) { "" } else { "at least " };
+    Some(match partitions.len() - known.len() {
+        0 => format!("{bound}{sum}"),
+        unknown => format!("{bound}{sum} in {} and unknown in {unknown}", amount(known.len() as u64, "partition")),
+    })
+}
+
+/// That in its fetches or else, as with a consumer that prefetches, that after its commits.
+pub(super) fn trend(partitions: &[&Progress<'_>]) -> Option<(Stage, Trend)> {
+    /// Less may be one batch.
+    const MIN_CHANGE: u64 = 10;
+    let stages = [Stage::Fetched, Stage::Committed].into_iter();
+    let mut trends = stages.filter_map(|stage| Some((stage, Trend::of(partitions, stage)?)));
+    let grown: Option<Time> = partitions.iter().filter_map(|progress| progress.grown).max();
+    let is_current = |trend: &Trend| {
+        grown.is_none_or(|time| time.since(trend.start.after(trend.duration)) < NOTABLE.max(trend.duration / 2))
+    };
+    trends.find(|(_, trend)| {
+        trend.duration >= NOTABLE && trend.growth().unsigned_abs() >= MIN_CHANGE && is_current(trend)
+    })
+}
+
+/// Whether a stage stands still or goes in circles, or the lag changes steadily.
+pub(super) fn is_uneven(partitions: &[&Progress<'_>]) -> bool {
+    standstill(partitions).is_some() || trend(partitions).is_some()
+}
+
+/// The one thing that matters most about a reader of a topic.
+pub(super) fn remark(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -> Option<String> {
+    let partitions = Vec::from_iter(&reader.partitions);
+    standstill(&partitions)
+        .or_else(|| empty_log(&partitions))
+        .or_else(|| gets_nothing(facts, reader).then(|| without_records(&partitions)))
+        .or_else(|| change(&partitions))
+        .or_else(|| unread(flow, reader))
+        .or_else(|| mishap(&partitions))
+        .or_else(|| never_commits(facts, reader).then(|| "no commit captured".to_owned()))
+}
+
+/// The same for one of its partitions.
+pub(super) fn remark_of_partition(progress: &Progress<'_>) -> Option<String> {
+    let partitions = [progress];
+    standstill(&partitions)
+        .or_else(|| empty_log(&partitions))
+        .or_else(|| change(&partitions))
+        .or_else(|| mishap(&partitions))
+}
+
+/// `partition 1`, `partitions 1, 4 and 2 more`.
+fn numbered(numbers: &[i64]) -> String {
+    let noun = if numbers.len() == 1 { "partition" } else { "partitions" };
+    format!("{noun} {}", listed(numbers.iter().map(i64::to_string), 4))
+}
+
+fn standstill(partitions: &[&Progress<'_>]) -> Option<String> {
+    if partitions.iter().any(|progress| progress.is_looping()) {
+        return Some("fetches the same offsets again and again".to_owned());
+    }
+    [(Stage::Fetched, "fetched"), (Stage::Committed, "committed")].into_iter().find_map(|(stage, verb)| {
+        let stalls = partitions.iter().filter_map(|progress| Some((progress.place.1, progress.stall?)));
+        let stalls: Vec<_> = stalls.filter(|(_, stall)| stall.stage == stage && stall.duration() >= NOTABLE).collect();
+        let shortest = stalls.iter().map(|(_, stall)| stall.duration()).min()?;
+        let numbers: Vec<i64> = stalls.iter().map(|(number, _)| *number).collect();
+        let which = if numbers.len() < partitions.len() { numbered(&numbers) + " not" } else { "nothing".to_owned() };
+        Some(format!("{which} {verb} for {}", duration(shortest)))
+    })
+}
+
+fn change(partitions: &[&Progress<'_>]) -> Option<String> {
+    let (_, trend) = trend(partitions)?;
+    let verb = if trend.growth() > 0 { "grew" } else { "shrank" };
+    Some(format!("lag {verb} from {} to {}", number(trend.from.unsigned_abs()), number(trend.to.unsigned_abs())))
+}
+
+fn empty_log(partitions: &[&Progress<'_>]) -> Option<String> {
+    let mut deleted = 0_u64;
+    for progress in partitions {
+        let start = progress.latest()?.reading.log_start.filter(|start| *start > 0 && Some(*start) == progress.end)?;
+        deleted = deleted.saturating_add(start.unsigned_abs());
+    }
+    (deleted > 0).then(|| format!("the log is empty: its {} are deleted", amount(deleted, "offset")))
+}
+
+pub(super) fn gets_nothing(facts: &Facts<'_>, reader: &Outflow<'_>) -> bool {
+    let mut clients = reader.clients.iter().filter_map(|instance| facts.description.clients.get(instance)).peekable();
+    clients.peek().is_some()
+        && clients.all(|client| {
+            client.fetched == Some(0)
+                && client.advance == 0
+                && client.activity.calls(ApiKey::FETCH).is_some()
+                && facts.survey.sight.has_contents(client.instance)
+        })
+}
+
+fn without_records(partitions: &[&Progress<'_>]) -> String {
+    let has_aborted = partitions.iter().any(|progress| progress.reader.aborted > 0);
+    if has_aborted { "gets only aborted records" } else { "gets no records" }.to_owned()
+}
+
+fn unread(flow: &Flow<'_>, reader: &Outflow<'_>) -> Option<String> {
+    if reader.fetched().is_none() || !flow.has_all_readers {
+        return None;
+    }
+    let accounts = flow.partitions.iter().map(|inflow| (inflow.place.1, inflow.account));
+    let unread =
+        accounts.filter(|(_, account)| account.is_unread() && account.blind.is_none() && account.readers.is_empty());
+    let numbers: Vec<i64> = unread.map(|(number, _)| number).collect();
+    (!numbers.is_empty()).then(|| format!("{} not fetched", numbered(&numbers)))
+}
+
+/// What makes the records that its application gets differ from the offsets.
+fn mishap(partitions: &[&Progress<'_>]) -> Option<String> {
+    let sum =
+        |part: fn(&Progress<'_>) -> u64| partitions.iter().map(|progress| part(progress)).fold(0, u64::saturating_add);
+    let counts = [
+        (sum(|progress| progress.reader.skipped.unwrap_or(0)), "offset", "committed without a fetch"),
+        (sum(|progress| progress.reader.again().total()), "record", "fetched again"),
+        (sum(|progress| progress.reader.aborted), "record", "in aborted transactions"),
+    ];
+    let (count, noun, what) = counts.into_iter().find(|(count, ..)| *count > 0)?;
+    Some(format!("{} {what}", amount(count, noun)))
+}
+
+/// Commits go to the same broker as heartbeats, so the capture would have them.
+fn never_commits(facts: &Facts<'_>, reader: &Outflow<'_>) -> bool {
+    let only_beats = |instance: &Instance| {
+        let Some(client) = facts.description.clients.get(instance) else { return false };
+        let calls = |api| client.activity.calls(api).is_some();
+        !calls(ApiKey::OFFSET_COMMIT) && (calls(ApiKey::HEARTBEAT) || calls(ApiKey::CONSUMER_GROUP_HEARTBEAT))
+    };
+    let has_no_committer =
+        |progress: &Progress<'_>| progress.reader.committed.is_none_or(|committed| committed.committers.is_empty());
+    reader.fetched() > Some(0)
+        && reader.clients.iter().all(only_beats)
+        && reader.partitions.iter().all(has_no_committer)
+}

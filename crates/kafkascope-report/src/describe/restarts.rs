@@ -1,0 +1,92 @@
+//! The brokers that went away, each in one sentence. The many events that belong to a restart are left to `--all`.
+
+use foldhash::HashSet;
+use kafkascope_base::sort::ColdSort;
+use kafkascope_base::time::Time;
+use kafkascope_base::units::amount;
+use kafkascope_models::description::StoryEvent;
+use kafkascope_models::model::Downtime;
+use kafkascope_models::observation::EventType;
+use kafkascope_models::survey::Outage;
+
+use super::events::since;
+use super::{Facts, brokers};
+
+/// Sentences on the first screen. That is enough for a rolling restart of a small cluster.
+const MAX_SHOWN: usize = 3;
+
+/// From the cluster's own word if the capture has it, and else from attempts to connect. In order of time.
+pub(super) fn sentences(facts: &Facts<'_>) -> Vec<String> {
+    let clusters = &facts.survey.models.cluster;
+    let mut all = Vec::<(Time, String)>::new();
+    let mut reported = HashSet::default();
+    for cluster in clusters.all() {
+        let place = facts.names.in_cluster(Some(cluster.key));
+        for (id, node) in cluster.nodes() {
+            for downtime in &node.downtimes {
+                let Some(began) = downtime.began else { continue };
+                reported.insert((cluster.key, id));
+                all.push((began, format!("Broker {id}{place} {}", of_downtime(facts, downtime, began))));
+            }
+        }
+    }
+    for outage in &facts.survey.outages {
+        let node = clusters.at(outage.broker).map(|cluster| cluster.key).zip(clusters.owner(outage.broker));
+        if node.is_none_or(|node| !reported.contains(&node)) {
+            all.push((
+                outage.lost,
+                format!("Broker {} {}", brokers::name(facts, outage.broker), of_outage(facts, outage)),
+            ));
+        }
+    }
+    all.cold_sort_by_key(|(time, _)| *time);
+    let more = all.split_off(all.len().min(facts.limit(MAX_SHOWN))).len() as u64;
+    let more = (more > 0).then(|| format!("Brokers went away {} (list --events)", amount(more, "more time")));
+    all.into_iter().map(|(_, sentence)| sentence).chain(more).collect()
+}
+
+fn of_downtime(facts: &Facts<'_>, downtime: &Downtime, began: Time) -> String {
+    let began = since(facts.start, began);
+    match (downtime.is_announced, downtime.back.map(|time| since(facts.start, time))) {
+        (true, Some(back)) => format!("restarted: it began a controlled shutdown at {began}, and was back at {back}"),
+        (true, None) => format!("began a controlled shutdown at {began}, and wasn't seen to return"),
+        (false, Some(back)) => format!("was seen to have left the cluster at {began}, and to be back at {back}"),
+        (false, None) => format!("was seen to have left the cluster at {began}, and not to return"),
+    }
+}
+
+fn of_outage(facts: &Facts<'_>, outage: &Outage) -> String {
+    let lost = since(facts.start, outage.lost);
+    match outage.back {
+        Some(back) => format!("became unreachable at {lost}, and was reached again at {}", since(facts.start, back)),
+        None => format!("became unreachable at {lost}, and wasn't reached again"),
+    }
+}
+
+/// Whether an event is one of those that every restart has, and did no harm.
+pub(super) fn includes(facts: &Facts<'_>, event: &StoryEvent) -> bool {
+    let is_usual = matches!(
+        event.kind,
+        EventType::Active
+            | EventType::Disconnected
+            | EventType::Election
+            | EventType::Error
+            | EventType::Fenced
+            | EventType::Icmp
+            | EventType::InSync
+            | EventType::Leader
+            | EventType::Registered
+            | EventType::Shutdown
+            | EventType::Stopped
+            | EventType::Truncated
+            | EventType::Unlisted
+            | EventType::Unreachable
+    );
+    if !is_usual || event.is_notable || event.is_command || facts.restarts.is_empty() {
+        return false;
+    }
+    let moment = (event.time, event.time);
+    let mut clusters = facts.survey.models.cluster.all().filter(|it| event.cluster.is_none_or(|own| own == it.key));
+    clusters.any(|cluster| facts.survey.is_restarting(cluster, moment))
+        || event.subject.broker.is_some_and(|broker| facts.survey.is_in_restart(broker, moment))
+}
