@@ -18,8 +18,8 @@ use crate::{escape, rows};
 const MAX_CELL: usize = 100;
 /// Characters of a name that tell it from others.
 const MAX_NAME: usize = 256;
-/// Room for `, +99` after the first name of a list.
-const MORE: usize = 5;
+/// Room for `, 9 more` after the first name of a list.
+const MORE: usize = 8;
 /// Texts are not shortened further than this. Less important columns are left out instead.
 const MIN_TEXT: usize = 24;
 
@@ -103,7 +103,7 @@ fn fitted(name: &str, names: &ShortNames, room: usize) -> String {
     if width(&name) <= room { name } else { names.get(&name).into_owned() }
 }
 
-/// The items that fit, and the number of the others: `orders, payments, +3`.
+/// The items that fit, and the number of the others: `orders, payments, 3 more`.
 fn list(items: &[Arc<str>], has_more: bool, names: &ShortNames, room: usize) -> String {
     let mut text = String::new();
     for (shown, item) in items.iter().enumerate() {
@@ -113,7 +113,7 @@ fn list(items: &[Arc<str>], has_more: bool, names: &ShortNames, room: usize) -> 
         let item = if shown == 0 { fitted(item, names, room.saturating_sub(reserved)) } else { visible(item) };
         let is_too_long = width(&text) + separator.len() + width(&item) + reserved > room;
         if shown > 0 && is_too_long {
-            return format!("{text}, +{left}{}", if has_more { "…" } else { "" });
+            return if has_more { format!("{text}, …") } else { format!("{text}, {left} more") };
         }
         text.push_str(separator);
         text.push_str(&item);

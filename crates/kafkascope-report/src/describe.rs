@@ -392,7 +392,8 @@ impl<'a> Facts<'a> {
     }
 
     fn missing(&self, summary: &Summary) -> Vec<String> {
-        summary.missing().into_iter().chain(self.description.limit().map(|what| format!("too many {what}"))).collect()
+        let losses = crate::stats::losses(summary, &self.survey.models.coverage);
+        losses.into_iter().chain(self.description.limit().map(|what| format!("too many {what}"))).collect()
     }
 
     /// Those with findings first, then those that don't move, and then by their traffic. Further instances of a client

@@ -337,7 +337,11 @@ fn totals(tables: Tables<'_, '_>, summary: &Summary) -> Vec<String> {
     if !refused.is_empty() {
         lines.push(format!("Refused by Kafka 4: {refused}"));
     }
-    lines.push(if losses.is_empty() { "Complete".to_owned() } else { format!("Incomplete: {}", losses.join(", ")) });
+    lines.push(if losses.is_empty() {
+        "Complete: nothing is missing from these connections".to_owned()
+    } else {
+        format!("Incomplete: {}", losses.join(", "))
+    });
     lines
 }
 

@@ -319,9 +319,13 @@ impl<'a> Outflow<'a> {
     }
 }
 
-/// The first commit only shows where the group was, and the next one isn't due yet when the capture ends. So the rate is that
-/// between the first commit and the last, unless the group began late or has stopped.
+/// Over the whole capture if the total is known, like the other rates. Otherwise the first commit only shows where the group
+/// was, so the rate is that between the first commit and the last, unless the group began late or has stopped.
 pub fn commit_rate(partitions: &[&Progress<'_>], (start, end): (Time, Time)) -> Option<f64> {
+    let total = Count::sum(partitions.iter().map(|progress| progress.total_committed()));
+    if let Some(total) = total.filter(|total| total.is_exact()) {
+        return Some(per_second(total.at_least(), end.since(start)));
+    }
     let tracks = || partitions.iter().filter_map(|it| Some(&it.reader.committed?.track));
     let ends = || tracks().filter_map(|it| it.first().zip(it.last()));
     let (first, last) = (ends().map(|(first, _)| first.time).min()?, ends().map(|(_, last)| last.time).max()?);

@@ -27,11 +27,10 @@ pub(super) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
     if let Some(producer) = &client.producer {
         writes(facts, client, producer, &mut section);
     }
-    if let Some(protocol) = client.foreign_protocol(facts.description.models) {
-        section.add("member", format!("of {}, protocol type {}", groups(facts, client), facts.names.quoted(protocol)));
-    }
-    if let Some(consumer) = client.consumer.as_ref().filter(|consumer| is_reader(facts, client, consumer)) {
-        reads(facts, client, consumer, &mut section);
+    match &client.consumer {
+        Some(consumer) if has_read(client, consumer) => reads(facts, client, consumer, &mut section),
+        Some(_) => section.add("member", membership(facts, client)),
+        None => {}
     }
     if client.roles().next().is_none() {
         section.add("looked up", wanted(facts, client));
@@ -108,9 +107,18 @@ fn period(facts: &Facts<'_>, lane: &Lane) -> String {
     }
 }
 
-/// Workers of Kafka Connect and others join groups without reading anything.
-fn is_reader(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>) -> bool {
-    !consumer.places.is_empty() || client.foreign_protocol(facts.description.models).is_none()
+fn has_read(client: &Profile<'_>, consumer: &Role<'_>) -> bool {
+    let fetches = [ApiKey::FETCH, ApiKey::SHARE_FETCH].into_iter().any(|api| client.activity.calls(api).is_some());
+    fetches || !consumer.places.is_empty() || client.groups.is_empty()
+}
+
+/// Of a client that only takes part in a group, as workers of Kafka Connect do.
+fn membership(facts: &Facts<'_>, client: &Profile<'_>) -> String {
+    let groups = groups(facts, client);
+    match client.foreign_protocol(facts.description.models) {
+        Some(protocol) => format!("of {groups}, whose protocol type is {}", facts.names.quoted(protocol)),
+        None => format!("of {groups}; this capture has no Fetch request from it"),
+    }
 }
 
 /// `group "billing"`, or nothing.

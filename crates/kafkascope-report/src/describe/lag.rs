@@ -67,8 +67,11 @@ fn numbered(numbers: &[i64]) -> String {
 }
 
 fn standstill(partitions: &[&Progress<'_>]) -> Option<String> {
-    if partitions.iter().any(|progress| progress.is_looping()) {
-        return Some("fetches the same offsets again and again".to_owned());
+    if let Some((number, offset)) =
+        partitions.iter().find_map(|progress| Some((progress.place.1, progress.reader.stuck_at?)))
+    {
+        let which = if partitions.len() > 1 { format!(" of partition {number}") } else { String::new() };
+        return Some(format!("keeps going back to offset {offset}{which}"));
     }
     [(Stage::Fetched, "fetched"), (Stage::Committed, "committed")].into_iter().find_map(|(stage, verb)| {
         let stalls = partitions.iter().filter_map(|progress| Some((progress.place.1, progress.stall?)));

@@ -9,7 +9,8 @@ use super::{Section, joined, number};
 
 /// `median 6.2 ms, at most 36 ms`.
 fn spread(sample: &Sample) -> Option<String> {
-    Some(format!("median {}, at most {}", brief(sample.median()?), brief(sample.max?)))
+    let (median, max) = (brief(sample.median()?), brief(sample.max?));
+    Some(if sample.count == 1 { max } else { format!("median {median}, at most {max}") })
 }
 
 pub(super) fn of_producer(producer: &Role<'_>, section: &mut Section) {

@@ -135,7 +135,8 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
     let mut table = Table::new("Topics", HEADINGS);
     let all = ranked(facts);
     // Idle topics only get rows if nothing else does.
-    let shows_idle = facts.is_complete || facts.has_focus() || all.iter().all(|(state, _)| *state >= State::Idle);
+    let shows_idle =
+        facts.is_complete || !facts.scope.is_broker_only() || all.iter().all(|(state, _)| *state >= State::Idle);
     let limit = facts.limit(MAX_ROWS);
     let mut all = all.into_iter().peekable();
     while let Some((state, flow)) =

@@ -44,12 +44,14 @@ impl Balance {
         // A coordinator sees the commits of all partitions, but only the fetches of those that it leads. As a lower bound,
         // these would look like a consumer that doesn't keep up.
         let is_fetched_elsewhere = each().any(Progress::is_fetched_elsewhere);
+        // Some libraries only commit the partitions from which they got records.
+        let is_idle = |progress: &Progress<'_>| progress.fetched == Some(0) && progress.total_committed().is_none();
         Self {
             partitions: each().map(|progress| progress.place.1).collect(),
             size: flow.size,
             written: Count::sum(each().map(written)),
             fetched: if is_fetched_elsewhere { None } else { Count::sum(each().map(Progress::total_fetched)) },
-            committed: Count::sum(each().map(Progress::total_committed)),
+            committed: Count::sum(each().filter(|progress| !is_idle(progress)).map(Progress::total_committed)),
             lag: Count::sum(each().map(Progress::total_lag)),
         }
     }

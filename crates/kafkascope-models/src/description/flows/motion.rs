@@ -3,14 +3,14 @@
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
-use kafkascope_base::units::{self, amount, duration};
+use kafkascope_base::units::{amount, duration};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes;
 
 use super::stalls::Visibility;
 use super::{Flow, Progress, Stage, Stall};
 use crate::description::{Ending, Ordered, Profile, Role, Scene};
-use crate::model::{Fate, Subject};
+use crate::model::{Fate, Models, Subject};
 use crate::observation::{Instance, Place, Symbol};
 
 /// A shorter stall, silence or trend may be a pause or noise.
@@ -73,7 +73,13 @@ pub(super) struct Pulse {
 struct Standstill {
     motion: Motion,
     place: Place,
-    stall: Option<Stall>,
+    sign: Sign,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Sign {
+    ReturnsTo(i64),
+    Stall(Stall),
 }
 
 pub(super) fn of_clients(
@@ -103,14 +109,14 @@ pub(super) fn of_clients(
 
 fn standstill(progress: &Progress<'_>, client: &Profile<'_>) -> Option<Standstill> {
     let place = progress.place;
-    if progress.is_looping() {
-        return Some(Standstill { motion: Motion::Looping, place, stall: None });
+    if let Some(offset) = progress.reader.stuck_at {
+        return Some(Standstill { motion: Motion::Looping, place, sign: Sign::ReturnsTo(offset) });
     }
     let stall = progress.stall.filter(|stall| stall.duration() >= NOTABLE)?;
     let commits = client.activity.calls(ApiKey::OFFSET_COMMIT);
     let still_commits = commits.is_some_and(|commits| commits.last.time.since(stall.since) >= NOTABLE);
     let motion = if stall.stage == Stage::Fetched || still_commits { Motion::Stuck } else { Motion::Uncommitted };
-    Some(Standstill { motion, place, stall: Some(stall) })
+    Some(Standstill { motion, place, sign: Sign::Stall(stall) })
 }
 
 /// What the requests of a client show, without the offsets of its partitions.
@@ -134,7 +140,7 @@ fn motion(client: &Profile<'_>, visibility: &Visibility<'_>, is_of_one_host: boo
         return match ending.since.first() {
             Some(last) if last.error.is_some() => Motion::Failing,
             _ if has_left => Motion::Ended,
-            _ if client.has_records_role(visibility) && is_of_one_host => Motion::Empty,
+            _ if is_meant_for_records(client, models) && is_of_one_host => Motion::Empty,
             _ => Motion::Other,
         };
     };
@@ -179,12 +185,12 @@ fn has_fallen_silent(client: &Profile<'_>, ending: &Ending<'_>) -> bool {
     end.since(work.last.time) >= usual && !is_committing
 }
 
-impl Profile<'_> {
-    /// Whether it is a producer or a consumer. Workers of Kafka Connect and others join groups for their own purposes.
-    fn has_records_role(&self, visibility: &Visibility<'_>) -> bool {
-        self.producer.is_some()
-            || self.consumer.is_some() && self.foreign_protocol(visibility.description.models).is_none()
-    }
+/// Whether it is a producer, or in a group of consumers. Workers of Kafka Connect and others join groups for their own
+/// purposes, and only JoinGroup tells them apart.
+fn is_meant_for_records(client: &Profile<'_>, models: &Models) -> bool {
+    let mut groups = client.groups.iter().filter_map(|group| models.groups.groups.get(group));
+    let has_protocol = groups.any(|group| group.protocol_type.is_some());
+    client.producer.is_some() || has_protocol && client.foreign_protocol(models).is_none()
 }
 
 impl Scene<'_> {
@@ -229,12 +235,14 @@ impl Scene<'_> {
         }
     }
 
-    fn standstill_text(&self, Standstill { motion, place, stall }: Standstill) -> String {
+    fn standstill_text(&self, Standstill { motion, place, sign }: Standstill) -> String {
         let partition = Subject::ALL.place(place).name(&self.survey.models.names);
-        let Some(stall) = stall else { return format!("fetches the same offsets of {partition} again and again") };
+        let stall = match sign {
+            Sign::ReturnsTo(offset) => return format!("keeps going back to offset {offset} of {partition}"),
+            Sign::Stall(stall) => stall,
+        };
         let time = duration(stall.duration());
-        let offset = stall.offset.map(|offset| units::text(units::grouped, offset.unsigned_abs()));
-        match (stall.stage, offset) {
+        match (stall.stage, stall.offset) {
             (Stage::Fetched, _) => format!("fetched none of the waiting records of {partition} for {time}"),
             (Stage::Committed, Some(offset)) if motion == Motion::Stuck => {
                 format!("hasn't committed past offset {offset} of {partition} for {time}")

@@ -2,6 +2,7 @@
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::ApiKey;
 
 use super::Inflow;
 use super::stalls::{self, Stage, Stall, Visibility};
@@ -78,10 +79,12 @@ impl<'a> Progress<'a> {
         let reading = progress.latest().map(|it| it.reading);
         progress.position =
             progress.fetches.last().map(|it| it.offset).or(reading.and_then(|it| it.position.or(Some(it.start?.0))));
+        progress.position = reader.stuck_at.or(progress.position);
         progress.stall = stalls::find(&progress, inflow, visibility);
         let unfetched = progress.stall.as_ref().filter(|it| it.stage == Stage::Fetched).and_then(|it| it.offsets);
         let has_commits = reader.committed.is_some_and(|it| !it.committers.is_empty()) || reading.is_none();
         let backlog = progress.fetches.last().and_then(|it| it.lag()).map(i64::unsigned_abs).or(reader.backlog);
+        let backlog = if reader.stuck_at.is_some() { reader.backlog } else { backlog };
         let is_outdated =
             progress.fetches.last().zip(progress.grown).is_some_and(|(it, grown)| grown.since(it.time) >= OUTDATED);
         // One that had reached the end may have finished, or have a successor.
@@ -95,9 +98,13 @@ impl<'a> Progress<'a> {
         Count::new(self.fetched?, self.reader.gap.is_none())
     }
 
+    /// The first commit in a capture only shows where the group is. How far it moved the group is known if the capture has the
+    /// lookup of the previous offset, or the fetches that led up to it.
     pub fn total_committed(&self) -> Option<Count<Offsets>> {
         let committed = self.reader.committed?;
-        Count::new(committed.passed.len(), !committed.is_outdated)
+        let is_looked_up = committed.first.is_some_and(|(_, message, _)| message.key == Some(ApiKey::OFFSET_FETCH));
+        let has_fetches = self.reader.gap.is_none() && self.start().is_some();
+        Count::new(self.reader.committed_offsets?, (is_looked_up || has_fetches) && !committed.is_outdated)
     }
 
     pub fn total_lag(&self) -> Option<Count<Behind>> {
@@ -106,17 +113,12 @@ impl<'a> Progress<'a> {
 
     /// Whether its group's offset has moved on.
     pub fn has_committed(&self) -> bool {
-        self.reader.committed.is_some_and(|committed| !committed.passed.is_empty())
+        self.reader.committed_offsets > Some(0)
     }
 
     /// Whether its commits advance without a captured fetch, so that another broker must serve it.
     pub(super) fn is_fetched_elsewhere(&self) -> bool {
         self.fetched.is_none() && self.has_committed()
-    }
-
-    /// Whether it fetches the same offsets again and again, and gets no further.
-    pub fn is_looping(&self) -> bool {
-        self.reader.again().is_wasteful(self.fetched.unwrap_or(0))
     }
 
     pub fn points(&self, stage: Stage) -> &[Point] {
