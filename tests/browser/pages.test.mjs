@@ -264,15 +264,15 @@ test("descriptions and schemas wrap", () =>
 
 test("a heading sorts its table by value, and then the other way around", () =>
   visit("small-describe.html", {}, async (page) => {
-    const table = page.locator("table", { hasText: "Written/s" });
+    const table = page.locator("table", { hasText: "Written" });
     const topics = async () => (await table.locator("td:first-child").allInnerTexts()).join();
     await table.getByRole("button", { name: "Topic" }).click();
     assert.equal(await topics(), "! auctions,orders,page-views,payments");
-    await table.getByRole("button", { name: "Written/s" }).click();
+    await table.getByRole("button", { name: "Written" }).click();
     assert.equal(await topics(), "! auctions,orders,payments,page-views");
     await page.keyboard.press("Enter");
     assert.equal(await topics(), "page-views,payments,orders,! auctions");
-    assert.equal(await table.locator("[aria-sort=ascending]").innerText(), "Written/s");
+    assert.equal(await table.locator("[aria-sort=ascending]").innerText(), "Written");
   }));
 
 test("added and removed lines differ without colors", () =>

@@ -80,6 +80,7 @@ mod released;
 mod schema_codes;
 mod schema_history;
 mod schemas;
+mod scopes;
 mod secret_twins;
 mod secrets;
 mod slice;

@@ -56,7 +56,7 @@ fn line(end: impl Display, traffic: &Traffic, is_broker: bool) -> String {
         Some(format!("{end}: {}", amount(traffic.connections, "connection"))),
         sent.map(|bytes| format!("sent {}", size(bytes))),
         received.map(|bytes| format!("received {}", size(bytes))),
-        traffic.turns.map(|turns| format!("about {} with a reply", amount(turns, "request"))),
+        traffic.turns.map(|turns| format!("{} of request and reply", amount(turns, "turn"))),
         traffic.round_trip.map(|time| format!("round trip {}", units::text(units::latency, time))),
         traffic.longest_wait.map(|time| format!("slowest reply or long poll {}", units::text(units::latency, time))),
     ])
