@@ -163,7 +163,11 @@ fn sums_and_absences_say_what_they_cover() {
     for (options, name, expected) in [
         (["--group", "ride-board"], "earlier-session", "ridetimes: fetches unknown"),
         (["--topic", "alerts"], "unread-partition", "alerts[1]: records were written, but no consumer in this capture"),
-        (["--group", "books"], "move-saturates", "lag 3 in 1 of 3 partitions"),
+        (
+            ["--group", "books"],
+            "move-saturates",
+            "14 fetched from 1 of its 3 partitions, none twice, none skipped; lag 79",
+        ),
     ] {
         let text = run(&[&["describe"], &options[..]].concat(), name).split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(text.contains(expected), "{text}");
@@ -255,9 +259,11 @@ fn a_broker_that_went_away_leads_nothing() {
 
 #[test]
 fn logins_and_lag_are_those_in_the_log_of_a_static_member() {
-    let text = words(&["describe", "--client", "tracking-1"], "reauthentication");
-    assert!(text.contains("SCRAM-SHA-512 (#3, 13 more like it)"), "{text}");
-    assert!(text.contains("(5 of 9 partitions)") && text.contains("lag 0 began"), "{text}");
+    let text = words(&["describe", "--all", "--client", "tracking-1"], "reauthentication");
+    assert!(text.contains("SCRAM-SHA-512 (#3); 13 similar events later"), "{text}");
+    assert!(text.contains("(5 of 9 partitions)") && text.contains(" lag 0 "), "{text}");
+    // Most fetches were cut out, so the commits have moved much further than these.
+    assert!(text.contains("group tracking ≥ 182 "), "{text}");
     let text = words(&["check", "-f", "client_id=tracking-1"], "reauthentication");
     assert!(text.contains("20 times in 1 min 11 s, 6 of them around the end of a session"), "{text}");
 }
@@ -265,5 +271,5 @@ fn logins_and_lag_are_those_in_the_log_of_a_static_member() {
 #[test]
 fn a_restart_isnt_marked_without_keys() {
     let text = words(&["describe"], "tls-restart");
-    assert!(text.contains("couldn't connect to 10.77.0.2:9092") && !text.contains('!'), "{text}");
+    assert!(text.contains("Broker 10.77.0.2:9092 became unreachable at 20.7 s") && !text.contains('!'), "{text}");
 }

@@ -56,14 +56,17 @@ fn rates_and_sizes_equal_a_count_of_the_exported_requests() {
 #[test]
 fn the_first_screen_shows_where_records_stop() {
     for (name, expected) in [
-        ("unread-partition", "! alerts monitor 3.3 pager 1.7 0 in 1 of 2 partitions, partition 1 not fetched"),
-        ("earlier-session", "! rideTimes ride-job 3.2 none known ! ridetimes group ride-board 0 gets no records"),
-        ("prefetching", "! auctions auction-feed 7.5 group compute 7.5 3.9 102 → 249"),
+        ("unread-partition", "alerts monitor 2 seen 147 ! 1 seen 79 pager 79 0 partition 1 not fetched"),
+        (
+            "earlier-session",
+            "! rideTimes ride-job 1 seen 145 none captured ! ridetimes 1 seen group ride-board gets no records",
+        ),
+        ("prefetching", "! auctions auction-feed 4 seen 336 group compute 336 157 267 lag grew from 102"),
         (
             "large-record",
             "the batch at offset 91 of jobs[0] (#431) has a record of 1.4 MiB, whereas the 90 records before",
         ),
-        ("large-record", "then only LeaveGroup, then it disconnected"),
+        ("large-record", "group relay 854 disconnected 20.4 s before the end"),
         ("offline-destination", "! invoices[0,1,2] are being reassigned since #166 to broker 4"),
         ("bystander", "! 10.82.0.101 couldn't connect to 10.82.0.61:9092"),
     ] {
@@ -98,7 +101,7 @@ fn without_a_finding_check_says_what_works_and_what_it_cannot_see() {
         lines[0].ends_with("; no problems found") && lines[1].starts_with("Seen to work: 1 consumer fetched 1"),
         "{text}"
     );
-    assert_eq!(lines[2], "Not visible here: the producers of 1 topic");
+    assert_eq!(lines[2], "Not in this capture: who writes trades");
     assert!(lines[3].contains("`list --fold`"), "{text}");
 }
 
@@ -112,9 +115,11 @@ fn check_follows_the_flows_of_its_subject() {
     assert_eq!(names(&["--client", "auction-feed"]), "late-records growing-lag");
     assert_eq!(names(&["--topic", "orders"]), "");
     let text = words(&run(&["check", "--fail-on", "warning", "--topic", "orders"], "prefetching"));
-    for expected in
-        ["orders orders-api 1.2 group fulfilment", "no problems found in these flows", "2 findings about other flows"]
-    {
+    for expected in [
+        "orders orders-api all 4 52 group fulfilment",
+        "no problems found in these flows",
+        "2 findings about other flows",
+    ] {
         assert!(text.contains(expected), "{text}");
     }
 }

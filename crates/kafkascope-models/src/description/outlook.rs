@@ -100,7 +100,8 @@ impl Scene<'_> {
             (count > 0).then(|| format!("{before}{}", counted(count as u64, one, many)))
         };
         let who = |verb: &str, flows: Vec<&Flow<'_>>| {
-            let names: Vec<String> = flows.iter().map(|flow| models.names.text(flow.topic)).collect();
+            let name = |topic| models.names.text(topic) + &models.names.in_cluster(Some(models.names.cluster(topic)));
+            let names: Vec<String> = flows.iter().map(|flow| name(flow.topic)).collect();
             (!names.is_empty()).then(|| format!("who {verb} {}", listed(names)))
         };
         let parts = if of_flows {

@@ -86,7 +86,7 @@ fn standstill(partitions: &[&Progress<'_>]) -> Option<String> {
 fn change(partitions: &[&Progress<'_>]) -> Option<String> {
     let (_, trend) = trend(partitions)?;
     let verb = if trend.growth() > 0 { "grew" } else { "shrank" };
-    Some(format!("lag {verb} from {} to {}", number(trend.from.unsigned_abs()), number(trend.to.unsigned_abs())))
+    Some(format!("lag {verb} from {} in {}", number(trend.from.unsigned_abs()), duration(trend.duration)))
 }
 
 fn empty_log(partitions: &[&Progress<'_>]) -> Option<String> {

@@ -95,7 +95,12 @@ impl<'a> Progress<'a> {
     }
 
     pub(super) fn total_fetched(&self) -> Option<Count<Offsets>> {
-        Count::new(self.fetched?, self.reader.gap.is_none())
+        // Commits that advance before the first captured fetch are of records that the capture doesn't have.
+        let first_fetch = self.start().map(|start| start.time);
+        let mut earlier = self.commits.iter().filter(|commit| first_fetch.is_some_and(|time| commit.time < time));
+        let began_unseen =
+            earlier.next().zip(earlier.next_back()).is_some_and(|(first, last)| last.offset > first.offset);
+        Count::new(self.fetched?, self.reader.gap.is_none() && !began_unseen)
     }
 
     /// The first commit in a capture only shows where the group is. How far it moved the group is known if the capture has the
