@@ -3,6 +3,7 @@
 //! Worker threads read [`Observation`]s from messages. Nothing else is decoded, unless
 //! keys and values are to be verified.
 
+mod acquired;
 mod compacted;
 mod enclosed;
 mod event_type;
@@ -138,6 +139,7 @@ pub struct Reference {
 #[derive(Debug, Clone, Copy)]
 pub struct Carried {
     row: u32,
+    /// For a share consumer, its number of records is that of the acquired ones.
     pub all: RecordsOverview,
     /// Those that the filter selects.
     pub selected: RecordsOverview,
@@ -339,11 +341,13 @@ impl<'p> Observation<'p> {
 
     /// Counts only some records: `selected` returns how many of a batch.
     pub fn select_records(&mut self, frame: &[u8], selected: impl Fn(&Batch) -> u32) {
+        // Only the acquired records are selected there.
+        let is_shared = self.key == Some(ApiKey::SHARE_FETCH);
         let mut batches = self.batches.iter_mut().peekable();
         for carried in &mut self.carried {
             carried.selected = RecordsOverview::default();
             while let Some(batch) = batches.next_if(|batch| batch.row == carried.row) {
-                batch.selected = selected(batch);
+                batch.selected = selected(batch).min(if is_shared { batch.selected } else { u32::MAX });
                 let bytes = frame.get(batch.start as usize..).and_then(|rest| rest.get(..batch.size as usize));
                 if let Some(bytes) = bytes.filter(|_| batch.selected > 0) {
                     let mut overview = RecordsOverview::of(bytes);

@@ -69,6 +69,9 @@ pub enum Field {
     /// Producer and first offset of an aborted transaction.
     AbortedProducer,
     AbortedFrom,
+    /// The first and the last offset of records that a share consumer has acquired.
+    AcquiredFirst,
+    AcquiredLast,
     /// 1 for `read_committed`.
     IsolationLevel,
     /// The time whose offset is looked up: -1 for the latest offset, -2 for the earliest.
@@ -202,6 +205,8 @@ pub(super) static FIELDS: &[(&str, &str, Field)] = &[
     ("ShareFetchResponse", "responses.topicId", Field::Topic),
     ("ShareFetchResponse", "responses.partitions.partitionIndex", Field::Partition),
     ("ShareFetchResponse", "responses.partitions.records", Field::Records),
+    ("ShareFetchResponse", "responses.partitions.acquiredRecords.firstOffset", Field::AcquiredFirst),
+    ("ShareFetchResponse", "responses.partitions.acquiredRecords.lastOffset", Field::AcquiredLast),
     ("FindCoordinatorResponse", "nodeId", Field::NodeId),
     ("FindCoordinatorResponse", "coordinators.nodeId", Field::NodeId),
     ("FindCoordinatorResponse", "host", Field::Host),

@@ -239,6 +239,9 @@ impl<'p> ObservationReader<'p> {
                 if plan.has_records() && collector.observation.fault.is_some() {
                     collector.forget_invalid_topics();
                 }
+                if collector.observation.key == Some(ApiKey::SHARE_FETCH) && collector.observation.is_decoded {
+                    collector.observation.keep_acquired();
+                }
                 if let Some(validity) = *validity {
                     collector.read_leaders(&mut self.leaders, validity);
                 }
@@ -461,7 +464,7 @@ impl<'p> Collector<'_, '_, 'p> {
             let identity =
                 (self.needs.resends && self.observation.is_request()).then(|| BatchIdentity::of(records)).flatten();
             self.observation.carried.push(Carried { row: self.current, all: overview, selected: overview, identity });
-            if self.needs.batches || self.needs.findings {
+            if self.needs.batches || self.needs.findings || self.observation.key == Some(ApiKey::SHARE_FETCH) {
                 self.batches(records);
             }
         }
