@@ -134,6 +134,9 @@ impl Models {
             let known = Known { cluster: &self.cluster, connections: &self.connections, coverage: &self.coverage };
             self.appends.message(message, &known, &self.ledger.writes, &mut self.violations);
             self.sessions.message(message, &mut self.violations);
+            if message.key == Some(ApiKey::PRODUCE) && message.has(Field::Error) {
+                self.ledger.writes.expect_retries(message);
+            }
         }
         if !message.is_request() {
             return;

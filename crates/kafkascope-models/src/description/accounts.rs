@@ -4,10 +4,11 @@ use std::ops::Range;
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::Side;
 
 use super::readers::{self, Reader, Sources};
 use super::{Ordered, Profile};
-use crate::model::{Fate, Fates, Log, Mishaps, Ranges, Recorded, Stream, Truncation};
+use crate::model::{Connection, Fate, Fates, Log, Mishaps, Models, Ranges, Recorded, Stream, Truncation};
 use crate::observation::{Instance, Place};
 use crate::survey::{Blind, Survey};
 
@@ -46,6 +47,17 @@ pub struct Written<'m> {
 impl<'m> Written<'m> {
     pub fn mishaps(&self) -> Option<&'m Mishaps> {
         self.stream.mishaps.as_deref()
+    }
+
+    /// Its copies that may be in the log besides the acknowledged ones. A broker doesn't read from a connection that it has
+    /// closed, so what was sent there isn't.
+    fn suspects(&self, models: &Models) -> u64 {
+        let Some(mishaps) = self.mishaps() else { return 0 };
+        let unread = mishaps.unanswered.iter().filter(|request| {
+            let close = models.connections.get(request.connection).and_then(Connection::first_close);
+            close.is_some_and(|(packet, side)| side == Side::Response && packet.time < request.time)
+        });
+        mishaps.suspects.saturating_sub(unread.map(|request| u64::from(request.records)).sum())
     }
 }
 
@@ -87,7 +99,7 @@ pub(super) fn all<'m>(
     // Their fetches aren't followed by offset.
     let has_share_consumers = clients.values().any(|client| client.fetched.is_none());
     let accounts = all.into_iter().map(|(place, (mut account, sources))| {
-        account.find_duplicates();
+        account.find_duplicates(survey);
         account.find_losses(&sources);
         account.watched =
             account.writers.iter().filter_map(|it| survey.sight.period(it.instance)).max_by_key(|it| it.end());
@@ -152,8 +164,9 @@ impl<'m> Account<'m> {
     }
 
     /// A copy without an acknowledgment leaves a hole between the acknowledged offsets. So do other producers and
-    /// markers, but not just then.
-    fn find_duplicates(&mut self) {
+    /// markers, but not just then. Offsets before the first known one are no hole, and one that the capture may have
+    /// caused proves nothing.
+    fn find_duplicates(&mut self, survey: &Survey<'_>) {
         let Some((log, span)) = self.log.and_then(|log| Some((log, log.acknowledged.span()?))) else { return };
         let hull = |one: Range<i64>, other: Range<i64>| one.start.min(other.start)..one.end.max(other.end);
         let window = self
@@ -162,16 +175,21 @@ impl<'m> Account<'m> {
             .filter_map(|it| it.mishaps()?.window.clone())
             .reduce(hull)
             .unwrap_or(span.end..span.end);
-        let suspects: u64 = self.writers.iter().filter_map(|written| Some(written.mishaps()?.suspects)).sum();
+        let suspects: u64 = self.writers.iter().map(|written| written.suspects(survey.models)).sum();
         let (mut holes, elsewhere) =
             (log.acknowledged.missing(window.clone()), log.acknowledged.missing(hull(window, span)));
-        let is_proven = holes == elsewhere && holes <= suspects && self.fates.unconfirmed() < holes;
+        let is_seen = self.writers.iter().all(|written| {
+            survey.sight.client(written.instance).is_some()
+                && written.mishaps().is_none_or(|mishaps| !mishaps.has_open_window)
+        });
+        let is_proven = is_seen && holes == elsewhere && holes <= suspects && self.fates.unconfirmed() < holes;
         for written in &mut self.writers {
             let Some(mishaps) = written.mishaps() else { continue };
-            let proven = if is_proven { mishaps.suspects.min(holes) } else { 0 };
+            let suspects = written.suspects(survey.models);
+            let proven = if is_proven { suspects.min(holes) } else { 0 };
             holes -= proven;
             written.duplicates = mishaps.duplicates + proven;
-            written.possible_duplicates = if is_proven { 0 } else { mishaps.suspects.min(holes) };
+            written.possible_duplicates = if is_proven { 0 } else { suspects.min(holes) };
         }
     }
 

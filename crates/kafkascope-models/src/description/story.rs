@@ -130,12 +130,14 @@ pub fn story(
                 story.first_of(tally, kind, Subject::of(*instance).place(*place), &format!("{verb} in {}", name()));
             }
         }
-        if let Some(truncation) = account.truncation {
-            let summary = format!("offset {} was assigned again", truncation.offsets.start);
-            let subject = Subject::ALL.place(*place);
-            if let Some(event) = story.first_of(&truncation.responses, EventType::Truncated, subject, &summary) {
-                event.is_notable = true;
-            }
+        for cut in account.truncation.iter().flat_map(|truncation| &truncation.cuts) {
+            let leader = if cut.before == cut.after { "the leader" } else { "the new leader" };
+            let loss = match cut.records {
+                1 => "the record acknowledged there is gone".to_owned(),
+                count => format!("{} acknowledged from there on are gone", units::amount(count, "record")),
+            };
+            let summary = format!("{leader} reused offset {}: {loss}", cut.offsets.start);
+            story.add(cut.response, EventType::Truncated, Subject::ALL.place(*place), summary).is_notable = true;
         }
     }
     for ((place, follower), it) in models.cluster.followers.divergences.rows() {

@@ -107,12 +107,11 @@ impl Ranges {
         other.list.iter().map(|range| self.insert(range.clone())).fold(overlap, u64::saturating_add)
     }
 
-    /// Removes the offsets from `end` on, and returns their number.
-    pub(crate) fn truncate(&mut self, end: i64) -> u64 {
-        let removed = self.count(end..i64::MAX);
-        self.list.truncate(self.list.partition_point(|known| known.start < end));
-        if let Some(last) = self.list.back_mut() {
-            last.end = last.end.min(end);
+    /// Returns how many of the offsets were in the set.
+    pub(crate) fn remove(&mut self, range: Range<i64>) -> u64 {
+        let removed = self.count(range.clone());
+        if removed > 0 {
+            self.list = self.within(i64::MIN..range.start).chain(self.within(range.end..i64::MAX)).collect();
         }
         self.len = self.len.saturating_sub(removed);
         removed
@@ -141,7 +140,8 @@ mod tests {
                 let known = range.clone().filter(|offset| set.contains(offset)).count() as u64;
                 assert_eq!(ranges.count(range.clone()), known);
                 if random.u8(..12) == 0 {
-                    assert_eq!(ranges.truncate(start), set.split_off(&start).len() as u64);
+                    assert_eq!(ranges.remove(range.clone()), known);
+                    set.retain(|offset| !range.contains(offset));
                 } else {
                     assert_eq!(ranges.insert(range.clone()), known);
                     set.extend(range);

@@ -15,5 +15,6 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             .extent(records)
             .with("resent", resent);
         case.with("records", some(records)).with("possible", some(possible)).severity_if(records == 0, Severity::Note);
+        case.variant_if(records == 0, "possible");
     }
 }

@@ -5,12 +5,12 @@ use crate::prelude::*;
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (place, truncation) in cx.description.partitions.iter().filter_map(|(place, it)| Some((place, it.truncation?)))
     {
+        let Some(first) = truncation.cuts.first() else { continue };
         let case = cases.add(Subject::ALL.place(*place), &truncation.responses).filter("api=Produce");
-        case.with("records", truncation.records)
-            .with("start", truncation.offsets.start)
-            .with("end", truncation.offsets.end);
-        let [before, after] = truncation.brokers;
-        case.with("before", before).with("after", (after != before).then_some(after));
+        let truncations = truncation.responses.count;
+        case.with("records", truncation.records).with("truncations", (truncations > 1).then_some(truncations));
+        case.with("start", first.offsets.start).with("end", first.offsets.end);
+        case.with("before", first.before).with("after", (first.after != first.before).then_some(first.after));
     }
     for ((place, follower), it) in cx.cluster.followers.divergences.rows() {
         // After any change of the leader, replicas drop what wasn't committed. That is only a risk if the new leader may

@@ -1,9 +1,10 @@
 //! What became of the records that each producer sent to each partition.
 //!
 //! Records are counted by batch. Only when a producer has a reason to send some again are they compared one by one,
-//! because libraries may put them into new batches.
+//! because libraries may put them into new batches. A refused record that is sent to another partition only counts there.
 
 mod frames;
+mod refusals;
 mod retries;
 
 use std::collections::VecDeque;
@@ -21,6 +22,7 @@ use kafkascope_traffic::conversation::Unanswered;
 use smallvec::SmallVec;
 
 use self::frames::Frames;
+use self::refusals::Refusals;
 use self::retries::Retries;
 use super::log::Log;
 use crate::model::coverage::{Aspect, Coverage, Moment, Silence};
@@ -32,6 +34,7 @@ pub struct Writes {
     pub streams: Table<(Instance, Place), Stream>,
     pub logs: Table<Place, Log>,
     frames: Frames,
+    refusals: Refusals,
     /// The stream that was last checked for expired retries.
     swept: u32,
 }
@@ -70,9 +73,15 @@ impl Fates {
         self.0.iter_mut().zip(other.0).for_each(|(own, more)| *own += more);
     }
 
-    fn change(&mut self, from: Option<Fate>, to: Fate, records: u64) {
-        if let Some(count) = from.and_then(|from| self.0.get_mut(from as usize)) {
+    fn remove(&mut self, fate: Fate, records: u64) {
+        if let Some(count) = self.0.get_mut(fate as usize) {
             *count = count.saturating_sub(records);
+        }
+    }
+
+    fn change(&mut self, from: Option<Fate>, to: Fate, records: u64) {
+        if let Some(from) = from {
+            self.remove(from, records);
         }
         if let Some(count) = self.0.get_mut(to as usize) {
             *count += records;
@@ -114,6 +123,10 @@ pub struct Mishaps {
     /// Acknowledged records of which an earlier copy may be in the log, and the offsets that these copies would have.
     pub suspects: u64,
     pub window: Option<Range<i64>>,
+    /// No offset of the partition was known when one of these copies was sent, so the window has no real start.
+    pub has_open_window: bool,
+    /// The latest requests without a response.
+    pub unanswered: VecDeque<Unheard>,
     /// Records that were written after younger ones.
     pub reordered: u64,
     /// The first batch that was refused for its sequence number, until the broker accepts it unchanged.
@@ -121,7 +134,24 @@ pub struct Mishaps {
     has_resumed_sequence: bool,
 }
 
+/// Records that were sent, and got no response.
+#[derive(Debug, Clone, Copy)]
+pub struct Unheard {
+    pub connection: u64,
+    pub time: Time,
+    pub records: u32,
+}
+
 impl Mishaps {
+    fn add_unanswered(&mut self, attempt: &Attempt) {
+        const MAX_KEPT: usize = 256;
+        if self.unanswered.len() >= MAX_KEPT {
+            self.unanswered.pop_front();
+        }
+        let Attempt { connection, time, records, .. } = *attempt;
+        self.unanswered.push_back(Unheard { connection, time, records });
+    }
+
     /// If batches were refused for their sequence numbers: whether they had only overtaken others, and were accepted later.
     pub fn is_sequence_restored(&self) -> Option<bool> {
         if self.out_of_sequence.is_some() { Some(false) } else { self.has_resumed_sequence.then_some(true) }
@@ -222,16 +252,57 @@ impl Writes {
             stream.began.get_or_insert(request.time);
             stream.shape = row.batches().iter().fold(stream.shape, |all, batch| all.and(batch.shape));
             let previous = stream.sent.replace(request.time);
-            match stream.send(attempt, &mut self.frames, &|from| coverage.between(from, request, Aspect::Messages)) {
-                0 => new.push((row, previous)),
-                resent => {
-                    let mishaps = stream.mishaps.get_or_insert_default();
-                    mishaps.resends.add(request, row.get(Field::Records));
-                    mishaps.resent += resent;
-                }
+            let since = |from| coverage.between(from, request, Aspect::Messages);
+            let mut resent = stream.send(attempt, &mut self.frames, &since);
+            if self.refusals.are_recent(request, place.0) {
+                resent += self.take_over(request.instance(), place, carried.all.records.saturating_sub(resent));
+            }
+            if resent == 0 {
+                new.push((row, previous));
+            } else if let Some(stream) = self.streams.find(&(request.instance(), place)) {
+                let mishaps = stream.mishaps.get_or_insert_default();
+                mishaps.resends.add(request, row.get(Field::Records));
+                mishaps.resent += resent;
             }
         }
         new
+    }
+
+    /// Looks for the records of a stream's last attempt among those that other partitions have refused, and removes them
+    /// there. Returns their number, which is at most `limit`.
+    fn take_over(&mut self, producer: Instance, place: Place, limit: u64) -> u64 {
+        let attempt = self.streams.get(&(producer, place)).and_then(|stream| stream.attempts.back());
+        let Some(attempt) = attempt else { return 0 };
+        if limit == 0 {
+            return 0;
+        }
+        let mut moved = 0;
+        for (contents, _) in self.frames.fingerprints(attempt).into_iter().flatten() {
+            if moved < limit
+                && let Some(former) = self.refusals.take(producer, place, contents)
+                && let Some(former) = self.streams.find(&(producer, former))
+            {
+                moved += u64::from(former.give_up(contents));
+            }
+        }
+        moved
+    }
+
+    /// Adds a Produce response with errors as soon as it is seen. The exchange of a retry is held back until the outcome of
+    /// the attempt before it is known, and the producer may have sent its records yet again by then.
+    pub(in crate::model) fn expect_retries(&mut self, response: &Observation<'_>) {
+        let Some(answered) = response.answers else { return };
+        for place in response.rows_with(Field::Error).filter_map(|(row, _)| row.place()) {
+            let Some(stream) = self.streams.find(&(response.instance(), place)) else { continue };
+            let Ok(at) = stream.attempts.binary_search_by_key(&answered.request, |attempt| attempt.request) else {
+                continue;
+            };
+            if let (Some(attempt), Some(retries)) = (stream.attempts.get_mut(at), &mut stream.retries)
+                && !attempt.members.is_empty()
+            {
+                retries.doubt(attempt, attempt.time, &mut self.frames);
+            }
+        }
     }
 
     pub(in crate::model) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>) {
@@ -262,6 +333,9 @@ impl Writes {
             if matches!(fate, Fate::Refused | Fate::Unanswered) {
                 let mishaps = stream.mishaps.get_or_insert_default();
                 mishaps.failures.add(request, row.get(Field::Records));
+                if fate == Fate::Unanswered {
+                    mishaps.add_unanswered(&attempt);
+                }
                 if error.is_some() && request.index > mishaps.refused {
                     (mishaps.error, mishaps.refused) = (error, request.index);
                 }
@@ -269,6 +343,9 @@ impl Writes {
                     mishaps.out_of_sequence = mishaps.out_of_sequence.or(attempt.identity);
                 }
                 stream.doubt_before(at, &mut attempt, &mut self.frames);
+                if let (Some(response), Some(retries)) = (exchange.response(), &stream.retries) {
+                    self.refusals.add(response, place, retries.contents(&attempt));
+                }
             }
             if let Some(mishaps) = stream.mishaps.as_mut().filter(|_| fate == Fate::Acknowledged) {
                 mishaps.has_resumed_sequence |=
@@ -354,6 +431,13 @@ impl Stream {
         self.attempts.reserve_exact(self.attempts.is_empty().into());
         self.attempts.push_back(attempt);
         resent
+    }
+
+    /// Stops counting a refused record, because it was sent to another partition. Returns whether there was one.
+    fn give_up(&mut self, contents: u64) -> bool {
+        let is_found = self.retries.as_mut().is_some_and(|retries| retries.give_up(contents));
+        self.fates.remove(Fate::Refused, is_found.into());
+        is_found
     }
 
     fn expire(&mut self, now: Time, frames: &mut Frames) {

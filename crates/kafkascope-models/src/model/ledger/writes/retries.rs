@@ -45,6 +45,8 @@ struct Record {
     copies: u32,
     suspected: u32,
     is_doubted: bool,
+    /// It was sent to another partition, and counts there.
+    is_given_up: bool,
 }
 
 /// The default of `delivery.timeout.ms` in librdkafka. That of Java is shorter.
@@ -75,11 +77,31 @@ impl Retries {
         self.last_doubt = self.last_doubt.max(now);
         for member in &attempt.members {
             if let Some(record) = self.records.get_mut(*member as usize).filter(|it| it.last == attempt.request)
+                && !record.is_given_up
                 && !std::mem::replace(&mut record.is_doubted, true)
             {
                 self.doubted.entry(record.fingerprint).or_default().push_back(*member);
             }
         }
+    }
+
+    /// The hashes of the records of an attempt that is tracked.
+    pub(super) fn contents(&self, attempt: &Attempt) -> impl Iterator<Item = u64> {
+        attempt.members.iter().filter_map(|member| Some(self.records.get(*member as usize)?.fingerprint.0))
+    }
+
+    /// Forgets the refused record with these contents. Returns false if there is none, or contents don't identify records.
+    pub(super) fn give_up(&mut self, contents: u64) -> bool {
+        let member = self.by_contents.get(&contents);
+        let Some(record) = member.and_then(|member| self.records.get_mut(*member as usize)) else { return false };
+        if self.has_equal_records || record.fate != Fate::Refused || !record.is_doubted {
+            return false;
+        }
+        record.is_given_up = true;
+        self.doubted.remove(&record.fingerprint);
+        self.by_contents.remove(&contents);
+        self.open -= 1;
+        true
     }
 
     /// Returns how many records of a new attempt were sent before.
@@ -151,6 +173,7 @@ impl Retries {
             copies: is_open.into(),
             suspected: 0,
             is_doubted: false,
+            is_given_up: false,
         });
         member
     }
@@ -166,6 +189,9 @@ impl Retries {
         let (mut is_new, before) = (true, *newest);
         for (member, position) in attempt.members.iter().zip(0..) {
             let Some(record) = self.records.get_mut(*member as usize) else { continue };
+            if record.is_given_up {
+                continue;
+            }
             let offset = attempt.offset.map(|offset| offset.saturating_add(position));
             let is_again = record.first != attempt.request;
             let is_recognized = is_again && record.identity.is_some() && record.identity == attempt.identity;
@@ -207,6 +233,7 @@ impl Record {
         mishaps.suspects = mishaps.suspects + u64::from(self.copies) - u64::from(self.suspected);
         self.suspected = self.copies;
         if let Some(end) = self.offset.filter(|_| self.copies > 0) {
+            mishaps.has_open_window |= self.known_end.is_none();
             let own = self.known_end.unwrap_or(0)..end;
             let known = mishaps.window.as_ref().unwrap_or(&own);
             mishaps.window = Some(known.start.min(own.start)..known.end.max(own.end));
