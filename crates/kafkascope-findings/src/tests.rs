@@ -13,6 +13,7 @@ mod flows;
 mod instances;
 mod invariants;
 mod leaders;
+mod ledger;
 mod members;
 mod mistakes;
 mod offsets;

@@ -2,10 +2,13 @@
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::sort::ColdSort;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
 use super::{Ordered, Profile};
-use crate::model::{Committed, MAX_OVERTAKING, Models, Partition, Ranges, SessionReading, Tally, Tenure, length};
+use crate::model::{
+    Committed, MAX_OVERTAKING, MAX_REPLICATION, Models, Partition, Ranges, SessionReading, Tally, Tenure, length,
+};
 use crate::observation::{Instance, Place, Reference, Symbol};
 
 /// A group, or a client whose group isn't known.
@@ -31,7 +34,9 @@ pub struct Reader<'m> {
     /// The offset to which it keeps going back until its last fetch, and which it hasn't committed past. What it fetches
     /// after that offset is no progress, although it may have advanced before it got there.
     pub stuck_at: Option<i64>,
-    /// Offsets after its committed one.
+    /// The high watermark at which it waits with all that it can get, although later records were acknowledged.
+    pub held_at: Option<i64>,
+    /// Available offsets after its committed one.
     pub lag: Option<u64>,
     /// Offsets that it could have fetched with its last response, counted from [`Reader::stuck_at`] if there is one.
     pub backlog: Option<u64>,
@@ -225,6 +230,9 @@ pub(super) fn of<'m>(
         reader.lag = committed.and_then(|committed| models.ledger.lag(place, committed)).map(i64::unsigned_abs);
         if let Some(latest) = latest {
             reader.follow_fetches(models, &sessions, latest);
+            if let Some(partition) = partition {
+                reader.find_hold(partition, latest);
+            }
         }
         reader.follow_commits(&sessions, clients);
         reader.tenure = group.and_then(|group| holders.get(&group).copied());
@@ -260,6 +268,9 @@ fn group_of(models: &Models, session: &SessionReading<'_>, groups: &Ordered<Symb
     holders.next().filter(|_| holders.next().is_none()).map(|(group, _)| *group)
 }
 
+/// A consumer begins to fetch this soon after it has looked up its offsets.
+const MAX_STARTUP: i64 = 5 * Time::SECOND;
+
 /// The first offset that any of the sessions asked for, and the message.
 fn first_fetch(sessions: &[SessionReading<'_>]) -> Option<(i64, Reference)> {
     sessions.iter().filter_map(|session| session.reading.start).min_by_key(|(_, fetch)| fetch.message)
@@ -292,6 +303,24 @@ impl Reader<'_> {
         let next = self.stuck_at.or(reading.position).or(reading.start.map(|(offset, _)| offset));
         self.fetch_advance = first_fetch(sessions).zip(next).map(|((from, _), to)| Advance { from, to });
         self.backlog = next.zip(reading.end).map(|(next, end)| length(&(next..end)));
+    }
+
+    /// A fetch session leaves out a partition whose high watermark hasn't moved, so only the reader's polling shows that.
+    fn find_hold(&mut self, partition: &Partition, latest: &SessionReading<'_>) {
+        let Some(end) = latest.reading.end else { return };
+        if self.backlog != Some(0) || latest.has_gap || latest.reading.is_blocked || latest.reading.was_sent_away {
+            return;
+        }
+        // A fetch that waits is answered within half a second by default.
+        let is_polling = partition.ends.moved.is_some_and(|grown| grown.since(latest.polled) < MAX_REPLICATION);
+        let later = partition.ends.points().find(|point| point.offset > end);
+        let has_waited = later.is_some_and(|point| latest.polled.since(point.time) >= MAX_REPLICATION);
+        if is_polling && has_waited && partition.high_watermark <= Some(end) {
+            self.held_at = Some(end);
+            if let (Some(_), Some(committed)) = (self.lag, self.committed) {
+                self.lag = Some(length(&(committed.offset..end)));
+            }
+        }
     }
 
     /// Also credits the first commit to its client, because the ledger only knows the steps between two offsets of a group.
@@ -424,14 +453,16 @@ impl Reader<'_> {
     fn origin(&self, models: &Models, place: Place, sessions: &[SessionReading<'_>]) -> Option<(Origin, u64)> {
         let (session, (offset, request)) =
             sessions.iter().filter_map(|it| Some((it, it.reading.start?))).min_by_key(|(_, (_, it))| it.message)?;
-        let is_reset = models
-            .ledger
-            .positions
-            .all
-            .get(&(session.peers.instance, place))
-            .and_then(|it| it.first_start.as_ref())
+        let position = models.ledger.positions.all.get(&(session.peers.instance, place));
+        let is_reset = position.and_then(|position| position.first_start.as_ref()).is_some_and(|start| {
             // Another group may have the same client id.
-            .is_some_and(|it| it.group.zip(self.group).is_none_or(|(one, own)| one == own));
+            let is_own = start.group.zip(self.group).is_none_or(|(one, own)| one == own);
+            // A partition may have been read at another broker before it came to this one.
+            let is_listed = [start.earliest, start.latest].contains(&Some(offset));
+            let is_prompt = start.responses.first().is_some_and(|lookup| request.time.since(lookup) <= MAX_STARTUP);
+            let has_moved = models.ledger.get(place).is_some_and(|partition| partition.has_moved);
+            is_own && (is_listed || is_prompt && !has_moved)
+        });
         let origin = if is_reset {
             Origin::Reset
         } else {

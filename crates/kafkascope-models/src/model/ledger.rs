@@ -29,7 +29,7 @@ use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 pub use self::commits::{Commits, Committed, Committer};
 pub use self::cursors::{Cursor, Cursors};
 pub use self::landmarks::{Landmark, Landmarks};
-pub use self::log::{Log, Truncation};
+pub use self::log::{Cut, Log, Truncation};
 pub use self::owners::{Owners, Tenure};
 pub use self::positions::{Delivery, FirstStart, OutOfRange, Position, Positions, Repeats, short_commits};
 use self::positions::{EARLIEST, LATEST};
@@ -112,6 +112,10 @@ pub struct Partition {
     pub last_stable_offset: Option<i64>,
     /// The offset after the last record that a broker has acknowledged.
     acknowledged: Option<i64>,
+    /// The end of the oldest records that only the leader is known to have, and when it acknowledged them.
+    unreplicated: Option<(i64, Time)>,
+    /// When the high watermark was last seen to stay below them, as it does while too few replicas are in sync.
+    held: Option<Time>,
     /// When a broker last reported its end.
     reported: Time,
     /// Its end over time. Only with [`Needs::findings`].
@@ -131,15 +135,45 @@ struct Appended {
     time: Time,
 }
 
+/// Followers that are in sync fetch new records sooner.
+pub(crate) const MAX_REPLICATION: i64 = Time::SECOND;
+/// A high watermark that nobody has asked for since then may have moved.
+const MAX_WATERMARK_AGE: i64 = 5 * Time::SECOND;
+
 impl Partition {
     /// The offset after the last record that the capture knows of.
     pub fn end(&self) -> Option<i64> {
         self.high_watermark.max(self.acknowledged)
     }
 
-    /// The number of offsets from one on. `None` if the end isn't known, or is older than the offset.
+    /// The offset after the last record that consumers can get. The high watermark is only reported to those who fetch, so
+    /// it is taken to follow acknowledged records unless it was seen not to.
+    pub fn available_end(&self) -> Option<i64> {
+        if self.held.is_some() { self.high_watermark } else { self.end() }
+    }
+
+    /// The number of available offsets from one on. `None` if the end isn't known, or is older than the offset.
     pub fn lag(&self, offset: i64) -> Option<i64> {
-        self.end()?.checked_sub(offset).filter(|lag| *lag >= 0)
+        self.available_end()?.checked_sub(offset).filter(|lag| *lag >= 0)
+    }
+
+    /// With `acks=all`, the high watermark has passed the records before they are acknowledged.
+    fn acknowledge(&mut self, end: i64, time: Time, is_replicated: bool) {
+        self.acknowledged = self.acknowledged.max(Some(end));
+        if is_replicated {
+            self.unreplicated = None;
+            self.held = None;
+        } else {
+            self.held.take_if(|seen| time.since(*seen) > MAX_WATERMARK_AGE);
+            self.unreplicated.get_or_insert((end, time));
+        }
+    }
+
+    fn report_watermark(&mut self, watermark: i64, time: Time) {
+        self.high_watermark = Some(watermark);
+        self.unreplicated.take_if(|(end, _)| *end <= watermark);
+        let is_held = self.unreplicated.is_some_and(|(_, written)| time.since(written) >= MAX_REPLICATION);
+        self.held = is_held.then_some(time);
     }
 
     fn serve(&mut self, response: &Observation<'_>) {
@@ -164,6 +198,7 @@ impl Partition {
     fn absorb(&mut self, later: &Self) {
         self.is_used |= later.is_used;
         self.has_moved |= later.has_moved;
+        self.held = self.held.max(later.held);
         self.reported = self.reported.max(later.reported);
         self.volume.absorb(&later.volume);
         self.broker = later.broker.or(self.broker);
@@ -470,6 +505,7 @@ impl Ledger {
         assigned.clear();
         assigned.extend(Self::assigned_offsets(response));
         assigned.sort_unstable();
+        let is_replicated = request.top().int(Field::Acks) == Some(-1);
         let base = |place: Place| assigned.get(assigned.binary_search_by_key(&place, |(place, _)| *place).ok()?);
         for (row, place) in request.partitions() {
             let (Some((_, base)), Some(carried)) = (base(place), row.carried()) else { continue };
@@ -478,8 +514,7 @@ impl Ledger {
             if needs.findings && partition.ends.first().is_none() {
                 partition.ends.add(Point::new(request.time, *base, None));
             }
-            partition.acknowledged =
-                partition.acknowledged.max(Some(base.saturating_add_unsigned(carried.all.records)));
+            partition.acknowledge(base.saturating_add_unsigned(carried.all.records), response.time, is_replicated);
             partition.track_end(response.time, needs);
             for batch in followed(row, needs) {
                 let offset = base.saturating_add(batch.offset);
@@ -515,7 +550,9 @@ impl Ledger {
             }
             let offset = |field| row.int(field).filter(|offset| *offset >= 0);
             partition.serve(response);
-            partition.high_watermark = offset(Field::HighWatermark).or(partition.high_watermark);
+            if let Some(watermark) = offset(Field::HighWatermark) {
+                partition.report_watermark(watermark, response.time);
+            }
             partition.last_stable_offset = offset(Field::LastStableOffset).or(partition.last_stable_offset);
             partition.track_end(response.time, needs);
             if let Some(start @ 1..) = offset(Field::LogStartOffset) {
@@ -564,9 +601,11 @@ impl Ledger {
             } else if time == LATEST
                 && let Some(partition) = self.partitions.entry(place)
             {
-                let known =
-                    if is_read_committed { &mut partition.last_stable_offset } else { &mut partition.high_watermark };
-                *known = Some(offset.int());
+                if is_read_committed {
+                    partition.last_stable_offset = Some(offset.int());
+                } else {
+                    partition.report_watermark(offset.int(), response.time);
+                }
                 partition.reported = response.time;
                 partition.track_end(response.time, needs);
             }
@@ -586,7 +625,7 @@ fn committing(
         }
         let partition = partitions.get(&place)?;
         // It may be waiting for the end of a transaction.
-        partition.last_stable_offset.filter(|it| *it == offset).or(partition.end())
+        partition.last_stable_offset.filter(|it| *it == offset).or(partition.available_end())
     }
 }
 

@@ -16,7 +16,10 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (flow, reader) in cx.flows.readers() {
         let mut members = Ordered::<Instance, Vec<&Progress<'_>>>::default();
         for (holder, progress) in reader.partitions.iter().filter_map(|it| Some((it.holder?, it))) {
-            members.entry(holder).or_default().push(progress);
+            // Neither is too slow, and more consumers wouldn't help.
+            if progress.reader.stuck_at.is_none() && progress.reader.held_at.is_none() {
+                members.entry(holder).or_default().push(progress);
+            }
         }
         let members: Vec<_> = members.into_iter().map(|(holder, all)| (holder, growing(cx, &all), all)).collect();
         let growths = members

@@ -30,9 +30,15 @@ fn repeating(cx: &Context<'_>, cases: &mut Cases) {
         // It, or its successor, has got further in the end.
         let committed = position.group.and_then(|group| cx.ledger.commits.all.get(&(group, *place)));
         let has_passed = committed.is_some_and(|it| it.offset > repeats.offset);
-        let Some(delivered) = position.delivered.filter(|_| is_stuck(&repeats.messages) && !has_passed) else {
+        let Some(delivered) = position.delivered else { continue };
+        if has_passed || !is_stuck(&repeats.messages) {
             continue;
-        };
+        }
+        let fetches = cx.clients.instances.get(instance).and_then(|client| client.calls(ApiKey::FETCH));
+        let is_circling = fetches.is_some_and(|fetches| position.is_circling(fetches.last.time));
+        if !is_committed && delivered.first != repeats.offset && !is_circling {
+            continue;
+        }
         let topic = cx.names.united(place.0);
         let batch = flows.get(&(*instance, (topic, place.1))).and_then(|progress| {
             match progress.landmark(repeats.offset).filter(|it| is_committed || it.offsets.start <= repeats.offset) {
@@ -45,7 +51,12 @@ fn repeating(cx: &Context<'_>, cases: &mut Cases) {
             }
         });
         let case = cases.add(subject, &repeats.messages).with("offset", repeats.offset).with("batch", batch);
-        case.with("is_committed", is_committed).variant_if(!is_committed && delivered.end == delivered.first, "empty");
+        case.with("is_committed", is_committed);
+        if !is_committed && position.has_fetched_ahead {
+            case.variant("back");
+        } else if !is_committed && delivered.end == delivered.first {
+            case.variant("empty");
+        }
         case.also(Subject::ALL.place(*place)).filter(FILTER).rank(1);
     }
 }

@@ -109,6 +109,9 @@ fn unfetched(
     let (reader, partition, models) = (progress.reader, inflow.partition?, visibility.description.models);
     let commits = reader.committed.map(|it| &it.track);
     let offset = progress.position.or(reader.committed.map(|it| it.offset))?;
+    if reader.held_at.is_some() || partition.available_end() <= Some(offset) {
+        return None;
+    }
     let available = partition.ends.points().find(|it| it.offset > offset)?.time;
     let readings = || reader.sessions.iter().map(|it| it.reading);
     let fetched = readings().filter_map(|it| Some(it.responses?.1.time)).max();

@@ -64,6 +64,8 @@ pub struct SessionReading<'m> {
     pub reading: &'m Reading,
     /// The capture may have missed some of it.
     pub has_gap: bool,
+    /// The last response to a fetch that included the partition, even if neither of them named it.
+    pub polled: Time,
 }
 
 /// A partition in a session.
@@ -71,6 +73,8 @@ pub struct SessionReading<'m> {
 struct Fetched {
     /// [`Session::start`] when a request last named it.
     start: Option<u64>,
+    /// When it was last part of the session, if it no longer is.
+    left: Option<Time>,
     max_bytes: Option<i64>,
     reading: Reading,
     block: Option<Box<Block>>,
@@ -100,6 +104,11 @@ const MAX_PAUSE: i64 = 2 * Time::SECOND;
 impl Fetched {
     /// The consumer hasn't asked for the partition since `time`.
     fn leave(&mut self, time: Time) {
+        self.left.get_or_insert(time);
+        self.close_block(time);
+    }
+
+    fn close_block(&mut self, time: Time) {
         if let Some(block) = self.block.as_mut().filter(|block| block.is_open) {
             block.responses.extend_to(time);
             block.is_open = false;
@@ -121,7 +130,7 @@ impl Fetched {
             is_blocked && is_asked && block.stable_offset == stable.int()
         };
         if self.block.as_ref().is_some_and(|block| !continues(block)) {
-            self.leave(asked_until);
+            self.close_block(asked_until);
             if let Some(block) = &mut self.block {
                 block.has_ended = stable.int() > block.stable_offset;
             }
@@ -163,12 +172,19 @@ impl Sessions {
         coverage: &Coverage,
         connections: &Connections,
     ) -> impl Iterator<Item = (Place, SessionReading<'_>)> {
-        self.partitions.rows().filter_map(|((connection, place), Fetched { reading, .. })| {
+        self.partitions.rows().filter_map(|((connection, place), Fetched { reading, left, .. })| {
             let session = self.sessions.get(connection).filter(|_| reading.start.is_some() || reading.end.is_some())?;
             let has_gap = reading.has_gap || coverage.since(session.first, connections, Aspect::Contents).is_none();
             Some((
                 *place,
-                SessionReading { peers: session.peers?, connection: *connection, place: *place, reading, has_gap },
+                SessionReading {
+                    peers: session.peers?,
+                    connection: *connection,
+                    place: *place,
+                    reading,
+                    has_gap,
+                    polled: left.unwrap_or(session.answered),
+                },
             ))
         })
     }
@@ -216,6 +232,7 @@ impl Sessions {
         }
         for (row, place) in request.partitions() {
             let Some((number, fetched)) = self.partitions.numbered_entry((request.connection, place)) else { continue };
+            fetched.left = None;
             fetched.max_bytes = row.int(Field::PartitionMaxBytes);
             if let Some(offset) = row.int(Field::FetchOffset).filter(|_| !request.is_replication) {
                 fetched.reading.start.get_or_insert((offset, request.reference()));
