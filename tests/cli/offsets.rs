@@ -24,7 +24,8 @@ fn compacted_offsets_are_not_records() {
     assert_eq!(data("describe", "compacted")["partitions"][0]["readers"][0]["fetched"], 62);
     let client =
         find(&data("describe", "compacted-tail")["clients"], &json!({ "client_id": "profile-cache" })).unwrap();
-    assert_eq!([&client["consumer"]["records"], &client["consumer"]["fetched_again"]], [22, 0]);
+    // The response to a request from before the capture has 29 more. Without its fetch offset, all of them count.
+    assert_eq!([&client["consumer"]["records"], &client["consumer"]["fetched_again"]], [22 + 29, 0]);
     let stuck = find(&data("check", "compacted-tail"), &json!({ "name": "stuck-consumer" })).unwrap();
     let summary = stuck["summary"].as_str().unwrap();
     assert!(summary.contains("offset 28 of user-profiles[1]") && summary.contains("no record"), "{summary}");
