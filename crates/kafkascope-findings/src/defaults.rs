@@ -32,6 +32,14 @@ pub fn is_default(client: &Profile<'_>, setting: &Setting, names: &Symbols) -> O
     })
 }
 
+/// Whether Java or librdkafka, which most clients use, has this value by default today. That says nothing about the client.
+pub fn is_usual(setting: &Setting, names: &Symbols) -> bool {
+    let value = setting.value.text(names);
+    let mut entries =
+        [Library::Java, Library::Librdkafka].into_iter().filter_map(|library| cell(setting.name, library));
+    setting.others.is_empty() && entries.any(|entry| entry.split('@').next() == Some(&value))
+}
+
 /// The library and version of a client, unless the processes that share its id differ in these.
 fn release(client: &Profile<'_>, names: &Symbols) -> Option<(Library, Version)> {
     let mut stated = client.connections.iter().filter_map(|known| known.software.zip(known.software_version));

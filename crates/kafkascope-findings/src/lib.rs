@@ -28,7 +28,7 @@ mod thresholds;
 
 pub use self::advice::{Advice, setting};
 pub use self::check::{Checked, check, check_scene};
-pub use self::defaults::is_default;
+pub use self::defaults::{is_default, is_usual};
 pub use self::finding::{About, Finding, Identity};
 pub use self::info::{Area, Basis, Inference, Info, Severity};
 pub use self::onset::Precursor;

@@ -30,7 +30,8 @@ struct Member<'a> {
     is_marked: bool,
 }
 
-pub(super) fn table(facts: &Facts<'_>) -> Table {
+/// The table, and a remark about the clients that only need a mention.
+pub(super) fn table(facts: &Facts<'_>) -> (Table, Option<String>) {
     let mut table = Table::new("Clients", HEADINGS);
     let focus = facts.focus.as_ref().filter(|_| !facts.scope.is_broker_only());
     let is_near = |client: &Profile<'_>| facts.focus.as_ref().is_none_or(|it| it.neighbors.contains(&client.instance));
@@ -42,9 +43,16 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
         is_marked: facts.marks.clients.contains(&client.instance),
     };
     let mut members: Vec<Member<'_>> = clients.map(member).collect();
-    if focus.is_none() && !facts.is_complete {
+    let is_brief = focus.is_none() && !facts.is_complete;
+    let has_work = members.iter().any(|member| matches!(member.motion, Motion::Working | Motion::Ended));
+    if is_brief {
         members.retain(|member| !member.motion.is_routine() || member.is_marked && member.motion != Motion::Working);
     }
+    // Healthy programs have consumers of quiet topics. Beside clients that work, one line is enough for them.
+    let is_quiet =
+        |member: &mut Member<'_>| is_brief && has_work && member.motion == Motion::Empty && !member.is_marked;
+    let quiet: Vec<_> = members.extract_if(.., is_quiet).collect();
+    let remark = (!quiet.is_empty()).then(|| format!("Without records in this capture: {}", names(facts, &quiet)));
     members.cold_sort_by_key(|Member { client, motion, is_marked }| {
         let is_chosen = focus.is_some_and(|focus| focus.clients.contains(&client.instance));
         (!is_marked, !is_chosen, *motion, Reverse(client.activity.bytes()))
@@ -59,11 +67,14 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
         };
         let mut rest: Vec<_> = members.extract_if(.., is_alike).collect();
         rest.splice(..0, members.split_off(members.len().min(limit)));
-        let names = listed(rest.iter().map(|member| facts.names.quoted_client(member.client.instance.client())), 3);
-        table.folded = Some(format!("{}: {names}", amount(rest.len() as u64, "more client")));
+        table.folded = Some(format!("{}: {}", amount(rest.len() as u64, "more client"), names(facts, &rest)));
     }
     table.rows = members.iter().map(|member| row(facts, member)).collect();
-    table
+    (table, remark)
+}
+
+fn names(facts: &Facts<'_>, members: &[Member<'_>]) -> String {
+    listed(members.iter().map(|member| facts.names.quoted_client(member.client.instance.client())), 3)
 }
 
 fn row(facts: &Facts<'_>, Member { client, motion, is_marked }: &Member<'_>) -> Row {

@@ -57,12 +57,13 @@ impl Overview {
 impl Facts<'_> {
     /// Without findings and the verdict.
     pub(crate) fn overview(&self) -> Overview {
-        let tables = [brokers::table(self), topics::table(self), partitions::table(self), members::table(self)];
+        let (clients, quiet_clients) = members::table(self);
+        let tables = [brokers::table(self), topics::table(self), partitions::table(self), clients];
         Overview {
             heading: self.mismatch().into_iter().chain(self.heading()).collect(),
             tables: tables.into_iter().filter(|it| !it.rows.is_empty()).collect(),
             findings: Vec::new(),
-            remarks: [self.restarts.clone(), events::changes(self)].concat(),
+            remarks: [Vec::from_iter(quiet_clients), self.restarts.clone(), events::changes(self)].concat(),
         }
     }
 

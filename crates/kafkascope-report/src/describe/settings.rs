@@ -1,6 +1,6 @@
 //! The settings of a client, as its library names them.
 
-use kafkascope_findings::setting;
+use kafkascope_findings::{is_usual, setting};
 use kafkascope_models::description::{Profile, Setting};
 use kafkascope_models::model::{Library, SettingValue};
 use kafkascope_models::observation::{Symbol, Symbols};
@@ -53,7 +53,7 @@ pub(super) fn is_default(facts: &Facts<'_>, client: &Profile<'_>, setting: &Sett
 }
 
 /// A line for the settings that differ from the library's defaults, one for those whose default isn't known, and one for the
-/// rest. The first screen only has those that are unusual for any library.
+/// rest. The first screen leaves out defaults and usual values.
 pub(super) fn add(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section) {
     // The group is named with what it reads, and paces with what they are the pace of.
     let settings = client.settings.iter().filter(|setting| setting.name != "group.id" && !setting.is_pace());
@@ -61,19 +61,13 @@ pub(super) fn add(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section
     let kinds = [(Some(false), "non-default"), (None, "observed"), (Some(true), "default")];
     let lines = kinds.into_iter().filter_map(|(kind, word)| {
         let is_shown = |setting: &Setting| {
-            !facts.is_brief() || kind == Some(false) || kind.is_none() && is_unusual(facts, setting)
+            !facts.is_brief() || kind == Some(false) || kind.is_none() && !is_usual(setting, facts.names)
         };
         let own = all.iter().filter(|(own, setting)| *own == kind && is_shown(setting));
         let texts: Vec<String> = own.map(|(_, setting)| assignment(facts, client, setting)).collect();
         (!texts.is_empty()).then(|| format!("{word}: {}", texts.join(", ")))
     });
     section.add_all("settings", lines);
-}
-
-/// Whether no current library has this value by default.
-fn is_unusual(facts: &Facts<'_>, setting: &Setting) -> bool {
-    let value = setting.value.text(facts.names);
-    Library::ALL.into_iter().all(|library| default(setting.name, library).is_none_or(|default| default != value))
 }
 
 fn assignment(facts: &Facts<'_>, client: &Profile<'_>, setting: &Setting) -> String {
