@@ -47,6 +47,7 @@ mod guides;
 #[cfg(unix)]
 mod habits;
 mod help;
+mod hosts;
 mod html;
 mod incidents;
 mod jobs;
