@@ -68,7 +68,7 @@ fn the_first_screen_shows_where_records_stop() {
         ),
         ("large-record", "group relay 854 disconnected 20.4 s before the end"),
         ("offline-destination", "! invoices[0,1,2] are being reassigned since #166 to broker 4"),
-        ("bystander", "! 10.82.0.101 couldn't connect to 10.82.0.61:9092"),
+        ("bystander", "! 10.82.0.101 tried 3 times"),
     ] {
         let screen = words(&run(&["describe"], name).lines().take(40).collect::<Vec<_>>().join("\n"));
         assert!(screen.contains(expected), "{name}: {screen}");
