@@ -13,13 +13,18 @@ pub(super) fn name(client: &Profile<'_>, name: &'static str) -> &'static str {
 }
 
 pub(crate) fn name_in(library: Option<Library>, name: &str) -> &str {
+    library.and_then(|library| own_name(library, name)).unwrap_or(name)
+}
+
+/// `None` if the library has no such setting.
+fn own_name(library: Library, name: &str) -> Option<&'static str> {
     let key = match name {
         "max.poll.interval.ms" => "max.poll.interval.ms:rebalance",
         "auto.offset.reset" => "auto.offset.reset:start",
         "enable.idempotence" => "enable.idempotence:observed",
         _ => name,
     };
-    library.and_then(|library| setting(key, library)).unwrap_or(name)
+    setting(key, library)
 }
 
 /// The value of a setting under the name that a library has for it.
@@ -57,6 +62,8 @@ pub(super) fn is_default(facts: &Facts<'_>, client: &Profile<'_>, setting: &Sett
 pub(super) fn add(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section) {
     // The group is named with what it reads, and paces with what they are the pace of.
     let settings = client.settings.iter().filter(|setting| setting.name != "group.id" && !setting.is_pace());
+    // A setting that the library lacks has only Java's name, which doesn't belong among the library's own.
+    let settings = settings.filter(|setting| client.library.is_none_or(|own| own_name(own, setting.name).is_some()));
     let all: Vec<_> = settings.map(|setting| (is_default(facts, client, setting), setting)).collect();
     let kinds = [(Some(false), "non-default"), (None, "observed"), (Some(true), "default")];
     let lines = kinds.into_iter().filter_map(|(kind, word)| {
