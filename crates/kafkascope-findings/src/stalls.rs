@@ -51,6 +51,7 @@ impl Stalled<'_> {
         tally.citations.cold_sort_by_key(|it| it.message);
         tally.extend_to(self.until);
         let case = cases.add(Subject::of(self.client.instance).topic(self.topic), &tally);
+        watch(cx, case, self.client.instance);
         case.filter("api in {Fetch, OffsetCommit}").also(Subject { group: self.group, ..Subject::ALL });
         case.places = self.partitions.iter().map(|(it, _)| it.place).collect();
         case.may_begin_at(self.partitions.iter().map(|(_, it)| it.since).min());
@@ -78,8 +79,16 @@ pub(crate) fn add_idle<'c>(cx: &Context<'_>, cases: &'c mut Cases, member: &Idle
     tally.extend_to(member.since);
     tally.is_selected |= client.is_some_and(|it| it.activity.is_selected);
     let case = cases.add(Subject::of(member.instance), &tally).also(Subject::ALL.group(member.group));
+    watch(cx, case, member.instance);
     case.with("waited", Duration(member.until.since(member.since)));
     case.with("ending", ending.filter(|it| it.work.is_some()).map(|it| it.text(cx.catalog, cx.flows.period.1)))
+}
+
+/// Flows only have stalls and idle members of clients that were watched.
+fn watch(cx: &Context<'_>, case: &mut Case, client: Instance) {
+    if let Some(watched) = cx.survey.sight.client(client) {
+        case.watched(watched);
+    }
 }
 
 /// `the batch at offset 91 of jobs[0] (#431) has a record of 1.4 MiB, and the 90 records before it at most 120 B`.

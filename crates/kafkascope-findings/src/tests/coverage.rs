@@ -63,6 +63,19 @@ fn a_connection_that_vanishes_is_not_waiting() {
     }
 }
 
+/// A broker that has stopped has closed its connections, even if the capture doesn't show it.
+#[test]
+fn no_request_waits_for_a_broker_that_refuses_connections() {
+    let mut scenario = Scenario::new();
+    scenario.exchange(SHOP, ApiKey::METADATA, 7, &[], &[]);
+    scenario.request(SHOP, ApiKey::METADATA, 7, &[]);
+    for port in 10..20 {
+        scenario.wait(1000);
+        scenario.visit(Link("shop", port, 1), false);
+    }
+    assert!(!has(scenario, "unanswered-requests"));
+}
+
 /// The client's FIN acknowledges the response.
 #[test]
 fn a_response_that_was_acknowledged_was_sent() {

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::stream::{Direction, Stall, Start};
 
 use super::Survey;
@@ -100,7 +100,8 @@ pub(super) fn all(survey: &Survey<'_>) -> Vec<Attempts> {
             let Some(it) = connection.transport.as_ref().filter(|it| it.has_failed()) else { continue };
             let (opened, is_refused) = (it.opened.time, it.start == Start::Refused);
             let is_rejected = is_refused || survey.icmp_error(connection).is_some();
-            if !is_rejected && coverage.packets(connection).duration() < SYN_TIMEOUT {
+            let wait = coverage.sent_by(Side::Response, connection, (opened, opened.after(SYN_TIMEOUT)));
+            if !is_rejected && wait.is_none_or(|wait| wait.duration() < SYN_TIMEOUT) {
                 continue;
             }
             let before = reached.partition_point(|time| *time <= opened);

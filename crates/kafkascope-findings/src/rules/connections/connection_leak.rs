@@ -14,6 +14,8 @@ struct Host {
     left: Tally,
     ends: Vec<Time>,
     seconds: HashSet<i64>,
+    /// The lifetime of the last of them.
+    watched: Option<Watched>,
 }
 
 impl Host {
@@ -43,6 +45,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         {
             host.left.add_reference(first, connection.peers());
             host.ends.push(end);
+            host.watched = Some(watched);
             host.seconds.insert(first.time.nanoseconds() / Time::SECOND);
         }
     }
@@ -51,8 +54,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     };
     let others = hosts.values().filter(|it| !is_leaking(it)).map(|it| it.left.count).max();
     for (address, host) in hosts.iter().filter(|(_, it)| is_leaking(it)) {
-        let case =
-            cases.add(Subject::ALL.host(*address), &host.left).with("opened", host.opened).with("others", others);
+        let Some(watched) = host.watched else { continue };
+        let case = cases.add_absence(Subject::ALL.host(*address), &host.left, watched);
+        case.with("opened", host.opened).with("others", others);
         let has_settled = !host.is_growing() || cx.survey.restart_explains(&host.left);
         let is_few = host.open() < cx.threshold("count");
         case.infer("leak", has_settled).severity_if(has_settled || is_few, Severity::Note).is_prominent = !has_settled;

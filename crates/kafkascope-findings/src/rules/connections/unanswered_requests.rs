@@ -33,6 +33,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut clients = Ordered::<_, Missing>::default();
     let mut connections: Vec<_> = cx.survey.troubles().filter(|(known, _)| known.other_server.is_none()).collect();
     connections.cold_sort_by_key(|(known, _)| known.closed.map(|(time, _)| time).ok_or(()));
+    let last_refusals = last_refusals(cx);
     for (connection, trouble) in connections {
         let Missing { requests, by_reason: [by_client, by_broker, skipped, open], longest, watched, closings } =
             clients.entry(connection.instance()).or_default();
@@ -64,6 +65,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 *count += u64::from(last.replace(end) < Some(connection.opened()));
                 (by_broker, 0)
             }
+            // A broker that stops closes its connections, so the capture has missed the end of this one.
+            None if last_refusals.get(&connection.broker).is_some_and(|refused| *refused > connection.last) => continue,
             None => (open, min),
             _ => continue,
         };
@@ -92,6 +95,15 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             case.severity_if(longest < LONG_WAIT && !is_repeated && !is_abrupt, Severity::Note);
         }
     }
+}
+
+/// When each broker last began to refuse connections.
+fn last_refusals(cx: &Context<'_>) -> HashMap<SocketAddr, Time> {
+    // A broker that fell silent first couldn't close anything.
+    let mut stops: Vec<_> =
+        cx.survey.outages.iter().filter(|outage| outage.is_refused && !outage.fell_silent).collect();
+    stops.cold_sort_by_key(|outage| outage.lost);
+    stops.into_iter().map(|outage| (outage.broker, outage.lost)).collect()
 }
 
 #[cfg(test)]

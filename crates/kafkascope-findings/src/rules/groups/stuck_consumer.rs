@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 
 use kafkascope_models::description::Flow;
+use kafkascope_models::model::Aspect;
 
 use crate::prelude::*;
 use crate::stalls::{first_batch, odd_batch};
@@ -76,7 +77,8 @@ fn leaving(cx: &Context<'_>, cases: &mut Cases) {
         let mut tally = Tally::default();
         tally.add_reference(landmark.response, session.peers);
         tally.is_selected |= session.reading.watermarks.is_selected;
-        let case = cases.add(Subject::of(instance).topic(progress.place.0), &tally).variant("left");
+        let Some(watched) = cx.watched_since(&tally, Aspect::Messages) else { continue };
+        let case = cases.add_absence(Subject::of(instance).topic(progress.place.0), &tally, watched).variant("left");
         case.with("offset", committed.offset).with("batch", odd_batch(cx, progress, landmark));
         // Otherwise it may be any batch of a prefetch.
         let codec = landmark.new_codec().filter(|_| committed.offset > 0 && landmark.offsets.start <= committed.offset);

@@ -1,10 +1,18 @@
 //! `resent-batches`: a producer sends batches again because the broker didn't answer.
 
+use kafkascope_protocol::protocol::Side;
+
 use crate::prelude::*;
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let mut topics = Ordered::<_, (Tally, i64)>::default();
     for ((instance, topic, connection), (requests, wait)) in cx.producers.resends.rows() {
+        // A response that the capture has missed may have rejected the batch.
+        let waits = requests.times.map(|(first, last)| (first.after(-wait), last));
+        let first_attempts = cx.connections.get(*connection).zip(waits);
+        if first_attempts.is_some_and(|(known, waits)| cx.coverage.sent_by(Side::Response, known, waits).is_none()) {
+            continue;
+        }
         // Batches are also sent again when a broker restarts.
         if cx.connections.get(*connection).and_then(Connection::closed_by_broker).is_none() {
             let (tally, longest) = topics.entry(Subject::of(*instance).topic(*topic)).or_default();
