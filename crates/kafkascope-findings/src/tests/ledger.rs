@@ -39,6 +39,7 @@ fn fetch(scenario: &mut Scenario, offsets: Range<i64>, watermark: i64) {
         ("replicaId", int(-1)),
         ("topics[0].topic", text("t")),
         ("topics[0].partitions[0].fetchOffset", int(offsets.start)),
+        ("forgottenTopicsData", Datum::Array(Some(Vec::new()))),
     ];
     let response = [
         ("responses[0].topic", text("t")),
