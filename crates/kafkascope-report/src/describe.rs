@@ -330,7 +330,7 @@ impl<'a> Facts<'a> {
             let next = next.map(|options| format!("Next: kafkascope describe {options} {files}"));
             page.overview.remarks.extend(next);
         }
-        if !page.sections.is_empty() {
+        if !page.sections.is_empty() && !self.is_complete {
             page.closing
                 .push("`list --fold` shows the requests that each client repeats, and how long they take".to_owned());
         }
