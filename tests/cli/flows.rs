@@ -61,7 +61,7 @@ fn the_first_screen_shows_where_records_stop() {
             "earlier-session",
             "! rideTimes ride-job 1 seen 145 none captured ! ridetimes 1 seen group ride-board gets no records",
         ),
-        ("prefetching", "! auctions auction-feed 4 seen 336 group compute 336 157 267 lag grew from 102"),
+        ("prefetching", "! auctions auction-feed 4 seen 336 group compute 336 157 267 lag grew by 147"),
         (
             "large-record",
             "the batch at offset 91 of jobs[0] (#431) has a record of 1.4 MiB, whereas the 90 records before",

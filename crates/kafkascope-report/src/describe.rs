@@ -373,11 +373,9 @@ impl<'a> Facts<'a> {
         page.sections.retain(|section| !section.lines.is_empty());
         if !rest.is_empty() {
             let ids: Ordered<_, ()> = rest.iter().map(|client| (client.instance.client(), ())).collect();
+            let count = ids.len() as u64;
             let ids = listed(ids.keys().map(|id| self.names.quoted_client(*id)), 8);
-            page.closing.push(format!(
-                "{}: {ids} (choose with --client, or see --all)",
-                amount(rest.len() as u64, "more client")
-            ));
+            page.closing.push(format!("{}: {ids} (choose with --client, or see --all)", amount(count, "more client")));
         }
         if page.sections.is_empty() && page.overview.heading.is_empty() {
             let is_filtered = summary.messages.messages > 0;

@@ -39,6 +39,8 @@ pub struct Account<'m> {
 pub struct Written<'m> {
     pub instance: Instance,
     pub stream: &'m Stream,
+    /// Those of the stream, without the refusals that another broker may have made good.
+    pub fates: Fates,
     /// Second copies in the log, and those that the capture can neither prove nor rule out.
     pub duplicates: u64,
     pub possible_duplicates: u64,
@@ -72,12 +74,16 @@ pub(super) fn all<'m>(
     let mut all = Ordered::<Place, (Account<'m>, Sources<'m>)>::default();
     for ((instance, place), stream) in ledger.writes.streams.rows() {
         let (account, _) = all.entry(united(*place)).or_default();
-        account.fates.absorb(&stream.fates);
+        let fates = match models.coverage.last_message() {
+            Some(end) if survey.sight.is_partly_seen(instance.host) => stream.fates_at_one_broker(end),
+            _ => stream.fates,
+        };
+        account.fates.absorb(&fates);
         account.log = ledger.writes.logs.get(place).or(account.log);
-        account.writers.push(Written { instance: *instance, stream, duplicates: 0, possible_duplicates: 0 });
+        account.writers.push(Written { instance: *instance, stream, fates, duplicates: 0, possible_duplicates: 0 });
         if let Some(Profile { producer: Some(producer), sent, .. }) = clients.get_mut(instance) {
             producer.places.insert(united(*place));
-            sent.absorb(&stream.fates);
+            sent.absorb(&fates);
         }
     }
     for (place, session) in ledger.sessions.readings(&models.coverage, &models.connections) {

@@ -329,6 +329,8 @@ impl Reader<'_> {
         let Some((first, message, committer)) = committed.first else { return };
         let is_lookup = message.key == Some(ApiKey::OFFSET_FETCH);
         let from = match first_fetch(sessions) {
+            // A response may begin with records before the offset that was asked for, and its request may be missing.
+            _ if self.stuck_at == Some(first) => first,
             Some((start, fetch)) if !is_lookup && fetch.message < message.message => start.min(first),
             _ => first,
         };

@@ -68,8 +68,6 @@ pub struct Selected {
     pub forwarded: u64,
     /// Messages with missing bytes or an unknown layout, and responses with faults outside of batches.
     pub undecoded: u64,
-    /// Responses with error codes that aren't routine.
-    pub errors: u64,
     /// Times of the first and the last one.
     pub times: Option<(Time, Time)>,
     /// Their API keys as a bit set. The last bit stands for all others.
@@ -186,7 +184,6 @@ impl Coverage {
         selected.messages += 1;
         let is_faulty = message.fault.is_some() && !message.is_request() && !message.has_corrupt_batch;
         selected.undecoded += u64::from((!message.is_decoded && !message.is_at_edge) || is_faulty);
-        selected.errors += u64::from(message.has_failure());
         selected.apis |=
             1 << message.key.map(|key| key.0).filter(|key| (0..OTHER_API).contains(key)).unwrap_or(OTHER_API);
         // Some responses are only passed on when their connection ends.

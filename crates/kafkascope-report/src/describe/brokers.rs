@@ -108,7 +108,7 @@ fn state(facts: &Facts<'_>, node: &Node<'_>, lost: Option<Time>, has_clients: bo
         return format!("{} {}", state.name(), super::cluster::as_of(facts, reported));
     }
     match node.answering {
-        None => "not captured".to_owned(),
+        None => "no response captured".to_owned(),
         Some((_, last)) if facts.flows.period.1.since(last) >= QUIET => {
             format!("last response at {}", since(facts.start, last))
         }

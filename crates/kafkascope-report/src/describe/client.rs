@@ -188,7 +188,7 @@ fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
 fn without_partitions(client: &Profile<'_>) -> &'static str {
     let fetches = client.activity.calls(ApiKey::FETCH).is_some();
     if fetches && !client.connections.iter().all(|connection| connection.has_start()) {
-        "partitions that it chose before the capture began"
+        "unknown partitions, because its fetch session began before the capture"
     } else {
         "no partition in this capture"
     }
@@ -238,7 +238,10 @@ fn places<'p>(facts: &Facts<'_>, client: &Profile<'_>, places: impl Iterator<Ite
         match flow.and_then(|flow| flow.size).filter(|size| size > count) {
             Some(size) => format!("{name} ({basis}{count} of {size} partitions)"),
             None if seen > *count => format!("{name} ({basis}{count} of at least {seen} partitions)"),
-            None => format!("{name} ({basis}{})", amount(*count, "partition")),
+            None if flow.is_some_and(|flow| flow.size.is_some()) => {
+                format!("{name} ({basis}{})", amount(*count, "partition"))
+            }
+            None => format!("{name} ({basis}{} seen)", amount(*count, "partition")),
         }
     });
     listed(texts, limit)

@@ -164,7 +164,7 @@ fn follower_text(facts: &Facts<'_>, it: &Follower) -> String {
     let leader = super::brokers::name(facts, it.leader);
     joined([
         Some(format!("broker {} replicates from broker {leader}: {}/s", it.id, size(it.bytes_per_second()))),
-        it.lag.map(|lag| format!("lag {} in {}", number(lag), amount(it.measured, "partition"))),
+        it.lag.map(|lag| format!("a total lag of {} in {}", number(lag), amount(it.measured, "partition"))),
         it.write_delay.filter(|_| it.is_saturated()).map(|delay| {
             format!("fetches of a backlog took up to {}, and writes up to {}", duration(it.slowest.0), duration(delay))
         }),

@@ -133,7 +133,14 @@ pub(super) fn changes(facts: &Facts<'_>) -> Vec<String> {
         let mut subjects = event.resources.iter().chain(&event.subject.topic).chain(&event.subject.group);
         event.is_command && names.as_ref().is_none_or(|names| subjects.any(|it| names.contains(facts.names.bytes(*it))))
     };
-    let mut latest: Vec<_> = facts.events.iter().rev().filter(is_near).collect();
+    // Kafka Streams deletes what it has read from its own topics, all the time.
+    let is_purge = |event: &StoryEvent| {
+        let mut topics = event.resources.iter().chain(&event.subject.topic);
+        event.kind == EventType::RecordsDeleted
+            && topics.all(|topic| facts.names.bytes(*topic).ends_with(b"-repartition"))
+    };
+    let changes = facts.events.iter().rev().filter(is_near);
+    let mut latest: Vec<_> = changes.filter(|event| facts.shows_routine || !is_purge(event)).collect();
     let more = latest.split_off(latest.len().min(MAX_CHANGES)).len();
     let lines = latest.iter().rev().map(|event| {
         let who = event.subject.client.map(|it| facts.names.quoted_client(it) + " ").unwrap_or_default();

@@ -102,7 +102,7 @@ fn role(client: &Profile<'_>, role: &Role<'_>, mut own: Value) -> Value {
     let time = shares.map(|(state, share)| (state.names().0.to_owned(), json!(f64::from(share as i32) / 10.0)));
     let common = [
         ("bytes", role.pace.data.bytes.into()),
-        ("time_percent", time.collect()),
+        ("time_percent", if role.time.is_partial { Value::Null } else { time.collect() }),
         ("round_trip_ms", milliseconds(role.time.round_trip)),
         ("limit", role.explain_limit(client).into()),
     ];

@@ -48,6 +48,7 @@ pub(super) fn remark(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -
         .or_else(|| change(&partitions))
         .or_else(|| unread(flow, reader))
         .or_else(|| mishap(&partitions))
+        .or_else(|| sparse(&partitions))
         .or_else(|| never_commits(facts, reader).then(|| "no commit captured".to_owned()))
 }
 
@@ -58,6 +59,7 @@ pub(super) fn remark_of_partition(progress: &Progress<'_>) -> Option<String> {
         .or_else(|| empty_log(&partitions))
         .or_else(|| change(&partitions))
         .or_else(|| mishap(&partitions))
+        .or_else(|| sparse(&partitions))
 }
 
 /// `partition 1`, `partitions 1, 4 and 2 more`.
@@ -71,7 +73,7 @@ fn standstill(partitions: &[&Progress<'_>]) -> Option<String> {
         partitions.iter().find_map(|progress| Some((progress.place.1, progress.reader.stuck_at?)))
     {
         let which = if partitions.len() > 1 { format!(" of partition {number}") } else { String::new() };
-        return Some(format!("keeps going back to offset {offset}{which}"));
+        return Some(format!("keeps fetching from offset {offset}{which}"));
     }
     [(Stage::Fetched, "fetched"), (Stage::Committed, "committed")].into_iter().find_map(|(stage, verb)| {
         let stalls = partitions.iter().filter_map(|progress| Some((progress.place.1, progress.stall?)));
@@ -84,9 +86,15 @@ fn standstill(partitions: &[&Progress<'_>]) -> Option<String> {
 }
 
 fn change(partitions: &[&Progress<'_>]) -> Option<String> {
-    let (_, trend) = trend(partitions)?;
+    let (stage, trend) = trend(partitions)?;
     let verb = if trend.growth() > 0 { "grew" } else { "shrank" };
-    Some(format!("lag {verb} from {} in {}", number(trend.from.unsigned_abs()), duration(trend.duration)))
+    let followed =
+        partitions.iter().filter(|progress| progress.points(stage).iter().any(|point| point.lag().is_some()));
+    // The lag beside it may be that of more partitions.
+    Some(match followed.count() {
+        count if count < partitions.len() => format!("lag {verb} in {}", amount(count as u64, "partition")),
+        _ => format!("lag {verb} by {} in {}", number(trend.growth().unsigned_abs()), duration(trend.duration)),
+    })
 }
 
 fn empty_log(partitions: &[&Progress<'_>]) -> Option<String> {
@@ -136,6 +144,15 @@ fn mishap(partitions: &[&Progress<'_>]) -> Option<String> {
     ];
     let (count, noun, what) = counts.into_iter().find(|(count, ..)| *count > 0)?;
     Some(format!("{} {what}", amount(count, noun)))
+}
+
+/// Without this, a reader of a compacted or transactional topic would seem to get more records than it does.
+fn sparse(partitions: &[&Progress<'_>]) -> Option<String> {
+    let complete = || partitions.iter().filter(|progress| progress.reader.gap.is_none());
+    let offsets = complete().filter_map(|progress| progress.fetched).fold(0, u64::saturating_add);
+    let records = complete().filter_map(|progress| progress.reader.fetched).fold(0, u64::saturating_add);
+    let is_sparse = complete().count() == partitions.len() && records < offsets - offsets / 10;
+    is_sparse.then(|| format!("only {} fetched offsets have records", number(records)))
 }
 
 /// Commits go to the same broker as heartbeats, so the capture would have them.

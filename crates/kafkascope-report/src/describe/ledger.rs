@@ -32,7 +32,7 @@ impl Sent {
     }
 
     pub(super) fn add(&mut self, written: &Written<'_>) {
-        self.fates.absorb(&written.stream.fates);
+        self.fates.absorb(&written.fates);
         self.duplicates += written.duplicates;
         self.possible_duplicates += written.possible_duplicates;
         if let Some(mishaps) = written.mishaps() {
@@ -75,6 +75,8 @@ pub(super) struct Read {
     skipped: Option<u64>,
     jumped: u64,
     pub has_commits: bool,
+    /// It keeps fetching from one offset, and may get the records before that each time.
+    is_stuck: bool,
     gap: Option<Gap>,
     /// Why fetches of some partitions may be hidden.
     blind: Option<Blind>,
@@ -107,6 +109,7 @@ impl Read {
             *earlier = earlier.saturating_add(offsets);
         }
         self.gap = self.gap.into_iter().chain(reader.gap).min();
+        self.is_stuck |= reader.stuck_at.is_some();
         self.partitions += 1;
         self.with_fetches += u64::from(reader.fetched.is_some());
     }
@@ -150,7 +153,8 @@ impl Read {
             counted(restart, "again on a new connection"),
             counted(concurrent, "also by another client"),
             counted(self.overlap, "again on other connections with the same client id"),
-            (is_exact && self.again.total() == 0 && self.overlap == 0).then(|| "none twice".to_owned()),
+            (is_exact && self.again.total() == 0 && self.overlap == 0 && !self.is_stuck)
+                .then(|| "none twice".to_owned()),
             counted(self.aborted, "more in aborted transactions"),
             (self.jumped > 0).then(|| format!("{} jumped over", amount(self.jumped, "offset"))),
             self.skipped.and_then(|skipped| match skipped {

@@ -52,7 +52,8 @@ pub(super) fn table(facts: &Facts<'_>) -> (Table, Option<String>) {
     let is_quiet =
         |member: &mut Member<'_>| is_brief && has_work && member.motion == Motion::Empty && !member.is_marked;
     let quiet: Vec<_> = members.extract_if(.., is_quiet).collect();
-    let remark = (!quiet.is_empty()).then(|| format!("Without records in this capture: {}", names(facts, &quiet)));
+    let remark =
+        (!quiet.is_empty()).then(|| format!("Clients without records in this capture: {}", names(facts, &quiet)));
     members.cold_sort_by_key(|Member { client, motion, is_marked }| {
         let is_chosen = focus.is_some_and(|focus| focus.clients.contains(&client.instance));
         (!is_marked, !is_chosen, *motion, Reverse(client.activity.bytes()))

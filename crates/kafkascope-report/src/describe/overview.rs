@@ -109,7 +109,10 @@ impl Facts<'_> {
             (is_plain && !name.is_empty())
                 .then(|| format!("--{option}{}{name}", if name.starts_with('-') { '=' } else { ' ' }))
         };
-        (about.node.map(|(_, id)| format!("--broker {id}")))
+        // A partition can be assigned to a broker that the cluster doesn't list.
+        let is_known =
+            |(cluster, id): &_| self.survey.models.cluster.get(*cluster).is_some_and(|it| it.node(*id).is_some());
+        (about.node.filter(is_known).map(|(_, id)| format!("--broker {id}")))
             .or_else(|| name("topic", subject.topic?))
             .or_else(|| name("group", subject.group?))
             .or_else(|| name("client", subject.client_id()?))

@@ -1,16 +1,18 @@
 //! The brokers that went away, each in one sentence. The many events that belong to a restart are left to `--all`.
 
+use std::net::SocketAddr;
+
 use foldhash::HashSet;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_models::description::StoryEvent;
-use kafkascope_models::model::Downtime;
+use kafkascope_models::model::{Downtime, Duty};
 use kafkascope_models::observation::EventType;
 use kafkascope_models::survey::Outage;
 
 use super::events::since;
-use super::{Facts, brokers};
+use super::{Facts, Ordered, brokers};
 
 /// Sentences on the first screen. That is enough for a rolling restart of a small cluster.
 const MAX_SHOWN: usize = 3;
@@ -39,10 +41,36 @@ pub(super) fn sentences(facts: &Facts<'_>) -> Vec<String> {
             ));
         }
     }
+    let unreachable: HashSet<_> = facts.survey.outages.iter().map(|outage| outage.broker).collect();
+    for (broker, time) in handovers(facts) {
+        let node = clusters.at(broker).map(|cluster| cluster.key).zip(clusters.owner(broker));
+        if node.is_none_or(|node| !reported.contains(&node)) && !unreachable.contains(&broker) {
+            let (name, at) = (brokers::name(facts, broker), since(facts.start, time));
+            all.push((
+                time,
+                format!("Broker {name} gave up partitions and closed its connections at {at}, as in a restart"),
+            ));
+        }
+    }
     all.cold_sort_by_key(|(time, _)| *time);
     let more = all.split_off(all.len().min(facts.limit(MAX_SHOWN))).len() as u64;
     let more = (more > 0).then(|| format!("Brokers went away {} (list --events)", amount(more, "more time")));
     all.into_iter().map(|(_, sentence)| sentence).chain(more).collect()
+}
+
+/// All that a client sees of a restart if it doesn't need that broker meanwhile: the broker declines its partitions, and then
+/// closes its connections. Each broker with the time of the first close.
+fn handovers(facts: &Facts<'_>) -> Vec<(SocketAddr, Time)> {
+    let mut found = Ordered::<(SocketAddr, Time), Time>::default();
+    for event in facts.events.iter().filter(|event| event.kind == EventType::Disconnected) {
+        let Some(broker) = event.subject.broker else { continue };
+        let Some(server) = facts.survey.models.cluster.servers.get(&broker) else { continue };
+        let is_before = |(_, last): &(Time, Time)| (0..=Duty::SHUTDOWN).contains(&event.time.since(*last));
+        if let Some((began, _)) = server.declining.all().find(is_before) {
+            found.entry((broker, began)).or_insert(event.time);
+        }
+    }
+    found.into_iter().map(|((broker, _), time)| (broker, time)).collect()
 }
 
 fn of_downtime(facts: &Facts<'_>, downtime: &Downtime, began: Time) -> String {
@@ -78,7 +106,6 @@ pub(super) fn includes(facts: &Facts<'_>, event: &StoryEvent) -> bool {
             | EventType::Registered
             | EventType::Shutdown
             | EventType::Stopped
-            | EventType::Truncated
             | EventType::Unlisted
             | EventType::Unreachable
     );

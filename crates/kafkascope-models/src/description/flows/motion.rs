@@ -10,7 +10,7 @@ use kafkascope_query::codes;
 use super::stalls::Visibility;
 use super::{Flow, Progress, Stage, Stall};
 use crate::description::{Ending, Ordered, Profile, Role, Scene};
-use crate::model::{Fate, Models, Subject};
+use crate::model::{Calls, Fate, Models, Subject};
 use crate::observation::{Instance, Place, Symbol};
 
 /// A shorter stall, silence or trend may be a pause or noise.
@@ -154,7 +154,11 @@ fn motion(client: &Profile<'_>, visibility: &Visibility<'_>, is_of_one_host: boo
     }
     // One that is silent and then closes its connections has finished its work.
     let is_silent = has_fallen_silent(client, &ending);
+    let has_left_group = ending.since.iter().any(|calls| calls.api == ApiKey::LEAVE_GROUP);
     if !has_ended && !is_silent {
+        if has_progress && !may_have_moved && (has_left || has_left_group) {
+            return Motion::Ended;
+        }
         return if has_progress { Motion::Working } else { Motion::Unconfirmed };
     }
     if may_have_moved || visibility.watched(client.instance).is_none() {
@@ -225,6 +229,10 @@ impl Scene<'_> {
             }
             (Motion::Unconfirmed, _) if client.sent.get(Fate::Unrequested) > 0 => "writes with acks=0".to_owned(),
             (Motion::Unconfirmed, _) => "writes, but the responses weren't captured".to_owned(),
+            (Motion::Failing, Some(Calls { api, error: Some(code), .. })) => {
+                format!("its last {} response has {}", codes::api(self.catalog, *api), codes::name(self.catalog, *code))
+            }
+            (Motion::Ended, _) if ending.closed.is_none() => "left its group".to_owned(),
             (Motion::Ended, _) => match ending.closed.map_or(0, |(time, _)| end.since(time)) {
                 ..Time::SECOND => "disconnected at the end".to_owned(),
                 before => format!("disconnected {} before the end", duration(before)),
@@ -238,7 +246,7 @@ impl Scene<'_> {
     fn standstill_text(&self, Standstill { motion, place, sign }: Standstill) -> String {
         let partition = Subject::ALL.place(place).name(&self.survey.models.names);
         let stall = match sign {
-            Sign::ReturnsTo(offset) => return format!("keeps going back to offset {offset} of {partition}"),
+            Sign::ReturnsTo(offset) => return format!("keeps fetching from offset {offset} of {partition}"),
             Sign::Stall(stall) => stall,
         };
         let time = duration(stall.duration());

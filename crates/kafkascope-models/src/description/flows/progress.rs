@@ -4,10 +4,10 @@ use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
-use super::Inflow;
 use super::stalls::{self, Stage, Stall, Visibility};
+use super::{EDGE, Inflow};
 use crate::description::{Behind, Count, Gap, Offsets, Reader};
-use crate::model::{Landmark, Partition, Point, Ranges, SessionReading, Tally};
+use crate::model::{Landmark, Models, Partition, Point, Ranges, SessionReading, Tally};
 use crate::observation::{Instance, Place, Shape};
 
 #[derive(Debug)]
@@ -28,6 +28,8 @@ pub struct Progress<'a> {
     pub grown: Option<Time>,
     /// The end of the log may be the high watermark of a follower, which lags behind that of the leader.
     may_read_follower: bool,
+    /// Members of its group outside of the capture may have had the partition for some of the time.
+    is_shared_in_time: bool,
     /// Its positions and its committed offsets, in order of time.
     fetches: Vec<Point>,
     commits: Vec<Point>,
@@ -60,6 +62,7 @@ impl<'a> Progress<'a> {
         let is_of_leader = inflow.partition.is_some_and(|it| it.volume.produced + it.volume.replicated > 0);
         let mut progress = Self {
             may_read_follower: !is_of_leader && clients.any(|client| client.setting("client.rack").is_some()),
+            is_shared_in_time: may_have_other_holders(reader, visibility.description.models),
             place: inflow.place,
             reader,
             holder: reader.holder.or(committer),
@@ -100,7 +103,7 @@ impl<'a> Progress<'a> {
         let mut earlier = self.commits.iter().filter(|commit| first_fetch.is_some_and(|time| commit.time < time));
         let began_unseen =
             earlier.next().zip(earlier.next_back()).is_some_and(|(first, last)| last.offset > first.offset);
-        Count::new(self.fetched?, self.reader.gap.is_none() && !began_unseen)
+        Count::new(self.fetched?, self.reader.gap.is_none() && !began_unseen && !self.is_shared_in_time)
     }
 
     /// The first commit in a capture only shows where the group is. How far it moved the group is known if the capture has the
@@ -109,7 +112,8 @@ impl<'a> Progress<'a> {
         let committed = self.reader.committed?;
         let is_looked_up = committed.first.is_some_and(|(_, message, _)| message.key == Some(ApiKey::OFFSET_FETCH));
         let has_fetches = self.reader.gap.is_none() && self.start().is_some();
-        Count::new(self.reader.committed_offsets?, (is_looked_up || has_fetches) && !committed.is_outdated)
+        let is_exact = (is_looked_up || has_fetches) && !committed.is_outdated && !self.is_shared_in_time;
+        Count::new(self.reader.committed_offsets?, is_exact)
     }
 
     pub fn total_lag(&self) -> Option<Count<Behind>> {
@@ -171,4 +175,21 @@ impl<'a> Progress<'a> {
     pub fn head(&self) -> Option<Shape> {
         self.latest().map(|it| it.reading.landmarks.head).filter(|it| it.has_traits())
     }
+}
+
+/// Whether a group's offset was already advanced when a member took the partition over in the middle of the capture, or the last
+/// holder gave it up there and went on with others.
+fn may_have_other_holders(reader: &Reader<'_>, models: &Models) -> bool {
+    let Some((start, end)) = models.coverage.selected.times else { return false };
+    let is_taken_over = reader.committed.and_then(|committed| committed.first).is_some_and(|(offset, message, _)| {
+        message.key == Some(ApiKey::OFFSET_FETCH) && offset > 0 && message.time.since(start) > EDGE
+    });
+    let is_handed_on = reader.tenure.is_some_and(|tenure| {
+        let Some(until) = tenure.until.filter(|until| end.since(until.time) > EDGE) else { return false };
+        let holder = models.clients.instances.get(&tenure.instance);
+        let rebalance = models.groups.groups.get(&tenure.group).and_then(|group| group.last_rebalance);
+        holder.is_some_and(|holder| holder.last_assignment >= Some(until.time))
+            || rebalance.is_some_and(|rebalance| rebalance.size > Some(rebalance.joined))
+    });
+    is_taken_over || is_handed_on
 }

@@ -393,6 +393,19 @@ impl Stream {
         [if is_redirected { 0 } else { self.fates.get(Fate::Refused) }, self.fates.get(Fate::Unanswered)]
     }
 
+    /// The fates as far as a capture knows them that lacks other brokers. Records that were sent on to their leader, and not
+    /// again to this broker until `end`, may well have been accepted there.
+    pub fn fates_at_one_broker(&self, end: Time) -> Fates {
+        /// Clients look up the new leader and retry within `retry.backoff.max.ms`, a second by default.
+        const RETRY: i64 = 2 * Time::SECOND;
+        let mut fates = self.fates;
+        let redirected = self.mishaps.as_deref().filter(|mishaps| mishaps.is_redirected());
+        if redirected.and_then(|mishaps| mishaps.failures.last()).is_some_and(|time| end.since(time) > RETRY) {
+            fates.change(Some(Fate::Refused), Fate::Unknown, fates.get(Fate::Refused));
+        }
+        fates
+    }
+
     /// Returns how many of the records were sent before.
     fn send(&mut self, mut attempt: Attempt, frames: &mut Frames, since: Since<'_>) -> u64 {
         let is_done = |it: &Attempt| it.fate == Fate::Acknowledged;
