@@ -125,7 +125,7 @@ fn the_whole_equals_the_truth() {
     }
     for host in CONSUMERS {
         let received: u64 =
-            TRUTH["received"][address(host)].as_object().unwrap().values().flat_map(Value::as_u64).sum();
+            TRUTH["received"][address(host)].as_object().unwrap().values().filter_map(Value::as_u64).sum();
         assert_eq!(WHOLE.client(host).unwrap()["consumer"]["records"], received);
     }
     assert!(rows(&WHOLE.findings).all(|finding| finding["severity"] == "note"), "{}", WHOLE.findings);

@@ -32,7 +32,7 @@ pub use self::failures::{Failure, failures};
 pub use self::flows::*;
 pub use self::nodes::{Node, is_outdated, nodes, unreachable};
 pub use self::peers::Difference;
-pub use self::readers::{Advance, Again, Gap, Origin, Reader, Share};
+pub use self::readers::{Again, Gap, Origin, Reader, Share};
 pub use self::scene::Scene;
 pub use self::settings::Setting;
 pub use self::story::{Evidence, StoryEvent, story};
@@ -51,8 +51,6 @@ pub struct Description<'m> {
     pub clients: Ordered<Instance, Profile<'m>>,
     /// By topic and number.
     pub partitions: Ordered<Place, Account<'m>>,
-    /// Of all clients that aren't brokers.
-    pub bytes: u64,
     /// The account of any partition that no client uses.
     unused: Account<'m>,
 }
@@ -111,8 +109,7 @@ impl<'m> Description<'m> {
             client.settings = settings::of(client, resets.get(&client.instance).copied().flatten(), &models.names);
         }
         peers::compare(&mut clients, &models.names);
-        let bytes = clients.values().filter(|client| !client.is_broker).map(|client| client.activity.bytes()).sum();
-        Self { models, clients, partitions, bytes, unused: Account::default() }
+        Self { models, clients, partitions, unused: Account::default() }
     }
 
     pub fn producers(&self) -> impl Iterator<Item = (&Profile<'m>, &Role<'m>)> {

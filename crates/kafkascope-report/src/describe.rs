@@ -160,7 +160,7 @@ const INCOMPLETE: &str = "Incomplete, so counts may be off";
 pub struct DescribeOptions {
     pub scope: Scope,
     pub format: DescribeFormat,
-    /// Leave nothing out, not even what is routine.
+    /// Show all rows, and also what is routine.
     pub all: bool,
     /// Those of `check`, whose findings are marked.
     pub thresholds: Thresholds,

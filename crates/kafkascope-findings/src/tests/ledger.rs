@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use kafkascope_models::description::{Account, Advance, Description, Reader};
+use kafkascope_models::description::{Account, Description, Reader};
 use kafkascope_models::model::Fate;
 use kafkascope_models::survey::Survey;
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
@@ -99,7 +99,7 @@ fn write(scenario: &mut Scenario, link: Link, partition: i64, numbers: Range<i64
 
 #[test]
 fn commits_count_from_the_known_start() {
-    for (lookup, from) in [(None, 100), (Some(-1), 100), (Some(90), 90)] {
+    for (lookup, from) in [(None, 100_i64), (Some(-1), 100), (Some(90), 90)] {
         let mut scenario = Scenario::new();
         if let Some(offset) = lookup {
             look_up(&mut scenario, offset);
@@ -108,10 +108,8 @@ fn commits_count_from_the_known_start() {
             fetch(&mut scenario, first..first + 30, first + 30);
             commit(&mut scenario, first + 30);
         }
-        let advance = Advance { from, to: 160 };
-        let found = reader(&scenario, |reader| (reader.commit_advance, reader.committed_offsets));
-        assert_eq!(found, (Some(advance), Some(advance.offsets())));
-        assert_eq!(describe(&scenario, |description| description.clients[0].advance), advance.offsets());
+        assert_eq!(reader(&scenario, |reader| reader.committed_offsets), Some(160 - from.unsigned_abs()));
+        assert_eq!(describe(&scenario, |description| description.clients[0].advance), 160 - from.unsigned_abs());
     }
 }
 
@@ -122,7 +120,7 @@ fn a_reader_that_commits_the_same_offset_has_not_advanced() {
         fetch(&mut scenario, first..first + 30, first + 30);
         commit(&mut scenario, 100);
     }
-    assert_eq!(reader(&scenario, |reader| (reader.has_advanced(), reader.remaining())), (Some(false), Some(60)));
+    assert_eq!(reader(&scenario, |reader| (reader.committed_offsets, reader.lag)), (Some(0), Some(60)));
 }
 
 #[test]
@@ -133,8 +131,8 @@ fn a_reader_that_keeps_going_back_is_stuck_there() {
         fetch(&mut scenario, 10..20, 1000 + round * 50);
         scenario.wait(1000);
     }
-    let state = |reader: &Reader<'_>| (reader.stuck_at, reader.has_advanced(), reader.remaining());
-    assert_eq!(reader(&scenario, state), (Some(0), Some(false), Some(1950)));
+    let state = |reader: &Reader<'_>| (reader.stuck_at, reader.backlog);
+    assert_eq!(reader(&scenario, state), (Some(0), Some(1950)));
     let findings = super::check(scenario.capture.clone());
     let stuck = summaries(&findings, "stuck-consumer");
     assert!(stuck[0].starts_with("billing keeps going back to offset 0 of t[0]: it did so 19 times"), "{stuck:?}");
@@ -144,7 +142,7 @@ fn a_reader_that_keeps_going_back_is_stuck_there() {
         fetch(&mut scenario, first..first + 10, 2000);
         scenario.wait(1000);
     }
-    assert_eq!(reader(&scenario, state), (None, Some(true), Some(1800)));
+    assert_eq!(reader(&scenario, state), (None, Some(1800)));
     assert!(summaries(&scenario.findings(), "stuck-consumer").is_empty());
 }
 
@@ -159,9 +157,9 @@ fn records_above_a_held_watermark_are_not_available() {
             write(&mut scenario, WRITER, 0, first..first + 10, Ok(first));
             scenario.wait(1000);
             if has_session {
-                poll(&mut scenario)
+                poll(&mut scenario);
             } else {
-                fetch(&mut scenario, 10..10, 10)
+                fetch(&mut scenario, 10..10, 10);
             }
             commit(&mut scenario, 10);
         }

@@ -24,7 +24,6 @@ pub struct Account<'m> {
     pub readers: Vec<Reader<'m>>,
     /// Positions in `readers`, sorted like `writers`.
     by_client: Vec<(Instance, usize)>,
-    by_holder: Vec<(Instance, usize)>,
     log: Option<&'m Log>,
     /// Share consumers read it.
     pub is_shared: bool,
@@ -118,8 +117,6 @@ pub(super) fn all<'m>(
         account.by_client =
             account.readers.iter().zip(0..).flat_map(|(it, at)| it.shares.keys().map(move |it| (*it, at))).collect();
         account.by_client.sort_unstable();
-        account.by_holder = account.readers.iter().zip(0..).filter_map(|(it, at)| Some((it.holder?, at))).collect();
-        account.by_holder.sort_unstable();
         (place, account)
     });
     accounts.collect()
@@ -132,20 +129,7 @@ impl<'m> Account<'m> {
 
     /// One for each of its groups.
     pub fn readers_of(&self, client: Instance) -> impl Iterator<Item = &Reader<'m>> {
-        self.readers_in(&self.by_client, client)
-    }
-
-    /// Those for which a client had the partition last, even if their fetches can't be told apart.
-    pub fn held_by(&self, client: Instance) -> impl Iterator<Item = &Reader<'m>> {
-        self.readers_in(&self.by_holder, client)
-    }
-
-    fn readers_in<'a>(
-        &'a self,
-        index: &'a [(Instance, usize)],
-        client: Instance,
-    ) -> impl Iterator<Item = &'a Reader<'m>> {
-        let own = index.iter().skip(index.partition_point(|(it, _)| *it < client));
+        let own = self.by_client.iter().skip(self.by_client.partition_point(|(it, _)| *it < client));
         own.take_while(move |(it, _)| *it == client).filter_map(|(_, at)| self.readers.get(*at))
     }
 

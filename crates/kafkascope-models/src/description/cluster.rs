@@ -27,10 +27,6 @@ pub struct Follower {
     pub peers: Peers,
     pub responses: Tally,
     pub bytes: u64,
-    /// Sums over its connections.
-    pub total: i64,
-    pub waiting: i64,
-    pub busy: i64,
     /// The partitions that its fetches have named, those of them whose lag is known at the end, and the sum of that.
     pub partitions: u64,
     pub measured: u64,
@@ -90,9 +86,6 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
             peers,
             responses: none(),
             bytes: 0,
-            total: 0,
-            waiting: 0,
-            busy: 0,
             partitions: 0,
             measured: 0,
             lag: None,
@@ -107,8 +100,7 @@ pub fn followers(survey: &Survey<'_>) -> Vec<Follower> {
         });
         it.responses.append(&fetcher.responses);
         it.slow.append(&fetcher.slow);
-        (it.bytes, it.total) = (it.bytes + fetcher.bytes, it.total.saturating_add(fetcher.responses.duration()));
-        (it.waiting, it.busy) = (it.waiting.saturating_add(fetcher.waiting), it.busy.saturating_add(fetcher.busy));
+        it.bytes += fetcher.bytes;
         it.slowest = it.slowest.max(fetcher.slowest);
         // Captures of several brokers don't end together, and another tool may have merged them into one file.
         let end = models.cluster.servers.get(&peers.broker).map(|server| server.last).unwrap_or_default();

@@ -24,8 +24,8 @@ pub use self::motion::{Motion, NOTABLE};
 pub use self::progress::Progress;
 pub use self::stalls::{Stage, Stall};
 pub use self::trend::Trend;
-use super::{Account, Count, Description, Offsets, Ordered, Profile, Records, replicated};
-use crate::model::{Fate, Models, Partition, without_number};
+use super::{Account, Count, Description, Offsets, Ordered, Profile, Records, Written, replicated};
+use crate::model::{Fate, Models, Partition, Tenure, without_number};
 use crate::observation::{Instance, Place, Shape, Symbol};
 use crate::survey::Survey;
 
@@ -259,10 +259,13 @@ impl<'a> Inflow<'a> {
         Count::new(self.written?.0, self.is_whole)
     }
 
-    /// Whether the capture has everything that its producers sent to it.
+    /// Whether the capture is one at its leader, and has everything that its producers sent. At a producer's host, others may
+    /// have written to it at any time.
     fn has_all_requests(&self, survey: &Survey<'_>) -> bool {
-        self.partition.is_some_and(|partition| !partition.has_moved)
-            && self.account.writers.iter().all(|written| survey.sight.has_contents(written.instance))
+        let is_complete = |written: &Written<'_>| {
+            survey.sight.is_partly_seen(written.instance.host) && survey.sight.has_contents(written.instance)
+        };
+        self.partition.is_some_and(|partition| !partition.has_moved) && self.account.writers.iter().all(is_complete)
     }
 
     /// Whether the end of its log is known at both ends of the capture.
@@ -273,19 +276,24 @@ impl<'a> Inflow<'a> {
         // A fetch that waits would have been answered if anything had been written, but only by the leader.
         if !partition.has_moved {
             let followers = times.replication.filter(|_| partition.volume.replicated > 0);
-            seen = followers.into_iter().chain(self.waits(models, times.capture)).fold(seen, hull);
+            seen = followers.into_iter().chain(self.waits(models, times.capture.0)).fold(seen, hull);
         }
         let (start, end) = times.capture;
         (first.offset == 0 || seen.0.since(start) <= EDGE) && end.since(seen.1) <= EDGE
     }
 
     /// For each consumer that has reached the end of the log, the time in which it asked for more.
-    fn waits(&self, models: &Models, (start, end): (Time, Time)) -> impl Iterator<Item = (Time, Time)> {
-        let sessions = self.account.readers.iter().flat_map(|reader| &reader.sessions);
-        sessions.filter(|session| session.reading.backlog() == Some(0) && !session.has_gap).filter_map(move |session| {
-            let connection = models.connections.get(session.connection)?;
-            let from = if connection.has_start() { session.reading.start?.1.time } else { start };
-            Some((from, connection.last.min(end)))
+    fn waits(&self, models: &Models, start: Time) -> impl Iterator<Item = (Time, Time)> {
+        let sessions =
+            self.account.readers.iter().flat_map(|reader| reader.sessions.iter().map(move |it| (reader, it)));
+        sessions.filter_map(move |(reader, session)| {
+            if session.reading.backlog() != Some(0) || session.has_gap {
+                return None;
+            }
+            // A fetch session from before the capture only names a partition once that has records.
+            let is_assigned = reader.tenure.is_some_and(Tenure::is_assigned);
+            let has_start = is_assigned || models.connections.get(session.connection)?.has_start();
+            Some((if has_start { session.reading.start?.1.time } else { start }, session.polled))
         })
     }
 

@@ -26,11 +26,6 @@ pub struct Reader<'m> {
     /// Offsets that its commits in the capture have moved past, each once. They count from the offset that the group had
     /// looked up, or else from where it began to fetch. `None` without a commit.
     pub committed_offsets: Option<u64>,
-    /// Its net progress in fetching: from the first offset that it asked for to the one that it needs next, which is
-    /// [`Reader::stuck_at`] if there is one. `None` if the capture has no fetch of this reader.
-    pub fetch_advance: Option<Advance>,
-    /// Its net progress in committing, from the same start as [`Reader::committed_offsets`]. `None` without a commit.
-    pub commit_advance: Option<Advance>,
     /// The offset to which it keeps going back until its last fetch, and which it hasn't committed past. What it fetches
     /// after that offset is no progress, although it may have advanced before it got there.
     pub stuck_at: Option<i64>,
@@ -51,20 +46,6 @@ pub struct Reader<'m> {
     pub(super) is_approximate: bool,
     /// In the order of their first records.
     pub(super) sessions: Vec<SessionReading<'m>>,
-}
-
-/// Where a position was at first, and where it was in the end. Going back and forth in between doesn't count.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Advance {
-    pub from: i64,
-    pub to: i64,
-}
-
-impl Advance {
-    /// The number of offsets; 0 if it has ended where it began, or before that.
-    pub fn offsets(self) -> u64 {
-        length(&(self.from..self.to))
-    }
 }
 
 /// Why a reader may have got records that aren't counted.
@@ -229,7 +210,7 @@ pub(super) fn of<'m>(
         let latest = sessions.iter().max_by_key(|it| it.reading.responses.map(|(_, last)| last.message));
         reader.lag = committed.and_then(|committed| models.ledger.lag(place, committed)).map(i64::unsigned_abs);
         if let Some(latest) = latest {
-            reader.follow_fetches(models, &sessions, latest);
+            reader.follow_fetches(models, latest);
             if let Some(partition) = partition {
                 reader.find_hold(partition, latest);
             }
@@ -277,19 +258,8 @@ fn first_fetch(sessions: &[SessionReading<'_>]) -> Option<(i64, Reference)> {
 }
 
 impl Reader<'_> {
-    /// Whether it got any further in the capture: by its commits or, if it has none, by its fetches. `None` if the capture
-    /// shows neither. A reader that has nothing to read doesn't advance either, see [`Reader::remaining`].
-    pub fn has_advanced(&self) -> Option<bool> {
-        self.commit_advance.or(self.fetch_advance).map(|advance| advance.offsets() > 0)
-    }
-
-    /// The offsets that it has yet to get past: those after its committed offset or, without one, after its position.
-    pub fn remaining(&self) -> Option<u64> {
-        self.lag.or(self.backlog)
-    }
-
     /// `latest` is the session that got records last.
-    fn follow_fetches(&mut self, models: &Models, sessions: &[SessionReading<'_>], latest: &SessionReading<'_>) {
+    fn follow_fetches(&mut self, models: &Models, latest: &SessionReading<'_>) {
         let (instance, reading) = (latest.peers.instance, latest.reading);
         let last_fetch = models.clients.instances.get(&instance).and_then(|client| client.calls(ApiKey::FETCH));
         if let Some(position) = models.ledger.positions.all.get(&(instance, latest.place))
@@ -301,7 +271,6 @@ impl Reader<'_> {
             self.stuck_at = Some(position.refetches.offset);
         }
         let next = self.stuck_at.or(reading.position).or(reading.start.map(|(offset, _)| offset));
-        self.fetch_advance = first_fetch(sessions).zip(next).map(|((from, _), to)| Advance { from, to });
         self.backlog = next.zip(reading.end).map(|(next, end)| length(&(next..end)));
     }
 
@@ -326,7 +295,7 @@ impl Reader<'_> {
     /// Also credits the first commit to its client, because the ledger only knows the steps between two offsets of a group.
     fn follow_commits(&mut self, sessions: &[SessionReading<'_>], clients: &mut Ordered<Instance, Profile<'_>>) {
         let Some(committed) = self.committed.filter(|committed| !committed.committers.is_empty()) else { return };
-        let Some((first, message, committer)) = committed.first else { return };
+        let Some((first, message, instance)) = committed.first else { return };
         let is_lookup = message.key == Some(ApiKey::OFFSET_FETCH);
         let from = match first_fetch(sessions) {
             // A response may begin with records before the offset that was asked for, and its request may be missing.
@@ -334,9 +303,8 @@ impl Reader<'_> {
             Some((start, fetch)) if !is_lookup && fetch.message < message.message => start.min(first),
             _ => first,
         };
-        self.commit_advance = Some(Advance { from, to: committed.offset });
         self.committed_offsets = Some(committed.passed.len().saturating_add(committed.passed.missing(from..first)));
-        if let Some(client) = clients.get_mut(&committer) {
+        if let Some(client) = clients.get_mut(&instance) {
             client.advance = client.advance.saturating_add(length(&(from..first)));
         }
     }

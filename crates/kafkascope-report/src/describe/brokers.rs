@@ -109,8 +109,8 @@ fn state(facts: &Facts<'_>, node: &Node<'_>, lost: Option<Time>, has_clients: bo
     }
     match node.answering {
         None => "no response captured".to_owned(),
-        Some((_, last)) if facts.flows.period.1.since(last) >= QUIET => {
-            format!("last response at {}", since(facts.start, last))
+        Some((_, latest)) if facts.flows.period.1.since(latest) >= QUIET => {
+            format!("last response at {}", since(facts.start, latest))
         }
         Some(_) if has_clients || !node.is_broker => "answering".to_owned(),
         Some(_) => "answering other brokers".to_owned(),

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
-use kafkascope_models::description::{Profile, Progress, Role};
+use kafkascope_models::description::{Count, Profile, Progress, Records, Role};
 use kafkascope_models::model::{Lane, Subject, short_commits};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_protocol::protocol::ApiKey;
@@ -81,9 +81,11 @@ fn writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section:
         section.add("writes", joined([Some("no records in this capture".to_owned()), text]));
     } else {
         let data = &producer.pace.data;
-        let records = amount(sent.fates.total(), "record");
+        let is_exact = facts.survey.sight.client(client.instance).is_some();
+        let records = Count::<Records>::new(sent.fates.total(), is_exact);
+        let records = records.map_or_else(|| "its records weren't captured".to_owned(), |count| count.to_string());
         let volume = format!("{}: {records}{}", places(facts, client, producer.places.iter()), period(facts, data));
-        if sent.is_plain() {
+        if sent.is_plain() && is_exact {
             section.add("writes", volume + ", all acknowledged");
         } else {
             let error = sent.error.map(|code| format!("last error {}", codes::name(facts.catalog, code)));
@@ -182,7 +184,10 @@ fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
             _ => lag,
         })
     });
-    lags.take(MAX_GROUPS).collect()
+    let mut lines: Vec<String> = lags.collect();
+    let more = lines.split_off(lines.len().min(MAX_GROUPS)).len() as u64;
+    lines.extend((more > 0).then(|| format!("{} (--format json has all)", amount(more, "more group"))));
+    lines
 }
 
 fn without_partitions(client: &Profile<'_>) -> &'static str {

@@ -4,7 +4,7 @@ use askama::Template;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::amount;
 use kafkascope_formats::shorten::ShortNames;
-use kafkascope_models::description::{Balance, Flow};
+use kafkascope_models::description::{Balance, Count, Flow};
 use kafkascope_models::model::without_number;
 use kafkascope_models::observation::Instance;
 
@@ -161,7 +161,7 @@ fn bundles(facts: &Facts<'_>, flows: &[(State, &Flow<'_>)]) -> Vec<Bundle> {
         for reader in &flow.readers {
             let group = reader.group.map(|group| format!("group {}", facts.names.text(group)));
             let link = consumers.entry(group.or(reader.clients.first().map(name)).unwrap_or_default()).or_default();
-            let committed = Balance::of_reader(flow, reader).committed.map(|count| count.at_least());
+            let committed = Balance::of_reader(flow, reader).committed.map(Count::at_least);
             link.volume = link.volume.saturating_add(reader.fetched().max(committed).unwrap_or(0));
             link.is_marked |= facts.marks.has_reader(flow.topic, reader);
         }

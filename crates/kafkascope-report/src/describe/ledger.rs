@@ -128,7 +128,7 @@ impl Read {
 
     /// Whether it got each record once, as far as the capture shows.
     pub(super) fn is_plain(&self) -> bool {
-        self.again.total() + self.overlap + self.aborted + self.jumped + self.skipped.unwrap_or(0) == 0
+        [self.again.total(), self.overlap, self.aborted, self.jumped, self.skipped.unwrap_or(0)] == [0; 5]
     }
 
     pub(super) fn text(&self) -> String {

@@ -84,7 +84,7 @@ fn row(facts: &Facts<'_>, Member { client, motion, is_marked }: &Member<'_>) -> 
         Cell::name("", facts.names.client(client.instance.client()), String::new()),
         client.instance.host.to_string().into(),
         role(facts, client),
-        Cell::total(acknowledged(client)),
+        Cell::total(acknowledged(facts, client)),
         Cell::total(facts.flows.fetched_by(client).filter(|count| *motion != Motion::Other || count.at_least() > 0)),
         Cell::count((errors > 0).then_some(errors)),
         facts.scene.motion_text(client).into(),
@@ -92,13 +92,16 @@ fn row(facts: &Facts<'_>, Member { client, motion, is_marked }: &Member<'_>) -> 
     Row { is_marked: *is_marked, repeated: 0, cells, link: Some(facts.link(Subject::of(client.instance))) }
 }
 
-fn acknowledged(client: &Profile<'_>) -> Option<Count<Records>> {
+fn acknowledged(facts: &Facts<'_>, client: &Profile<'_>) -> Option<Count<Records>> {
     let sent = client.sent;
     // With acks=0, nothing is ever acknowledged.
     if sent.total() == sent.get(Fate::Unrequested) {
         return None;
     }
-    Count::new(sent.get(Fate::Acknowledged), sent.get(Fate::Unknown) == 0)
+    Count::new(
+        sent.get(Fate::Acknowledged),
+        sent.get(Fate::Unknown) == 0 && facts.survey.sight.client(client.instance).is_some(),
+    )
 }
 
 fn role(facts: &Facts<'_>, client: &Profile<'_>) -> Cell {

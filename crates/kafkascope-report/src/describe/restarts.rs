@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use foldhash::HashSet;
+use foldhash::{HashMap, HashSet};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
@@ -16,6 +16,8 @@ use super::{Facts, Ordered, brokers};
 
 /// Sentences on the first screen. That is enough for a rolling restart of a small cluster.
 const MAX_SHOWN: usize = 3;
+/// Each is compared with all connections to its broker.
+const MAX_HANDOVERS: usize = 256;
 
 /// From the cluster's own word if the capture has it, and else from attempts to connect. In order of time.
 pub(super) fn sentences(facts: &Facts<'_>) -> Vec<String> {
@@ -70,7 +72,17 @@ fn handovers(facts: &Facts<'_>) -> Vec<(SocketAddr, Time)> {
             found.entry((broker, began)).or_insert(event.time);
         }
     }
-    found.into_iter().map(|((broker, _), time)| (broker, time)).collect()
+    // A broker that stops closes all its connections. One that only has an idle connection to close doesn't.
+    let mut lives = HashMap::<SocketAddr, Vec<(Time, Option<Time>)>>::default();
+    for connection in facts.survey.connections().filter(|connection| connection.first.is_some()) {
+        let closed = connection.first_close().map(|(mark, _)| mark.time);
+        lives.entry(connection.broker).or_default().push((connection.opened(), closed));
+    }
+    let closed_all = |(broker, time): &(SocketAddr, Time)| {
+        let mut earlier = lives.get(broker).into_iter().flatten().filter(|(opened, _)| opened < time);
+        earlier.all(|(_, closed)| closed.is_some_and(|closed| closed.since(*time) <= Duty::SHUTDOWN))
+    };
+    found.into_iter().take(MAX_HANDOVERS).map(|((broker, _), time)| (broker, time)).filter(closed_all).collect()
 }
 
 fn of_downtime(facts: &Facts<'_>, downtime: &Downtime, began: Time) -> String {

@@ -148,7 +148,7 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
     let has_bounds =
         table.rows.iter().flat_map(|row| &row.cells).any(|cell| cell.order.is_some() && cell.text().starts_with('≥'));
     let bounds = if has_bounds { "; ≥ marks a lower bound" } else { "" };
-    table.legend = Some(format!("Figures are offsets, counted over the whole capture{bounds}"));
+    table.legend = Some(format!("Figures are offsets: totals of the capture, and the lag at its end{bounds}"));
     table
 }
 

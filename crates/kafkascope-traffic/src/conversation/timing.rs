@@ -79,8 +79,8 @@ impl Timing {
 /// Shorter times aren't waiting.
 pub const MIN_WAIT: i64 = 5 * Time::MILLISECOND;
 
-/// The errors with which a coordinator rejects a request on arrival. Others, such as REBALANCE_IN_PROGRESS and
-/// UNKNOWN_MEMBER_ID, can also end a wait.
+/// The errors with which a coordinator rejects a request on arrival. Others, such as `REBALANCE_IN_PROGRESS` and
+/// `UNKNOWN_MEMBER_ID`, can also end a wait.
 const IMMEDIATE_ERRORS: [i64; 6] = [
     14, // COORDINATOR_LOAD_IN_PROGRESS
     23, // INCONSISTENT_GROUP_PROTOCOL

@@ -67,5 +67,7 @@ pub(super) fn add_described(sheet: &mut Sheet, table: Table, shown: usize, faint
         ..Row::default()
     });
     sheet.folded_table(columns, rows.collect(), shown);
-    notes.into_iter().for_each(|note| sheet.text(note, faint));
+    for note in notes {
+        sheet.text(note, faint);
+    }
 }

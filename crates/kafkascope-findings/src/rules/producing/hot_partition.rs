@@ -46,8 +46,15 @@ fn partly_seen(cx: &Context<'_>) -> HashSet<Symbol> {
         replicas.entry(topic).or_default().extend(brokers);
     }
     let connections = cx.survey.connections().filter(|connection| connection.produced.is_some());
-    let captured: HashSet<_> = connections.map(|connection| connection.broker).collect();
-    // A change of the leader takes two brokers, even if the capture names only one.
-    moved.retain(|topic| captured.len() < replicas.get(topic).map_or(0, HashSet::len).max(2));
+    // By cluster, the ids of the brokers that got writes, or their addresses where the ids aren't known.
+    let mut captured = HashMap::<_, HashSet<Result<i64, _>>>::default();
+    for broker in connections.map(|connection| connection.broker) {
+        captured.entry(cx.cluster_at(broker)).or_default().insert(cx.cluster.owner(broker).ok_or(broker));
+    }
+    moved.retain(|topic| {
+        let brokers = captured.get(&Some(cx.names.cluster(*topic))).map_or(0, HashSet::len);
+        // A change of the leader takes two brokers, even if the capture names only one.
+        brokers < replicas.get(topic).map_or(0, HashSet::len).max(2)
+    });
     moved
 }

@@ -126,7 +126,8 @@ fn motion(client: &Profile<'_>, visibility: &Visibility<'_>, is_of_one_host: boo
     }
     let ending = client.ending();
     let sent = client.sent;
-    if sent.total() > 0 && sent.total() == sent.get(Fate::Refused) + sent.get(Fate::Unanswered) {
+    let is_watched = visibility.watched(client.instance).is_some();
+    if is_watched && sent.total() > 0 && sent.total() == sent.get(Fate::Refused) + sent.get(Fate::Unanswered) {
         return Motion::Refused;
     }
     let models = visibility.description.models;
@@ -161,7 +162,8 @@ fn motion(client: &Profile<'_>, visibility: &Visibility<'_>, is_of_one_host: boo
         }
         return if has_progress { Motion::Working } else { Motion::Unconfirmed };
     }
-    if may_have_moved || visibility.watched(client.instance).is_none() {
+    // One broker doesn't see what a client does with the others.
+    if may_have_moved || !is_watched || visibility.survey.sight.is_partly_seen(client.instance.host) && !has_left {
         return Motion::Other;
     }
     match ending.closed {
@@ -228,7 +230,7 @@ impl Scene<'_> {
                 format!("got no records in {requests}")
             }
             (Motion::Unconfirmed, _) if client.sent.get(Fate::Unrequested) > 0 => "writes with acks=0".to_owned(),
-            (Motion::Unconfirmed, _) => "writes, but the responses weren't captured".to_owned(),
+            (Motion::Unconfirmed, _) => "writes, but no acknowledgment was captured".to_owned(),
             (Motion::Failing, Some(Calls { api, error: Some(code), .. })) => {
                 format!("its last {} response has {}", codes::api(self.catalog, *api), codes::name(self.catalog, *code))
             }

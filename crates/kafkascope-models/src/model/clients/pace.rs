@@ -64,8 +64,6 @@ pub struct Lane {
     /// Requests with one record, and those that were sent before the previous response.
     pub singles: u64,
     pub overlapping: u64,
-    /// Requests in which no batch is compressed or starts with a record that has a key.
-    pub keyless: u64,
     /// Without fetches that may have waited for records: the broker's own part of those isn't known.
     pub latencies: Sample,
     /// From a response to the next request.
@@ -266,9 +264,6 @@ impl Lane {
             self.bytes += all.bytes;
             self.compressed += if all.codecs().any(|codec| codec != Codec::NONE) { all.bytes } else { 0 };
         }
-        self.keyless += u64::from(
-            request.has(Field::Text) && !request.has(Field::Key) && request.batches.iter().all(|it| it.magic >= 2),
-        );
         self.singles += u64::from(records == 1);
         if waited == 0 {
             self.latencies.add(times.end.since(times.start));

@@ -28,9 +28,6 @@ pub struct Fetcher {
     pub responses: Tally,
     /// Of the batches.
     pub bytes: u64,
-    /// Totals of the times in which the leader waited for records, and in which it worked or sent them.
-    pub waiting: i64,
-    pub busy: i64,
     /// Responses that took a second or more and left a backlog, and the time and size of the slowest one.
     pub slow: Tally,
     pub slowest: (i64, u64),
@@ -166,7 +163,6 @@ impl Followers {
         fetcher.responses.extend_to(response.time.after(answer.latency.saturating_neg()));
         fetcher.answered = Some(response.reference()).filter(|_| !response.is_incomplete);
         fetcher.bytes += bytes;
-        (fetcher.waiting, fetcher.busy) = (fetcher.waiting.saturating_add(waited), fetcher.busy.saturating_add(busy));
         if has_backlog && busy >= Time::SECOND {
             fetcher.slow.add(response, None);
             fetcher.slow.extend_to(response.time.after(-busy));

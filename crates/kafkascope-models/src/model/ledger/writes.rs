@@ -115,6 +115,8 @@ pub struct Mishaps {
     pub error: Option<i64>,
     /// The number of the request that got it.
     pub refused: u64,
+    /// Some refusal did more than send the producer to another leader.
+    has_other_error: bool,
     /// Requests with records that were sent before, and the number of these records.
     pub resends: Tally,
     pub resent: u64,
@@ -336,6 +338,7 @@ impl Writes {
                 if fate == Fate::Unanswered {
                     mishaps.add_unanswered(&attempt);
                 }
+                mishaps.has_other_error |= error.is_some_and(|code| code != NOT_LEADER_OR_FOLLOWER);
                 if error.is_some() && request.index > mishaps.refused {
                     (mishaps.error, mishaps.refused) = (error, request.index);
                 }
@@ -399,7 +402,7 @@ impl Stream {
         /// Clients look up the new leader and retry within `retry.backoff.max.ms`, a second by default.
         const RETRY: i64 = 2 * Time::SECOND;
         let mut fates = self.fates;
-        let redirected = self.mishaps.as_deref().filter(|mishaps| mishaps.is_redirected());
+        let redirected = self.mishaps.as_deref().filter(|mishaps| mishaps.is_redirected() && !mishaps.has_other_error);
         if redirected.and_then(|mishaps| mishaps.failures.last()).is_some_and(|time| end.since(time) > RETRY) {
             fates.change(Some(Fate::Refused), Fate::Unknown, fates.get(Fate::Refused));
         }
