@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use foldhash::HashSet;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{amount, duration};
@@ -26,8 +27,14 @@ fn chosen_nodes<'a>(facts: &Facts<'a>, cluster: &'a Cluster) -> Vec<(Node<'a>, O
 
 fn chosen_followers(facts: &Facts<'_>) -> Vec<Follower> {
     let mut all = followers(facts.survey);
-    all.retain(|it| {
-        it.responses.is_selected && (facts.has_node([it.id.to_string()].into_iter()) || facts.has_broker([it.leader]))
+    let clusters = &facts.survey.models.cluster;
+    let nodes = clusters.all().flat_map(|cluster| chosen_nodes(facts, cluster));
+    let chosen: HashSet<_> = nodes.filter_map(|(node, _)| Some((node.cluster, node.id?))).collect();
+    all.retain(|follower| {
+        let is_chosen =
+            clusters.at(follower.leader).is_some_and(|cluster| chosen.contains(&(cluster.key, follower.id)));
+        let has_id = facts.has_node([follower.id.to_string()].into_iter());
+        follower.responses.is_selected && (is_chosen || has_id || facts.has_broker([follower.leader]))
     });
     all
 }

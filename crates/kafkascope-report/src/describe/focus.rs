@@ -180,6 +180,8 @@ impl Facts<'_> {
         if let Some(Pattern::Exact(name)) = pattern
             && let Some(option) = self.other_option(&String::from_utf8_lossy(name), kind)
         {
+            // Addresses all resemble each other.
+            let near = if kind == "broker" { "" } else { &near };
             return Some(format!(
                 "Nothing matches: this capture has no {kind} {typed}{near}{} try {option}",
                 if near.is_empty() { ";" } else { " Or" }

@@ -89,9 +89,11 @@ fn of_downtime(facts: &Facts<'_>, downtime: &Downtime, began: Time) -> String {
     let began = since(facts.start, began);
     match (downtime.is_announced, downtime.back.map(|time| since(facts.start, time))) {
         (true, Some(back)) => format!("restarted: it began a controlled shutdown at {began}, and was back at {back}"),
-        (true, None) => format!("began a controlled shutdown at {began}, and wasn't seen to return"),
-        (false, Some(back)) => format!("was seen to have left the cluster at {began}, and to be back at {back}"),
-        (false, None) => format!("was seen to have left the cluster at {began}, and not to return"),
+        (true, None) => {
+            format!("began a controlled shutdown at {began}; the capture doesn't show whether it came back")
+        }
+        (false, Some(back)) => format!("was out of the cluster at {began}, and back by {back}"),
+        (false, None) => format!("was out of the cluster at {began}; the capture doesn't show whether it came back"),
     }
 }
 
@@ -99,7 +101,7 @@ fn of_outage(facts: &Facts<'_>, outage: &Outage) -> String {
     let lost = since(facts.start, outage.lost);
     match outage.back {
         Some(back) => format!("became unreachable at {lost}, and was reached again at {}", since(facts.start, back)),
-        None => format!("became unreachable at {lost}, and wasn't reached again"),
+        None => format!("became unreachable at {lost}; the capture has no later contact"),
     }
 }
 

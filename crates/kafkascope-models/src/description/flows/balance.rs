@@ -45,7 +45,9 @@ impl Balance {
         // these would look like a consumer that doesn't keep up.
         let is_fetched_elsewhere = each().any(Progress::is_fetched_elsewhere);
         // Some libraries only commit the partitions from which they got records.
-        let is_idle = |progress: &Progress<'_>| progress.fetched == Some(0) && progress.total_committed().is_none();
+        let is_idle = |progress: &Progress<'_>| {
+            progress.total_fetched() == Count::new(0, true) && progress.total_committed().is_none()
+        };
         Self {
             partitions: each().map(|progress| progress.place.1).collect(),
             size: flow.size,
