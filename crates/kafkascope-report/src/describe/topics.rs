@@ -147,8 +147,8 @@ pub(super) fn table(facts: &Facts<'_>) -> Table {
     table.folded = State::summary(all.map(|(state, _)| state), "topic");
     let has_bounds =
         table.rows.iter().flat_map(|row| &row.cells).any(|cell| cell.order.is_some() && cell.text().starts_with('≥'));
-    let bounds = if has_bounds { "; ≥ marks a lower bound" } else { "" };
-    table.legend = Some(format!("Figures are offsets: totals of the capture, and the lag at its end{bounds}"));
+    let bounds = if has_bounds { "; ≥ means at least" } else { "" };
+    table.legend = Some(format!("In offsets: totals of the capture, and the lag at its end{bounds}"));
     table
 }
 

@@ -36,12 +36,12 @@ fn evidence_selects_the_cited_field() {
 fn rows_of_the_overview_filter_messages() {
     with_ui(&capture("44-java-errors-part.pcap"), (120, 40), MONOCHROME, |ui| {
         ui.press("3");
-        ui.assert_shown(&["! small      first +1", "… 4 more"]);
+        ui.assert_shown(&["! small      first and 1 more", "… 4 more"]);
         // The last row of the clients shows all of them.
         ui.press("right j j j j j j j j enter");
         assert!(!ui.text().contains("… 4 more"), "{}", ui.text());
         ui.press("right right enter");
-        ui.assert_shown(&["► topic small ═", "! small  first +1"]);
+        ui.assert_shown(&["► topic small ═", "! small  first and 1 more"]);
         ui.press("end");
         assert!(ui.text().contains("1 refused"), "{}", ui.text());
         ui.press("home enter");
