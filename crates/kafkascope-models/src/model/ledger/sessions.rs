@@ -87,7 +87,7 @@ pub struct Block {
     pub responses: Tally,
     pub stable_offset: i64,
     pub high_watermark: i64,
-    /// The last response that had the partition, and [`Session::paused`] at the first one and at that one.
+    /// The last response that had the partition, and `Session::paused` at the first one and at that one.
     pub listed: Time,
     paused: (i64, i64),
     /// It lasts until the last response of the session, because the partition is still part of that.
