@@ -6,7 +6,7 @@ use crate::views::ViewKind;
 /// The keys of the views that are tables, each with a text that only some of its rows have, and not the first.
 const TABLES: [(&str, &str); 10] = [
     ("3", "LeaveGroup"),
-    ("3 enter", "no keys"),
+    ("3 enter", "no write acknowledged"),
     ("4", "TOPIC_AUTHORIZATION"),
     (r#": "137" enter 5"#, "OffsetCommit"),
     ("6", "denied"),
