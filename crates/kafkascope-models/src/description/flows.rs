@@ -275,8 +275,12 @@ impl<'a> Inflow<'a> {
         let mut seen = (first.time, last.time);
         // A fetch that waits would have been answered if anything had been written, but only by the leader.
         if !partition.has_moved {
-            let followers = times.replication.filter(|_| partition.volume.replicated > 0);
-            seen = followers.into_iter().chain(self.waits(models, times.capture.0)).fold(seen, hull);
+            seen = self.waits(models, times.capture.0).fold(seen, hull);
+            if let Some(replication) = times.replication
+                && partition.volume.replicated > 0
+            {
+                seen = hull(seen, replication);
+            }
         }
         let (start, end) = times.capture;
         (first.offset == 0 || seen.0.since(start) <= EDGE) && end.since(seen.1) <= EDGE

@@ -74,8 +74,8 @@ impl Diagram {
         let sides = [0, 1].map(|side| ends(&bundles, side));
         let rows = sides.iter().map(Ordered::len).fold(bundles.len(), usize::max);
         let y = |row: usize, count: usize| TOP + (2 * row + 1) * rows * ROW / (2 * count.max(1));
-        let most =
-            bundles.iter().flat_map(|it| &it.sides).flat_map(Ordered::values).map(|it| it.volume).fold(1, u64::max);
+        let links = bundles.iter().flat_map(|bundle| &bundle.sides).flat_map(Ordered::values);
+        let most = links.map(|link| link.volume).fold(1, u64::max);
         let mut diagram = Self { height: TOP + rows * ROW + 4, nodes: Vec::new(), edges: Vec::new(), note: None };
         let first: Vec<&str> = bundles.iter().filter_map(|it| Some(&**it.topics.first()?)).collect();
         let reserved = bundles.iter().map(|bundle| and_more(bundle.topics.len()).len()).max().unwrap_or(0);

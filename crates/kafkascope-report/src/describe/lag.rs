@@ -52,7 +52,7 @@ pub(super) fn remark(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -
         .or_else(|| never_commits(facts, reader).then(|| "no commit captured".to_owned()))
 }
 
-/// The same for one of its partitions.
+/// The one thing that matters most about a reader of a single partition.
 pub(super) fn remark_of_partition(progress: &Progress<'_>) -> Option<String> {
     let partitions = [progress];
     standstill(&partitions)

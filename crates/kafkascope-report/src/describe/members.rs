@@ -33,7 +33,7 @@ struct Member<'a> {
 /// The table, and a remark about the clients that only need a mention.
 pub(super) fn table(facts: &Facts<'_>) -> (Table, Option<String>) {
     let mut table = Table::new("Clients", HEADINGS);
-    let focus = facts.focus.as_ref().filter(|_| !facts.scope.is_broker_only());
+    let focus = if facts.scope.is_broker_only() { None } else { facts.focus.as_ref() };
     let is_near = |client: &Profile<'_>| facts.focus.as_ref().is_none_or(|it| it.neighbors.contains(&client.instance));
     let clients = facts.description.clients.values();
     let clients = clients.filter(|client| client.activity.is_selected && !client.is_broker && is_near(client));

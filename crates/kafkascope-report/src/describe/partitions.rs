@@ -134,9 +134,7 @@ fn partition(facts: &Facts<'_>, place: Place, inflow: Option<&Inflow<'_>>, is_na
             leadership.and_then(Leadership::leader).map(|id| id.to_string()).or_else(|| leader_address(facts, inflow?))
         }
     };
-    let in_sync = leadership.filter(|it| it.in_sync.len() < it.replicas.len());
-    let in_sync =
-        in_sync.filter(|it| !it.in_sync.is_empty()).map(|it| format!("{:?} of {:?}", it.in_sync, it.replicas));
+    let in_sync = leadership.and_then(shrunken_isr);
     let shape = inflow.map(|it| it.shape).unwrap_or_default();
     let in_words = |name| match name {
         Shape::GUESSED_ID => "probably with a schema id",
@@ -160,6 +158,15 @@ fn partition(facts: &Facts<'_>, place: Place, inflow: Option<&Inflow<'_>>, is_na
         names(Facet::Values).into(),
         largest(shape),
     ]
+}
+
+/// `[1, 3] of [1, 2, 3]`, if the ISR is known and lacks a replica.
+fn shrunken_isr(leadership: &Leadership) -> Option<String> {
+    let Leadership { in_sync, replicas, .. } = leadership;
+    if in_sync.is_empty() || in_sync.len() >= replicas.len() {
+        return None;
+    }
+    Some(format!("{in_sync:?} of {replicas:?}"))
 }
 
 /// The broker that has served a partition, unless that may be a follower.

@@ -179,7 +179,8 @@ impl Table {
         let rows = rows.flat_map(|(line, (is_marked, rest))| {
             [(is_marked, line)].into_iter().chain(rest.into_iter().map(|it| (false, it)))
         });
-        rows.chain(self.notes().flat_map(|it| wrap(it, width.saturating_sub(MARK), 0)).map(|it| (false, it))).collect()
+        let notes = self.notes().flat_map(|note| wrap(note, width.saturating_sub(MARK), 0));
+        rows.chain(notes.map(|line| (false, line))).collect()
     }
 
     fn column(&self, at: usize, limit: usize) -> Vec<String> {

@@ -183,7 +183,7 @@ fn rows(facts: &Facts<'_>, flow: &Flow<'_>, state: State) -> Vec<Row> {
             (false, true) => "none captured",
             (false, false) => "",
         };
-        let alias = flow.alias.filter(|_| entries.is_empty());
+        let alias = if entries.is_empty() { flow.alias } else { None };
         let remark = alias.map(|topic| format!("it may be the topic {}", facts.names.text(topic)));
         let balance = Some(Balance::of_writes(flow));
         entries.insert(0, Entry { balance, consumers: consumers.to_owned().into(), remark, ..Entry::default() });

@@ -162,7 +162,7 @@ impl Coverage {
         is_whole.then_some(Watched { start, end })
     }
 
-    /// The same for both sides.
+    /// A period in which the capture has everything that the client and the broker sent on a connection.
     pub fn exchanged(&self, connection: &Connection, period: (Time, Time)) -> Option<Watched> {
         self.sent_by(Side::Request, connection, period).and(self.sent_by(Side::Response, connection, period))
     }
