@@ -1,7 +1,7 @@
 //! Compares the shortcut from one selected field to the next with the decoder.
 
 use kafkascope::dissect::{DecodeOptions, Fault, Member, MessageLayout, Part, Span, Visitor, dissect};
-use kafkascope::protocol::{Catalog, Plan};
+use kafkascope::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection, Selector};
 
 /// Selects the error codes, and the fields for which `choose` returns true.
@@ -25,16 +25,25 @@ pub fn check<'p>(
     frame: &[u8],
 ) {
     let options = catalog.map(|catalog| DecodeOptions { internal_only: true, ..DecodeOptions::new(catalog) });
-    let [mut routed, mut decoded] = [(); 2].map(|()| Log { options, lines: Vec::new() });
+    let [mut routed, mut decoded] = [(); 2].map(|()| Log { options, lines: Vec::new(), abandoned: Vec::new() });
     let outcome = selection.read((layout, frame), u64::MAX, &mut routed);
     assert_eq!(outcome, dissect::<dyn Visitor>(layout, frame, &mut Selector::new(selection, frame, &mut decoded)));
     assert_eq!(routed.lines, decoded.lines);
+    // Consumers rely on this for effects that they can't undo. With options, the decoder may withhold parts of a request.
+    if options.is_none() || layout.side == Side::Response {
+        assert_eq!(decoded.lines.get(..routed.abandoned.len()), Some(routed.abandoned.as_slice()));
+    }
 }
 
-/// Logs the calls to a consumer: the method, its target or scope, the span, and the value unless it is long.
+/// A call to a consumer: the method, its target or scope, the span, and the value unless it is long.
+type Line = (&'static str, usize, Option<Span>, String);
+
+/// Logs the calls to a consumer.
 struct Log<'p> {
     options: Option<DecodeOptions<'p>>,
-    lines: Vec<(&'static str, usize, Option<Span>, String)>,
+    lines: Vec<Line>,
+    /// The calls before the route gave up.
+    abandoned: Vec<Line>,
 }
 
 impl<'p> FieldConsumer<'p, usize> for Log<'p> {
@@ -42,6 +51,10 @@ impl<'p> FieldConsumer<'p, usize> for Log<'p> {
         let text = if span.len <= 32 && span.len > 0 { format!("{value:?}") } else { String::new() };
         let text = if let FieldValue::Array(count) = value { format!("{count:?}") } else { text };
         self.lines.push(("field", *target, Some(span), text));
+    }
+
+    fn reset(&mut self) {
+        self.abandoned = std::mem::take(&mut self.lines);
     }
 
     fn enter(&mut self, scope: ScopeId, element: Option<u32>) {

@@ -18,6 +18,7 @@ mod midstream;
 mod observations;
 mod record_counts;
 mod requests;
+mod resets;
 mod shortcuts;
 mod slices;
 #[allow(unreachable_pub, missing_docs, reason = "it's a separate crate")]

@@ -11,13 +11,15 @@ use kafkascope::output::summary::Summarizer;
 use kafkascope::protocol::Catalog;
 use kafkascope_protocol::select::{PlanMap, Selection};
 
+use crate::resets::Consumers;
 use crate::targets::route;
 
 pub(crate) fn check(path: &Path) {
     let catalog = &Catalog::builtin();
     let (json, summaries) = (NdjsonWriter::new(DecodeOptions::new(catalog)), Summarizer::new(catalog));
-    let comparison =
-        Comparison { catalog, json, summaries, selections: PlanMap::default(), random: fastrand::Rng::with_seed(1) };
+    let consumers = Consumers::new(catalog);
+    let random = fastrand::Rng::with_seed(1);
+    let comparison = Comparison { catalog, json, summaries, consumers, selections: PlanMap::default(), random };
     let mut reader = MessageReader::new(catalog, Options::default(), comparison);
     let mut captures = Captures::open([path], Reread::No).unwrap();
     while let Some(packet) = captures.next().transpose() {
@@ -32,6 +34,7 @@ struct Comparison<'p> {
     catalog: &'p Catalog,
     json: NdjsonWriter<'p>,
     summaries: Summarizer<'p>,
+    consumers: Consumers<'p>,
     selections: PlanMap<'p, [Selection<'p, usize>; 2]>,
     random: fastrand::Rng,
 }
@@ -45,6 +48,7 @@ impl<'p> MessageSink<'p> for Comparison<'p> {
         assert!(reused == new, "JSON of message {}", message.index);
         let summary = |summaries: &mut Summarizer<'p>| format!("{:?}", summaries.summarize(message));
         assert_eq!(summary(&mut self.summaries), summary(&mut Summarizer::new(self.catalog)));
+        self.consumers.check_reset(message, &mut self.random);
 
         let mut damaged = message.frame.to_vec();
         if let Some(byte) = self.random.choice(&mut damaged) {

@@ -77,6 +77,20 @@ impl Names {
         self.names.iter().map(|(name, tag)| (name.as_deref(), *tag))
     }
 
+    #[inline]
+    pub fn count(&self) -> usize {
+        self.names.len()
+    }
+
+    /// Keeps only the first `count` names.
+    pub fn truncate(&mut self, count: usize) {
+        while self.names.len() > count
+            && let Some((name, _)) = self.names.pop()
+        {
+            self.bytes -= name.as_deref().map_or(0, <[u8]>::len);
+        }
+    }
+
     pub fn clear(&mut self) {
         self.names.clear();
         self.bytes = 0;

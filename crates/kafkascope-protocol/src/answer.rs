@@ -117,10 +117,7 @@ impl<'p> Outliner<'p> {
         let recipes = if has_values { with_values } else { without_values };
         let recipe = recipes.get_or_insert_with(plan, || Recipe::new(catalog, plan, layout.side, has_values));
         let recipe = recipe.as_ref()?;
-        outline.entries.clear();
-        outline.values.clear();
-        outline.text.clear();
-        (outline.is_page, outline.is_unbounded) = (false, false);
+        outline.clear();
         let skipped = recipe.partitions.filter(|_| depth != Depth::Partitions);
         let mut reader = Reader { outline, current: 0, skipped, is_full: false };
         let is_complete =
@@ -133,6 +130,14 @@ impl<'p> Outline<'p> {
     /// Approximate size in memory.
     pub fn size(&self) -> usize {
         size_of::<Self>() + size_of_val(&*self.entries) + size_of_val(&*self.values) + self.text.len()
+    }
+
+    fn clear(&mut self) {
+        self.entries.clear();
+        self.values.clear();
+        self.text.clear();
+        self.is_page = false;
+        self.is_unbounded = false;
     }
 
     /// An entry and those around it, with their numbers.
@@ -275,6 +280,12 @@ impl<'p> FieldConsumer<'p, Target<'p>> for Reader<'_, 'p> {
             }
             _ => {}
         }
+    }
+
+    fn reset(&mut self) {
+        self.outline.clear();
+        self.current = 0;
+        self.is_full = false;
     }
 
     fn enter(&mut self, _: ScopeId, element: Option<u32>) {

@@ -87,4 +87,8 @@ impl<'p> FieldConsumer<'p, Meaning> for Consumer<'_, 'p> {
             _ => {}
         }
     }
+
+    fn reset(&mut self) {
+        *self.found = Found::default();
+    }
 }

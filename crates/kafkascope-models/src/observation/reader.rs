@@ -56,6 +56,19 @@ impl<'p> Observation<'p> {
         copy
     }
 
+    /// Removes all that a [`Collector`] has made of selected fields.
+    #[cold]
+    fn forget_fields(&mut self) {
+        self.rows.clear();
+        self.facts.clear();
+        self.fields = 0;
+        self.carried.clear();
+        self.batches.clear();
+        self.survivors.clear();
+        self.validated.clear();
+        self.has_corrupt_batch = false;
+    }
+
     fn take_buffers(&mut self) -> Buffers<'p> {
         fn emptied<T>(buffer: &mut Vec<T>) -> Vec<T> {
             buffer.clear();
@@ -241,8 +254,9 @@ impl<'p> ObservationReader<'p> {
     }
 
     fn read_as_captured(&mut self, message: &Message<'_, 'p>, names: &mut Names, observation: &mut Observation<'p>) {
-        let mut collector =
-            Collector { catalog: self.catalog, needs: self.needs, message, names, observation, current: NONE };
+        let Self { catalog, needs, .. } = *self;
+        let earlier_names = names.count();
+        let mut collector = Collector { catalog, needs, message, names, earlier_names, observation, current: NONE };
         match message.layout.body {
             Some(plan) => {
                 let Recipe { selection, validity, has_statements, command } =
@@ -380,6 +394,8 @@ struct Collector<'a, 'm, 'p> {
     needs: Needs,
     message: &'a Message<'m, 'p>,
     names: &'a mut Names,
+    /// The number of names before the body was read.
+    earlier_names: usize,
     observation: &'a mut Observation<'p>,
     current: u32,
 }
@@ -615,6 +631,12 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             _ => return,
         };
         self.add(*field, member, value, span);
+    }
+
+    fn reset(&mut self) {
+        self.observation.forget_fields();
+        self.names.truncate(self.earlier_names);
+        self.current = NONE;
     }
 
     fn enter(&mut self, _: ScopeId, element: Option<u32>) {

@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 
 use arrayvec::ArrayVec;
 
-use self::route::Routes;
+use self::route::MessageRoute;
 use super::FieldPath;
 use crate::dissect::{
     DecodeOptions, DecodeOutcome, Fault, Interest, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
@@ -22,7 +22,7 @@ pub struct Selection<'p, T> {
     plan: &'p Plan,
     scopes: Vec<SelectedStruct<'p, T>>,
     /// Compiled when the first message is read.
-    routes: OnceLock<Routes<'p, T>>,
+    route: OnceLock<MessageRoute<'p, T>>,
 }
 
 /// Identifies a struct in a [`Selection`].
@@ -71,7 +71,7 @@ impl<'p, T> Selection<'p, T> {
             interest: Interest::None,
             fields: Vec::new(),
         };
-        Self { plan, scopes: vec![top], routes: OnceLock::new() }
+        Self { plan, scopes: vec![top], route: OnceLock::new() }
     }
 
     /// The fields of a struct, in wire order.
@@ -159,7 +159,7 @@ impl<'p, T> Selection<'p, T> {
     }
 
     fn field(&mut self, scope: ScopeId, field: &'p Field) -> Option<&mut SelectedField<'p, T>> {
-        self.routes.take();
+        self.route.take();
         let fields = &mut self.scopes.get_mut(scope.index())?.fields;
         // The fields of a struct are stored in wire order.
         let address = |field: &Field| ptr::from_ref(field).addr();
@@ -199,7 +199,7 @@ impl<'p, T: Clone> Selection<'p, T> {
         size: u64,
         consumer: &mut impl FieldConsumer<'p, T>,
     ) -> DecodeOutcome {
-        if self.routes.get_or_init(|| Routes::new(self)).follow(layout, frame, consumer) {
+        if self.route.get_or_init(|| MessageRoute::new(self)).follow(layout, frame, consumer) {
             return DecodeOutcome::default();
         }
         dissect::<dyn Visitor>(layout, frame, &mut Selector { size, ..Selector::new(self, frame, consumer) })
@@ -219,6 +219,12 @@ pub enum FieldValue<'v> {
 pub trait FieldConsumer<'p, T> {
     /// A selected value, once for each of its targets.
     fn field(&mut self, target: &T, member: Member<'p>, value: FieldValue<'_>, span: Span);
+
+    /// Forgets what it got of this message, which is about to be read again from its start. Open structs aren't left.
+    ///
+    /// All earlier calls are then repeated, so an effect that may happen twice needs no undoing: the lookup of a topic
+    /// id, for example. But a consumer with [options](Self::options) must keep no text, which may be withheld next time.
+    fn reset(&mut self);
 
     /// A payload whose contents are decoded with `plan`. It starts at `offset` with its length. By default, it is
     /// passed on like any other value.

@@ -196,4 +196,11 @@ impl<'p> FieldConsumer<'p, Target> for Collector {
             _ => {}
         }
     }
+
+    fn reset(&mut self) {
+        self.link.has_error = false;
+        self.link.batches.clear();
+        self.topic = 0;
+        self.partition = 0;
+    }
 }

@@ -375,6 +375,11 @@ impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
         self.at_place((member, meaning), value, |evaluation| evaluation.value(number, role, member, value));
     }
 
+    fn reset(&mut self) {
+        let fresh = Self::new(self.conditions, self.decoding, self.topics, self.wanted, self.placed);
+        *self = Self { by_record: self.by_record, ..fresh };
+    }
+
     #[inline]
     fn enter(&mut self, _: ScopeId, _: Option<u32>) {
         self.begin(Kind::Struct);

@@ -255,6 +255,10 @@ impl<'p> FieldConsumer<'p, Action> for Collector<'_, 'p> {
         }
     }
 
+    fn reset(&mut self) {
+        self.collected.clear();
+    }
+
     fn payload(&mut self, action: &Action, member: Member<'p>, value: Value<'_>, (plan, offset): (&'p Plan, u32)) {
         let summary = match &mut self.payloads {
             PayloadStyle::Hidden => return,

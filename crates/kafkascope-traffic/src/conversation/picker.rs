@@ -38,7 +38,7 @@ impl<'p> Picker<'p> {
             return DecodeOutcome { undecoded: frame.len() as u32, ..Default::default() };
         };
         let selection = self.selections.get_or_insert_with(plan, || select(plan));
-        selection.read((layout, frame), u64::MAX, &mut Consumer(receive))
+        selection.read((layout, frame), u64::MAX, &mut Consumer { receive, position: 0, received: 0 })
     }
 }
 
@@ -71,17 +71,58 @@ fn pick(field: &Field, is_array: bool) -> Option<Pick> {
     })
 }
 
-struct Consumer<'r>(Receiver<'r>);
+/// Passes on each value once. Receivers change sessions and backlogs, which would be costly to undo, so the values that
+/// are repeated after a reset are left out instead.
+struct Consumer<'r> {
+    receive: Receiver<'r>,
+    /// The number of values in the current pass over the message.
+    position: usize,
+    /// The number of values that the receiver got before the reset.
+    received: usize,
+}
 
 impl<'p> FieldConsumer<'p, Pick> for Consumer<'_> {
     #[inline]
     fn field(&mut self, pick: &Pick, _: Member<'p>, value: FieldValue<'_>, span: Span) {
-        if let FieldValue::Value(value) = value {
-            (self.0)(*pick, value, span);
+        let FieldValue::Value(value) = value else { return };
+        self.position += 1;
+        if self.position > self.received {
+            (self.receive)(*pick, value, span);
         }
+    }
+
+    fn reset(&mut self) {
+        self.received = std::mem::take(&mut self.position);
     }
 
     fn checks_only(&self) -> bool {
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::encode::{self, Header, from_json};
+    use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn passes_on_each_value_once_if_the_decoder_takes_over() {
+        let catalog = Catalog::builtin();
+        let layout = MessageLayout::new(&catalog, catalog.plan("FetchRequest", 12).unwrap(), Side::Request);
+        let body = json!({ "topics": [{ "topic": "a", "partitions": [{ "partition": 1 }, { "partition": 2 }] }] });
+        let body = from_json(catalog.schema_for("FetchRequest", 12).unwrap(), layout.body.unwrap(), &body).unwrap();
+        let mut frame = encode::frame(&catalog, ApiKey::FETCH, Side::Request, 12, &Header::default(), &body).unwrap();
+        let picks = |frame: &[u8]| {
+            let mut picks = Vec::new();
+            Picker::default().read(&layout, frame, &mut |pick, _, span| picks.push((pick, span)));
+            picks
+        };
+        let expected = picks(&frame);
+        // Announces a tagged field that isn't there.
+        *frame.last_mut().unwrap() = 1;
+        assert_eq!(picks(&frame), expected);
     }
 }

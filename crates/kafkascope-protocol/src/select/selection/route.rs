@@ -1,22 +1,26 @@
 //! A shortcut through flawless messages: from one selected field to the next.
 //!
 //! The decoder visits every field, and keeps what it needs to describe a fault in any of them. A [`Route`] is compiled for
-//! one selection, and only gives up if anything is unusual. A consumer can't take back what it got, so a route without
-//! selected fields goes over the message first. `fuzz/src/route.rs` compares the results with the decoder's.
+//! one selection, and only gives up if anything is unusual. The consumer is then [reset](FieldConsumer::reset), and the
+//! decoder starts over. A route makes the decoder's checks before it passes on a value, so it never gets further than the
+//! decoder will. `fuzz/src/route.rs` compares the two.
 
 use super::{FieldConsumer, FieldValue, ScopeId, SelectedField, Selection};
 use crate::dissect::{DecodeOptions, Interest, Marks, Member, MessageLayout, Skipper, Span, Value, primitive};
-use crate::protocol::{Element, Field, FieldRole, Plan, SchemaKind, Skip, Struct, Type};
+use crate::protocol::{Catalog, Element, Field, FieldRole, Plan, SchemaKind, Skip, Struct, Type};
 use crate::wire::{self, Bytes};
 
 /// Messages with structs that are nested more deeply are left to the decoder.
 const MAX_DEPTH: u32 = 8;
+/// The tag and the size of a tagged field take at least one byte each.
+const MIN_TAGGED_SIZE: u32 = 2;
 
-/// The routes of a selection.
+/// The route through a whole message.
 #[derive(Debug)]
-pub(super) struct Routes<'p, T> {
-    trial: Route<'p, ()>,
-    selected: Route<'p, T>,
+pub(super) struct MessageRoute<'p, T> {
+    plan: &'p Plan,
+    has_payloads: bool,
+    body: Route<'p, T>,
 }
 
 /// The steps through the fields of a struct.
@@ -46,8 +50,8 @@ enum Kind<'p, T> {
     Int32,
     Int64,
     Value,
-    /// A payload that the decoder may decode, or a topic whose records it may decode.
-    Revealing,
+    /// The name or id of a topic in a message with records.
+    Topic,
     Struct(Box<Route<'p, T>>),
     Structs(&'p Element, Box<Route<'p, T>>),
     /// An array of values, with the targets of its elements.
@@ -59,25 +63,19 @@ enum Kind<'p, T> {
 struct Trip<'t, 'p, C> {
     plan: &'p Plan,
     frame: &'t [u8],
-    /// Only set in the first pass, which checks the message.
-    options: Option<DecodeOptions<'p>>,
+    /// Set if the decoder would decode the records of internal topics, which the catalog knows.
+    catalog: Option<&'p Catalog>,
     consumer: &'t mut C,
 }
 
-struct Nobody;
-
-impl<'p> FieldConsumer<'p, ()> for Nobody {
-    fn field(&mut self, (): &(), _: Member<'p>, _: FieldValue<'_>, _: Span) {}
-}
-
-impl<'p, T: Clone> Routes<'p, T> {
+impl<'p, T: Clone> MessageRoute<'p, T> {
     pub(super) fn new(selection: &Selection<'p, T>) -> Self {
         let plan = selection.plan;
-        let trial = Route::new(&Selection::new(plan), plan.top(), None, 0);
-        Self { trial, selected: Route::new(selection, plan.top(), Some(ScopeId::TOP), 0) }
+        let has_payloads = plan.fields().iter().any(|field| field.role == FieldRole::Payload);
+        Self { plan, has_payloads, body: Route::new(selection, plan.top(), Some(ScopeId::TOP), 0) }
     }
 
-    /// Passes on the selected fields. Returns false instead if the message needs the decoder.
+    /// Passes on the selected fields. If the message needs the decoder, returns false and leaves the consumer ready for it.
     #[inline]
     pub(super) fn follow(
         &self,
@@ -85,40 +83,41 @@ impl<'p, T: Clone> Routes<'p, T> {
         frame: &[u8],
         consumer: &mut impl FieldConsumer<'p, T>,
     ) -> bool {
-        let Some((plan, body)) = self.trial.flawless_body(layout, frame, consumer.options()) else { return false };
-        self.selected.visit(body, None, &mut Trip { plan, frame, options: None, consumer });
-        true
+        let options = consumer.options();
+        if options.is_some_and(|options| self.needs_decoder(layout, options)) {
+            return false;
+        }
+        let Some(body) = complete_body(layout, frame) else { return false };
+        let catalog = options.map(|options| options.catalog);
+        let rest = self.body.visit(body, None, &mut Trip { plan: self.plan, frame, catalog, consumer });
+        let is_flawless = rest.is_some_and(<[u8]>::is_empty);
+        if !is_flawless {
+            consumer.reset();
+        }
+        is_flawless
+    }
+
+    /// Whether the layout alone shows that the decoder may withhold a value or look into one.
+    #[inline]
+    fn needs_decoder(&self, layout: &MessageLayout<'p>, options: DecodeOptions<'p>) -> bool {
+        layout.context.may_hold_secrets
+            || self.has_payloads
+            || self.plan.has_secrets()
+            || self.plan.has_records() && !options.internal_only
+            || self.plan.top().has_topics && options.topics.is_some()
     }
 }
 
-impl<'p> Route<'p, ()> {
-    /// The body of a message, unless the decoder would report a fault, withhold a value, or look into one.
-    #[inline(never)]
-    fn flawless_body<'b>(
-        &self,
-        layout: &MessageLayout<'p>,
-        frame: &'b [u8],
-        options: Option<DecodeOptions<'p>>,
-    ) -> Option<(&'p Plan, &'b [u8])> {
-        let (header, plan) = (layout.header?, layout.body?);
-        let (size, message) = frame.split_first_chunk().filter(|_| layout.has_size && layout.truncated == 0)?;
-        let needs_decoder = |options: DecodeOptions<'_>| {
-            layout.context.may_hold_secrets
-                || plan.has_secrets()
-                || plan.has_records() && !options.internal_only
-                || plan.top().has_topics && options.topics.is_some()
-        };
-        if usize::try_from(i32::from_be_bytes(*size)) != Ok(message.len())
-            || plan.kind == SchemaKind::Token
-            || layout.marks.has(Marks::SEALED)
-            || options.is_some_and(needs_decoder)
-        {
-            return None;
-        }
-        let body = Skipper::new(header, Interest::None).structure(message, header.top())?;
-        let rest = self.fields(body, &mut Trip { plan, frame, options, consumer: &mut Nobody })?;
-        rest.is_empty().then_some((plan, body))
+/// The body of a message, if it is complete and readable, and its size and header are flawless.
+fn complete_body<'b>(layout: &MessageLayout<'_>, frame: &'b [u8]) -> Option<&'b [u8]> {
+    let header = layout.header?;
+    let (size, message) = frame.split_first_chunk()?;
+    let is_complete =
+        layout.has_size && layout.truncated == 0 && usize::try_from(i32::from_be_bytes(*size)) == Ok(message.len());
+    if !is_complete || layout.body?.kind == SchemaKind::Token || layout.marks.has(Marks::SEALED) {
+        return None;
     }
+    Skipper::new(header, Interest::None).structure(message, header.top())
 }
 
 impl<'p, T: Clone> Route<'p, T> {
@@ -133,7 +132,7 @@ impl<'p, T: Clone> Route<'p, T> {
         for field in plan.untagged(structure) {
             let next = stop(field, distance);
             match plan.skip(field.ty, false) {
-                Skip::Bytes(size) if next.targets.is_empty() && !matches!(next.kind, Kind::Revealing) => {
+                Skip::Bytes(size) if next.targets.is_empty() && !matches!(next.kind, Kind::Topic) => {
                     distance += size as usize;
                 }
                 _ => {
@@ -179,8 +178,7 @@ impl<'p, T: Clone> Kind<'p, T> {
                 Element { ty: Type::Records | Type::CompactRecords, .. } => Self::Refused,
                 element => Self::Values(element, element_targets.into()),
             },
-            (_, FieldRole::Payload) => Self::Revealing,
-            (_, FieldRole::Topic | FieldRole::TopicId) if plan.has_records() => Self::Revealing,
+            (_, FieldRole::Topic | FieldRole::TopicId) if plan.has_records() => Self::Topic,
             (Type::Int16, _) => Self::Int16,
             (Type::Int32, _) => Self::Int32,
             (Type::Int64, _) => Self::Int64,
@@ -208,9 +206,9 @@ impl<'p, T> Route<'p, T> {
         let Some((id, _)) = self.scope else { return self.fields(input, trip) };
         trip.consumer.enter(id, element);
         let skipped = self.skipper(trip).and_then(|skipper| skipper.structure(input, self.structure));
-        let rest = skipped.or_else(|| self.fields(input, trip));
+        let rest = skipped.or_else(|| self.fields(input, trip))?;
         trip.consumer.leave(id);
-        rest
+        Some(rest)
     }
 
     fn fields<'b, C: FieldConsumer<'p, T>>(&self, mut input: &'b [u8], trip: &mut Trip<'_, 'p, C>) -> Option<&'b [u8]> {
@@ -231,6 +229,9 @@ impl<'p, T> Route<'p, T> {
         trip: &mut Trip<'_, 'p, C>,
     ) -> Option<&'b [u8]> {
         let (mut input, count) = wire::uvarint(Bytes::new(input)).ok()?;
+        if !has_room(input, count, MIN_TAGGED_SIZE) {
+            return None;
+        }
         // Tags must ascend, as the stops do.
         let mut stops = self.tagged.iter();
         for _ in 0..count {
@@ -253,10 +254,10 @@ impl<'p, T> Stop<'p, T> {
             Kind::Int16 => wire::int16(bytes).map(|(rest, number)| (rest, Value::Int(number.into()))).ok()?,
             Kind::Int32 => wire::int32(bytes).map(|(rest, number)| (rest, Value::Int(number.into()))).ok()?,
             Kind::Int64 => wire::int64(bytes).map(|(rest, number)| (rest, Value::Int(number))).ok()?,
-            kind @ (Kind::Value | Kind::Revealing) => {
+            kind @ (Kind::Value | Kind::Topic) => {
                 let (rest, value) = primitive(field.ty, bytes).ok()?;
                 let is_refused = is_null(value) && !field.nullable
-                    || matches!(kind, Kind::Revealing) && trip.options.is_some_and(|options| reveals(value, options));
+                    || matches!(kind, Kind::Topic) && trip.catalog.is_some_and(|catalog| is_internal(value, catalog));
                 (!is_refused).then_some((rest, value))?
             }
             Kind::Struct(route) if !field.nullable => return route.visit(input, None, trip),
@@ -265,7 +266,7 @@ impl<'p, T> Stop<'p, T> {
                 (rest, false) => (rest, Value::NullStruct),
             },
             Kind::Structs(element, route) => {
-                let (input, count) = self.count(input, trip)?;
+                let (input, count) = self.count(input, element, trip)?;
                 let skipped = route.skipper(trip).and_then(|skipper| skipper.elements(input, element, count));
                 return skipped.or_else(|| (0..count).try_fold(input, |input, at| route.visit(input, Some(at), trip)));
             }
@@ -281,13 +282,18 @@ impl<'p, T> Stop<'p, T> {
     fn count<'b, C: FieldConsumer<'p, T>>(
         &self,
         input: &'b [u8],
+        element: &Element,
         trip: &mut Trip<'_, 'p, C>,
     ) -> Option<(&'b [u8], u32)> {
         let is_compact = matches!(self.field.ty, Type::CompactArray(_));
         let bytes = Bytes::new(input);
         let (rest, count) = if is_compact { wire::length_compact(bytes) } else { wire::length32(bytes) }.ok()?;
+        let length = count.or(self.field.nullable.then_some(0))?;
+        if !has_room(rest, length, element.min_size) {
+            return None;
+        }
         trip.emit(&self.targets, Member::Field(self.field), FieldValue::Array(count), (input, input));
-        Some((rest.as_slice(), count.or(self.field.nullable.then_some(0))?))
+        Some((rest.as_slice(), length))
     }
 
     #[inline(never)]
@@ -298,12 +304,15 @@ impl<'p, T> Stop<'p, T> {
         targets: &[T],
         trip: &mut Trip<'_, 'p, C>,
     ) -> Option<&'b [u8]> {
-        let (input, count) = self.count(input, trip)?;
+        let (input, count) = self.count(input, element, trip)?;
         if targets.is_empty() {
             return Skipper::new(trip.plan, Interest::None).elements(input, element, count);
         }
         (0..count).try_fold(input, |input, at| {
             let (rest, value) = primitive(element.ty, Bytes::new(input)).ok()?;
+            if is_null(value) {
+                return None;
+            }
             trip.emit(targets, Member::Element(element, at), FieldValue::Value(value), (input, rest.as_slice()));
             Some(rest.as_slice())
         })
@@ -330,12 +339,17 @@ fn is_null(value: Value<'_>) -> bool {
     matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None))
 }
 
-/// Whether it is a payload, or a topic whose records have schemas.
-fn reveals(value: Value<'_>, options: DecodeOptions<'_>) -> bool {
-    match value {
-        Value::String(Some(topic)) => options.catalog.topic_format(topic).is_some(),
-        Value::Uuid(id) => options.catalog.topic_id_format(id).is_some(),
-        Value::Bytes(Some([_, ..])) => true,
+/// Whether the input can hold `count` items. If it can't, the decoder reads none of them.
+#[inline]
+fn has_room(input: Bytes<'_>, count: u32, min_size: u32) -> bool {
+    u64::from(count) * u64::from(min_size) <= input.len() as u64
+}
+
+/// Whether the records of a topic have schemas in the catalog.
+fn is_internal(topic: Value<'_>, catalog: &Catalog) -> bool {
+    match topic {
+        Value::String(Some(name)) => catalog.topic_format(name).is_some(),
+        Value::Uuid(id) => catalog.topic_id_format(id).is_some(),
         _ => false,
     }
 }

@@ -575,6 +575,11 @@ impl<'p> FieldConsumer<'p, Action> for Reader<'_, '_, 'p> {
         }
     }
 
+    fn reset(&mut self) {
+        self.state.clear();
+        self.outline.clear();
+    }
+
     fn payload(&mut self, action: &Action, member: Member<'p>, value: Value<'_>, (plan, offset): (&'p Plan, u32)) {
         let bytes = PayloadSummarizer::readable(self.message.frame, offset, member, value, plan);
         let summary = bytes.and_then(|bytes| self.payloads.summarize(self.catalog, self.message.topics, plan, bytes));
