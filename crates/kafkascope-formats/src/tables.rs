@@ -28,7 +28,7 @@ pub(crate) use self::lines::LineWriter;
 pub(crate) use self::reader::RowReader;
 use self::schema::Row;
 pub use self::schema::Table;
-pub(crate) use self::stored::StoredRow;
+pub(crate) use self::stored::{StoredCell, StoredRow};
 use super::format::FormatOptions;
 use super::rows;
 
@@ -229,7 +229,15 @@ impl Rows {
         self.add(layout, row.cells());
     }
 
-    pub(crate) fn add<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = CellRef<'c>>) {
+    pub(crate) fn add_stored<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = StoredCell<'c>>) {
+        #[cfg(feature = "parquet")]
+        if layout.format == TableFormat::Parquet {
+            return self.columns.add_stored(cells);
+        }
+        self.add(layout, cells.map(StoredCell::into_plain));
+    }
+
+    fn add<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = CellRef<'c>>) {
         match layout.format {
             TableFormat::Csv => rows::csv(&mut self.text, cells),
             TableFormat::Ndjson => {

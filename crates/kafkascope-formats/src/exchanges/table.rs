@@ -8,7 +8,7 @@ use kafkascope_pipeline::{LARGE, Part};
 use kafkascope_query::exchange::{Exchange, Listed};
 
 use super::Summarized;
-use crate::tables::{CellRef, Rows, TableLayout, TableWriter};
+use crate::tables::{CellRef, Rows, StoredCell, TableLayout, TableWriter};
 
 pub(super) struct ExchangeTable {
     pub(super) layout: Arc<TableLayout>,
@@ -24,7 +24,7 @@ impl ExchangeTable {
 
     pub(super) fn item(&mut self, item: &Listed<Summarized>, out: &mut dyn Write) -> io::Result<()> {
         let Listed::Exchange(exchange) = item else { return Ok(()) };
-        self.rows.add(&self.layout, cells(exchange, &self.layout));
+        self.rows.add_stored(&self.layout, cells(exchange, &self.layout));
         if self.rows.size() >= LARGE { self.writer.write(&mut self.rows, out) } else { Ok(()) }
     }
 
@@ -36,20 +36,21 @@ impl ExchangeTable {
 
 /// The values of an exchange: those of its messages, its outcome, and further fields. Where both messages have a
 /// value, it is that of the request.
-fn cells<'e>(exchange: &'e Exchange<Summarized>, layout: &'e TableLayout) -> impl Iterator<Item = CellRef<'e>> {
+fn cells<'e>(exchange: &'e Exchange<Summarized>, layout: &'e TableLayout) -> impl Iterator<Item = StoredCell<'e>> {
     let [request, response] = [exchange.request(), exchange.response()].map(|half| half.map(|half| &half.cells));
     let columns = layout.table.columns();
     let cell = move |column: usize| {
-        let own = request.map_or(CellRef::Null, |request| request.get(column));
-        if !matches!(own, CellRef::Null | CellRef::Texts([])) {
+        let own = request.map_or(StoredCell::Plain(CellRef::Null), |request| request.get(column));
+        if !matches!(own, StoredCell::Plain(CellRef::Null | CellRef::Texts([]))) {
             return own;
         }
-        match columns.get(column).map(|column| column.name) {
+        let of_exchange = match columns.get(column).map(|column| column.name) {
             Some("outcome") if exchange.request.is_none() => CellRef::Text("request not captured".into()),
             Some("outcome") => CellRef::Text(exchange.outcome.name().into()),
             Some("resends") => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
-            _ => response.map_or(own, |response| response.get(column)),
-        }
+            _ => return response.map_or(own, |response| response.get(column)),
+        };
+        StoredCell::Plain(of_exchange)
     };
     (0..columns.len() + layout.fields.len()).map(cell)
 }

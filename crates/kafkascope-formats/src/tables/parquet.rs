@@ -1,7 +1,8 @@
-//! Rows as Parquet. Workers fill columns, and each row group is encoded on a thread of its own.
+//! Rows as Parquet. Workers fill columns, and row groups are encoded on further threads.
 
 mod chunk;
 mod columns;
+mod file;
 mod page;
 
 use std::collections::VecDeque;
@@ -17,12 +18,12 @@ use bytes::Bytes;
 use kafkascope_query::document::ColumnType;
 use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::ParquetError;
-use parquet::file::properties::WriterProperties;
-use parquet::file::writer::{SerializedFileWriter, TrackedWrite};
+use parquet::file::writer::TrackedWrite;
 use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
 
 pub(super) use self::columns::Columns;
+use self::file::ParquetFile;
 use self::page::PageBuffer;
 
 /// [Size](Columns::size) from which rows are written as a row group.
@@ -33,13 +34,10 @@ const MIN_PART: usize = 64 << 10;
 const MAX_SPARE: usize = 4 << 20;
 /// Row groups that are encoded at the same time, at most.
 const MAX_ENCODERS: usize = 8;
-/// In the form that the specification asks for. Readers use it to work around bugs of writers.
-const CREATED_BY: &str = concat!("kafkascope version ", env!("CARGO_PKG_VERSION"), " (build unknown)");
 
 /// Collects rows and writes them in row groups.
 pub(super) struct ParquetWriter {
-    /// Writes to a buffer, which is emptied after each row group.
-    file: SerializedFileWriter<Vec<u8>>,
+    file: ParquetFile,
     schema: SchemaDescPtr,
     /// The latest rows, if they came in small parts.
     joined: Columns,
@@ -49,7 +47,7 @@ pub(super) struct ParquetWriter {
     row_group_size: usize,
     /// Size and encoding thread of each pending row group, in order.
     encoders: VecDeque<(usize, JoinHandle<Encoded>)>,
-    jobs: usize,
+    max_encoders: usize,
     /// What was written, to use its memory again. Columns have their former size.
     spare_columns: Vec<(usize, Columns)>,
     spare_groups: Vec<RowGroup>,
@@ -92,16 +90,16 @@ impl ParquetWriter {
     ) -> io::Result<Self> {
         let root = Arc::new(parse_message_type(&schema(columns)).map_err(failed)?);
         let schema = Arc::new(SchemaDescriptor::new(Arc::clone(&root)));
-        let properties = WriterProperties::builder().set_created_by(CREATED_BY.to_owned());
         Ok(Self {
-            file: SerializedFileWriter::new(Vec::new(), root, Arc::new(properties.build())).map_err(failed)?,
+            file: ParquetFile::new(root)?,
             schema,
             joined: Columns::default(),
             segments: Vec::new(),
             size: 0,
             row_group_size: ROW_GROUP,
             encoders: VecDeque::new(),
-            jobs: jobs.get().min(MAX_ENCODERS),
+            // Encoding is less than two thirds of the work, so more encoders would only hold more rows in memory.
+            max_encoders: (jobs.get().saturating_mul(2) / 3).min(MAX_ENCODERS),
             spare_columns: Vec::new(),
             spare_groups: Vec::new(),
         })
@@ -163,15 +161,13 @@ impl ParquetWriter {
         while !self.encoders.is_empty() {
             self.write_next(out)?;
         }
-        self.file.finish().map_err(failed)?;
-        self.file.flush()?;
-        use_type_order(self.file.inner_mut(), self.schema.num_columns())?;
-        self.flush(out)
+        self.file.finish(out)
     }
 
     fn end_row_group(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        // A row can be larger than a whole group should be.
-        let (size, room) = (mem::take(&mut self.size), self.jobs * (self.row_group_size + self.row_group_size / 8));
+        let size = mem::take(&mut self.size);
+        // The last row takes a group over its size, usually by less than an eighth.
+        let room = self.max_encoders * (self.row_group_size + self.row_group_size / 8);
         while self.encoders.iter().map(|(size, _)| size).sum::<usize>() > room.saturating_sub(size) {
             self.write_next(out)?;
         }
@@ -179,7 +175,8 @@ impl ParquetWriter {
         mem::swap(&mut group.segments, &mut self.segments);
         let schema = Arc::clone(&self.schema);
         let encode = move || (group.encode(&schema), group);
-        if self.jobs == 1 {
+        // A group that doesn't fit is written before any more rows are taken.
+        if size > room {
             return self.write(encode(), out);
         }
         self.encoders.push_back((size, thread::Builder::new().spawn(encode)?));
@@ -194,11 +191,7 @@ impl ParquetWriter {
 
     fn write(&mut self, (chunks, mut group): Encoded, out: &mut dyn Write) -> io::Result<()> {
         let bytes = Bytes::from(group.bytes);
-        let mut writer = self.file.next_row_group().map_err(failed)?;
-        for chunk in chunks.map_err(failed)? {
-            writer.append_column(&bytes, chunk).map_err(failed)?;
-        }
-        writer.close().map_err(failed)?;
+        self.file.write_row_group(&bytes, chunks.map_err(failed)?, out)?;
         group.bytes = bytes.into();
         group.bytes.clear();
         self.spare_columns.clear();
@@ -208,36 +201,8 @@ impl ParquetWriter {
             self.spare_columns.extend((size < MAX_SPARE).then_some((size, columns)));
         }
         self.spare_groups.push(group);
-        self.flush(out)
-    }
-
-    fn flush(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        self.file.flush()?;
-        out.write_all(self.file.inner())?;
-        self.file.inner_mut().clear();
         Ok(())
     }
-}
-
-/// Gives all columns the order `TYPE_ORDER`, in the end of a file.
-///
-/// The library always gives doubles `IEEE_754_TOTAL_ORDER`. Polars up to 1.42 can't open such a file, and pyarrow ignores
-/// the minimum and maximum of these columns.
-fn use_type_order(end: &mut [u8], columns: usize) -> io::Result<()> {
-    // In Thrift's compact protocol, an order is the header of a member of a union, and the ends of two structs.
-    const TYPE_ORDER: [u8; 3] = [0x1c, 0, 0];
-    const TOTAL_ORDER: [u8; 3] = [0x2c, 0, 0];
-    // The orders are the footer's last field. Then come the end of its struct, its length and the magic number.
-    const AFTER_ORDERS: usize = 1 + 4 + 4;
-    let unexpected = || io::Error::other("the Parquet library wrote an unexpected footer");
-    let start = end.len().checked_sub(columns * TYPE_ORDER.len() + AFTER_ORDERS).ok_or_else(unexpected)?;
-    for order in end.split_at_mut(start).1.as_chunks_mut().0.iter_mut().take(columns) {
-        if ![TYPE_ORDER, TOTAL_ORDER].contains(order) {
-            return Err(unexpected());
-        }
-        *order = TYPE_ORDER;
-    }
-    Ok(())
 }
 
 fn failed(error: ParquetError) -> io::Error {

@@ -4,6 +4,8 @@ use std::ops::Range;
 
 use kafkascope_query::document::{CellRef, Header};
 
+use crate::tables::stored::{SharedText, StoredCell};
+
 /// Consecutive rows.
 #[derive(Debug, Default)]
 pub(in crate::tables) struct Columns {
@@ -26,8 +28,9 @@ struct Column {
 #[derive(Debug, Default)]
 struct Leaf {
     changes: Vec<Change>,
-    /// The strings of all changes.
+    /// The strings that were copied.
     strings: Vec<u8>,
+    shared: Vec<SharedText>,
 }
 
 /// An entry that differs from the one before it, or continues a list.
@@ -35,9 +38,20 @@ struct Leaf {
 struct Change {
     row: u32,
     levels: Levels,
-    is_string: bool,
+    kind: Kind,
     /// A number, or the length of a string, in little-endian byte order.
     value: [u8; 8],
+}
+
+/// Where the value of a change is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// A number in the change itself.
+    Number,
+    /// The next bytes of [`Leaf::strings`].
+    Copied,
+    /// The next text of [`Leaf::shared`].
+    Shared,
 }
 
 /// Parquet's description of an entry.
@@ -77,13 +91,31 @@ impl Columns {
     /// out if they haven't changed. Headers must not be null.
     #[inline]
     pub(in crate::tables) fn add<'c>(&mut self, cells: impl Iterator<Item = (usize, CellRef<'c>)>) {
+        self.add_with(cells, Column::add);
+    }
+
+    /// Adds a row with all its cells, without copying large texts.
+    pub(in crate::tables) fn add_stored<'c>(&mut self, cells: impl Iterator<Item = StoredCell<'c>>) {
+        self.add_with(cells.enumerate(), |column, row, cell| match cell {
+            StoredCell::Plain(cell) => column.add(row, cell),
+            StoredCell::Shared(text) => column.leaves[0].add_shared(row, text),
+        });
+    }
+
+    /// `add_cell` gets the number of the row, and returns the size of the cell.
+    #[inline]
+    fn add_with<C>(
+        &mut self,
+        cells: impl Iterator<Item = (usize, C)>,
+        add_cell: impl Fn(&mut Column, u32, &C) -> usize,
+    ) {
         let row = self.ends.len() as u32;
         cells.for_each(|(number, cell)| {
             if self.all.len() <= number {
                 self.all.resize_with(number + 1, Column::default);
             }
             if let Some(column) = self.all.get_mut(number) {
-                let size = column.add(row, &cell);
+                let size = add_cell(column, row, &cell);
                 self.row_size = self.row_size + size - std::mem::replace(&mut column.size, size);
             }
         });
@@ -97,9 +129,11 @@ impl Columns {
         self.all.resize_with(other.all.len(), Column::default);
         for (column, more) in self.all.iter_mut().zip(&other.all) {
             for (leaf, more) in column.leaves.iter_mut().zip(&more.leaves) {
-                for (Change { row, levels, is_string, .. }, value) in more.entries() {
+                for (Change { row, levels, kind, .. }, value) in more.entries() {
                     match value.try_into() {
-                        Ok(number) if !is_string => leaf.add_number(first + row, *levels, u64::from_le_bytes(number)),
+                        Ok(number) if *kind == Kind::Number => {
+                            leaf.add_number(first + row, *levels, u64::from_le_bytes(number))
+                        }
                         _ => leaf.add_string(first + row, *levels, value),
                     };
                 }
@@ -111,9 +145,10 @@ impl Columns {
     /// Removes all rows, and keeps the memory.
     pub(super) fn clear(&mut self) {
         self.ends.clear();
-        for Leaf { changes, strings } in self.all.iter_mut().flat_map(|column| &mut column.leaves) {
+        for Leaf { changes, strings, shared } in self.all.iter_mut().flat_map(|column| &mut column.leaves) {
             changes.clear();
             strings.clear();
+            shared.clear();
         }
     }
 
@@ -171,9 +206,14 @@ impl Leaf {
     #[inline]
     fn entries(&self) -> impl Iterator<Item = (&Change, &[u8])> {
         let mut strings = self.strings.as_slice();
+        let mut shared = self.shared.iter();
         self.changes.iter().map(move |change| {
-            let length = change.is_string.then_some(u64::from_le_bytes(change.value) as usize);
-            (change, length.and_then(|length| strings.split_off(..length)).unwrap_or(&change.value))
+            let string = match change.kind {
+                Kind::Number => None,
+                Kind::Copied => strings.split_off(..u64::from_le_bytes(change.value) as usize),
+                Kind::Shared => shared.next().map(|text| text.as_str().as_bytes()),
+            };
+            (change, string.unwrap_or(&change.value))
         })
     }
 
@@ -182,7 +222,7 @@ impl Leaf {
     fn add_number(&mut self, row: u32, levels: Levels, number: u64) -> usize {
         let value = number.to_le_bytes();
         if !self.changes.last().is_some_and(|last| last.levels == levels && last.value == value) {
-            self.changes.push(Change { row, levels, is_string: false, value });
+            self.changes.push(Change { row, levels, kind: Kind::Number, value });
         }
         ENTRY
     }
@@ -190,12 +230,22 @@ impl Leaf {
     #[inline]
     fn add_string(&mut self, row: u32, levels: Levels, string: &[u8]) -> usize {
         let value = (string.len() as u64).to_le_bytes();
-        let is_alike = self.changes.last().is_some_and(|last| last.levels == levels && last.value == value);
+        let is_alike = self
+            .changes
+            .last()
+            .is_some_and(|last| last.kind == Kind::Copied && last.levels == levels && last.value == value);
         if !(is_alike && levels.repetition == 0 && self.strings.ends_with(string)) {
-            self.changes.push(Change { row, levels, is_string: true, value });
+            self.changes.push(Change { row, levels, kind: Kind::Copied, value });
             self.strings.extend_from_slice(string);
         }
         ENTRY + string.len()
+    }
+
+    fn add_shared(&mut self, row: u32, text: &SharedText) -> usize {
+        let length = text.as_str().len();
+        self.changes.push(Change { row, levels: PRESENT, kind: Kind::Shared, value: (length as u64).to_le_bytes() });
+        self.shared.push(text.clone());
+        ENTRY + length
     }
 
     /// `get` returns the definition level and the string of an element.

@@ -8,6 +8,7 @@ use parquet::file::statistics::Statistics;
 use parquet::record::Field;
 
 use super::*;
+use crate::tables::stored::{SharedText, StoredCell};
 
 const COLUMNS: [(&str, ColumnType); 8] = [
     ("flag", ColumnType::Flag),
@@ -220,4 +221,59 @@ fn single_rows_are_joined() {
         writer.add(&mut columns, &mut io::sink()).unwrap();
     }
     assert!((1..=writer.size / MIN_PART).contains(&writer.segments.len()), "{}", writer.segments.len());
+}
+
+fn shared(text: &str) -> SharedText {
+    SharedText { buffer: Arc::new(format!("[{text}]")), range: 1..1 + text.len() }
+}
+
+fn writer_of_texts(jobs: usize) -> ParquetWriter {
+    ParquetWriter::new([("text", ColumnType::Text)].into_iter(), NonZeroUsize::new(jobs).unwrap()).unwrap()
+}
+
+#[test]
+fn shared_and_copied_texts_mix_in_a_column() {
+    for length in [1, MIN_PART] {
+        let texts = ["a", "b", "a", "c", "c", "c"].map(|letter| letter.repeat(length));
+        let mut columns = Columns::default();
+        for [first, second] in texts.as_chunks().0 {
+            columns.add_stored([StoredCell::Plain(CellRef::Text(first.into()))].into_iter());
+            columns.add_stored([StoredCell::Shared(&shared(second))].into_iter());
+        }
+        let mut writer = writer_of_texts(1);
+        let mut file = Vec::new();
+        writer.add(&mut columns, &mut file).unwrap();
+        writer.finish(&mut file).unwrap();
+
+        let reader = SerializedFileReader::new(Bytes::from(file)).unwrap();
+        let read = reader.get_row_iter(None).unwrap().map(|row| Row::of(row.unwrap()).text.unwrap());
+        assert!(read.eq(texts), "texts of {length} bytes");
+    }
+}
+
+#[test]
+fn oversized_row_is_not_copied_and_is_released_at_once() {
+    let mut writer = writer_of_texts(2);
+    writer.row_group_size = MIN_PART;
+    let text = shared(&"a".repeat(2 * MIN_PART));
+    let mut columns = Columns::default();
+    columns.add_stored([StoredCell::Shared(&text)].into_iter());
+    assert_eq!(Arc::strong_count(&text.buffer), 2);
+    writer.add(&mut columns, &mut io::sink()).unwrap();
+    assert_eq!(Arc::strong_count(&text.buffer), 1);
+}
+
+#[test]
+fn two_jobs_keep_at_most_one_full_row_group() {
+    let mut writer = writer_of_texts(2);
+    writer.row_group_size = MIN_PART;
+    let text = shared(&"a".repeat(MIN_PART));
+    let mut columns = Columns::default();
+    for _ in 0..20 {
+        columns.add_stored([StoredCell::Shared(&text)].into_iter());
+        writer.add(&mut columns, &mut io::sink()).unwrap();
+        let kept_rows = Arc::strong_count(&text.buffer) - 1;
+        assert!(kept_rows <= 1, "{kept_rows}");
+    }
+    writer.finish(&mut io::sink()).unwrap();
 }
