@@ -4,6 +4,7 @@ mod chunk;
 mod columns;
 mod file;
 mod page;
+mod strings;
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;

@@ -4,12 +4,14 @@ use std::ops::Range;
 
 use kafkascope_query::document::{CellRef, Header};
 
+use super::strings::{Strings, Value};
 use crate::tables::stored::{SharedText, StoredCell};
 
 /// Consecutive rows.
 #[derive(Debug, Default)]
 pub(in crate::tables) struct Columns {
     all: Vec<Column>,
+    strings: Strings,
     /// For each row, the size of all rows up to it. Unlike the memory in use, it doesn't depend on where the rows start.
     pub(super) ends: Vec<usize>,
     /// Size of the last row.
@@ -28,9 +30,6 @@ struct Column {
 #[derive(Debug, Default)]
 struct Leaf {
     changes: Vec<Change>,
-    /// The strings that were copied.
-    strings: Vec<u8>,
-    shared: Vec<SharedText>,
 }
 
 /// An entry that differs from the one before it, or continues a list.
@@ -38,20 +37,7 @@ struct Leaf {
 struct Change {
     row: u32,
     levels: Levels,
-    kind: Kind,
-    /// A number, or the length of a string, in little-endian byte order.
-    value: [u8; 8],
-}
-
-/// Where the value of a change is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    /// A number in the change itself.
-    Number,
-    /// The next bytes of [`Leaf::strings`].
-    Copied,
-    /// The next text of [`Leaf::shared`].
-    Shared,
+    value: Value,
 }
 
 /// Parquet's description of an entry.
@@ -96,9 +82,9 @@ impl Columns {
 
     /// Adds a row with all its cells, without copying large texts.
     pub(in crate::tables) fn add_stored<'c>(&mut self, cells: impl Iterator<Item = StoredCell<'c>>) {
-        self.add_with(cells.enumerate(), |column, row, cell| match cell {
-            StoredCell::Plain(cell) => column.add(row, cell),
-            StoredCell::Shared(text) => column.leaves[0].add_shared(row, text),
+        self.add_with(cells.enumerate(), |column, strings, row, cell| match cell {
+            StoredCell::Plain(cell) => column.add(strings, row, cell),
+            StoredCell::Shared(text) => column.leaves[0].add_shared(strings, row, text),
         });
     }
 
@@ -107,7 +93,7 @@ impl Columns {
     fn add_with<C>(
         &mut self,
         cells: impl Iterator<Item = (usize, C)>,
-        add_cell: impl Fn(&mut Column, u32, &C) -> usize,
+        add_cell: impl Fn(&mut Column, &mut Strings, u32, &C) -> usize,
     ) {
         let row = self.ends.len() as u32;
         cells.for_each(|(number, cell)| {
@@ -115,7 +101,7 @@ impl Columns {
                 self.all.resize_with(number + 1, Column::default);
             }
             if let Some(column) = self.all.get_mut(number) {
-                let size = add_cell(column, row, &cell);
+                let size = add_cell(column, &mut self.strings, row, &cell);
                 self.row_size = self.row_size + size - std::mem::replace(&mut column.size, size);
             }
         });
@@ -129,12 +115,10 @@ impl Columns {
         self.all.resize_with(other.all.len(), Column::default);
         for (column, more) in self.all.iter_mut().zip(&other.all) {
             for (leaf, more) in column.leaves.iter_mut().zip(&more.leaves) {
-                for (Change { row, levels, kind, .. }, value) in more.entries() {
-                    match value.try_into() {
-                        Ok(number) if *kind == Kind::Number => {
-                            leaf.add_number(first + row, *levels, u64::from_le_bytes(number))
-                        }
-                        _ => leaf.add_string(first + row, *levels, value),
+                for Change { row, levels, value } in &more.changes {
+                    match value {
+                        Value::Number(number) => leaf.add_number(first + row, *levels, u64::from_le_bytes(*number)),
+                        _ => leaf.add_string(&mut self.strings, first + row, *levels, other.strings.bytes_of(value)),
                     };
                 }
             }
@@ -145,10 +129,9 @@ impl Columns {
     /// Removes all rows, and keeps the memory.
     pub(super) fn clear(&mut self) {
         self.ends.clear();
-        for Leaf { changes, strings, shared } in self.all.iter_mut().flat_map(|column| &mut column.leaves) {
-            changes.clear();
-            strings.clear();
-            shared.clear();
+        self.strings.clear();
+        for leaf in self.all.iter_mut().flat_map(|column| &mut column.leaves) {
+            leaf.changes.clear();
         }
     }
 
@@ -157,8 +140,9 @@ impl Columns {
         let leaves = self.all.iter().flat_map(|column| &column.leaves);
         let Some(leaf) = leaves.filter(|leaf| !leaf.changes.is_empty()).nth(leaf) else { return };
         let mut is_first = true;
-        for (next, (change, value)) in (1..).zip(leaf.entries()) {
-            let (row, levels) = (change.row as usize, change.levels);
+        for (next, change) in (1..).zip(&leaf.changes) {
+            let row = change.row as usize;
+            let levels = change.levels;
             let end = match leaf.changes.get(next) {
                 _ if levels.repetition > 0 => row + 1,
                 // The next entry may continue the list in the last of these rows.
@@ -167,8 +151,9 @@ impl Columns {
             };
             let count = end.min(rows.end).saturating_sub(row.max(rows.start));
             if count > 0 {
-                match runs.last_mut().filter(|_| std::mem::take(&mut is_first)) {
-                    Some(last) if last.levels == levels && last.value == value => last.count += count,
+                let value = self.strings.bytes_of(&change.value);
+                match runs.last_mut() {
+                    Some(last) if is_first && last.levels == levels && last.value == value => last.count += count,
                     _ => runs.push(Run { count, levels, value }),
                 }
                 is_first = false;
@@ -180,20 +165,21 @@ impl Columns {
 impl Column {
     /// Returns the size of the cell.
     #[inline]
-    fn add(&mut self, row: u32, cell: &CellRef<'_>) -> usize {
+    fn add(&mut self, strings: &mut Strings, row: u32, cell: &CellRef<'_>) -> usize {
         let [leaf, texts, bytes] = &mut self.leaves;
         let (levels, number) = match cell {
             CellRef::Flag(flag) => (PRESENT, (*flag).into()),
             CellRef::Int(number) | CellRef::Time(number) => (PRESENT, number.cast_unsigned()),
             CellRef::Float(number) => (PRESENT, number.to_bits()),
-            CellRef::Text(text) => return leaf.add_string(row, PRESENT, text.as_bytes()),
-            CellRef::Bytes(bytes) => return leaf.add_string(row, PRESENT, bytes),
-            CellRef::Texts(texts) => return leaf.add_list(row, texts, |text| (ELEMENT, text.as_bytes())),
+            CellRef::Text(text) => return leaf.add_string(strings, row, PRESENT, text.as_bytes()),
+            CellRef::Bytes(bytes) => return leaf.add_string(strings, row, PRESENT, bytes),
+            CellRef::Texts(texts) => return leaf.add_list(strings, row, texts, |text| (ELEMENT, text.as_bytes())),
             CellRef::Headers(headers) => {
                 let member = |value: Option<_>| value.map_or((ELEMENT, &[][..]), |value| (MEMBER, value));
-                return leaf.add_list(row, headers, |Header { key, .. }| (ELEMENT, key.as_bytes()))
-                    + texts.add_list(row, headers, |header| member(header.value.as_text().map(str::as_bytes)))
-                    + bytes.add_list(row, headers, |header| member(header.value.as_binary()));
+                return leaf.add_list(strings, row, headers, |Header { key, .. }| (ELEMENT, key.as_bytes()))
+                    + texts
+                        .add_list(strings, row, headers, |header| member(header.value.as_text().map(str::as_bytes)))
+                    + bytes.add_list(strings, row, headers, |header| member(header.value.as_binary()));
             }
             _ => (NULL, 0),
         };
@@ -202,60 +188,44 @@ impl Column {
 }
 
 impl Leaf {
-    /// The changes, each with its string or number.
-    #[inline]
-    fn entries(&self) -> impl Iterator<Item = (&Change, &[u8])> {
-        let mut strings = self.strings.as_slice();
-        let mut shared = self.shared.iter();
-        self.changes.iter().map(move |change| {
-            let string = match change.kind {
-                Kind::Number => None,
-                Kind::Copied => strings.split_off(..u64::from_le_bytes(change.value) as usize),
-                Kind::Shared => shared.next().map(|text| text.as_str().as_bytes()),
-            };
-            (change, string.unwrap_or(&change.value))
-        })
-    }
-
     /// Returns the size of what it has added, like the methods below.
     #[inline]
     fn add_number(&mut self, row: u32, levels: Levels, number: u64) -> usize {
-        let value = number.to_le_bytes();
+        let value = Value::Number(number.to_le_bytes());
         if !self.changes.last().is_some_and(|last| last.levels == levels && last.value == value) {
-            self.changes.push(Change { row, levels, kind: Kind::Number, value });
+            self.changes.push(Change { row, levels, value });
         }
         ENTRY
     }
 
     #[inline]
-    fn add_string(&mut self, row: u32, levels: Levels, string: &[u8]) -> usize {
-        let value = (string.len() as u64).to_le_bytes();
-        let is_alike = self
-            .changes
-            .last()
-            .is_some_and(|last| last.kind == Kind::Copied && last.levels == levels && last.value == value);
-        if !(is_alike && levels.repetition == 0 && self.strings.ends_with(string)) {
-            self.changes.push(Change { row, levels, kind: Kind::Copied, value });
-            self.strings.extend_from_slice(string);
+    fn add_string(&mut self, strings: &mut Strings, row: u32, levels: Levels, string: &[u8]) -> usize {
+        let is_same = |last: &Change| last.levels == levels && strings.bytes_of(&last.value) == string;
+        if levels.repetition > 0 || !self.changes.last().is_some_and(is_same) {
+            self.changes.push(Change { row, levels, value: strings.copy(string) });
         }
         ENTRY + string.len()
     }
 
-    fn add_shared(&mut self, row: u32, text: &SharedText) -> usize {
-        let length = text.as_str().len();
-        self.changes.push(Change { row, levels: PRESENT, kind: Kind::Shared, value: (length as u64).to_le_bytes() });
-        self.shared.push(text.clone());
-        ENTRY + length
+    fn add_shared(&mut self, strings: &mut Strings, row: u32, text: &SharedText) -> usize {
+        self.changes.push(Change { row, levels: PRESENT, value: strings.share(text) });
+        ENTRY + text.as_str().len()
     }
 
     /// `get` returns the definition level and the string of an element.
     #[inline]
-    fn add_list<'e, T>(&mut self, row: u32, elements: &'e [T], get: impl Fn(&'e T) -> (u8, &'e [u8])) -> usize {
+    fn add_list<'e, T>(
+        &mut self,
+        strings: &mut Strings,
+        row: u32,
+        elements: &'e [T],
+        get: impl Fn(&'e T) -> (u8, &'e [u8]),
+    ) -> usize {
         if elements.is_empty() {
             return self.add_number(row, PRESENT, 0);
         }
         let add = |(position, (definition, string))| {
-            self.add_string(row, Levels { definition, repetition: u8::from(position > 0) }, string)
+            self.add_string(strings, row, Levels { definition, repetition: u8::from(position > 0) }, string)
         };
         elements.iter().map(get).enumerate().map(add).sum()
     }
