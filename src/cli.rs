@@ -93,7 +93,7 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
         }
         Command::List(list) if let Some(columns) = filter::columns(&list.fields, common)? => {
             let write: input::Write<'_> = &|input, options, out| fields::write(input, &columns, options, out);
-            input::read_as(filter::FormatTraits::default(), &[], write, common)
+            input::read_as(filter::FormatTraits::browsed(), &[], write, common)
         }
         Command::List(list) => input::read(&[], list.format(), common),
         Command::Packets(arguments) => packets::list(arguments, common),
@@ -101,7 +101,7 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
         Command::Show(arguments) => show::run(arguments, common),
         Command::Records(RecordsArgs { format, .. }) => {
             let write: input::Write<'_> = &|input, options, out| records::write(input, *format, options, out);
-            let traits = filter::FormatTraits { selects_records: true, ..filter::FormatTraits::default() };
+            let traits = filter::FormatTraits { selects_records: true, ..filter::FormatTraits::browsed() };
             input::read_as(traits, &[], write, common)
         }
         Command::Export(export) => export::run(export, common),

@@ -192,7 +192,8 @@ impl Capture {
 
 /// The names of topics that are stored in captures, or that later messages have.
 pub(super) fn topic_names(captures: &Captures, keys: &KeyLog) -> TopicNames {
-    topic_sources::looking_ahead(&topic_sources::stored(captures), captures, &SCHEMAS, &Options::default(), keys)
+    let stored = topic_sources::stored(captures);
+    topic_sources::looking_ahead(&stored, captures, &SCHEMAS, &Options::default(), keys, topic_sources::MAX_AHEAD)
 }
 
 impl Iterator for Capture {

@@ -221,10 +221,15 @@ pub(super) fn terminal_height(common: &Common) -> Option<usize> {
 /// The width of the terminal that results go to. `COLUMNS` overrides it, but only there: what files and pipes get
 /// must not depend on the terminal.
 pub(super) fn terminal_width(common: &Common) -> Option<usize> {
-    if file(common).is_some() || !io::stdout().is_terminal() {
+    if !writes_to_terminal(common) {
         return None;
     }
     let wanted = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok()).filter(|columns| *columns > 0);
     let width = wanted.or_else(|| terminal_size::terminal_size().map(|(width, _)| width.0));
     width.map(usize::from)
+}
+
+/// Whether results go to a terminal, even one that doesn't know its size.
+pub(super) fn writes_to_terminal(common: &Common) -> bool {
+    file(common).is_none() && io::stdout().is_terminal()
 }

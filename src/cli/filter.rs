@@ -94,6 +94,8 @@ pub(super) struct FormatTraits {
     pub(super) has_exchanges: bool,
     /// Its output can't be read before it is complete.
     pub(super) is_whole: bool,
+    /// A person reads its first lines while the rest is being written.
+    pub(super) is_browsed: bool,
     /// It reads the captures more than once.
     pub(super) rereads: bool,
     /// How long decoding may wait for a schema registry.

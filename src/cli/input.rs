@@ -34,11 +34,16 @@ impl FormatTraits {
     pub(super) fn of(format: &Format) -> Self {
         Self { has_exchanges: format.has_exchanges, ..Self::default() }
     }
+
+    /// The traits of `list`, `show` and `records`.
+    pub(super) fn browsed() -> Self {
+        Self { is_browsed: true, ..Self::default() }
+    }
 }
 
 /// Writes the messages of captures, or those with the given numbers.
 pub(super) fn read(numbers: &[Numbers], format: &Format, common: &Common) -> anyhow::Result<End> {
-    read_as(FormatTraits::of(format), numbers, &format.write, common)
+    read_as(FormatTraits { is_browsed: true, ..FormatTraits::of(format) }, numbers, &format.write, common)
 }
 
 /// Like [`read`], for a format that depends on arguments.
@@ -162,7 +167,8 @@ fn process(
         filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
     }
     let topics = topics::known(topics::given(common, &keys)?, &captures);
-    let topics = topic_sources::looking_ahead(&topics, &captures, catalog, &options.conversation(), &keys);
+    let limit = look_ahead_limit(traits, filter.as_ref(), common);
+    let topics = topic_sources::looking_ahead(&topics, &captures, catalog, &options.conversation(), &keys, limit);
     let filter = filter.map(Arc::new);
     let input = CaptureInput {
         historian: Some(kafkascope_models::historian::new),
@@ -201,7 +207,9 @@ fn process(
     if collected.is_none() {
         values::report(common);
     }
-    topics::report(&topics, hint.is_some(), common);
+    let extent = if summary.stopped_early { topics::Extent::Start } else { topics::Extent::Whole };
+    let has_advised = topics::report_look_ahead(&topics, extent, common);
+    topics::report(&topics, hint.is_some() || has_advised, common);
     if is_json {
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&summary));
@@ -213,6 +221,16 @@ fn process(
         output.publish()?;
     }
     Ok(if summary.input_errors > 0 { End::Damaged } else { End::Done })
+}
+
+/// How many bytes of the captures are searched for names. A terminal may get an id instead of a name, but never other messages
+/// than a pipe.
+fn look_ahead_limit(traits: FormatTraits, filter: Option<&Filter>, common: &Common) -> u64 {
+    if traits.is_browsed && common::writes_to_terminal(common) && !filter.is_some_and(Filter::depends_on_names) {
+        topic_sources::MAX_AHEAD_ON_TERMINAL
+    } else {
+        topic_sources::MAX_AHEAD
+    }
 }
 
 /// Reads the key logs. Clients create them, so that of `SSLKEYLOGFILE` and those for live traffic need not exist yet.

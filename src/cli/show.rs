@@ -16,11 +16,11 @@ pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> 
     let bytes = |notation| {
         let write: input::Write<'_> =
             &|input, options, out| notation::write(input, (notation, common::log), options, out);
-        input::read_as(FormatTraits::default(), numbers, write, common)
+        input::read_as(FormatTraits::browsed(), numbers, write, common)
     };
     match arguments.format {
         ShowFormat::Dump => input::read_as(
-            FormatTraits::default(),
+            FormatTraits::browsed(),
             numbers,
             &|input, options, out| dump::write(input, options, out),
             common,
@@ -38,7 +38,7 @@ pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> 
                 dump::write_above_tree(out, formatter, colors, options.width.unwrap_or(usize::MAX));
             };
             let write: input::Write<'_> = &|input, options, out| tree_text::write(input, preface, options, out);
-            input::read_as(FormatTraits::default(), numbers, write, common)
+            input::read_as(FormatTraits::browsed(), numbers, write, common)
         }
         ShowFormat::Text => input::read(numbers, &tree_text::FORMAT, common),
         ShowFormat::Html => {

@@ -58,6 +58,39 @@ pub(super) fn known(given: &Pairs, captures: &Captures) -> TopicNames {
     names
 }
 
+/// How much of the captures a command has read.
+#[derive(Clone, Copy)]
+pub(super) enum Extent {
+    Whole,
+    /// It has stopped after the selected messages.
+    Start,
+}
+
+/// Says if topics lack names because the look-ahead has stopped before the end. Returns whether the note covers the topics that
+/// are still without a name.
+pub(super) fn report_look_ahead(names: &TopicNames, extent: Extent, common: &Common) -> bool {
+    let Some(limit) = names.look_ahead_stopped_after() else { return false };
+    let advice = if limit < topic_sources::MAX_AHEAD {
+        "to search further, pipe the output or pass the capture to --topics"
+    } else {
+        "to search further, pass the capture to --topics"
+    };
+    let cause = format!("only the first {} MiB were searched for names", limit >> 20);
+    match extent {
+        Extent::Whole if names.named_late() > 0 => {
+            let topics = counted(names.named_late() as u64, "topic was", "topics were");
+            common::note(&format!("{topics} only known by id until a later packet: {cause}; {advice}"), common);
+            false
+        }
+        Extent::Start if names.named_late() + names.unnamed() > 0 => {
+            let text = format!("some topics are only known by id, but later packets may name them: {cause}; {advice}");
+            common::note(&text, common);
+            true
+        }
+        Extent::Whole | Extent::Start => false,
+    }
+}
+
 /// Says where given names are wrong, and how to get those that are missing, unless the user `knows_how`.
 pub(super) fn report(names: &TopicNames, knows_how: bool, common: &Common) {
     let (renamed, replaced): (Vec<_>, Vec<_>) =

@@ -43,7 +43,14 @@ fn read(path: &Path, is_read_ahead: bool) -> Names {
     let captures = Captures::open([path], Reread::No).unwrap();
     let mut messages = MessageReader::new(&CATALOG, Options::default(), Names::default());
     if is_read_ahead {
-        let names = looking_ahead(&TopicNames::default(), &captures, &CATALOG, &Options::default(), &KeyLog::default());
+        let names = looking_ahead(
+            &TopicNames::default(),
+            &captures,
+            &CATALOG,
+            &Options::default(),
+            &KeyLog::default(),
+            u64::MAX,
+        );
         assert_eq!(names.topic([0xab; 16]), None);
         messages.use_topics(&names);
     }

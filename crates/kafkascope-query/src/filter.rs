@@ -243,6 +243,15 @@ impl Filter {
             )
     }
 
+    /// Whether it may select other messages if topic ids have no names, or clusters no ids. Names also choose the decoders
+    /// of records.
+    pub fn depends_on_names(&self) -> bool {
+        use Field::{Cluster, Fault, Header, Line, Path, Topic, Wireshark};
+        self.bits(|condition| {
+            matches!(condition.field, Topic | Cluster | Line | Fault | Header(_) | Path(_) | Wireshark(_))
+        }) != 0
+    }
+
     /// Whether the filter only selects clients: it matches all of their messages or none.
     pub fn selects_clients(&self) -> bool {
         self.conditions.iter().all(|condition| condition.field.extent() == Extent::Client)

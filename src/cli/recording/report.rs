@@ -103,7 +103,14 @@ impl<'r> Reporter<'r> {
         writeln!(text)?;
         let catalog = self.options.decoding.catalog;
         let input = CaptureInput {
-            topics: topic_sources::looking_ahead(topics, &captures, catalog, &self.conversation, &self.keys),
+            topics: topic_sources::looking_ahead(
+                topics,
+                &captures,
+                catalog,
+                &self.conversation,
+                &self.keys,
+                topic_sources::MAX_AHEAD,
+            ),
             captures,
             catalog,
             options: self.conversation.clone(),

@@ -72,6 +72,11 @@ pub trait LookAhead: std::fmt::Debug + Send {
     fn history(&self) -> Option<NameHistory> {
         None
     }
+
+    /// The number of bytes after which it has stopped, if the capture is longer than it may read.
+    fn stopped_after(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// A given name and id that the capture doesn't agree with.
@@ -88,6 +93,8 @@ pub struct Contradiction {
 struct Report {
     /// Ids whose lookup failed.
     unnamed: HashSet<TopicId>,
+    /// Ids whose lookup failed, and which a later message has named.
+    named_late: HashSet<TopicId>,
     contradictions: Vec<Contradiction>,
     contradicted: HashSet<TopicId>,
     is_full: bool,
@@ -143,10 +150,12 @@ impl TopicNames {
         let found = self.read_ahead(&|names| names.known(id).is_some()).and_then(|names| names.known(id));
         if found.is_none() {
             let table = self.table();
+            let mut report = self.report();
             // A later message may have named it already.
-            if table.topic(id, u64::MAX).is_none() {
-                let unnamed = &mut self.report().unnamed;
-                unnamed.extend(Some(id).filter(|_| unnamed.len() < MAX_TOPICS));
+            if table.topic(id, u64::MAX).is_some() {
+                report.named_late.insert(id);
+            } else if report.unnamed.len() < MAX_TOPICS {
+                report.unnamed.insert(id);
             }
         }
         found
@@ -313,6 +322,16 @@ impl TopicNames {
     /// Number of ids that were looked up and still have no name.
     pub fn unnamed(&self) -> usize {
         self.report().unnamed.len()
+    }
+
+    /// Number of ids that were looked up in vain before they got their names.
+    pub fn named_late(&self) -> usize {
+        self.report().named_late.len()
+    }
+
+    /// See [`LookAhead::stopped_after`].
+    pub fn look_ahead_stopped_after(&self) -> Option<u64> {
+        self.shared.ahead.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).stopped_after()
     }
 
     /// Whether names were ignored because of [`MAX_TOPICS`].

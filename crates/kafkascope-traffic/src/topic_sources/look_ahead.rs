@@ -4,7 +4,7 @@
 //! is asked, or by which thread. It doesn't start before an id without a name is to be shown or compared. Once it
 //! has reached the end, the main reader takes its results, so that no batch is compared twice.
 
-use std::fmt;
+use std::{fmt, mem};
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Evidence, LookAhead, NameHistory, TopicNames};
@@ -17,16 +17,20 @@ use crate::stream::KeyLog;
 
 /// Bytes at the start of the captures that are searched, so that the first line of a huge one doesn't take minutes.
 pub const MAX_AHEAD: u64 = 4 << 30;
+/// Bytes at the start that are searched while a person waits for the first line. They take about a tenth of a second.
+pub const MAX_AHEAD_ON_TERMINAL: u64 = 64 << 20;
 /// Bytes at the start that are compared with given names before these are used.
 const VERIFIED: u64 = 8 << 20;
 
-/// Returns names that look ahead in the captures, unless these are still arriving. `known` are the given ones.
+/// Returns names that look ahead in the first `limit` bytes of the captures, unless these are still arriving. `known` are the
+/// given names.
 pub fn looking_ahead(
     known: &TopicNames,
     captures: &Captures,
     catalog: &'static Catalog,
     options: &Options,
     keys: &KeyLog,
+    limit: u64,
 ) -> TopicNames {
     let Some(open) = captures.opener() else { return known.clone() };
     let settings = Settings { catalog, options: options.clone(), keys: keys.clone() };
@@ -41,14 +45,21 @@ pub fn looking_ahead(
     }
     let names = known.fork();
     let start = Box::new(move || Some(NameReader::new(open()?, settings, &names)));
-    known.looking_ahead(Ahead { start: Some(start), reader: None, names: known.fork(), history: None })
+    known.looking_ahead(Ahead { state: State::Unopened(start), names: known.fork(), limit })
 }
 
 struct Ahead {
-    start: Option<Box<dyn FnOnce() -> Option<NameReader> + Send>>,
-    reader: Option<NameReader>,
+    state: State,
     names: TopicNames,
-    history: Option<NameHistory>,
+    limit: u64,
+}
+
+enum State {
+    Unopened(Box<dyn FnOnce() -> Option<NameReader> + Send>),
+    Reading(Box<NameReader>),
+    AtLimit,
+    /// The captures have ended, or can't be opened again.
+    Ended(Option<NameHistory>),
 }
 
 impl fmt::Debug for Ahead {
@@ -59,21 +70,27 @@ impl fmt::Debug for Ahead {
 
 impl LookAhead for Ahead {
     fn read_until(&mut self, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
-        if let Some(start) = self.start.take() {
-            self.reader = start();
-        }
-        if let Some(reader) = &mut self.reader {
-            self.names = reader.read(MAX_AHEAD, is_found);
-            if reader.is_finished {
-                self.history = reader.history();
-                self.reader = None;
+        self.state = match mem::replace(&mut self.state, State::Ended(None)) {
+            State::Unopened(open) => open().map_or(State::Ended(None), |reader| State::Reading(Box::new(reader))),
+            opened => opened,
+        };
+        if let State::Reading(reader) = &mut self.state {
+            self.names = reader.read(self.limit, is_found);
+            if reader.reading.captures.offset() > self.limit && reader.is_finished {
+                self.state = State::AtLimit;
+            } else if reader.is_finished {
+                self.state = State::Ended(reader.history());
             }
         }
         self.names.clone()
     }
 
     fn history(&self) -> Option<NameHistory> {
-        self.history.clone()
+        if let State::Ended(history) = &self.state { history.clone() } else { None }
+    }
+
+    fn stopped_after(&self) -> Option<u64> {
+        matches!(self.state, State::AtLimit).then_some(self.limit)
     }
 }
 
@@ -137,10 +154,10 @@ impl NameReader {
         self.reading.messages.topics().clone()
     }
 
-    /// `None` if it has stopped at [`MAX_AHEAD`], or may have numbered messages differently.
+    /// `None` if it may have numbered messages differently than the main reader.
     fn history(&mut self) -> Option<NameHistory> {
-        let Reading { captures, messages, .. } = &mut self.reading;
-        (captures.offset() <= MAX_AHEAD && !self.has_lost_file).then(|| NameHistory {
+        let messages = &mut self.reading.messages;
+        (!self.has_lost_file).then(|| NameHistory {
             names: messages.topics().clone(),
             versions: messages.sink().versions.as_slice().into(),
             messages: messages.counters().messages,

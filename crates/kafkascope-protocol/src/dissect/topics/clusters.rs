@@ -61,7 +61,9 @@ impl TopicNames {
         self.proven_cluster(server, connection).unwrap_or_else(|| {
             // Connection 0 selects the first proof, which doesn't depend on how far other threads have looked.
             let ahead = self.read_ahead(&|names| names.proven_cluster(server, 0).is_some());
-            ahead.as_ref().unwrap_or(self).known_cluster(server, 0)
+            // The messages may have overtaken a look-ahead that has stopped at its limit.
+            let latest = ahead.as_ref().filter(|ahead| ahead.version >= self.version).unwrap_or(self);
+            latest.known_cluster(server, 0)
         })
     }
 

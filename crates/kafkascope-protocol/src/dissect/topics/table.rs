@@ -162,7 +162,9 @@ impl Table {
             return;
         }
         let was_unnamed = self.unnamed.remove(&id);
-        report.unnamed.remove(&id);
+        if report.unnamed.remove(&id) {
+            report.named_late.insert(id);
+        }
         let (name, generation) = self.place(id, scoped, evidence, report);
         let is_used = is_current || was_unnamed || self.ids.get(&id).is_some_and(|entry| entry.is_used);
         let (topic, is_given) = (Topic { name, generation }, evidence == Evidence::Given);
