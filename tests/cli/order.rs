@@ -32,9 +32,15 @@ fn files_are_in_the_order_of_time() {
 
 /// An ApiVersions request, a response of which the end never arrives, and Metadata requests of this size.
 fn stalled(requests: u32, size: u16) -> Vec<u8> {
+    stalled_with_pause(requests, size, 0)
+}
+
+/// Like [`stalled`], with a pause before the Metadata requests.
+fn stalled_with_pause(requests: u32, size: u16, milliseconds: u64) -> Vec<u8> {
     let mut capture = Capture::new(&[]);
     capture.push(Side::Request, &frame(&[&[0, 18, 0, 0, 0, 0, 0, 0, 0, 1, b'c']]), &[]);
     capture.push(Side::Response, &[0, 0, 1, 0, 0, 0, 0, 0, 0, 0], &[]);
+    capture.wait(milliseconds);
     let topic = [&size.to_be_bytes()[..], &vec![b't'; size.into()]].concat();
     for number in 1..=requests {
         capture.push(
@@ -70,6 +76,17 @@ fn says_when_the_window_is_exceeded() {
             .unwrap()
             .contains("1 message found too late to be listed in the order of time")
     );
+}
+
+#[test]
+fn a_silent_sender_only_holds_back_two_megabytes() {
+    let folder = TempDir::new().unwrap();
+    let path = folder.path().join("stalled.pcapng");
+    for (requests, pause, expected) in [(60, 60_000, 2), (80, 0, 2), (80, 600, 82)] {
+        std::fs::write(&path, stalled_with_pause(requests, 30_000, pause)).unwrap();
+        let responses = export(&["-f", "response", path.to_str().unwrap()]);
+        assert_eq!(responses[0]["index"], expected, "{requests} requests after {pause} ms");
+    }
 }
 
 #[test]

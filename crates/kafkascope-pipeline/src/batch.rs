@@ -8,12 +8,13 @@ use kafkascope_query::history::History;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Item, Message, SharedBuffer};
 
-/// Bytes after which a batch is full.
-const FULL: usize = 384 << 10;
+/// Bytes after which a batch is full. The buffers of batches and their results are reused, and in time they all grow to the
+/// largest size that one has needed.
+const FULL: usize = 192 << 10;
 /// Bytes for which a batch counts as one more.
 const HEAVY: usize = 2 << 20;
 /// Messages and other items after which a batch is full.
-const MAX_ITEMS: usize = 512;
+const MAX_ITEMS: usize = 256;
 
 /// Consecutive messages, unanswered requests, connection events and packet comments of a capture.
 #[derive(Debug, Default)]

@@ -28,9 +28,14 @@ pub(crate) struct Hold(Option<u32>);
 impl Holds {
     #[inline]
     pub(crate) fn set(&mut self, hold: &mut Hold, since: Option<Time>) {
-        if since.is_none() && hold.0.is_none() {
-            return;
+        let known = hold.0.and_then(|number| self.slots.get(number as usize)?.since);
+        // Most packets find nothing held, and leave nothing.
+        if since.is_some() || known.is_some() {
+            self.store(hold, since);
         }
+    }
+
+    fn store(&mut self, hold: &mut Hold, since: Option<Time>) {
         let number = *hold.0.get_or_insert_with(|| {
             self.free.pop().unwrap_or_else(|| {
                 self.slots.push(Slot::default());
@@ -54,6 +59,11 @@ impl Holds {
     /// The earliest time. Those before `floor` were given up, and are ignored until they are set again.
     #[inline]
     pub(crate) fn earliest(&mut self, floor: Option<Time>) -> Option<Time> {
+        if self.queue.is_empty() { None } else { self.search(floor) }
+    }
+
+    /// Brings the first entries of the queue up to date until one is valid.
+    fn search(&mut self, floor: Option<Time>) -> Option<Time> {
         loop {
             let Reverse((time, number)) = *self.queue.peek()?;
             let slot = self.slots.get_mut(number as usize)?;
@@ -67,6 +77,15 @@ impl Holds {
                 self.queue.extend(since.map(|since| Reverse((since, number))));
             }
         }
+    }
+}
+
+/// The earlier one of two times that may be absent.
+#[inline]
+pub(crate) fn earlier(one: Option<Time>, other: Option<Time>) -> Option<Time> {
+    match (one, other) {
+        (Some(one), Some(other)) => Some(one.min(other)),
+        _ => one.or(other),
     }
 }
 

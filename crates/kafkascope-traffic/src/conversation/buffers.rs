@@ -15,9 +15,11 @@ const CLASSES: usize = (MIN_LARGE / MIN_SHARED).ilog2() as usize + 1;
 const MAX_CLASS_SIZE: usize = 2 << 20;
 /// Limit for what is allocated at once between two checks of the memory. A few bytes can announce a large frame.
 const MAX_RESERVED: usize = 16 << 20;
-/// Limits for large buffers that no connection uses.
+/// The number of large buffers that are kept while no connection uses them.
 const MAX_SPARE: usize = 32;
-const MAX_SPARE_SIZE: usize = 32 << 20;
+/// A large spare buffer is freed once this many bytes of buffers were given back, counting its own. So the spare ones take no
+/// more than that, and what a burst has needed doesn't stay for the rest of the capture.
+const MAX_SPARE_AGE: u64 = 32 << 20;
 
 /// Bytes of a stream. The buffer is used again when all clones are dropped.
 #[derive(Debug, Clone)]
@@ -65,9 +67,18 @@ pub(super) struct Buffers {
     pub(super) small: Pool<Vec<u8>>,
     /// Spare buffers, the latest last. Sinks may still be using these and the large ones.
     medium: [VecDeque<SharedBuffer>; CLASSES],
-    large: VecDeque<SharedBuffer>,
+    large: VecDeque<LargeSpare>,
+    /// The total size of the buffers that were given back so far.
+    given: u64,
     /// See [`MAX_RESERVED`].
     pub(super) reserved: usize,
+}
+
+#[derive(Debug)]
+struct LargeSpare {
+    buffer: SharedBuffer,
+    /// [`Buffers::given`] before it was given back.
+    since: u64,
 }
 
 impl Buffers {
@@ -90,9 +101,9 @@ impl Buffers {
         }
         // Much larger buffers are left for larger frames.
         let is_usable = |buffer: &SharedBuffer| buffer.is_unused() && buffer.memory() / 4 <= size;
-        let usable = self.large.iter().enumerate().filter(|(_, buffer)| is_usable(buffer));
+        let usable = self.large.iter().map(|spare| &spare.buffer).enumerate().filter(|(_, buffer)| is_usable(buffer));
         let best = usable.max_by_key(|(_, buffer)| buffer.memory().min(size)).map(|(position, _)| position);
-        best.and_then(|best| self.large.remove(best)?.into_empty()).unwrap_or_default()
+        best.and_then(|best| self.large.remove(best)?.buffer.into_empty()).unwrap_or_default()
     }
 
     /// The spare buffers with about this capacity, unless it is large.
@@ -107,14 +118,15 @@ impl Buffers {
             if class.len() * capacity >= MAX_CLASS_SIZE {
                 class.pop_front();
             }
-            return class.push_back(buffer);
+            class.push_back(buffer);
+        } else {
+            self.large.push_back(LargeSpare { buffer, since: self.given });
         }
-        self.large.push_back(buffer);
-        let mut size: usize = self.large.iter().map(SharedBuffer::memory).sum();
-        while (size > MAX_SPARE_SIZE || self.large.len() > MAX_SPARE)
-            && let Some(oldest) = self.large.pop_front()
+        self.given += capacity as u64;
+        while let Some(oldest) = self.large.front()
+            && (self.given - oldest.since > MAX_SPARE_AGE || self.large.len() > MAX_SPARE)
         {
-            size -= oldest.memory();
+            self.large.pop_front();
         }
     }
 }
@@ -156,6 +168,17 @@ mod tests {
     fn announced_sizes_reserve_limited_memory() {
         let mut buffers = Buffers::default();
         assert_eq!((0..1000).map(|_| buffers.take(60_000).capacity()).sum::<usize>(), MAX_RESERVED);
+    }
+
+    #[test]
+    fn large_buffers_are_freed_when_only_smaller_frames_follow() {
+        let mut buffers = Buffers::default();
+        buffers.give(SharedBuffer::new(Vec::with_capacity(1 << 20)));
+        let medium = SharedBuffer::new(Vec::with_capacity(32 << 10));
+        (0..31 * 32).for_each(|_| buffers.give(medium.clone()));
+        assert_eq!(buffers.large.len(), 1);
+        buffers.give(medium);
+        assert_eq!(buffers.large.len(), 0);
     }
 
     #[test]

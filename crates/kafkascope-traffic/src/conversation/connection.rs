@@ -1,5 +1,6 @@
 //! A Kafka connection: splits both streams into frames and decodes them as requests and responses.
 
+mod holding;
 mod learning;
 mod misframed;
 mod requests;
@@ -14,6 +15,7 @@ use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLay
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
+use self::holding::Holding;
 use self::misframed::may_follow;
 use self::responses::{EarlyResponse, LastResponse};
 use self::stray::has_second_size;
@@ -28,7 +30,6 @@ use super::search::{Found, Search, Searcher, is_close};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::timing::Backlogs;
-use crate::holds::Hold;
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
 /// A connection that was identified as Kafka.
@@ -63,7 +64,7 @@ pub(super) struct KafkaConnection {
     last_answered: u64,
     backlogs: Backlogs,
     last_response: Option<LastResponse>,
-    pub(super) hold: Hold,
+    holding: Holding,
     /// Data segments so far, of both directions.
     segments: u64,
     /// Whether it was counted as a connection that exceeded the buffer limit.
@@ -213,7 +214,7 @@ impl KafkaConnection {
             last_answered: 0,
             backlogs: Backlogs::default(),
             last_response: None,
-            hold: Hold::default(),
+            holding: Holding::default(),
             segments: 0,
             over_limit: false,
         }
@@ -253,14 +254,6 @@ impl KafkaConnection {
         self.split(shared, side, (bytes, origin.offset), false);
         self.release_early(shared, Some(origin.time));
         self.update_hold(shared, None);
-    }
-
-    /// Notes the earliest time of data that may still become a message, apart from that of one side.
-    #[inline]
-    fn update_hold<S: ?Sized>(&mut self, shared: &mut Shared<'_, S>, except: Option<Side>) {
-        let since = |side, stream: &FrameStream| stream.held_since().filter(|_| except != Some(side));
-        let times = [since(Side::Request, &self.requests), since(Side::Response, &self.responses), self.early_since()];
-        shared.order.holds.set(&mut self.hold, times.into_iter().flatten().min());
     }
 
     /// Processes all complete frames in the buffer and the bytes that follow it. Frames within one segment are not
@@ -555,7 +548,7 @@ impl KafkaConnection {
         while let Some((request, reason, time)) = self.in_flight.give_up(reason, until) {
             shared.unanswered(self.connection.id, request, reason, time);
         }
-        shared.order.holds.remove(&mut self.hold);
+        self.remove_holds(shared);
         shared.end_connection(self.connection.id);
     }
 
@@ -761,14 +754,6 @@ impl FrameStream {
     #[inline]
     fn ends_with_size(&self) -> bool {
         self.buffered.chunks.last().is_some_and(|chunk| chunk.end - chunk.start == 4)
-    }
-
-    /// No later message of the stream is older than this.
-    #[inline]
-    fn held_since(&self) -> Option<Time> {
-        let chunks = &self.buffered.chunks;
-        let may_have_several = self.position == Position::Unknown || self.unproven;
-        if may_have_several { chunks.first() } else { chunks.last() }.map(|chunk| chunk.time)
     }
 
     /// Buffers what is left of bytes that start at a stream offset. The buffer must be empty.

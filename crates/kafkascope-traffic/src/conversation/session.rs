@@ -11,6 +11,7 @@ use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool,
     quoted_segment,
 };
+use crate::holds::earlier;
 use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
 
 const MAX_ALERTS: usize = 1 << 12;
@@ -307,7 +308,7 @@ impl DynamicReader<'_, '_> {
         }
         self.tls_stage().tick(packet.time);
         let floor = self.shared().order.floor;
-        let since = self.reassembler.held_since(floor).into_iter().chain(self.streams.sink().held_since(floor)).min();
+        let since = earlier(self.reassembler.held_since(floor), self.streams.sink().held_since(floor));
         self.shared().release(since);
     }
 

@@ -86,7 +86,7 @@ impl Writes {
         new_batches
     }
 
-    /// A stream frees its tracked records when it next sends, which a producer that has ended never does. So each request
+    /// A stream frees its attempts and tracked records when it next sends, which a producer that has ended never does. So each request
     /// looks at one stream in turn.
     fn sweep_next_stream(&mut self, now: Time) {
         let count = self.streams.rows().len() as u32;
@@ -95,6 +95,7 @@ impl Writes {
         }
         self.last_swept = (self.last_swept + 1) % count;
         let stream = self.streams.at(self.last_swept);
+        stream.release_attempts(&self.frames);
         if stream.last_sent().is_some_and(|sent| now - sent > DEFAULT_REQUEST_TIMEOUT) {
             stream.expire_retries(now, &mut self.frames);
         }

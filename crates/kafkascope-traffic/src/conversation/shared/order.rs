@@ -20,11 +20,15 @@ use crate::conversation::buffers::SharedBuffer;
 use crate::conversation::connection_event::{ConnectionEvent, ConnectionEventKind};
 use crate::conversation::legs::{Examined, Legs, Urgency};
 use crate::conversation::message::{Envelope, Message, OwnedMessage, Unanswered};
-use crate::holds::Holds;
+use crate::holds::{Holds, earlier};
 use crate::stream::ConnectionId;
 
 /// Memory for messages that are held back.
 const WINDOW: usize = 32 << 20;
+/// The part of that memory that is spent on waiting for a sender that has fallen silent in the middle of a frame.
+const WINDOW_FOR_SILENCE: usize = 2 << 20;
+/// A sender is silent after this time. It is a margin over Linux's shortest retransmission timeout, 200 ms.
+const SILENCE: i64 = 500 * Time::MILLISECOND;
 /// Captures of several queues or cores have smaller differences all the time.
 const TOLERANCE: i64 = Time::MILLISECOND;
 /// If a packet is older than others by more than this, the clock was set back.
@@ -38,7 +42,9 @@ pub(in crate::conversation) struct Order<'p> {
     pub(in crate::conversation) is_enabled: bool,
     /// Connections with data that may still become a message.
     pub(in crate::conversation) holds: Holds,
-    /// The same for TCP reassembly.
+    /// Connections that wait for the rest of a frame. Its time so far only counts if the rest never arrives.
+    pub(in crate::conversation) unfinished_frames: Holds,
+    /// Since when TCP reassembly has held back data.
     reassembly: Option<Time>,
     /// Data from before this time is no longer waited for.
     pub(in crate::conversation) floor: Option<Time>,
@@ -114,11 +120,20 @@ impl<'p> Order<'p> {
     #[inline]
     fn watermark(&mut self) -> Option<Time> {
         let jitter = (self.jitter > 0).then(|| self.newest.after(-self.jitter));
-        [self.holds.earliest(self.floor), self.reassembly, jitter]
-            .into_iter()
-            .flatten()
-            .min()
-            .filter(|_| self.is_enabled)
+        let unfinished = self.unfinished_frames.earliest(self.floor_of_unfinished_frames());
+        let of_connections = earlier(self.holds.earliest(self.floor), unfinished);
+        if self.is_enabled { earlier(of_connections, earlier(self.reassembly, jitter)) } else { None }
+    }
+
+    /// Frames whose last packet is older than this are no longer waited for. Otherwise, each client that vanishes would fill
+    /// the whole window.
+    #[inline]
+    fn floor_of_unfinished_frames(&self) -> Option<Time> {
+        // While reassembly waits for a lost packet, a sender may only seem to be silent.
+        if self.size <= WINDOW_FOR_SILENCE || self.reassembly.is_some() {
+            return self.floor;
+        }
+        self.floor.max(Some(self.newest.after(-SILENCE)))
     }
 
     fn hold(&mut self, position: Time, item: Held<'p>) {

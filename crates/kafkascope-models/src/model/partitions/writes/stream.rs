@@ -105,6 +105,15 @@ impl Stream {
         }
     }
 
+    /// Frees the attempts if the next batch would drop all of them.
+    pub(super) fn release_attempts(&mut self, frames: &Frames) {
+        let is_obsolete = |attempt: &Attempt| attempt.is_acknowledged() && !frames.has(attempt.request);
+        // A longer list has attempts in flight, or had some at the last batch, and takes too long to search each time.
+        if self.attempts.len() <= 2 * RECENT_ATTEMPTS && self.attempts.iter().rev().all(is_obsolete) {
+            self.attempts = VecDeque::new();
+        }
+    }
+
     fn is_new_connection(&self, connection: u64) -> bool {
         self.attempts.iter().rev().take(RECENT_ATTEMPTS).all(|earlier| earlier.connection != connection)
     }
