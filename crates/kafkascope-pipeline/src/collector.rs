@@ -206,6 +206,15 @@ impl<'q, 'p> Collector<'q, 'p> {
         self.repairs.as_mut()?.refuse(&message.layout, message.frame, client_id, message.time)
     }
 
+    /// Passes on what has arrived so far and merges finished results, without waiting for the others.
+    pub(super) fn hand_over(&mut self) {
+        if self.demands.has_workers {
+            self.destination.submit(&mut self.batch);
+        } else {
+            self.destination.settle();
+        }
+    }
+
     /// Merges everything that has arrived so far.
     pub(super) fn settle(&mut self) {
         if !self.batch.is_empty() {

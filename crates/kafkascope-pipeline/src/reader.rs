@@ -119,8 +119,13 @@ impl<'q, 'p> Reader<'q, 'p> {
                     if is_stalled {
                         self.sink().release(Patience::Live);
                     }
-                    // Everything that has arrived is visible before waiting for more.
-                    self.sink().settle();
+                    if self.reading.captures.is_packet_under_way() {
+                        // Waiting for the workers after each read would leave all cores but one idle.
+                        self.sink().hand_over();
+                    } else {
+                        // Everything that has arrived is visible before waiting for more.
+                        self.sink().settle();
+                    }
                 }
                 Step::Damage(damage) => {
                     (self.on_damage)(&damage);

@@ -264,12 +264,17 @@ impl<R: Read> CaptureReader<R> {
 
     /// Whether the next packet, or the end, can be returned without reading more input.
     pub fn is_ready(&self) -> bool {
+        self.is_finished || self.next.is_some() || self.missing_bytes() == Some(0)
+    }
+
+    /// How much of the next packet hasn't been read yet. `None` until its length is known.
+    pub(super) fn missing_bytes(&self) -> Option<usize> {
         let bytes = self.window.bytes().get(self.done..).unwrap_or_default();
         let length = match &self.format {
             Format::Pcap(pcap) => pcap.record_length(bytes),
             Format::PcapNg(pcapng) => pcapng.packet_length(bytes),
         };
-        self.is_finished || self.next.is_some() || length.is_some_and(|length| length <= bytes.len())
+        Some(length?.saturating_sub(bytes.len()))
     }
 
     /// Key logs after the last packet; empty until the end is reached.
