@@ -46,7 +46,7 @@ fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, BrokerRow<'a>> {
         .priority(2)
         .in_json(|row| facts.names.cluster_id(row.node.cluster));
     columns.add("requests", "Requests", |row| row.shows_load().then_some(row.node.requests)).priority(1).not_in_json();
-    columns.add("p99_ms", "p99 without fetches", BrokerRow::latency).in_json(|row| milliseconds(row.p99));
+    columns.add("p99_ms", "p99 without waiting", BrokerRow::latency).in_json(|row| milliseconds(row.p99));
     columns.add("state", "State", |row| Phrase::words(row.state(facts))).remark().not_in_json();
     columns.add_json("requests_per_second", |row| row.request_rate(facts));
     columns.add_json("is_marked", |row| row.is_marked);
