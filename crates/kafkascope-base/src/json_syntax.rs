@@ -10,10 +10,11 @@ pub fn is_json(text: &str) -> bool {
 }
 
 fn after_value(mut rest: &[u8]) -> Option<&[u8]> {
-    // The closing brackets of the open containers.
-    let mut open = SmallVec::<[u8; 32]>::new();
+    // The closing brackets of the open containers. Each value needs the innermost one, so it is kept apart.
+    let mut innermost = None;
+    let mut outer = SmallVec::<[u8; 32]>::new();
     loop {
-        if open.last() == Some(&b'}') {
+        if innermost == Some(b'}') {
             rest = trimmed(after_string(trimmed(rest).strip_prefix(b"\"")?)?).strip_prefix(b":")?;
         }
         rest = match trimmed(rest) {
@@ -22,7 +23,9 @@ fn after_value(mut rest: &[u8]) -> Option<&[u8]> {
                 let closing = if *bracket == b'{' { b'}' } else { b']' };
                 rest = trimmed(after);
                 let Some(after) = rest.strip_prefix(&[closing]) else {
-                    open.push(closing);
+                    if let Some(enclosing) = innermost.replace(closing) {
+                        outer.push(enclosing);
+                    }
                     continue;
                 };
                 after
@@ -33,13 +36,16 @@ fn after_value(mut rest: &[u8]) -> Option<&[u8]> {
             [b'-', digits @ ..] | digits => after_number(digits)?,
         };
         loop {
-            let Some(&closing) = open.last() else { return Some(rest) };
+            let Some(closing) = innermost else { return Some(rest) };
             let (&next, after) = trimmed(rest).split_first()?;
             rest = after;
             if next == b',' {
                 break;
             }
-            open.pop().filter(|_| next == closing)?;
+            if next != closing {
+                return None;
+            }
+            innermost = outer.pop();
         }
     }
 }

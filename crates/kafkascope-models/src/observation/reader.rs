@@ -493,6 +493,10 @@ impl<'p> Collector<'_, '_, 'p> {
     }
 
     fn records(&mut self, member: Member<'p>, records: &[u8], span: Span) {
+        // Checksums come first, because they load the bytes into the cache faster than jumps from record to record do.
+        if self.needs.findings {
+            self.observation.validate(self.message, self.current, records);
+        }
         let overview = RecordsOverview::counted(self.catalog, records);
         if self.observation.facts.len() < MAX_FACTS {
             let identity =
@@ -567,7 +571,6 @@ impl<'p> Collector<'_, '_, 'p> {
     fn examine(&mut self, member: Member<'p>, records: &[u8], span: Span, overview: &RecordsOverview) {
         let is_compressed = overview.codecs().any(|codec| codec != Codec::NONE);
         self.add(Field::Records, member, FactValue::Int(overview.records.cast_signed()), span);
-        self.observation.validate(self.message, self.current, records);
         if self.message.side() == Side::Response {
             return;
         }

@@ -1,5 +1,6 @@
 //! Record batches (format 2), and the messages of formats 0 and 1. Names are those of Kafka's documentation.
 #![allow(missing_docs, reason = "fields are named as in Kafka's documentation")]
+#![allow(clippy::inline_always, reason = "most callers need few of the fields, and none of the errors")]
 
 use std::ops::RangeInclusive;
 
@@ -48,7 +49,7 @@ pub struct BatchHeader {
 }
 
 /// The header of a record batch. The records follow, compressed as its attributes say.
-#[inline]
+#[inline(always)]
 pub fn batch_header(input: Bytes<'_>) -> Parsed<'_, BatchHeader> {
     let (input, (base_offset, batch_length)) = offset_and_length(input)?;
     let (input, (partition_leader_epoch, _magic, crc)) = complete(input, (be_i32(), magic(2..=2), be_u32()))?;
@@ -112,7 +113,7 @@ pub struct Record<'b> {
 }
 
 /// The length of a record, and the bytes that it covers.
-#[inline]
+#[inline(always)]
 pub fn record_bytes(input: Bytes<'_>) -> Parsed<'_, Bytes<'_>> {
     let (input, length) = count(input)?;
     complete(input, take(length))
