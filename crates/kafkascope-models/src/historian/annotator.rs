@@ -12,7 +12,7 @@ use kafkascope_query::history::{BatchHistory, Role};
 
 use super::queue::{OpenBatch, Queue, Source, TransactionKey};
 use crate::model::{Ending, Listener, Models, Offset, Partitions, Sign, TransactionMarker, endings};
-use crate::observation::{Batch, Field, Observation, Place};
+use crate::observation::{Batch, Field, Observation, Place, Symbols};
 
 /// The value of `isolation.level=read_committed` on the wire.
 const READ_COMMITTED: i64 = 1;
@@ -36,7 +36,9 @@ impl<'p> Listener<'p> for Annotator<'_, 'p> {
             self.end_produced(ending, exchange.number());
         }
         match (exchange.request(), exchange.response()) {
-            (Some(request), _) if request.key == Some(ApiKey::PRODUCE) => self.add_produce_outcome(request, exchange),
+            (Some(request), _) if request.key == Some(ApiKey::PRODUCE) => {
+                self.add_produce_outcome(request, exchange, &models.names);
+            }
             (request, Some(response)) => self.add_fetched(request, response, &models.partitions),
             (_, None) => {}
         }
@@ -45,17 +47,28 @@ impl<'p> Listener<'p> for Annotator<'_, 'p> {
 
 impl Annotator<'_, '_> {
     /// Gives each batch of a Produce request its offset or error.
-    fn add_produce_outcome(&mut self, request: &Observation<'_>, exchange: &Exchange<Observation<'_>>) {
+    fn add_produce_outcome(
+        &mut self,
+        request: &Observation<'_>,
+        exchange: &Exchange<Observation<'_>>,
+        names: &Symbols,
+    ) {
         let Some(waiting) = self.queue.message(request.index) else { return };
         waiting.awaits_response = false;
         waiting.kept.history.resends = exchange.resends.map(|resend| resend.request);
 
         let Some(response) = exchange.response() else { return };
-        let assigned: HashMap<Place, Offset> = Partitions::assigned_offsets(response).collect();
-        let errors: HashMap<Place, i64> =
-            response.rows_with(Field::Error).filter_map(|(row, error)| Some((row.place()?, error.int()))).collect();
+        // A topic id may have got its name between the request and the response.
+        let united = |(topic, partition): Place| (names.united(topic), partition);
+        let assigned: HashMap<Place, Offset> =
+            Partitions::assigned_offsets(response).map(|(place, offset)| (united(place), offset)).collect();
+        let errors: HashMap<Place, i64> = response
+            .rows_with(Field::Error)
+            .filter_map(|(row, error)| Some((united(row.place()?), error.int())))
+            .collect();
         let mut histories = waiting.kept.history.batches.iter_mut();
         for (row, place) in request.partitions() {
+            let place = united(place);
             for (batch, history) in row.batches().iter().zip(&mut histories) {
                 history.offset = assigned.get(&place).and_then(|base| base.get().checked_add(batch.offset));
                 history.error = errors.get(&place).copied();
