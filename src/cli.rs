@@ -45,6 +45,7 @@ use args::{Command, Common, RecordsArgs};
 use common::End;
 use kafkascope_formats::list::fields;
 use kafkascope_formats::{fold, records};
+use kafkascope_query::filter::Field;
 use kafkascope_registry::user_info;
 
 /// Runs the command that the process was started with. Returns its exit code.
@@ -93,7 +94,9 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
         }
         Command::List(list) if let Some(columns) = filter::columns(&list.fields, common)? => {
             let write: input::Write<'_> = &|input, options, out| fields::write(input, &columns, options, out);
-            input::read_as(filter::FormatTraits::browsed(), &[], write, common)
+            // An id in the place of a topic's name is still true, but a cluster that is guessed from a part may be wrong.
+            let traits = filter::FormatTraits { is_browsed: !columns.has(&Field::Cluster), ..Default::default() };
+            input::read_as(traits, &[], write, common)
         }
         Command::List(list) => input::read(&[], list.format(), common),
         Command::Packets(arguments) => packets::list(arguments, common),

@@ -201,15 +201,14 @@ fn process(
     let hint = hint.and_then(|filter| filter.topic_hint(&topics));
     let no_match =
         summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
-    for text in text.iter().chain(&no_match).chain(&summary.empty_fields) {
+    let look_ahead = topics::look_ahead_note(&topics, &summary);
+    for text in text.iter().chain(&no_match).chain(&summary.empty_fields).chain(&look_ahead) {
         common::note(&format!("{prefix}{text}"), common);
     }
     if collected.is_none() {
         values::report(common);
     }
-    let extent = if summary.stopped_early { topics::Extent::Start } else { topics::Extent::Whole };
-    let has_advised = topics::report_look_ahead(&topics, extent, common);
-    topics::report(&topics, hint.is_some() || has_advised, common);
+    topics::report(&topics, hint.is_some(), common);
     if is_json {
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&summary));

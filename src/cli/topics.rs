@@ -8,6 +8,7 @@ use kafkascope_base::units::counted;
 use kafkascope_config::ConfigError;
 use kafkascope_config::topics::paths;
 use kafkascope_config::values::Setting;
+use kafkascope_pipeline::Summary;
 use kafkascope_protocol::dissect::{Contradiction, MAX_TOPICS, TopicNames, uuid_text};
 use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::stream::KeyLog;
@@ -58,37 +59,18 @@ pub(super) fn known(given: &Pairs, captures: &Captures) -> TopicNames {
     names
 }
 
-/// How much of the captures a command has read.
-#[derive(Clone, Copy)]
-pub(super) enum Extent {
-    Whole,
-    /// It has stopped after the selected messages.
-    Start,
-}
-
-/// Says if topics lack names because the look-ahead has stopped before the end. Returns whether the note covers the topics that
-/// are still without a name.
-pub(super) fn report_look_ahead(names: &TopicNames, extent: Extent, common: &Common) -> bool {
-    let Some(limit) = names.look_ahead_stopped_after() else { return false };
-    let advice = if limit < topic_sources::MAX_AHEAD {
-        "to search further, pipe the output or pass the capture to --topics"
+/// Says if topics lack names because the look-ahead has stopped before the end of the captures.
+pub(super) fn look_ahead_note(names: &TopicNames, summary: &Summary) -> Option<String> {
+    let limit = names.look_ahead_stopped_after()?;
+    let effect = if summary.stopped_early && names.named_late() + names.unnamed() > 0 {
+        "later packets may have more".to_owned()
+    } else if names.named_late() > 0 {
+        format!("later packets have named {}", counted(names.named_late() as u64, "topic", "topics"))
     } else {
-        "to search further, pass the capture to --topics"
+        return None;
     };
-    let cause = format!("only the first {} MiB were searched for names", limit >> 20);
-    match extent {
-        Extent::Whole if names.named_late() > 0 => {
-            let topics = counted(names.named_late() as u64, "topic was", "topics were");
-            common::note(&format!("{topics} only known by id until a later packet: {cause}; {advice}"), common);
-            false
-        }
-        Extent::Start if names.named_late() + names.unnamed() > 0 => {
-            let text = format!("some topics are only known by id, but later packets may name them: {cause}; {advice}");
-            common::note(&text, common);
-            true
-        }
-        Extent::Whole | Extent::Start => false,
-    }
+    let remedy = if limit < topic_sources::MAX_AHEAD { "pipe the output" } else { "pass the capture to --topics" };
+    Some(format!("only read {} MiB ahead for topic names, and {effect}; to read further, {remedy}", limit >> 20))
 }
 
 /// Says where given names are wrong, and how to get those that are missing, unless the user `knows_how`.

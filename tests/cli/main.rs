@@ -60,6 +60,8 @@ mod live;
 mod live_pid;
 #[cfg(target_os = "linux")]
 mod live_ssh;
+#[cfg(unix)]
+mod look_ahead;
 mod manual;
 mod midstream;
 mod mistakes;

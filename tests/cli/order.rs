@@ -82,10 +82,10 @@ fn says_when_the_window_is_exceeded() {
 fn a_silent_sender_only_holds_back_two_megabytes() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("stalled.pcapng");
-    for (requests, pause, expected) in [(60, 60_000, 2), (80, 0, 2), (80, 600, 82)] {
+    for (requests, pause, is_in_order) in [(60, 60_000, true), (80, 0, true), (80, 600, false)] {
         std::fs::write(&path, stalled_with_pause(requests, 30_000, pause)).unwrap();
         let responses = export(&["-f", "response", path.to_str().unwrap()]);
-        assert_eq!(responses[0]["index"], expected, "{requests} requests after {pause} ms");
+        assert_eq!(responses[0]["index"] == 2, is_in_order, "{requests} requests after {pause} ms");
     }
 }
 

@@ -43,6 +43,10 @@ impl FieldColumns {
         Ok(Self { grouping: Grouping { lists: true, ..Grouping::of(dimensions, catalog) }, columns })
     }
 
+    pub fn has(&self, field: &Field) -> bool {
+        self.grouping.dimensions.iter().any(|dimension| dimension.field == *field)
+    }
+
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.columns.iter().map(|(name, _)| name.as_str())
     }

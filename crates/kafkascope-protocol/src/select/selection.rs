@@ -220,7 +220,7 @@ pub trait FieldConsumer<'p, T> {
     /// A selected value, once for each of its targets.
     fn field(&mut self, target: &T, member: Member<'p>, value: FieldValue<'_>, span: Span);
 
-    /// Forgets what it got of this message, which is about to be read again from its start. Open structs aren't left.
+    /// Forgets what it got of this message, which is about to be read again from its start. Open structs get no `leave`.
     ///
     /// All earlier calls are then repeated, so an effect that may happen twice needs no undoing: the lookup of a topic
     /// id, for example. But a consumer with [options](Self::options) must keep no text, which may be withheld next time.

@@ -454,7 +454,7 @@ impl Captures {
         self.pending_inputs().all(Input::is_ready)
     }
 
-    /// Whether the next packet is sure to follow at once, because a program that captures on this host has begun to write it.
+    /// Whether the next packet should follow at once, because a program that captures on this host has begun to write it.
     /// Other programs can pause anywhere.
     pub fn is_packet_under_way(&self) -> bool {
         self.system_buffer.is_some() && self.pending_inputs().all(|input| input.reader.missing_bytes().is_some())

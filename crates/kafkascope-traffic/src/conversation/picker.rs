@@ -121,6 +121,7 @@ mod tests {
             picks
         };
         let expected = picks(&frame);
+        assert_eq!(expected.iter().filter(|(pick, _)| *pick == Pick::Partition).count(), 2);
         // Announces a tagged field that isn't there.
         *frame.last_mut().unwrap() = 1;
         assert_eq!(picks(&frame), expected);

@@ -121,3 +121,23 @@ fn merges_pipes_that_stay_open() {
     drop(sender);
     assert_eq!(all(&mut captures), [(2, 1, 2), (3, 0, 3)]);
 }
+
+#[test]
+fn only_a_local_capture_program_is_trusted_to_finish_a_packet() {
+    let is_under_way = |is_local: bool, missing: usize| {
+        let mut bytes = pcap(&[1, 2]);
+        bytes.truncate(bytes.len() - missing);
+        let mut captures = Captures::new();
+        if is_local {
+            captures.use_system_buffer(1 << 20);
+        }
+        captures.add_live("a", Cursor::new(bytes), Reread::No).unwrap();
+        captures.next().unwrap().unwrap();
+        assert!(!captures.is_ready());
+        captures.is_packet_under_way()
+    };
+    assert!(is_under_way(true, 1));
+    assert!(!is_under_way(false, 1));
+    // The whole second packet is missing.
+    assert!(!is_under_way(true, 17));
+}
