@@ -273,7 +273,9 @@ impl TableWriter {
         Ok(Self {
             #[cfg(feature = "parquet")]
             parquet: match layout.format {
-                TableFormat::Parquet => Some(parquet::ParquetWriter::new(layout.columns(), jobs)?),
+                TableFormat::Parquet => {
+                    Some(parquet::ParquetWriter::new(layout.columns(), parquet::encoders(layout.table, jobs))?)
+                }
                 _ => None,
             },
             has_header: layout.format != TableFormat::Csv,

@@ -26,6 +26,7 @@ use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
 pub(super) use self::columns::Columns;
 use self::file::ParquetFile;
 use self::page::PageBuffer;
+use super::Table;
 
 /// [Size](Columns::size) from which rows are written as a row group.
 const ROW_GROUP: usize = 16 << 20;
@@ -84,11 +85,18 @@ impl RowGroup {
     }
 }
 
+/// The number of threads that encode row groups while further rows arrive.
+pub(super) fn encoders(table: Table, jobs: NonZeroUsize) -> usize {
+    match (table, jobs.get()) {
+        (_, 1) => 0,
+        // Rows with whole messages leave less memory for row groups, and encoding is under two thirds of their work.
+        (Table::Messages | Table::Exchanges, jobs) => jobs.saturating_mul(2) / 3,
+        (_, jobs) => jobs,
+    }
+}
+
 impl ParquetWriter {
-    pub(super) fn new<'c>(
-        columns: impl Iterator<Item = (&'c str, ColumnType)>,
-        jobs: NonZeroUsize,
-    ) -> io::Result<Self> {
+    pub(super) fn new<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>, encoders: usize) -> io::Result<Self> {
         let root = Arc::new(parse_message_type(&schema(columns)).map_err(failed)?);
         let schema = Arc::new(SchemaDescriptor::new(Arc::clone(&root)));
         Ok(Self {
@@ -99,8 +107,7 @@ impl ParquetWriter {
             size: 0,
             row_group_size: ROW_GROUP,
             encoders: VecDeque::new(),
-            // Encoding is less than two thirds of the work, so more encoders would only hold more rows in memory.
-            max_encoders: (jobs.get().saturating_mul(2) / 3).min(MAX_ENCODERS),
+            max_encoders: encoders.min(MAX_ENCODERS),
             spare_columns: Vec::new(),
             spare_groups: Vec::new(),
         })

@@ -116,7 +116,8 @@ fn rows(random: &mut Rng, count: usize, variety: i64, run: u32, padding: usize) 
 
 /// Passes the rows to a writer in parts of a length.
 fn write(rows: &[Row], part: usize, jobs: usize, row_group_size: usize) -> Vec<u8> {
-    let mut writer = ParquetWriter::new(COLUMNS.into_iter(), NonZeroUsize::new(jobs).unwrap()).unwrap();
+    let mut writer =
+        ParquetWriter::new(COLUMNS.into_iter(), encoders(Table::Exchanges, NonZeroUsize::new(jobs).unwrap())).unwrap();
     writer.row_group_size = row_group_size;
     let (mut file, mut columns) = (Vec::new(), Columns::default());
     for part in rows.chunks(part) {
@@ -214,7 +215,7 @@ fn columns_have_the_order_that_old_readers_know() {
 
 #[test]
 fn single_rows_are_joined() {
-    let mut writer = ParquetWriter::new(COLUMNS.into_iter(), NonZeroUsize::MIN).unwrap();
+    let mut writer = ParquetWriter::new(COLUMNS.into_iter(), encoders(Table::Records, NonZeroUsize::MIN)).unwrap();
     let mut columns = Columns::default();
     for row in rows(&mut Rng::with_seed(2), 3000, 9, 1, 0) {
         columns.add(row.cells().into_iter().enumerate());
@@ -228,7 +229,11 @@ fn shared(text: &str) -> SharedText {
 }
 
 fn writer_of_texts(jobs: usize) -> ParquetWriter {
-    ParquetWriter::new([("text", ColumnType::Text)].into_iter(), NonZeroUsize::new(jobs).unwrap()).unwrap()
+    ParquetWriter::new(
+        [("text", ColumnType::Text)].into_iter(),
+        encoders(Table::Exchanges, NonZeroUsize::new(jobs).unwrap()),
+    )
+    .unwrap()
 }
 
 #[test]
