@@ -15,6 +15,7 @@
 
 mod answers;
 mod binding;
+#[cfg(unix)]
 mod bytes;
 mod check;
 mod clusters;
