@@ -38,6 +38,8 @@ mod fields;
 #[cfg(unix)]
 mod files;
 mod filter;
+#[cfg(unix)]
+mod first_lines;
 mod flows;
 mod fold;
 #[cfg(unix)]

@@ -1,11 +1,10 @@
 //! Aligns the columns of lines while they are written.
 //!
 //! The first lines are held back until the widths that they need are known. After that, a column grows when a line needs
-//! more. Only a terminal makes the result depend on how fast lines arrive.
+//! more.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
-use std::time::{Duration, Instant};
 
 use kafkascope_base::width::width;
 
@@ -21,8 +20,6 @@ const MIN_CUT: usize = 10;
 const MIN_BEFORE_NOTES: usize = 16;
 /// Lines and bytes that are held back at most.
 const MAX_HELD: (usize, usize) = (1000, 1 << 20);
-/// How long lines are held back from a terminal.
-const PATIENCE: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Column {
@@ -65,11 +62,13 @@ impl Measured {
 #[derive(Debug)]
 pub(crate) struct Aligner {
     columns: Vec<Measured>,
+    is_for_terminal: bool,
+    /// The width that lines are shortened to.
     window: Option<usize>,
     /// The most that fits of a text or name.
     limit: usize,
-    /// The lines that wait, their number, and since when.
-    held: Option<(String, usize, Instant)>,
+    /// The lines that wait, and their number.
+    held: Option<(String, usize)>,
     /// The next line is bold.
     pub(crate) is_bold: bool,
     text: Vec<u8>,
@@ -87,15 +86,16 @@ impl Aligner {
             Measured { kind, needed, address: 0, names: ShortNames::default() }
         };
         let columns = columns.into_iter().map(measured).collect();
-        let held = (!options.is_live).then(|| (String::new(), 0, Instant::now()));
-        Self { columns, window, limit: usize::MAX, held, is_bold: false, text: Vec::new() }
+        let held = (!options.is_live).then(|| (String::new(), 0));
+        let is_for_terminal = options.width.is_some();
+        Self { columns, is_for_terminal, window, limit: usize::MAX, held, is_bold: false, text: Vec::new() }
     }
 
     /// Writes whole lines, or holds them back.
     pub(crate) fn write(&mut self, lines: &str, out: &mut dyn Write) -> io::Result<()> {
         let mut cells = Vec::new();
         for line in split(lines) {
-            if let Some((text, count, _)) = &mut self.held {
+            if let Some((text, count)) = &mut self.held {
                 text.extend([line, "\n"]);
                 *count += 1;
                 if *count >= MAX_HELD.0 || text.len() >= MAX_HELD.1 {
@@ -108,16 +108,17 @@ impl Aligner {
                 self.draw(&cells, last);
             }
         }
-        if self.window.is_some() && self.held.as_ref().is_some_and(|(.., since)| since.elapsed() > PATIENCE) {
-            self.release();
-        }
         let result = out.write_all(&self.text);
         self.text.clear();
         result
     }
 
+    pub(crate) fn is_holding_for_terminal(&self) -> bool {
+        self.is_for_terminal && self.held.is_some()
+    }
+
     /// Writes the lines that are held back.
-    pub(crate) fn finish(&mut self, out: &mut dyn Write) -> io::Result<()> {
+    pub(crate) fn write_held(&mut self, out: &mut dyn Write) -> io::Result<()> {
         self.release();
         self.write("", out)
     }
@@ -285,7 +286,7 @@ mod tests {
         let mut out = Vec::new();
         aligner.write(lines, &mut out).unwrap();
         let early = out.len();
-        aligner.finish(&mut out).unwrap();
+        aligner.write_held(&mut out).unwrap();
         (early, String::from_utf8(out).unwrap())
     }
 
@@ -307,7 +308,7 @@ mod tests {
         let mut out = Vec::new();
         let lines = "192.168.100.200:51522\tbilling-service-a-of-the-shop\n10.0.0.1:1\tbilling-service-b-of-the-shop\n";
         aligner.write(lines, &mut out).unwrap();
-        aligner.finish(&mut out).unwrap();
+        aligner.write_held(&mut out).unwrap();
         assert_eq!(
             String::from_utf8(out).unwrap(),
             "192.168.100.200:51522  bill…a…-shop\n10.0.0.1:1             bill…b…-shop\n"

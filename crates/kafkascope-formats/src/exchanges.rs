@@ -17,7 +17,7 @@ use kafkascope_traffic::conversation::{Event, Item, Message};
 use self::table::ExchangeTable;
 use super::format::{Format, FormatOptions};
 use super::list::layout::{Canvas, Column, Ink};
-use super::list::lookahead::Lookahead;
+use super::list::lookahead::{Due, Lookahead};
 use super::list::{Line, ListOptions, Table};
 use super::shorten::cut_end;
 use super::tables::{RowReader, StoredRow, TableLayout};
@@ -157,15 +157,29 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
             self.write()?;
         }
         part.size = 0;
-        if let Destination::Lines(writer) = &mut self.destination {
-            let items = writer.held.take_due();
-            writer.items(&mut self.text, &items, true);
+        if let Destination::Lines(writer) = &mut self.destination
+            && let Some(due) = writer.held.take_due()
+        {
+            writer.items(&mut self.text, &due);
         }
         self.write_text()
     }
 
     fn flush(&mut self) -> io::Result<()> {
         self.out.flush()
+    }
+
+    fn is_holding_lines(&self) -> bool {
+        let Destination::Lines(writer) = &self.destination else { return false };
+        writer.table.is_for_terminal() && writer.held.is_holding()
+    }
+
+    fn release_lines(&mut self) -> io::Result<()> {
+        if let Destination::Lines(writer) = &mut self.destination {
+            let due = writer.held.take_now();
+            writer.items(&mut self.text, &due);
+        }
+        self.write_text()
     }
 
     fn is_done(&self) -> bool {
@@ -177,8 +191,8 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
         self.write()?;
         match &mut self.destination {
             Destination::Lines(writer) => {
-                let items = writer.held.take_all();
-                writer.items(&mut self.text, &items, false);
+                let due = writer.held.take_last();
+                writer.items(&mut self.text, &due);
             }
             Destination::Table(table) => table.finish(self.out)?,
         }
@@ -273,14 +287,13 @@ impl Writer {
         Self { table: Table::new(options, is_shown), has_header: false, held: Lookahead::new(is_live) }
     }
 
-    /// Writes lines whose columns don't move.
-    fn items(&mut self, out: &mut Vec<u8>, items: &[Listed<Summarized>], may_continue: bool) {
-        let rows = items.iter().filter_map(|item| match item {
+    fn items(&mut self, out: &mut Vec<u8>, due: &Due<Listed<Summarized>>) {
+        let rows = due.measured().filter_map(|item| match item {
             Listed::Exchange(exchange) => exchange.request().or(exchange.response()).map(|half| &half.row),
             Listed::Comment(_) => None,
         });
-        self.table.look_ahead(rows, may_continue);
-        for item in items {
+        self.table.look_ahead(rows, due.may_continue);
+        for item in &due.items {
             self.item(out, item);
         }
     }

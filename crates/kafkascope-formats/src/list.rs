@@ -19,7 +19,7 @@ use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
 use self::layout::{Canvas, Column, Ink, Layout, RowNames, Widths};
-use self::lookahead::Lookahead;
+use self::lookahead::{Due, Lookahead};
 use super::aligned::pad;
 use super::format::{Format, FormatOptions};
 use super::shorten::cut_end;
@@ -256,18 +256,18 @@ impl ListReport<'_, '_> {
             self.held.push(Entry::Row(row));
         }
         comments.for_each(|(_, comment)| self.held.push(Entry::Comment(comment)));
-        let entries = self.held.take_due();
-        self.write_to_terminal(&entries, true)
+        let Some(due) = self.held.take_due() else { return Ok(()) };
+        self.write_to_terminal(&due)
     }
 
-    fn write_to_terminal(&mut self, entries: &[Entry], may_continue: bool) -> io::Result<()> {
-        let rows = entries.iter().filter_map(|entry| match entry {
+    fn write_to_terminal(&mut self, due: &Due<Entry>) -> io::Result<()> {
+        let rows = due.measured().filter_map(|entry| match entry {
             Entry::Row(row) => Some(row),
             Entry::Comment(_) => None,
         });
-        self.writer.table.look_ahead(rows, may_continue);
+        self.writer.table.look_ahead(rows, due.may_continue);
         let mut text = Vec::new();
-        for entry in entries {
+        for entry in &due.items {
             match entry {
                 Entry::Row(row) => self.writer.row(&mut text, row),
                 Entry::Comment(comment) => self.writer.comment(&mut text, comment),
@@ -324,9 +324,18 @@ impl<'p> Report<'p> for ListReport<'_, 'p> {
         self.out.flush()
     }
 
+    fn is_holding_lines(&self) -> bool {
+        self.writer.table.is_for_terminal() && self.held.is_holding()
+    }
+
+    fn release_lines(&mut self) -> io::Result<()> {
+        let due = self.held.take_now();
+        self.write_to_terminal(&due)
+    }
+
     fn finish(&mut self) -> io::Result<()> {
-        let entries = self.held.take_all();
-        self.write_to_terminal(&entries, false)
+        let due = self.held.take_last();
+        self.write_to_terminal(&due)
     }
 }
 

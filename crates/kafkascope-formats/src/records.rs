@@ -107,12 +107,20 @@ impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
         self.out.flush()
     }
 
+    fn is_holding_lines(&self) -> bool {
+        self.aligner.as_ref().is_some_and(Aligner::is_holding_for_terminal)
+    }
+
+    fn release_lines(&mut self) -> io::Result<()> {
+        self.aligner.as_mut().map_or(Ok(()), |aligner| aligner.write_held(self.out))
+    }
+
     fn is_done(&self) -> bool {
         self.left == 0
     }
 
     fn finish(&mut self) -> io::Result<()> {
-        self.aligner.as_mut().map_or(Ok(()), |aligner| aligner.finish(self.out))
+        self.release_lines()
     }
 }
 

@@ -20,6 +20,15 @@ use super::{Selection, Summary, UNKNOWN_PROTOCOL, Unit};
 
 /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
 const MAX_BATCHED: usize = 16 << 20;
+/// The bytes of packets in a [`Stretch`]. With a time instead, the widths of columns would depend on the machine.
+const STRETCH_SIZE: usize = 16 << 20;
+
+/// A part of the input, after which waiting results are written.
+#[derive(Debug, Default)]
+struct Stretch {
+    size: usize,
+    has_filled_batch: bool,
+}
 
 pub(super) struct Collector<'q, 'p> {
     pub(super) destination: &'q mut dyn Destination<'p>,
@@ -29,6 +38,7 @@ pub(super) struct Collector<'q, 'p> {
     historian: Option<Box<dyn Historian<'p> + 'p>>,
     repairs: Option<RepairBudget<'p>>,
     batch: Batch<'p>,
+    stretch: Stretch,
     /// The buffer that the next frames may be in.
     buffer: Option<SharedBuffer>,
     pub(super) summary: Summary,
@@ -60,6 +70,7 @@ impl<'q, 'p> Collector<'q, 'p> {
             filter: filter.map(|filter| Tracker::new(filter, demands.unit != Unit::Records)),
             historian: new_historian.filter(|_| needs_history).map(|new| new(catalog)),
             batch: Batch::default(),
+            stretch: Stretch::default(),
             buffer: None,
             summary: Summary::default(),
         })
@@ -101,9 +112,7 @@ impl<'q, 'p> Collector<'q, 'p> {
     fn render_event(&mut self, event: Event) {
         if self.demands.has_workers {
             self.batch.push(Item::Event(event));
-            if self.batch.is_full() {
-                self.destination.submit(&mut self.batch);
-            }
+            self.submit_if_full();
         } else {
             self.destination.event(&event);
         }
@@ -189,9 +198,7 @@ impl<'q, 'p> Collector<'q, 'p> {
         if self.demands.has_workers {
             if message.frame.len() <= MAX_BATCHED {
                 self.batch.push_message(message, buffer.or(self.buffer.as_ref()), known, history);
-                if self.batch.is_full() {
-                    self.destination.submit(&mut self.batch);
-                }
+                self.submit_if_full();
                 return;
             }
             self.settle();
@@ -204,6 +211,36 @@ impl<'q, 'p> Collector<'q, 'p> {
     fn refuse_repair(&mut self, message: &Message<'_, 'p>) -> Option<Marks> {
         let client_id = message.client_id().unwrap_or_default();
         self.repairs.as_mut()?.refuse(&message.layout, message.frame, client_id, message.time)
+    }
+
+    #[inline]
+    fn submit_if_full(&mut self) {
+        if self.batch.is_full() {
+            self.stretch.has_filled_batch = true;
+            self.destination.submit(&mut self.batch);
+        }
+    }
+
+    /// Counts the bytes of a packet.
+    #[inline]
+    pub(super) fn advance(&mut self, packet_size: usize) {
+        self.stretch.size += packet_size;
+        if self.stretch.size >= STRETCH_SIZE {
+            self.end_stretch();
+        }
+    }
+
+    /// Writes the few results of a narrow filter, which would otherwise wait for the end of the input.
+    #[cold]
+    fn end_stretch(&mut self) {
+        let stretch = std::mem::take(&mut self.stretch);
+        if self.destination.is_holding_lines() {
+            self.settle();
+            self.destination.release_lines();
+        } else if !stretch.has_filled_batch {
+            // While batches fill up, results appear anyway, and waiting for them would leave workers idle.
+            self.settle();
+        }
     }
 
     /// Passes on what has arrived so far and merges finished results, without waiting for the others.

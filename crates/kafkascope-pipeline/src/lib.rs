@@ -96,6 +96,16 @@ pub trait Report<'p> {
         Ok(())
     }
 
+    /// Whether it keeps its first lines from a terminal until it knows the widths of their columns.
+    fn is_holding_lines(&self) -> bool {
+        false
+    }
+
+    /// Writes the lines that it [holds](Report::is_holding_lines), because a person has waited long enough for them.
+    fn release_lines(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Whether the rest of the capture isn't needed.
     fn is_done(&self) -> bool {
         false

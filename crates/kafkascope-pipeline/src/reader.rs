@@ -65,6 +65,7 @@ pub(super) fn read<'p>(
 impl<'p> PacketSink<'p> for Collector<'_, 'p> {
     #[inline]
     fn packet(&mut self, packet: &Packet<'_>) {
+        self.advance(packet.data.len());
         if self.next_tick.is_some_and(|due| packet.time >= due) {
             let second = packet.time.period(Time::SECOND).saturating_add(1);
             self.next_tick = Some(Time::from_nanoseconds(second.saturating_mul(Time::SECOND)));

@@ -32,6 +32,8 @@ pub(super) trait Destination<'p> {
     fn tick(&mut self, time: Time);
     /// Merges everything that has arrived so far.
     fn settle(&mut self);
+    fn is_holding_lines(&self) -> bool;
+    fn release_lines(&mut self);
     /// Finishes the report, and adds the faults that renderers have seen.
     fn finish(&mut self, summary: &mut Summary) -> io::Result<()>;
 }
@@ -300,6 +302,17 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
         rendered.is_complete = true;
         self.merge_one(&mut rendered);
         self.rendered = rendered;
+    }
+
+    fn is_holding_lines(&self) -> bool {
+        self.report.is_holding_lines()
+    }
+
+    fn release_lines(&mut self) {
+        if self.error.is_none() {
+            self.error = self.report.release_lines().err();
+        }
+        self.flush();
     }
 
     fn finish(&mut self, summary: &mut Summary) -> io::Result<()> {
