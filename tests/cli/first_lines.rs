@@ -77,3 +77,17 @@ fn only_the_first_thousand_lines_decide_the_first_widths() {
         }
     }
 }
+
+#[test]
+fn a_count_leaves_no_room_for_further_lines() {
+    let rare = produce("rare", "hello");
+    let common = produce("common", &"x".repeat(60_000));
+    // The match is just before 16 MiB, where waiting lines are written.
+    let [short, long] = [1, 50].map(|count| saved(&capture_of(&[(&common, 276), (&rare, 1), (&common, count)])));
+    let command = "list -q --exchanges -c 1 -f client_id=rare";
+    let expected = on_terminal(command, &short);
+    assert!(expected.contains("prices"), "{expected}");
+    for jobs in [1, 3] {
+        assert_eq!(on_terminal(&format!("{command} --jobs {jobs}"), &long), expected, "{jobs} jobs");
+    }
+}

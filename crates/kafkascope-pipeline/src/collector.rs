@@ -235,10 +235,11 @@ impl<'q, 'p> Collector<'q, 'p> {
     fn end_stretch(&mut self) {
         let stretch = std::mem::take(&mut self.stretch);
         if self.destination.is_holding_lines() {
+            // All lines of the stretch decide the widths, however far the workers are.
             self.settle();
             self.destination.release_lines();
         } else if !stretch.has_filled_batch {
-            // While batches fill up, results appear anyway, and waiting for them would leave workers idle.
+            // No later batch has pushed the results out. The workers are idle, so waiting for them costs little.
             self.settle();
         }
     }

@@ -309,7 +309,8 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
     }
 
     fn release_lines(&mut self) {
-        if self.error.is_none() {
+        // A report that is done writes its lines when it is finished, without leaving room for more.
+        if self.wants_more() {
             self.error = self.report.release_lines().err();
         }
         self.flush();

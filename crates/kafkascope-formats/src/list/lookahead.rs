@@ -14,7 +14,8 @@ pub(crate) struct Lookahead<T> {
 enum Phase {
     /// The first items of a file wait for more.
     Holding,
-    /// Later items are measured one by one, because the number of threads decides which of them arrive together.
+    /// Later items only widen the columns when they are drawn, because the number of threads decides which of them
+    /// arrive together.
     Passing,
     /// Items never wait, because they are read while they are written. What arrives together is measured together.
     Live,
