@@ -39,6 +39,8 @@ use super::pasted::Pasted;
 const TICK: Duration = Duration::from_millis(50);
 /// Shorter interval after a key press, whose result may have arrived while drawing.
 const TICK_AFTER_KEY: Duration = Duration::from_millis(1);
+/// With a timeout of zero, crossterm wouldn't look for events at all, so an overdue update would lock out all keys.
+const SHORTEST_WAIT: Duration = Duration::from_micros(100);
 /// The largest area that is drawn, because a terminal can claim to have 65,535 columns and rows. An 8K display with a
 /// tiny font has 1536 x 480.
 const MAX_SIZE: (u16, u16) = (1600, 500);
@@ -185,7 +187,7 @@ impl Screen {
                 // The terminal was cleared and has to be drawn again.
                 continue;
             }
-            let sleep = app.next_update(Instant::now()).unwrap_or(LONGEST_SLEEP).min(LONGEST_SLEEP);
+            let sleep = app.next_update(Instant::now()).unwrap_or(LONGEST_SLEEP).clamp(SHORTEST_WAIT, LONGEST_SLEEP);
             let mut wait = if notifier.start_waiting(seen) { sleep } else { tick };
             tick = TICK;
             // Handle all pending keys before drawing again.
@@ -199,8 +201,7 @@ impl Screen {
                     Event::Paste(text) => app.paste(&text),
                     _ => {}
                 }
-                // With a timeout of zero, crossterm wouldn't look for events at all.
-                wait = Duration::from_micros(100);
+                wait = SHORTEST_WAIT;
                 if let Some(exit) = self.handle_requests(app)? {
                     return Ok(exit);
                 }

@@ -92,6 +92,9 @@ impl App<'_, '_> {
                 self.request.get_or_insert(Request::Redraw);
             }
             self.capture.follow |= reaction == Reaction::Follow;
+        } else {
+            // Until a file is open, it looks like a pipe that is waited for.
+            self.capture.piped.cancel_redraw();
         }
         if self.capture.paused {
             return;

@@ -49,6 +49,11 @@ impl PipedInput {
         if state == InputState::Open && !self.is_user_active { Reaction::Follow } else { Reaction::Redraw }
     }
 
+    /// Ends the wait for a writer's output, because the input is no pipe.
+    pub(crate) fn cancel_redraw(&mut self) {
+        self.redraw_at = None;
+    }
+
     /// Time until the next update is needed, unless something happens before.
     pub(crate) fn next_update(&self, now: Instant) -> Option<Duration> {
         self.redraw_at.map(|time| time.saturating_duration_since(now))

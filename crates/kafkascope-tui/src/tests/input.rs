@@ -1,7 +1,10 @@
+use std::time::Instant;
+
 use crossterm::event::{KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 
 use super::{MONOCHROME, TestUi, capture, with_ui};
 use crate::app::Request;
+use crate::input::piped::InputState;
 
 impl TestUi<'_, '_> {
     /// Clicks on the first occurrence of a text.
@@ -62,6 +65,17 @@ fn clicks_on_keys_press_them() {
         ui.press("esc");
         ui.click("q quit");
         assert_eq!(ui.app.request, Some(Request::Quit));
+    });
+}
+
+#[test]
+fn file_that_opens_after_the_first_frame_leaves_no_redraw_pending() {
+    with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
+        let now = Instant::now();
+        ui.app.capture.piped.update(now, InputState::Waiting);
+        assert!(ui.app.capture.piped.next_update(now).is_some());
+        ui.settle();
+        assert_eq!(ui.app.capture.piped.next_update(now), None);
     });
 }
 
