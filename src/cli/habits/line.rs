@@ -211,7 +211,8 @@ impl Line {
             self.positional.push("FILE".to_owned());
             self.remarks.push("FILE is your capture".to_owned());
         }
-        if (self.has(&["--json"]) || self.wanted == Some("export")) && self.take(&["--fields"]).is_some() {
+        let is_export = (self.has(&["--json"]) && !self.has(&["--fold"])) || self.wanted == Some("export");
+        if is_export && self.take(&["--fields"]).is_some() {
             self.remarks.push("the fields are left out; `kafkascope list --fields` prints only those".to_owned());
         }
         let command = if self.is_live() { Some(self.live_command()) } else { self.file_command() };
@@ -301,6 +302,7 @@ impl Line {
             None | Some("list") if self.take(&["--events"]).is_some() => {
                 (command, format) = (Some("describe"), Some("json"));
             }
+            Some("list") if is_json && self.has(&["--fold"]) => format = Some("ndjson"),
             Some("show") if self.has(&["--packet"]) => format = Some("json"),
             None | Some("list" | "open" | "export" | "show") => {
                 table = self.take(&["--exchanges"]).map(|_| "exchanges");
