@@ -9,7 +9,7 @@ use std::io::{self, Write};
 use kafkascope_base::width::width;
 
 use super::format::FormatOptions;
-use super::shorten::{ShortNames, cut_end, is_address};
+use super::shorten::{ShortNames, cut_end, must_stay_whole};
 
 /// Precedes the end of a line that is kept even if the last cell has to be shortened for it.
 pub(crate) const NOTES: char = '\r';
@@ -37,9 +37,10 @@ pub(crate) enum Column {
 #[derive(Debug)]
 struct Measured {
     kind: Column,
-    /// The width of its widest cell, and of its widest address, below which it isn't narrowed.
+    /// The width of its widest cell.
     needed: usize,
-    address: usize,
+    /// The width below which it isn't narrowed, see [`least_width`].
+    least: usize,
     names: ShortNames,
 }
 
@@ -50,7 +51,7 @@ impl Measured {
 
     /// The width to which its cells are shortened, if that of texts is `limit`.
     fn limit(&self, limit: usize) -> usize {
-        if self.may_shrink() { limit.max(self.address) } else { usize::MAX }
+        if self.may_shrink() { limit.max(self.least) } else { usize::MAX }
     }
 
     fn shortened<'c>(&'c self, cell: &'c str, limit: usize) -> Cow<'c, str> {
@@ -83,7 +84,7 @@ impl Aligner {
         let window = options.width.filter(|_| !options.verbose);
         let measured = |(kind, least)| {
             let needed = if window.is_some() { 0 } else { least };
-            Measured { kind, needed, address: 0, names: ShortNames::default() }
+            Measured { kind, needed, least: 0, names: ShortNames::default() }
         };
         let columns = columns.into_iter().map(measured).collect();
         let held = (!options.is_live).then(|| (String::new(), 0));
@@ -174,8 +175,12 @@ impl Aligner {
                     (column.needed, has_grown) = (own.max(column.needed), true);
                 }
             }
-            if may_shrink && cell.len() > column.address && is_address(cell) {
-                (column.address, has_grown) = (cell.len(), true);
+            if may_shrink
+                && cell.len() > column.least
+                && let least = least_width(cell)
+                && least > column.least
+            {
+                (column.least, has_grown) = (least, true);
             }
         }
         if let Some(window) = self.window.filter(|_| has_grown) {
@@ -227,6 +232,14 @@ impl Aligner {
         }
         text.push(b'\n');
     }
+}
+
+/// The width that a cell keeps in any terminal.
+fn least_width(cell: &str) -> usize {
+    if let Some((text, notes)) = cell.rsplit_once(NOTES) {
+        return width(text).min(MIN_BEFORE_NOTES) + width(notes);
+    }
+    if must_stay_whole(cell) { cell.len() } else { 0 }
 }
 
 /// Appends spaces. A few are written without a call.
@@ -313,6 +326,22 @@ mod tests {
             String::from_utf8(out).unwrap(),
             "192.168.100.200:51522  bill…a…-shop\n10.0.0.1:1             bill…b…-shop\n"
         );
+    }
+
+    #[test]
+    fn times_and_numbers_stay_whole() {
+        for cell in ["2026-11-29T10:00:02.897418000Z", "1795946402.897418000", "-9223372036854775808"] {
+            let line = format!("1\t{cell}\t{}\n", "b".repeat(90));
+            let window = "1  ".len() + cell.len() + "  ".len() + 12;
+            assert_eq!(aligned(&line, Some(window), false).1, format!("1  {cell}  {}…\n", "b".repeat(11)));
+        }
+    }
+
+    #[test]
+    fn other_columns_make_room_for_notes() {
+        let line = format!("1\t{}\t{}\r  (23.1 ms later)\n", "a".repeat(90), "b".repeat(90));
+        let expected = format!("1  {}…  {}…  (23.1 ms later)\n", "a".repeat(11), "b".repeat(15));
+        assert_eq!(aligned(&line, Some(50), false).1, expected);
     }
 
     #[test]

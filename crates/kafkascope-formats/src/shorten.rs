@@ -21,6 +21,13 @@ const MAX_LENGTH: usize = 1024;
 /// Differences that a short form shows. Names that look the same even then get a number.
 const MAX_DIFFERENCES: usize = 3;
 
+/// Whether a value is an address, a time or a number. A part of it would look like another one.
+pub fn must_stay_whole(value: &str) -> bool {
+    const LONGEST_TIME: usize = "2026-11-29T10:00:02.897418000+01:00".len();
+    let has_only_digits_and_separators = value.bytes().all(|byte| byte.is_ascii_digit() || b"+-.:TZ".contains(&byte));
+    (has_only_digits_and_separators && value.len() <= LONGEST_TIME) || is_address(value)
+}
+
 /// The short forms of the names in one column. A name keeps its form as long as the column keeps its width.
 #[derive(Debug, Clone, Default)]
 pub struct ShortNames {

@@ -7,7 +7,7 @@ use kafkascope_base::width::{start, width};
 use kafkascope_formats::aligned::fair_width;
 use kafkascope_formats::list::fields::has_contents;
 use kafkascope_formats::list::layout::{Canvas, Ink};
-use kafkascope_formats::shorten::{ShortNames, cut_end, is_address};
+use kafkascope_formats::shorten::{ShortNames, cut_end, must_stay_whole};
 use kafkascope_grouping::FieldColumns;
 use kafkascope_protocol::protocol::Catalog;
 
@@ -30,9 +30,10 @@ pub(crate) struct Fields {
 #[derive(Debug, Clone, Default)]
 struct Shown {
     name: String,
-    /// The width that its texts need, and that of its widest address, below which it isn't narrowed.
+    /// The width that its texts need.
     needed: usize,
-    address: usize,
+    /// The width of its widest text that must stay whole, below which it isn't narrowed.
+    least: usize,
     names: ShortNames,
 }
 
@@ -71,8 +72,8 @@ impl Fields {
     pub(super) fn add(&mut self, number: u64, texts: Vec<String>) {
         for (column, text) in self.shown.iter_mut().zip(&texts) {
             column.needed = width(text).min(MAX_WIDTH).max(column.needed);
-            if is_address(text) {
-                column.address = column.address.max(text.len());
+            if must_stay_whole(text) {
+                column.least = column.least.max(text.len());
             }
         }
         self.texts.insert(number, texts);
@@ -82,7 +83,7 @@ impl Fields {
     pub(super) fn widths(&self, room: usize) -> Vec<usize> {
         let needed = self.shown.iter().map(|column| column.needed).collect();
         let limit = fair_width(needed, room.saturating_sub(2 * self.shown.len())).max(MIN_WIDTH);
-        self.shown.iter().map(|column| column.needed.min(limit).max(column.address)).collect()
+        self.shown.iter().map(|column| column.needed.min(limit).max(column.least)).collect()
     }
 
     /// Finds short forms for the values of the messages that are about to be drawn.
