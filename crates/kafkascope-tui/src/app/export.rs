@@ -96,6 +96,9 @@ impl App<'_, '_> {
         if !self.can_save(letter) {
             return self.notify(format!("the menu has no {letter}; nothing was saved"));
         }
+        if !self.export.worker.is_busy() {
+            self.leaving.on_success = false;
+        }
         if letter == 't' {
             return self.save_table();
         }
