@@ -165,7 +165,10 @@ impl App<'_, '_> {
             Some(_) if self.export.worker.is_busy() => {
                 self.fail("another export is running; press Ctrl-C to cancel it");
             }
-            Some(Pending::Messages(selection, format)) => {
+            Some(Pending::Messages(mut selection, format)) => {
+                if self.leaving.on_success {
+                    selection = Selection::Messages(MessageList::all(self.index));
+                }
                 self.notify(format!("saving to {target}"));
                 self.export.progress = None;
                 self.leaving.saving = match &selection {
