@@ -56,6 +56,9 @@ impl<'p> App<'_, 'p> {
 
     pub(super) fn leave(&mut self) {
         self.opening.next = None;
+        if self.export.worker.is_busy() {
+            return self.fail("still saving; press Ctrl-C to cancel that");
+        }
         // A pipe that ended at once is most likely from a file.
         let is_lost = self.subject.is_transient && self.capture.piped.is_live && self.index.len() > self.leaving.saved;
         if is_lost {
