@@ -24,7 +24,7 @@ pub(super) fn run(common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;
     let subject = Subject {
         name: name(&options.files),
-        is_transient: options.files.iter().any(|file| file.as_os_str() == "-"),
+        is_transient: options.files.iter().any(|file| file.as_os_str() == "-" || !file.is_file()),
         inputs: common.inputs.clone(),
         ..Subject::default()
     };
@@ -32,7 +32,7 @@ pub(super) fn run(common: &Common) -> anyhow::Result<End> {
         [file] if !options.follow => Some(file),
         _ => None,
     };
-    let is_piped = only_file.is_some() && subject.is_transient;
+    let is_piped = only_file.is_some_and(|file| file.as_os_str() == "-");
     if let Some(file) = only_file
         && !is_piped
         && file.is_file()
