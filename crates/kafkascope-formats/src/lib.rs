@@ -4,6 +4,7 @@
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
 
 pub mod aligned;
+pub mod capture_notes;
 pub mod colors;
 pub mod document;
 pub mod encoded_capture;

@@ -3,13 +3,16 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::thread;
+use std::time::Duration;
 
 use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::pool::{Feeder, Pool};
 use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
-use kafkascope_traffic::capture::{Captures, CommentsAt, Packet, Source, Spool};
+use kafkascope_traffic::capture::{Captures, CommentsAt, Flow, Pace, Packet, Source, Spool};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
 };
@@ -63,6 +66,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         }
         state.sources = sources.into();
         state.names = captures.names().clone();
+        state.status.input = captures.description();
         state.status.total = captures.length();
         state.status.may_wait = captures.may_wait();
         state.status.opened = true;
@@ -84,7 +88,8 @@ impl<'i, 'p> Indexer<'i, 'p> {
         self
     }
 
-    /// Runs until the captures end or `stop` is set. A pipe without data delays the latter.
+    /// Runs until the captures end or `stop` is set. A pipe without data delays the latter, unless it was opened with the
+    /// same flag.
     pub fn run(mut self, stop: &AtomicBool) {
         let index = self.reading.messages.sink().index;
         let pool = Arc::new(PagePool::new(index.jobs(), Feeder::Busy));
@@ -93,7 +98,14 @@ impl<'i, 'p> Indexer<'i, 'p> {
             move |_, page: &mut UncheckedPage| checker.pack(page)
         };
         self.reading.messages.sink().pool = (pool.workers() > 0).then(|| Arc::clone(&pool));
-        pool.run((0..pool.workers()).map(worker).collect(), || self.read(stop));
+        let paces = self.reading.captures.paces();
+        thread::scope(|scope| {
+            let (_reading, has_ended) = channel();
+            if !paces.is_empty() {
+                scope.spawn(move || publish_stall(index, &paces, &has_ended));
+            }
+            pool.run((0..pool.workers()).map(worker).collect(), || self.read(stop));
+        });
     }
 
     fn read(&mut self, stop: &AtomicBool) {
@@ -144,12 +156,30 @@ impl<'i, 'p> Indexer<'i, 'p> {
         let (packets, streams, tls) = (messages.packets(), *messages.streams(), messages.tls());
         let conversation = messages.counters();
         messages.sink().index.packets_mut().publish();
-        let mut state = messages.sink().index.state_mut();
+        let index = messages.sink().index;
+        let mut state = index.state_mut();
         state.topics = topics;
         let status = &mut state.status;
         (status.packets, status.streams, status.tls, status.conversation) = (packets, streams, tls, conversation);
         (status.bytes, status.drops) = (captures.offset(), captures.drops());
+        status.input = captures.description();
+        status.interrupted_pipes = captures.interrupted_pipes();
+        status.payloads = messages.payloads();
+        status.undecided = messages.undecided();
+        messages.other_protocols().clone_into(&mut status.other_protocols);
         status.finished = finished;
+    }
+}
+
+/// Tells readers when a pipe has become a stream. The indexer can't: a pipe may stall within a packet or a compressed
+/// block, where it is blocked. This ends with the first stall, so an idle pipe costs nothing.
+fn publish_stall(index: &MessageIndex<'_>, paces: &[Pace], has_ended: &Receiver<()>) {
+    const INTERVAL: Duration = Duration::from_millis(25);
+    while has_ended.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        if paces.iter().any(Pace::is_stream) {
+            index.state_mut().status.input.flow = Flow::Stream;
+            return;
+        }
     }
 }
 

@@ -10,7 +10,9 @@ use kafkascope_pipeline::Summary;
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_query::exchange::Outcome;
-use kafkascope_traffic::capture::{CommentsAt, Names, Notice, PacketCounters, Source, is_process_stamp};
+use kafkascope_traffic::capture::{
+    CommentsAt, Flow, InputDescription, Names, Notice, PacketCounters, PayloadCounters, Source, is_process_stamp,
+};
 use kafkascope_traffic::conversation::{self, Event, Message, Unanswered};
 use kafkascope_traffic::stream::{self, ConnectionId};
 use kafkascope_traffic::stream::{Spans, Transport};
@@ -87,6 +89,8 @@ pub(super) struct PacketComments {
 pub struct Status {
     /// The captures are open. Opening waits for their first bytes.
     pub opened: bool,
+    /// What kind of input is read.
+    pub input: InputDescription,
     /// Packet totals.
     pub packets: PacketCounters,
     /// Anomalies in TCP streams.
@@ -95,7 +99,7 @@ pub struct Status {
     pub conversation: conversation::Counters,
     /// Number of capture bytes processed.
     pub bytes: u64,
-    /// Size of the captures in bytes; `None` if it isn't known yet.
+    /// Size of the captures in bytes, for progress; `None` if it isn't known.
     pub total: Option<u64>,
     /// Packets dropped during capture, as reported so far.
     pub drops: u64,
@@ -107,6 +111,14 @@ pub struct Status {
     pub failed: u64,
     /// TLS totals.
     pub tls: stream::TlsCounters,
+    /// The number of connections of each protocol other than Kafka and TLS.
+    pub other_protocols: Vec<(&'static str, u64)>,
+    /// Open connections whose protocol isn't known yet.
+    pub undecided: u64,
+    /// Empty and cut packets.
+    pub payloads: PayloadCounters,
+    /// Pipes that weren't read to their end, because the user stopped that.
+    pub interrupted_pipes: u64,
     /// Reading may have to wait for another program, as with pipes and interfaces.
     pub may_wait: bool,
     /// No more messages will be added.
@@ -125,6 +137,10 @@ impl Status {
             messages: self.conversation,
             tls: self.tls.clone(),
             drops: self.drops,
+            other_protocols: self.other_protocols.clone(),
+            undecided: self.undecided,
+            payloads: self.payloads,
+            interrupted_pipes: self.interrupted_pipes,
             input_errors: self.errors.len() as u64,
             ..Summary::default()
         }
@@ -230,6 +246,9 @@ impl<'p> MessageIndex<'p> {
     pub fn fail(&self, error: String) {
         let status = &mut self.state_mut().status;
         status.errors.push(error);
+        if status.input.flow == Flow::Opening {
+            status.input.flow = Flow::Finite;
+        }
         status.finished = true;
     }
 

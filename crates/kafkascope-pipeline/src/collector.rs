@@ -9,14 +9,12 @@ use kafkascope_protocol::repair::RepairBudget;
 use kafkascope_query::filter::{Known, Matcher};
 use kafkascope_query::history::{Historian, History, NewHistorian, Patience};
 use kafkascope_traffic::capture::is_process_stamp;
-use kafkascope_traffic::conversation::{
-    ConnectionEvent, ConnectionEventKind, Event, Item, Message, MessageSink, SharedBuffer, TLS, Unanswered,
-};
+use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message, MessageSink, SharedBuffer, Unanswered};
 
 use super::batch::Batch;
 use super::filtering::Tracker;
 use super::rendering::{Demands, Destination};
-use super::{Selection, Summary, UNKNOWN_PROTOCOL, Unit};
+use super::{Selection, Summary, Unit};
 
 /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
 const MAX_BATCHED: usize = 16 << 20;
@@ -304,12 +302,6 @@ impl<'p> MessageSink<'p> for Collector<'_, 'p> {
     }
 
     fn connection(&mut self, event: &ConnectionEvent) {
-        if let ConnectionEventKind::OtherProtocol { name, .. } = event.kind
-            && name != Some(TLS)
-        {
-            // TLS is counted by the reason why it wasn't decrypted.
-            self.summary.count_other(name.unwrap_or(UNKNOWN_PROTOCOL));
-        }
         self.event(Event::Connection(*event));
     }
 }

@@ -15,7 +15,8 @@ pub struct Loss {
 }
 
 impl Summary {
-    /// All kinds of losses that a file can have, also those that didn't occur, and the [overload](Summary::overload).
+    /// All kinds of losses that a file can have, also those that didn't occur, the [overload](Summary::overload) and
+    /// the [interruption](Summary::interruption).
     pub fn losses(&self) -> impl Iterator<Item = Loss> {
         let Self { packets, streams, messages, tls, .. } = self;
         let unreadable = packets.lost_fragments
@@ -37,13 +38,23 @@ impl Summary {
             ("unreadable_packets", unreadable, "unreadable packet(s)"),
             ("input_errors", self.input_errors, "error(s) in the input"),
         ];
-        losses.into_iter().map(|(key, count, text)| Loss { key, count, text }).chain(self.overload())
+        losses
+            .into_iter()
+            .map(|(key, count, text)| Loss { key, count, text })
+            .chain(self.overload())
+            .chain(self.interruption())
     }
 
     /// The connections that a live capture has given up, if there are any.
     pub fn overload(&self) -> Option<Loss> {
         let text = "busy connection(s) given up to keep up with the traffic";
         Some(Loss { key: "given_up_connections", count: self.streams.given_up, text }).filter(|loss| loss.count > 0)
+    }
+
+    /// The pipes that weren't read to their end, if there are any.
+    pub fn interruption(&self) -> Option<Loss> {
+        let count = self.interrupted_pipes;
+        (count > 0).then_some(Loss { key: "interrupted_pipes", count, text: "pipe(s) interrupted before the end" })
     }
 
     /// Describes the losses that occurred: `2 gaps`.

@@ -30,7 +30,8 @@ use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{Matcher, RowFilter};
 use kafkascope_query::history::{History, NewHistorian};
-use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters};
+use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters, PayloadCounters};
+pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
 use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
 use kafkascope_traffic::stream::{self, KeyLog, TlsCounters};
 use kafkascope_traffic::stream::{Spans, Transport};
@@ -291,6 +292,12 @@ pub struct Summary {
     pub unsearched: u64,
     /// Connections by protocol that are not Kafka.
     pub other_protocols: Vec<(&'static str, u64)>,
+    /// Open connections whose protocol isn't known yet.
+    pub undecided: u64,
+    /// Empty and cut packets.
+    pub payloads: PayloadCounters,
+    /// Pipes that weren't read to their end, because the user stopped that.
+    pub interrupted_pipes: u64,
     /// The captures were not read to their end, because all selected messages were found.
     pub stopped_early: bool,
     /// Describes the selected messages that the captures don't have.
@@ -303,19 +310,8 @@ pub struct Summary {
     pub limits: Vec<&'static str>,
 }
 
-impl Summary {
-    fn count_other(&mut self, protocol: &'static str) {
-        match self.other_protocols.iter_mut().find(|(known, _)| *known == protocol) {
-            Some((_, count)) => *count += 1,
-            None => self.other_protocols.push((protocol, 1)),
-        }
-    }
-}
-
 /// Size from which a part is merged before it grows further.
 pub const LARGE: usize = 1 << 20;
-/// Name of protocols that are not recognized.
-pub const UNKNOWN_PROTOCOL: &str = "unrecognized";
 
 /// Reads messages and adds them to a report.
 ///

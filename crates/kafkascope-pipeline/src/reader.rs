@@ -163,6 +163,9 @@ impl<'q, 'p> Reader<'q, 'p> {
             stopped_early,
             unavailable,
             no_match,
+            other_protocols: session.other_protocols().to_vec(),
+            payloads: session.payloads(),
+            interrupted_pipes: captures.interrupted_pipes(),
             ..summary
         })
     }

@@ -55,7 +55,7 @@ mod undecided;
 
 pub use assembler::MessageAssembler;
 pub use buffers::SharedBuffer;
-pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, Item, TLS};
+pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, Item, TLS, UNKNOWN_PROTOCOL};
 pub use context::request_context;
 pub use endpoint::{Endpoint, EndpointError};
 pub use message::chunks_before;

@@ -6,6 +6,7 @@ use kafkascope_base::time::Time;
 
 use crate::capture::{Backlog, Captures, Damage, Packet};
 use crate::conversation::{MessageReader, MessageSink};
+use crate::pcapng::PacketBuilder;
 
 /// Captures that are being read.
 pub struct Reading<'p, S> {
@@ -62,6 +63,7 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
     /// Nothing is read before the first step.
     pub fn new(captures: Captures, mut messages: MessageReader<'p, S>) -> Self {
         messages.use_names(captures.names().clone());
+        messages.are_slices = captures.have_comment(PacketBuilder::COMMENT);
         Self { backlog: captures.backlog(), captures, messages, state: State::New }
     }
 

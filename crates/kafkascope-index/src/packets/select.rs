@@ -74,8 +74,8 @@ impl MessageIndex<'_> {
         let first = self.state().status.first;
         let last = self.packets().last_time();
         if let (Some(first), Some(last)) = (first, last) {
-            let is_complete = self.state().status.total.is_some();
-            filter.resolve_times(first, &|time| is_complete.then_some(last >= time));
+            let can_look_ahead = self.state().status.input.can_look_ahead();
+            filter.resolve_times(first, &|time| can_look_ahead.then_some(last >= time));
         }
         let mut streams = HashMap::new();
         let is_selected = |packet: &Stored| {

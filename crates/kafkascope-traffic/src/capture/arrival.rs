@@ -1,82 +1,160 @@
 //! Tells input that is still being captured from input that is only being passed through a pipe.
 
-use std::fs::File;
+use std::io::{self, Read};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use kafkascope_base::time::Time;
+
+use super::container::Input;
+use super::description::{Flow, InputDescription};
+use super::pipe::Pipe;
 
 /// How the bytes of a capture arrive.
 #[derive(Debug)]
 pub(super) enum Arrival {
     /// They are all there.
     File,
-    /// With the time that was spent waiting for it.
-    Pipe(File, Duration),
-    /// Any reader. It is taken for live if its packets are recent.
-    Stream,
-    /// An interface, or a file that is followed.
+    FollowedFile,
+    /// Standard input is a regular file.
+    Redirected,
+    /// `waited` is the time for which results have been held back for it.
+    Pipe {
+        pipe: Arc<Pipe>,
+        pace: Pace,
+        waited: Duration,
+    },
+    /// Any reader. It can't say whether it has more bytes.
+    Reader(Pace),
+    /// An interface or a proxy.
     Live,
 }
 
-/// A program that writes an old capture into a pipe gets this long to catch up.
+/// Results wait this long in all for a program that writes an old capture into a pipe.
 const PATIENCE: Duration = Duration::from_millis(100);
+/// A single read that takes this long shows that the writer waits for traffic itself.
+const STALL: Duration = Duration::from_millis(200);
 /// Packets that are younger are live traffic.
 const RECENT: Duration = Duration::from_mins(1);
 
 impl Arrival {
-    pub(super) fn pipe(file: &File) -> Self {
-        #[cfg(target_os = "linux")]
-        enlarge_pipe(file);
-        file.try_clone().map_or(Self::Live, |file| Self::Pipe(file, Duration::ZERO))
+    pub(super) fn pipe(pipe: Arc<Pipe>) -> Self {
+        Self::Pipe { pipe, pace: Pace::default(), waited: Duration::ZERO }
     }
 
-    pub(super) fn standard_input() -> Self {
-        #[cfg(target_os = "linux")]
-        enlarge_pipe(&std::io::stdin());
-        #[cfg(unix)]
-        if let Ok(descriptor) = std::os::fd::AsFd::as_fd(&std::io::stdin()).try_clone_to_owned() {
-            return Self::Pipe(descriptor.into(), Duration::ZERO);
+    pub(super) fn description(&self, has_ended: bool) -> InputDescription {
+        let flow = match self {
+            Self::File => return InputDescription::FILE,
+            Self::FollowedFile => return InputDescription::FOLLOWED_FILE,
+            Self::Redirected => Flow::Finite,
+            Self::Live => Flow::Stream,
+            Self::Pipe { pace, .. } | Self::Reader(pace) if pace.is_stream() || self.is_interrupted() => Flow::Stream,
+            Self::Pipe { .. } | Self::Reader(_) if has_ended => Flow::Finite,
+            Self::Pipe { .. } | Self::Reader(_) => Flow::Opening,
+        };
+        InputDescription::read_once(flow)
+    }
+
+    /// The measurements of an input whose flow isn't known in advance.
+    pub(super) fn pace(&self) -> Option<&Pace> {
+        match self {
+            Self::Pipe { pace, .. } | Self::Reader(pace) => Some(pace),
+            Self::File | Self::FollowedFile | Self::Redirected | Self::Live => None,
         }
-        Self::Live
+    }
+
+    /// Takes the time of a packet as evidence of the flow.
+    pub(super) fn observe(&self, packet: Time) {
+        if let Some(pace) = self.pace()
+            && is_recent(packet)
+        {
+            *pace.state() = PaceState::Stream;
+        }
+    }
+
+    /// Whether it is a pipe that has ended after a request to stop.
+    pub(super) fn is_interrupted(&self) -> bool {
+        matches!(self, Self::Pipe { pipe, .. } if pipe.is_interrupted())
     }
 
     /// Whether the next bytes may take long. `last_packet` is the time of the one before them.
     pub(super) fn is_stalled(&mut self, last_packet: Time) -> bool {
-        let is_live = || {
-            let captured = UNIX_EPOCH + Duration::from_nanos(last_packet.nanoseconds().unsigned_abs());
-            captured.elapsed().unwrap_or_else(|error| error.duration()) < RECENT
-        };
         let (pipe, waited) = match self {
-            Self::File => return false,
-            Self::Stream => return is_live(),
-            Self::Live => return true,
-            Self::Pipe(pipe, _) if is_readable(pipe, Duration::ZERO) => return false,
-            Self::Pipe(pipe, waited) => (pipe, waited),
+            Self::File | Self::Redirected => return false,
+            Self::Reader(_) => return is_recent(last_packet),
+            Self::FollowedFile | Self::Live => return true,
+            Self::Pipe { pipe, .. } if pipe.is_readable(Duration::ZERO) => return false,
+            Self::Pipe { pipe, waited, .. } => (pipe, waited),
         };
         let start = Instant::now();
-        let is_stalled = is_live() || *waited >= PATIENCE || !is_readable(pipe, PATIENCE.saturating_sub(*waited));
+        let is_stalled =
+            is_recent(last_packet) || *waited >= PATIENCE || !pipe.is_readable(PATIENCE.saturating_sub(*waited));
         *waited = if is_stalled { Duration::ZERO } else { *waited + start.elapsed() };
         is_stalled
     }
 }
 
-/// Lets a pipe hold more than the default of 64 KiB, which can be a single packet. Does nothing for other files.
-#[cfg(target_os = "linux")]
-pub fn enlarge_pipe(pipe: &impl std::os::fd::AsFd) {
-    /// The default of `/proc/sys/fs/pipe-max-size`.
-    const SIZE: i32 = 1 << 20;
-    // A small pipe is only slower.
-    let _ = nix::fcntl::fcntl(pipe, nix::fcntl::FcntlArg::F_SETPIPE_SZ(SIZE));
+fn is_recent(packet: Time) -> bool {
+    let captured = UNIX_EPOCH + Duration::from_nanos(packet.nanoseconds().unsigned_abs());
+    captured.elapsed().unwrap_or_else(|error| error.duration()) < RECENT
 }
 
-#[cfg(unix)]
-fn is_readable(pipe: &File, timeout: Duration) -> bool {
-    use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-    let mut pipes = [PollFd::new(std::os::fd::AsFd::as_fd(pipe), PollFlags::POLLIN)];
-    poll(&mut pipes, PollTimeout::try_from(timeout).unwrap_or(PollTimeout::ZERO)).is_ok_and(|count| count > 0)
+/// Times the reads of a pipe. Other threads can ask it, because the one that reads is blocked when the pipe stalls.
+#[derive(Debug, Clone, Default)]
+pub struct Pace(Arc<Mutex<PaceState>>);
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum PaceState {
+    /// Waiting for the header says nothing: `ssh host cat old.pcap` takes time to start, too.
+    #[default]
+    BeforeHeader,
+    BetweenReads,
+    ReadingSince(Instant),
+    Stream,
 }
 
-#[cfg(not(unix))]
-fn is_readable(_: &File, _: Duration) -> bool {
-    false
+impl Pace {
+    /// Whether the pipe has turned out to be a [`Flow::Stream`].
+    pub fn is_stream(&self) -> bool {
+        *self.state() == PaceState::Stream
+    }
+
+    /// Returns a reader whose reads are timed after [`Pace::start`].
+    pub(super) fn timing(&self, reader: Input) -> Input {
+        Box::new(Timed { reader, pace: self.clone() })
+    }
+
+    pub(super) fn start(&self) {
+        *self.state() = PaceState::BetweenReads;
+    }
+
+    fn advance(&self, next: PaceState) {
+        let mut state = self.state();
+        if !matches!(*state, PaceState::BeforeHeader | PaceState::Stream) {
+            *state = next;
+        }
+    }
+
+    /// Brings the state up to date, and returns it.
+    fn state(&self) -> MutexGuard<'_, PaceState> {
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if matches!(*state, PaceState::ReadingSince(start) if start.elapsed() >= STALL) {
+            *state = PaceState::Stream;
+        }
+        state
+    }
+}
+
+struct Timed {
+    reader: Input,
+    pace: Pace,
+}
+
+impl Read for Timed {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.pace.advance(PaceState::ReadingSince(Instant::now()));
+        let result = self.reader.read(buffer);
+        self.pace.advance(PaceState::BetweenReads);
+        result
+    }
 }

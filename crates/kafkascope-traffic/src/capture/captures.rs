@@ -11,18 +11,21 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use kafkascope_base::time::Time;
 
 use self::input::Input;
-use super::arrival::Arrival;
+pub use self::opening::{OpenOptions, Opened, open_input};
+use super::arrival::{Arrival, Pace};
 use super::backlog::Backlog;
 use super::clocks::{self, Overlap};
 use super::container::{Input as BoxedReader, unpacked};
 use super::copies::Copies;
 use super::file::{CaptureFile, Descriptors, Lost};
+use super::pipe::{self, Pipe};
 use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
-use super::{CaptureError, CaptureReader, Location, Names, Packet};
+use super::{CaptureError, CaptureReader, InputDescription, Location, Names, Packet};
 use crate::stream::OpenHellos;
 
 mod input;
+mod opening;
 #[cfg(test)]
 mod tests;
 
@@ -40,6 +43,8 @@ const MAX_CAPTURES: usize = u16::MAX as usize - 2;
 /// before it is needed, reading it fails.
 pub struct Captures {
     inputs: Vec<Input>,
+    /// The inputs that were stopped before they had delivered a header.
+    stopped_before_header: Vec<InputDescription>,
     /// The captures whose next packet has been found, the earliest first.
     queue: BinaryHeap<Reverse<Next>>,
     /// The other captures that haven't ended. Once reading has started, that is only the one with the last packet.
@@ -149,6 +154,7 @@ impl Captures {
     pub fn new() -> Self {
         Self {
             inputs: Vec::new(),
+            stopped_before_header: Vec::new(),
             queue: BinaryHeap::new(),
             pending: VecDeque::new(),
             settled_offset: 0,
@@ -211,8 +217,10 @@ impl Captures {
 
     /// A function that opens the same captures again, for reading ahead. None unless all are complete regular files.
     pub fn opener(&self) -> Option<impl FnOnce() -> Option<Self> + Send + use<>> {
-        let file = |input: &Input| input.file.clone().filter(|_| matches!(input.arrival, Arrival::File));
-        let files: Vec<Arc<CaptureFile>> = self.inputs.iter().map(file).collect::<Option<_>>()?;
+        if !self.description().can_look_ahead() {
+            return None;
+        }
+        let files: Vec<Arc<CaptureFile>> = self.inputs.iter().map(|input| input.file.clone()).collect::<Option<_>>()?;
         Some(move || {
             let mut captures = Self::new();
             for file in files {
@@ -242,13 +250,14 @@ impl Captures {
         reread: Reread,
     ) -> Result<(), OpenError> {
         let paths: Vec<P> = paths.into_iter().collect();
-        let is_standard_input = |path: &&P| path.as_ref().as_os_str() == "-";
-        if paths.iter().filter(is_standard_input).count() > 1 {
-            return Err(OpenError::StandardInput);
-        }
+        check_standard_input(&paths)?;
         for path in &paths {
-            if is_standard_input(&path) {
-                self.add_arriving("-", io::stdin(), Arrival::standard_input(), reread)?;
+            if is_standard_input(path.as_ref()) {
+                let file = pipe::standard_input().map_err(cannot_open("-"))?;
+                let arrival =
+                    if pipe::is_regular(&file) { Arrival::Redirected } else { Arrival::pipe(Pipe::new(file)) };
+                // The caller may have left bytes in the buffer of `stdin`.
+                self.add_arriving("-", Box::new(io::stdin()), arrival, reread)?;
             } else {
                 self.add_file(path.as_ref(), reread)?;
             }
@@ -277,8 +286,8 @@ impl Captures {
             return Err(cannot_open(name)(io::ErrorKind::IsADirectory.into()));
         }
         if !metadata.is_file() {
-            let arrival = Arrival::pipe(&file);
-            return self.add_arriving(name, file, arrival, reread);
+            let pipe = Pipe::new(file);
+            return self.add_arriving(name, pipe.reader(None), Arrival::pipe(pipe), reread);
         }
         let file = match path {
             Some(path) => self.descriptors.adopt(file, path),
@@ -325,7 +334,7 @@ impl Captures {
         reader: impl Read + Send + 'static,
         reread: Reread,
     ) -> Result<(), OpenError> {
-        self.add_arriving(name, reader, Arrival::Stream, reread)
+        self.add_arriving(name, Box::new(reader), Arrival::Reader(Pace::default()), reread)
     }
 
     /// As [`Captures::add_stream`], for packets that are still being captured: results don't wait for later ones.
@@ -338,18 +347,24 @@ impl Captures {
         reader: impl Read + Send + 'static,
         reread: Reread,
     ) -> Result<(), OpenError> {
-        self.add_arriving(name, reader, Arrival::Live, reread)
+        self.add_arriving(name, Box::new(reader), Arrival::Live, reread)
     }
 
     fn add_arriving(
         &mut self,
         name: &str,
-        reader: impl Read + Send + 'static,
+        mut reader: BoxedReader,
         arrival: Arrival,
         reread: Reread,
     ) -> Result<(), OpenError> {
-        let (reader, _) = decompress(name, Box::new(reader))?;
+        if let Some(pace) = arrival.pace() {
+            reader = pace.timing(reader);
+        }
+        let (reader, _) = decompress(name, reader)?;
         self.add_once(name, reader, reread)?;
+        if let Some(pace) = arrival.pace() {
+            pace.start();
+        }
         if let Some(input) = self.inputs.last_mut() {
             input.arrival = arrival;
         }
@@ -460,14 +475,39 @@ impl Captures {
         self.system_buffer.is_some() && self.pending_inputs().all(|input| input.reader.missing_bytes().is_some())
     }
 
-    /// Whether reading may have to wait for another program.
-    pub fn may_wait(&self) -> bool {
-        self.inputs.iter().any(|input| !matches!(input.arrival, Arrival::File))
+    /// What kind of input they are, as far as they have been read.
+    pub fn description(&self) -> InputDescription {
+        let opened = self.inputs.iter().map(Input::description);
+        InputDescription::merged(opened.chain(self.stopped_before_header.iter().copied()))
     }
 
-    /// Whether packets are dropped while nothing reads them.
-    pub(crate) fn is_live(&self) -> bool {
-        self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live))
+    /// Lets another thread see a pipe become a stream while this one waits for it.
+    pub fn paces(&self) -> Vec<Pace> {
+        self.inputs.iter().filter_map(|input| input.arrival.pace()).cloned().collect()
+    }
+
+    /// Takes the time of the packet that was read last as evidence for the [description](Captures::description).
+    pub(crate) fn observe(&self, last_packet: Time) {
+        for input in self.pending_inputs() {
+            input.arrival.observe(last_packet);
+        }
+    }
+
+    /// The number of pipes that [`OpenOptions::stop`] has ended.
+    pub fn interrupted_pipes(&self) -> u64 {
+        let opened = self.inputs.iter().filter(|input| input.arrival.is_interrupted()).count();
+        let unopened = self.stopped_before_header.iter().filter(|input| input.is_transient()).count();
+        (opened + unopened) as u64
+    }
+
+    /// Whether reading may have to wait for another program.
+    pub fn may_wait(&self) -> bool {
+        !self.description().can_look_ahead()
+    }
+
+    /// Whether reading must keep up with the traffic. Unlike the flow of a pipe, this never depends on timing.
+    pub(crate) fn must_keep_up(&self) -> bool {
+        self.inputs.iter().any(|input| matches!(input.arrival, Arrival::Live | Arrival::FollowedFile))
     }
 
     /// Says that packets wait in a buffer of this size on this host, which drops them when it is full. Before that
@@ -528,7 +568,7 @@ impl Captures {
         Arc::clone(&self.meter)
     }
 
-    /// Total length of all captures when they were opened; None if one isn't a regular file or is compressed.
+    /// Total length of all captures when they were opened, for progress; None if one isn't a regular file or is compressed.
     pub fn length(&self) -> Option<u64> {
         self.length
     }
@@ -579,6 +619,15 @@ impl Captures {
         }
         damage
     }
+}
+
+fn is_standard_input(path: &Path) -> bool {
+    path.as_os_str() == "-"
+}
+
+fn check_standard_input(paths: &[impl AsRef<Path>]) -> Result<(), OpenError> {
+    let count = paths.iter().filter(|path| is_standard_input(path.as_ref())).count();
+    if count > 1 { Err(OpenError::StandardInput) } else { Ok(()) }
 }
 
 fn cannot_open(name: &str) -> impl FnOnce(io::Error) -> OpenError {

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
 
-use super::{LinkType, Location, Overlap};
+use super::{GENERATED_OPTION, LinkType, Location, Overlap, Packet};
 
 /// A TCP segment, with the fields needed for reassembly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,6 +109,36 @@ impl PacketCounters {
             Err(SkipReason::InvalidHeaders) => self.invalid_headers += 1,
             Err(SkipReason::Checksum) => self.wrong_checksums += 1,
             Err(SkipReason::LinkType(_)) => self.unknown_link += 1,
+        }
+    }
+}
+
+/// Number of packets whose TCP payload is empty, or wasn't captured whole.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct PayloadCounters {
+    /// Segments that were sent without data.
+    pub empty: u64,
+    /// Packets that were cut within their headers or their TCP payload.
+    pub cut: u64,
+    /// The captured lengths of the shortest and the longest of those that were cut.
+    pub cut_lengths: Option<(u32, u32)>,
+}
+
+impl PayloadCounters {
+    /// Counts a packet that lacks bytes, unless it was already that short on the wire. `are_slices` has an entry for each
+    /// capture.
+    #[cold]
+    pub(crate) fn count_incomplete(&mut self, packet: &Packet<'_>, are_slices: &[bool]) {
+        // Slices and the recordings of a proxy write bare headers for the bytes that they lack or withhold.
+        if are_slices.get(usize::from(packet.place.capture)) == Some(&true) || packet.data.ends_with(&GENERATED_OPTION)
+        {
+            return;
+        }
+        let length = packet.data.len() as u32;
+        if length < packet.original_length {
+            let (shortest, longest) = self.cut_lengths.unwrap_or((length, length));
+            self.cut_lengths = Some((shortest.min(length), longest.max(length)));
+            self.cut += 1;
         }
     }
 }

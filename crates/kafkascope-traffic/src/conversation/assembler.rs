@@ -7,7 +7,7 @@ use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::{Catalog, Side};
 
 use super::connection::KafkaConnection;
-use super::connection_event::TLS;
+use super::connection_event::{TLS, UNKNOWN_PROTOCOL};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use super::stream::Chunk;
 use super::undecided::{Decision, UndecidedConnection};
@@ -116,7 +116,10 @@ impl<'p, S: MessageSink<'p> + ?Sized> StreamSink for MessageAssembler<'p, S> {
                 connection.handshake,
             ))),
             Some(false) => State::Ignored,
-            None => State::Undecided(Box::new(UndecidedConnection::new(*connection))),
+            None => {
+                self.shared.undecided += 1;
+                State::Undecided(Box::new(UndecidedConnection::new(*connection)))
+            }
         };
         self.connections.insert(connection.id, state);
     }
@@ -190,6 +193,7 @@ impl State {
         let Self::Undecided(undecided) = self else { return };
         if !matches!(decision, Decision::Wait) {
             shared.order.holds.remove(&mut undecided.hold);
+            shared.undecided -= 1;
         }
         match decision {
             Decision::Wait => {
@@ -197,8 +201,9 @@ impl State {
                 shared.order.holds.set(&mut undecided.hold, since);
             }
             Decision::OtherProtocol => {
-                let protocol = identify_protocol(undecided.first_bytes());
-                *self = Self::OtherProtocol(protocol.and_then(OtherProtocol::protocol));
+                let name = identify_protocol(undecided.first_bytes()).and_then(OtherProtocol::protocol);
+                shared.count_other(name.unwrap_or(UNKNOWN_PROTOCOL));
+                *self = Self::OtherProtocol(name);
             }
             Decision::Kafka { client } => {
                 *self = Self::Kafka(Box::new(undecided.replay(shared, client)));

@@ -86,3 +86,6 @@ pub enum ConnectionEventKind {
         packet: Mark,
     },
 }
+
+/// Name of protocols that are not recognized.
+pub const UNKNOWN_PROTOCOL: &str = "unrecognized";

@@ -8,8 +8,8 @@ use super::legs::Urgency;
 use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use crate::capture::{
-    Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, Segments, SkipReason, Spool,
-    quoted_segment,
+    Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, PayloadCounters, Segments,
+    SkipReason, Spool, quoted_segment,
 };
 use crate::holds::earlier;
 use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
@@ -21,6 +21,9 @@ const MAX_NOTICES: usize = 1 << 16;
 /// Reads packets and passes the Kafka messages in them to a sink.
 pub struct MessageReader<'p, S: ?Sized> {
     packets: PacketCounters,
+    payloads: PayloadCounters,
+    /// For each capture, whether it is a slice.
+    pub(crate) are_slices: Vec<bool>,
     segments: Segments,
     reassembler: Reassembler,
     /// Whether DNS and ICMP are read, and what they have said.
@@ -48,6 +51,8 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         assembler.shared.order.is_enabled = true;
         Self {
             packets: PacketCounters::default(),
+            payloads: PayloadCounters::default(),
+            are_slices: Vec::new(),
             segments,
             is_watching: false,
             notices: Vec::new(),
@@ -73,6 +78,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
     {
         let is_waiting = is_waiting || self.reassembler.has_starting_streams() || self.tls_stage().is_holding();
         let shared = self.shared();
+        captures.observe(shared.now);
         let is_stalled = (is_waiting || !shared.order.is_empty()) && captures.is_stalled(shared.now);
         if is_stalled {
             let reader: &mut DynamicReader<'p, '_> = self;
@@ -179,7 +185,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         if captures.may_have_secrets() {
             self.expect_keys();
         }
-        if captures.is_live() {
+        if captures.must_keep_up() {
             self.tls_stage().never_wait();
         }
         if let Some(hellos) = captures.open_hellos() {
@@ -244,6 +250,21 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         PacketCounters { lost_fragments: self.segments.lost_fragments(), ..self.packets }
     }
 
+    /// Counts of empty and cut packets.
+    pub fn payloads(&self) -> PayloadCounters {
+        self.payloads
+    }
+
+    /// The number of connections of each protocol other than Kafka and TLS, including those that are still open.
+    pub fn other_protocols(&self) -> &[(&'static str, u64)] {
+        &self.streams.sink().sink().shared.other_protocols
+    }
+
+    /// The number of open connections whose protocol isn't known yet.
+    pub fn undecided(&self) -> u64 {
+        self.streams.sink().sink().shared.undecided
+    }
+
     /// TCP reassembly counts.
     pub fn streams(&self) -> &stream::Counters {
         self.reassembler.counters()
@@ -286,6 +307,11 @@ impl DynamicReader<'_, '_> {
         let outcome = self.segments.segment(packet);
         self.packets.count(&outcome);
         if let Ok(segment) = &outcome {
+            if segment.truncated > 0 {
+                self.payloads.count_incomplete(packet, &self.are_slices);
+            } else {
+                self.payloads.empty += u64::from(segment.payload.is_empty());
+            }
             self.reassembler.push_captured(segment, Some(packet), &mut self.streams);
         } else if outcome == Err(SkipReason::NotTcp) {
             if let Some(quoted) = quoted_segment(packet) {
@@ -296,6 +322,8 @@ impl DynamicReader<'_, '_> {
             }
         } else if let Err(SkipReason::LinkType(link)) = outcome {
             self.packets.first_unknown_link.get_or_insert(LinkType(link));
+        } else if outcome == Err(SkipReason::InvalidHeaders) {
+            self.payloads.count_incomplete(packet, &self.are_slices);
         }
         if self.is_tracing {
             let segment = outcome.as_ref().ok().map(|segment| (segment, self.reassembler.trace(segment)));

@@ -131,6 +131,10 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) options: Options,
     pub(super) detector: Detector<'p>,
     pub(super) counters: Counters,
+    /// The number of connections of each protocol other than Kafka and TLS.
+    pub(super) other_protocols: Vec<(&'static str, u64)>,
+    /// Open connections whose protocol isn't known yet.
+    pub(super) undecided: u64,
     /// Endpoints of known brokers.
     brokers: HashSet<SocketAddr>,
     /// Where the current message came from.
@@ -176,6 +180,8 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             options,
             sink,
             counters: Counters::default(),
+            other_protocols: Vec::new(),
+            undecided: 0,
             brokers: HashSet::new(),
             origins: Origins::default(),
             spare: Spare::default(),
@@ -230,6 +236,18 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
             closed_by: closed_by(end, client),
         };
         self.report(connection, client, end.first, kind);
+    }
+
+    /// Counts a connection as soon as it is known not to be Kafka.
+    pub(super) fn count_other(&mut self, protocol: &'static str) {
+        // TLS is counted by the reason why it wasn't decrypted.
+        if protocol == TLS {
+            return;
+        }
+        match self.other_protocols.iter_mut().find(|(known, _)| *known == protocol) {
+            Some((_, count)) => *count += 1,
+            None => self.other_protocols.push((protocol, 1)),
+        }
     }
 
     /// Reports what a server sent first, if it is another protocol.

@@ -15,7 +15,7 @@ use crate::capture::copies::Copying;
 use crate::capture::file::CaptureFile;
 use crate::capture::preview::{Preview, Previewable};
 use crate::capture::source::{FileReader, Source};
-use crate::capture::{CaptureError, CaptureReader, Packet};
+use crate::capture::{CaptureError, CaptureReader, InputDescription, Packet};
 
 /// A capture, and how far it has been read.
 pub(super) struct Input {
@@ -30,7 +30,7 @@ pub(super) struct Input {
     stage: Stage,
 }
 
-/// Files go through all stages in this order, unless they have no packets. Pipes start with [`Stage::Reading`].
+/// Files go through all stages in this order, unless they have no packets. Pipes are never suspended before their end.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
     /// The file header has been read, and the reader is suspended.
@@ -51,9 +51,9 @@ impl Input {
         file: Option<Arc<CaptureFile>>,
         stop_following: Option<Arc<AtomicBool>>,
     ) -> Self {
-        let arrival = if stop_following.is_some() { Arrival::Live } else { Arrival::File };
+        let arrival = if stop_following.is_some() { Arrival::FollowedFile } else { Arrival::File };
         let alignment = Alignment::default();
-        let mut input = Self { reader, alignment, arrival, source, file, stop_following, stage: Stage::Reading };
+        let mut input = Self { reader, alignment, arrival, source, file, stop_following, stage: Stage::Probing };
         if input.file.is_some() {
             input.suspend(Stage::Added);
         }
@@ -68,15 +68,29 @@ impl Input {
             Stage::Probing | Stage::Waiting | Stage::Reading => {}
         }
         let time = match self.reader.peek_time() {
-            Err(error) if is_end(&error, self.stop_following.is_some()) => None,
+            Err(error) if is_end(&error, self.stop_following.is_some(), &self.arrival) => None,
             result => result?,
         };
-        if time.is_none() {
-            self.suspend(Stage::Ended);
-        } else if self.stage == Stage::Probing {
-            self.suspend(Stage::Waiting);
+        match time {
+            None => self.suspend(Stage::Ended),
+            Some(time) if self.stage == Stage::Probing => self.end_probing(time),
+            Some(_) => {}
         }
         Ok(time.map(|time| time.after(self.alignment.shift)))
+    }
+
+    #[cold]
+    fn end_probing(&mut self, first_packet: Time) {
+        if self.file.is_some() {
+            self.suspend(Stage::Waiting);
+        } else {
+            self.arrival.observe(first_packet);
+            self.stage = Stage::Reading;
+        }
+    }
+
+    pub(super) fn description(&self) -> InputDescription {
+        self.arrival.description(self.stage == Stage::Ended)
     }
 
     /// Prepares for [`Input::next`], after [`Input::peek_time`] has found a packet.
@@ -94,7 +108,7 @@ impl Input {
         }
         match self.reader.next() {
             Ok(Some(packet)) => Ok(Some(Packet { time: packet.time.after(self.alignment.shift), ..packet })),
-            Err(error) if !is_end(&error, self.stop_following.is_some()) => {
+            Err(error) if !is_end(&error, self.stop_following.is_some(), &self.arrival) => {
                 Err(Damage { name: self.source.name().to_owned(), error })
             }
             Ok(None) | Err(_) => {
@@ -152,7 +166,13 @@ impl Input {
     }
 }
 
-/// Whether an error is only due to the end of a file that was followed.
-fn is_end(error: &CaptureError, is_followed: bool) -> bool {
-    is_followed && matches!(error, CaptureError::Truncated { .. })
+/// Whether an error is only due to the end of a file that was followed, or of a pipe that was interrupted.
+#[cold]
+fn is_end(error: &CaptureError, is_followed: bool, arrival: &Arrival) -> bool {
+    match error {
+        CaptureError::Truncated { .. } => is_followed || arrival.is_interrupted(),
+        // That is how decompression reports it.
+        CaptureError::Io { source, .. } => source.kind() == io::ErrorKind::UnexpectedEof && arrival.is_interrupted(),
+        _ => false,
+    }
 }

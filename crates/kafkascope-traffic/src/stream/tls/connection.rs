@@ -195,6 +195,8 @@ impl TlsConnection {
         let count = decryptors.iter().flatten().count();
         if count == 2 || (count == 1 && is_last) {
             self.start(context, client, decryptors, hello.tls());
+        } else {
+            self.wait(context);
         }
     }
 
@@ -308,6 +310,7 @@ impl TlsConnection {
 
     fn fail<S: ?Sized>(&mut self, context: &mut Context<S>, failure: Failure) {
         self.failure = Some(failure);
+        self.count_as(context, Some(failure));
         self.take_queue(context);
     }
 

@@ -1,0 +1,179 @@
+//! The way in for all that a user can name: files, compressed files, folders and pipes.
+
+use std::fs::File;
+use std::io::{self, Cursor, Read, Seek};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::{BoxedReader, Captures, OpenError, Reread, cannot_open, check_standard_input, is_standard_input};
+use crate::capture::arrival::Arrival;
+use crate::capture::pipe::{self, Pipe};
+use crate::capture::{CaptureError, Flow, InputDescription, expand_folders};
+
+/// How [`open_input`] reads.
+#[derive(Debug, Clone)]
+pub struct OpenOptions {
+    /// Waits at the end of files for more packets.
+    pub follow: bool,
+    /// Whether packets will be read again.
+    pub reread: Reread,
+    /// Setting it ends followed files and, on Unix, pipes. What has already arrived is still read, and a packet that is
+    /// incomplete by then isn't damage. An input that hasn't delivered its header has no packets.
+    pub stop: Arc<AtomicBool>,
+}
+
+/// What an input has turned out to be.
+pub enum Opened {
+    /// Captures whose headers have been read.
+    Captures(Box<Captures>),
+    /// A single file or pipe that isn't followed, and isn't a capture.
+    Other {
+        /// Why it isn't a capture: an [`OpenError::Capture`].
+        refusal: OpenError,
+        /// All its bytes from the start, without decompression.
+        bytes: Box<dyn Read + Send>,
+    },
+}
+
+/// Opens files, folders and pipes as one input, and waits for their headers. `-` is standard input, of which nothing
+/// may have been read.
+///
+/// # Errors
+/// If one can't be opened, or is neither a capture nor an [`Opened::Other`].
+pub fn open_input(paths: &[PathBuf], options: &OpenOptions) -> Result<Opened, OpenError> {
+    let files = expand_folders(paths)?;
+    check_standard_input(&files)?;
+    let may_be_other = !options.follow && files.len() == 1 && files == paths;
+    let mut captures = if options.follow { Captures::following(Arc::clone(&options.stop)) } else { Captures::new() };
+    for path in &files {
+        match captures.add_path(path, options)? {
+            Addition::Accepted => {}
+            Addition::Stopped(description) => captures.stopped_before_header.push(description),
+            Addition::Refused(refusal, bytes) if may_be_other => return Ok(Opened::Other { refusal, bytes }),
+            Addition::Refused(refusal, _) => return Err(refusal),
+        }
+    }
+    Ok(Opened::Captures(Box::new(captures)))
+}
+
+impl InputDescription {
+    /// What [`open_input`] would start with. This neither reads nor waits.
+    pub fn before_opening(paths: &[PathBuf], follow: bool) -> Self {
+        Self::merged(paths.iter().map(|path| {
+            if is_standard_input(path) {
+                let is_redirected = pipe::standard_input().is_ok_and(|file| pipe::is_regular(&file));
+                Self::read_once(if is_redirected { Flow::Finite } else { Flow::Opening })
+            } else if !path.is_file() && !path.is_dir() {
+                Self::read_once(Flow::Opening)
+            } else if follow {
+                Self::FOLLOWED_FILE
+            } else {
+                Self::FILE
+            }
+        }))
+    }
+}
+
+/// What became of one path.
+enum Addition {
+    Accepted,
+    /// The request to stop came before its header.
+    Stopped(InputDescription),
+    /// It has these bytes, which aren't a capture.
+    Refused(OpenError, BoxedReader),
+}
+
+impl Captures {
+    fn add_path(&mut self, path: &Path, options: &OpenOptions) -> Result<Addition, OpenError> {
+        let name = &path.display().to_string();
+        if is_standard_input(path) {
+            let file = pipe::standard_input().map_err(cannot_open(name))?;
+            if pipe::is_regular(&file) {
+                return self.add_or_rewind(name, Box::new(file), Arrival::Redirected, options.reread);
+            }
+            return self.add_pipe(name, file, options);
+        }
+        let Some(file) = pipe::open(path, &options.stop).map_err(cannot_open(name))? else {
+            return Ok(Addition::Stopped(InputDescription::read_once(Flow::Stream)));
+        };
+        if !file.metadata().map_err(cannot_open(name))?.is_file() {
+            return self.add_pipe(name, file, options);
+        }
+        let mut bytes = file.try_clone().map_err(cannot_open(name))?;
+        match self.add_opened(name, file, Some(path), options.reread) {
+            Err(OpenError::Capture {
+                error: CaptureError::Empty | CaptureError::FileHeaderTruncated { .. }, ..
+            }) if options.follow && options.stop.load(Ordering::Relaxed) => {
+                Ok(Addition::Stopped(InputDescription::FOLLOWED_FILE))
+            }
+            Err(refusal @ OpenError::Capture { .. }) => {
+                // On Windows, reading at a position moves the cursor.
+                bytes.rewind().map_err(cannot_open(name))?;
+                Ok(Addition::Refused(refusal, Box::new(bytes)))
+            }
+            added => added.map(|()| Addition::Accepted),
+        }
+    }
+
+    fn add_pipe(&mut self, name: &str, file: File, options: &OpenOptions) -> Result<Addition, OpenError> {
+        let pipe = Pipe::new(file);
+        let reader = pipe.reader(Some(Arc::clone(&options.stop)));
+        Ok(match self.add_or_rewind(name, reader, Arrival::pipe(Arc::clone(&pipe)), options.reread)? {
+            Addition::Refused(..) if pipe.is_interrupted() => {
+                Addition::Stopped(InputDescription::read_once(Flow::Stream))
+            }
+            addition => addition,
+        })
+    }
+
+    /// Adds an input that can be read only once, without losing its first bytes if it isn't a capture.
+    fn add_or_rewind(
+        &mut self,
+        name: &str,
+        reader: BoxedReader,
+        arrival: Arrival,
+        reread: Reread,
+    ) -> Result<Addition, OpenError> {
+        let input = Rewindable(Arc::new(Mutex::new(Recording { reader, taken: Some(Vec::new()) })));
+        let added = self.add_arriving(name, Box::new(input.clone()), arrival, reread);
+        let taken = input.lock().taken.take();
+        match (added, taken) {
+            (Err(refusal @ OpenError::Capture { .. }), Some(taken)) => {
+                Ok(Addition::Refused(refusal, Box::new(Cursor::new(taken).chain(input))))
+            }
+            (added, _) => added.map(|()| Addition::Accepted),
+        }
+    }
+}
+
+/// Compressed data can be of any length without containing a single byte.
+const MAX_TAKEN: usize = 16 << 20;
+
+/// A reader that outlives the decoders that fail on it.
+#[derive(Clone)]
+struct Rewindable(Arc<Mutex<Recording>>);
+
+struct Recording {
+    reader: BoxedReader,
+    /// All that was read, until it is known whether that is a capture.
+    taken: Option<Vec<u8>>,
+}
+
+impl Rewindable {
+    fn lock(&self) -> MutexGuard<'_, Recording> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Read for Rewindable {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let Recording { reader, taken } = &mut *self.lock();
+        let count = reader.read(buffer)?;
+        match taken {
+            Some(bytes) if bytes.len() < MAX_TAKEN => bytes.extend_from_slice(buffer.get(..count).unwrap_or_default()),
+            _ => *taken = None,
+        }
+        Ok(count)
+    }
+}
