@@ -17,6 +17,7 @@ mod folders;
 mod habits;
 mod help;
 mod input;
+mod interruption;
 mod layout;
 mod live;
 mod manual;
@@ -47,13 +48,16 @@ use kafkascope_formats::list::fields;
 use kafkascope_formats::{fold, records};
 use kafkascope_query::filter::Field;
 use kafkascope_registry::user_info;
+use kafkascope_traffic::capture::expand_folders;
 
 /// Runs the command that the process was started with. Returns its exit code.
 pub fn main() -> ExitCode {
     let default_command = if common::is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
         Ok((command, mut common)) => {
-            common::exit(run(&command, &mut common).map_err(|error| input::with_advice(error, &common)))
+            let code = common::exit(run(&command, &mut common).map_err(|error| input::with_advice(error, &common)));
+            interruption::finish();
+            code
         }
         Err(error) => usage(&error),
     })
@@ -69,7 +73,7 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
     if common.capture.filter.as_deref() == Some("help") {
         return common::print(&filter::fields(), common);
     }
-    let files = folders::expand(&common.capture.files)?;
+    let files = expand_folders(&common.capture.files)?;
     if files != common.capture.files {
         if common.capture.follow {
             common::note("--follow doesn't read files that are added to a folder later", common);

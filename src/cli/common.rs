@@ -149,12 +149,15 @@ pub(super) fn check_recording(notes: &Notes) -> anyhow::Result<()> {
 /// Ends the process on a signal without leaving incomplete messages, temporary files or capturing programs. With
 /// `stop`, the first signal only sets that.
 pub(super) fn handle_signals(stop: Option<Arc<AtomicBool>>) -> anyhow::Result<()> {
-    signals::listen(stop, || {
-        files::remove_unpublished();
-        progress::remove();
-        #[cfg(unix)]
-        kafkascope_live::stop_all();
-    })
+    signals::listen(stop, clean_up)
+}
+
+/// Removes what a process that dies of a signal would leave behind.
+pub(super) fn clean_up() {
+    files::remove_unpublished();
+    progress::remove();
+    #[cfg(unix)]
+    kafkascope_live::stop_all();
 }
 
 /// Shows how far the command has got if it takes long, and standard error is a terminal.

@@ -10,10 +10,11 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_pipeline::Numbers;
 use kafkascope_report::diff::{self, DiffFormat, DiffOptions, Snapshot};
 use kafkascope_report::message::reader;
+use kafkascope_traffic::capture::InputDescription;
 
 use super::args::{CaptureOptions, Common};
 use super::common::{self, End};
-use super::{check, filter, input, values};
+use super::{check, filter, input, interruption, values};
 
 /// Arguments of `diff`.
 #[derive(Debug, Args)]
@@ -59,7 +60,7 @@ pub(super) fn run(arguments: &DiffArgs, common: &mut Common) -> anyhow::Result<E
         width: common::text_width(common),
         colors: common::colors(common),
     };
-    common::handle_signals(None)?;
+    interruption::listen(InputDescription::before_opening(&files, false), &common.capture)?;
     let mut output = common::output(common, false)?;
     let (text, end) = match arguments.message[..] {
         [first, second] => messages(&files, [first, second], options, common)?,

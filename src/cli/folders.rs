@@ -1,25 +1,14 @@
-//! A folder stands for the captures in it, and on Windows a pattern for the paths that match.
+//! Finds the arguments that are captures. On Windows, a pattern stands for the paths that match.
 
-use std::io;
-use std::path::{Path, PathBuf};
+#[cfg(windows)]
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
-use kafkascope_traffic::capture::{Captures, OpenError, Reread};
-use kafkascope_traffic::pcapng::PacketBuilder;
-
-/// Replaces each folder by its captures, in the order of their names. Subfolders are left out: those of the flight
-/// recorder repeat its packets.
-pub(super) fn expand(paths: &[PathBuf]) -> Result<Vec<PathBuf>, OpenError> {
-    let mut files = Vec::new();
-    for path in paths {
-        if path.as_os_str() != "-" && path.is_dir() {
-            let name = path.display().to_string();
-            files.extend(captures_in(path).map_err(|source| OpenError::File { name, source })?);
-        } else {
-            files.push(path.clone());
-        }
-    }
-    Ok(files)
-}
+#[cfg(windows)]
+use kafkascope_traffic::capture::OpenError;
+pub(super) use kafkascope_traffic::capture::is_capture;
 
 /// The shells of Windows pass `*.pcap` on as it is. Only captures are expanded: `*` also occurs in filters and names.
 #[cfg(windows)]
@@ -39,42 +28,4 @@ fn matching(path: &Path) -> Result<Vec<PathBuf>, OpenError> {
         glob::glob_with(&pattern.replace('[', "[[]"), options).map_err(|error| failure(io::Error::other(error.msg)))?;
     let paths: Vec<PathBuf> = paths.collect::<Result<_, _>>().map_err(|error| failure(io::Error::other(error)))?;
     if paths.is_empty() { Err(failure(io::Error::other("no file matches"))) } else { Ok(paths) }
-}
-
-fn captures_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut files = Vec::new();
-    for entry in folder.read_dir()? {
-        let entry = entry?;
-        if !entry.file_name().as_encoded_bytes().starts_with(b".") && is_capture(&entry.path()) {
-            files.push(entry.path());
-        }
-    }
-    if files.is_empty() {
-        return Err(io::Error::other("the folder has no captures (subfolders aren't searched)"));
-    }
-    files.sort();
-    // Its packets differ from the originals, so merging wouldn't recognize them.
-    if let Some(slice) = files.iter().find(|file| is_slice(file)).filter(|_| !files.iter().all(|file| is_slice(file))) {
-        let name = slice.display();
-        return Err(io::Error::other(format!(
-            "{name} is a slice, and may repeat the other captures; name the files that you want"
-        )));
-    }
-    Ok(files)
-}
-
-fn is_slice(path: &Path) -> bool {
-    Captures::open([path], Reread::No).is_ok_and(|it| it.comments().any(|comment| comment == PacketBuilder::COMMENT))
-}
-
-/// A file with the name of a capture counts even if it can't be read, so that it isn't silently missing. An empty one
-/// has just been started.
-pub(super) fn is_capture(path: &Path) -> bool {
-    let name = path.to_string_lossy().to_lowercase();
-    let name = [".gz", ".zst", ".lz4"].iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(&name);
-    // tcpdump numbers its files after the extension.
-    let name = name.trim_end_matches(|it: char| it.is_ascii_digit());
-    let is_named = [".pcap", ".pcapng", ".cap", ".snoop"].iter().any(|suffix| name.ends_with(suffix));
-    path.metadata().is_ok_and(|it| it.is_file() && it.len() > 0)
-        && (is_named || Captures::open([path], Reread::No).is_ok())
 }

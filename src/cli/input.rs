@@ -17,14 +17,16 @@ use kafkascope_pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_report::pasted;
-use kafkascope_traffic::capture::{Captures, OpenError, Reread};
+use kafkascope_traffic::capture::{
+    Captures, Flow, InputDescription, OpenError, OpenOptions, Opened, Reread, open_input,
+};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
 
 use super::args::{CaptureOptions, Common, SummaryFormat};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
-use super::{folders, summary, topics, values};
+use super::{interruption, summary, topics, values};
 
 /// Writes messages, or something about them: [`Format::write`].
 pub(super) type Write<'w> =
@@ -54,18 +56,17 @@ pub(super) fn read_as(
     common: &Common,
 ) -> anyhow::Result<End> {
     let keys = prepare(traits, common)?;
-    let stop = Arc::default();
-    let captures = open(&common.capture, if traits.rereads { Reread::Yes } else { Reread::No }, Arc::clone(&stop))?;
-    common::handle_signals(common.capture.follow.then_some(stop))?;
-    write(captures, keys, (grows(&common.capture), traits), numbers, format, common)
+    let captures = open(&common.capture, if traits.rereads { Reread::Yes } else { Reread::No }, interruption::stop())?;
+    interruption::listen(captures.description(), &common.capture)?;
+    process(captures, keys, traits, numbers, format, None, common)
 }
 
 /// Reads one of several captures for a command that writes its result later. Notes and errors start with `name`.
 pub(super) fn collect(name: &str, numbers: &[Numbers], keep: Write<'_>, common: &Common) -> anyhow::Result<End> {
     let traits = FormatTraits::default();
     let keys = prepare(traits, common)?;
-    let captures = open(&common.capture, Reread::No, Arc::default())?;
-    process(captures, keys, (grows(&common.capture), traits), numbers, keep, Some(name), common)
+    let captures = open(&common.capture, Reread::No, interruption::stop())?;
+    process(captures, keys, traits, numbers, keep, Some(name), common)
 }
 
 /// Reports invalid rules before waiting for input.
@@ -77,16 +78,12 @@ fn prepare(traits: FormatTraits, common: &Common) -> anyhow::Result<KeyLog> {
     Ok(keys)
 }
 
-/// Whether packets are still arriving: from an interface, a file that is followed, or a pipe.
-fn grows(options: &CaptureOptions) -> bool {
-    options.follow || options.files.is_empty() || options.files.iter().any(|path| !path.is_file() && !path.is_dir())
-}
-
-/// Opens the captures. Setting `stop` ends those that are followed.
-pub(super) fn open(options: &CaptureOptions, again: Reread, stop: Arc<AtomicBool>) -> Result<Captures, OpenError> {
-    let mut captures = if options.follow { Captures::following(stop) } else { Captures::new() };
-    captures.add_all(folders::expand(&options.files)?, again)?;
-    Ok(captures)
+/// Opens the captures. Setting `stop` ends pipes, and files that are followed.
+pub(super) fn open(options: &CaptureOptions, reread: Reread, stop: Arc<AtomicBool>) -> Result<Captures, OpenError> {
+    match open_input(&options.files, &OpenOptions { follow: options.follow, reread, stop })? {
+        Opened::Captures(captures) => Ok(*captures),
+        Opened::Other { refusal, .. } => Err(refusal),
+    }
 }
 
 /// Leads to `explain` if a command has failed because its input has bytes instead of packets.
@@ -97,7 +94,7 @@ pub(super) fn with_advice(error: anyhow::Error, common: &Common) -> anyhow::Erro
     }
     let path = Path::new(name);
     // What a pipe has delivered can't be examined again.
-    if name == "-" || !path.is_file() {
+    if !InputDescription::before_opening(&[path.to_owned()], false).can_be_read_again {
         return anyhow!("{error:#}\nhint: for Kafka messages without packets, use: kafkascope explain -r FILE");
     }
     let (Ok(input), Ok(catalog)) = (small_file::read(path, pasted::MAX_INPUT), common::catalog(common)) else {
@@ -111,28 +108,30 @@ pub(super) fn with_advice(error: anyhow::Error, common: &Common) -> anyhow::Erro
     )
 }
 
-/// Writes messages and the closing summary. `grows` says that results are read while they are written.
+/// Writes messages and the closing summary.
 pub(super) fn write(
     captures: Captures,
     keys: KeyLog,
-    (grows, traits): (bool, FormatTraits),
+    (_, traits): (bool, FormatTraits),
     numbers: &[Numbers],
     format: Write<'_>,
     common: &Common,
 ) -> anyhow::Result<End> {
-    process(captures, keys, (grows, traits), numbers, format, None, common)
+    process(captures, keys, traits, numbers, format, None, common)
 }
 
 /// A capture that is `collected` under a name has no output of its own.
 fn process(
     mut captures: Captures,
     keys: KeyLog,
-    (grows, traits): (bool, FormatTraits),
+    traits: FormatTraits,
     numbers: &[Numbers],
     format: Write<'_>,
     collected: Option<&str>,
     common: &Common,
 ) -> anyhow::Result<End> {
+    // A pipe that is still opening is treated as a stream, so that the output doesn't depend on its timing.
+    let grows = captures.description().flow != Flow::Finite;
     let prefix = collected.map(|name| format!("{name}: ")).unwrap_or_default();
     let options = &common.capture;
     let catalog = common::catalog(common)?;
@@ -234,10 +233,13 @@ fn look_ahead_limit(traits: FormatTraits, filter: Option<&Filter>, common: &Comm
 
 /// Reads the key logs. Clients create them, so that of `SSLKEYLOGFILE` and those for live traffic need not exist yet.
 pub(super) fn keys(common: &Common) -> anyhow::Result<KeyLog> {
+    let CaptureOptions { files, follow, .. } = &common.capture;
+    // Interfaces and proxies have no files.
+    let may_be_live = || files.is_empty() || InputDescription::before_opening(files, *follow).flow != Flow::Finite;
     let mut keys = KeyLog::default();
     for path in &common.capture.keylog {
         match keys.add_file(path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound && grows(&common.capture) => {
+            Err(error) if error.kind() == io::ErrorKind::NotFound && may_be_live() => {
                 common::note(&format!("waiting for the key log {}, which doesn't exist yet", path.display()), common);
                 keys.follow(path);
             }

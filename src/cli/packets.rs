@@ -1,7 +1,6 @@
 //! `kafkascope packets` and `show --packet`.
 
 use std::io::{self, Write};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::bail;
@@ -21,7 +20,7 @@ use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, Files, ShowArgs, ShowFormat, SummaryFormat};
 use super::common::{self, End};
-use super::{filter, input, summary, topics, values};
+use super::{filter, input, interruption, summary, topics, values};
 
 /// Packets that are selected and read at once.
 const CHUNK: usize = 8192;
@@ -102,10 +101,10 @@ fn run(
         color: common::has_colors(common),
         ..FormatOptions::plain(values::decoding(common)?, capture.time_zone.clone())
     };
-    let captures = input::open(capture, Reread::Yes, Arc::default())?;
+    let captures = input::open(capture, Reread::Yes, interruption::stop())?;
     let keys = input::keys(common)?;
     let topics = topics::known(topics::given(common, &keys)?, &captures);
-    common::handle_signals(None)?;
+    interruption::listen(captures.description(), capture)?;
     let mut output = common::output(common, false)?;
 
     let (meter, total, searches, has_keys) =
@@ -116,6 +115,7 @@ fn run(
     let index = MessageIndex::new(options.decoding.catalog).with_jobs(capture.jobs);
     let indexer = Indexer::new(&index, captures, capture.conversation());
     indexer.with_keys(keys).with_topics(&topics).run(&AtomicBool::new(false));
+    interruption::end_of_input();
     let matches = filter.clone().map(|filter| matching(&index, options.decoding, filter)).unwrap_or_default();
     drop(progress);
     let (status, count) = (index.status(), index.packet_count());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::bail;
-use kafkascope_base::units::counted;
+use kafkascope_base::units::{counted, plural};
 use kafkascope_formats::tls_notes::{searching, tls_notes};
 use kafkascope_index::matching::matching;
 use kafkascope_index::{Indexer, MessageIndex};
@@ -16,7 +16,7 @@ use kafkascope_traffic::capture::Reread;
 
 use super::args::{Common, SliceArgs, SummaryFormat};
 use super::common::{self, End};
-use super::{filter, input, topics, values};
+use super::{filter, input, interruption, topics, values};
 
 pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End> {
     let options = &common.capture;
@@ -32,11 +32,11 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     }
     let catalog = common::catalog(common)?;
     let decoding = values::decoding(common)?;
-    let captures = input::open(options, Reread::Yes, Arc::default())?;
+    let captures = input::open(options, Reread::Yes, interruption::stop())?;
     let keys = input::keys(common)?;
     let topics = topics::known(topics::given(common, &keys)?, &captures);
     let has_keys = keys.has_sources();
-    common::handle_signals(None)?;
+    interruption::listen(captures.description(), options)?;
     let mut output = common::output(common, false)?;
     let index = MessageIndex::new(catalog).with_jobs(options.jobs);
     let (meter, total, is_indexed) = (captures.meter(), captures.length(), Arc::new(AtomicBool::new(false)));
@@ -52,6 +52,7 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
         .with_keys(keys)
         .with_topics(&topics)
         .run(&AtomicBool::new(false));
+    interruption::end_of_input();
     is_indexed.store(true, Ordering::Relaxed);
     let mut numbers = match filter {
         Some(filter) => matching(&index, decoding, filter),
@@ -64,6 +65,9 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     }
     for note in tls_notes(&index.status().tls, has_keys) {
         common::note(&note, common);
+    }
+    if let Some(loss) = index.status().summary().interruption() {
+        common::note(&plural(loss.count, loss.text), common);
     }
 
     numbers.truncate(options.count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)));

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kafkascope_base::units::plural;
-use kafkascope_formats::tls_notes::tls_notes;
-use kafkascope_pipeline::{Summary, UNKNOWN_PROTOCOL};
+use kafkascope_formats::capture_notes::{self, Count, counted, unreadable_packets};
+use kafkascope_pipeline::Summary;
 use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ pub(super) fn json(summary: &Summary) -> String {
     let other_protocols: BTreeMap<&str, u64> = summary.other_protocols.iter().copied().collect();
     let mut object = BTreeMap::from([
         ("clock_skew_ns", json!(summary.packets.overlap.map_or(0, |overlap| overlap.skew))),
-        ("complete", json!(!summary.stopped_early)),
+        ("complete", json!(!summary.stopped_early && summary.interrupted_pipes == 0)),
         ("connections", json!(summary.messages.connections)),
         ("cut_by_end", json!(summary.messages.cut_by_end)),
         ("guessed", json!(summary.messages.inferred)),
@@ -30,7 +30,11 @@ pub(super) fn json(summary: &Summary) -> String {
         ("truncated", json!(summary.messages.truncated)),
         ("unsupported_link_types", json!(summary.packets.unknown_link)),
     ]);
-    let counts = faults(summary).into_iter().chain(anomalies(summary)).chain(overload(summary));
+    let counts = faults(summary)
+        .into_iter()
+        .chain(anomalies(summary))
+        .chain(unreadable_packets(summary))
+        .chain(live_losses(summary));
     object.extend(counts.map(|(name, count, _)| (name, Value::from(count))));
     json!(object).to_string()
 }
@@ -50,21 +54,19 @@ pub(super) fn text(summary: &Summary, has_keys: bool) -> Option<String> {
 fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<String> {
     let is_empty = summary.messages.messages == 0;
     let mut notes: Vec<String> = is_empty.then(|| "no Kafka messages found".to_owned()).into_iter().collect();
-    for (protocol, count) in &summary.other_protocols {
-        // Unknown protocols are normal alongside Kafka, but may explain why there are no messages.
-        if is_empty || *protocol != UNKNOWN_PROTOCOL {
-            notes.extend(counted(&[("", *count, &format!("{protocol} connection(s)"))]));
-        }
+    let connections = capture_notes::connections(summary, has_keys);
+    if is_empty && connections.is_empty() {
+        notes.push(plural(summary.packets.packets, "packet(s)"));
+        notes.extend(capture_notes::packets_without_data(summary));
     }
-    notes.extend(tls_notes(&summary.tls, has_keys));
+    notes.extend(connections);
     notes.extend(counted(&[("", summary.messages.truncated, "truncated message(s)")]));
+    notes.extend(capture_notes::cut_packets(summary));
     notes.extend(faults);
-    notes.extend(counted(overload(summary).as_slice()));
+    notes.extend(counted(&live_losses(summary)));
     notes.extend(counted(&anomalies(summary)));
-    if let Some(link) = summary.packets.first_unknown_link {
-        let text = format!("packet(s) with unsupported link type {} ({})", link.0, link.advice());
-        notes.extend(counted(&[("", summary.packets.unknown_link, &text)]));
-    }
+    notes.extend(counted(&unreadable_packets(summary)));
+    notes.extend(capture_notes::unsupported_link(summary));
     notes
 }
 
@@ -86,9 +88,6 @@ fn merging_notes(summary: &Summary) -> Vec<String> {
     notes
 }
 
-/// A count with its name in JSON and its description.
-type Count<'t> = (&'static str, u64, &'t str);
-
 fn faults(summary: &Summary) -> [Count<'static>; 2] {
     [
         ("faulty", summary.faulty, "message(s) with faults"),
@@ -96,13 +95,14 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
     ]
 }
 
-/// The connections that were given up, which only happens in live captures.
-fn overload(summary: &Summary) -> Option<Count<'static>> {
-    summary.overload().map(|loss| (loss.key, loss.count, loss.text))
+/// The losses that a file can't have, if they occurred.
+fn live_losses(summary: &Summary) -> Vec<Count<'static>> {
+    let losses = summary.overload().into_iter().chain(summary.interruption());
+    losses.map(|loss| (loss.key, loss.count, loss.text)).collect()
 }
 
-fn anomalies(summary: &Summary) -> [Count<'static>; 22] {
-    let Summary { packets, streams, messages, proxies, .. } = summary;
+fn anomalies(summary: &Summary) -> [Count<'static>; 18] {
+    let Summary { streams, messages, proxies, .. } = summary;
     [
         ("dropped_packets", summary.drops, "packet(s) dropped during capture"),
         ("conflicting_retransmissions", streams.conflicting_overlaps, "conflicting retransmission(s)"),
@@ -122,14 +122,5 @@ fn anomalies(summary: &Summary) -> [Count<'static>; 22] {
         ("http_proxy", proxies.http, "connection(s) through an HTTP proxy"),
         ("socks5_proxy", proxies.socks5, "connection(s) through a SOCKS5 proxy"),
         ("dropped_connections", streams.evicted, "idle connection(s) dropped"),
-        ("lost_fragments", packets.lost_fragments, "IP fragment(s) not reassembled"),
-        ("unsupported_tunnels", packets.tunnels, "packet(s) in unsupported tunnels"),
-        ("invalid_headers", packets.invalid_headers, "packet(s) with invalid headers"),
-        ("wrong_checksums", packets.wrong_checksums, "packet(s) with wrong checksums"),
     ]
-}
-
-/// Describes counts other than 0: `1 gap` or `2 gaps` for `gap(s)`.
-fn counted(counts: &[Count<'_>]) -> Vec<String> {
-    counts.iter().filter(|(_, count, _)| *count > 0).map(|(_, count, text)| plural(*count, text)).collect()
 }
