@@ -54,6 +54,8 @@ mod help;
 mod hosts;
 mod html;
 mod incidents;
+#[cfg(unix)]
+mod interruption;
 mod jobs;
 mod layout;
 mod list;

@@ -56,3 +56,11 @@ fn says_where_merged_times_come_from() {
          clock skew of 3.0s corrected; 1 response with a latency measured across two captures\n"
     );
 }
+
+#[test]
+fn missing_bytes_in_a_slice_are_no_snap_length() {
+    let slice = kafkascope(&["slice"]).arg(project_path("captures/44-snaplen96-java.pcap")).output().unwrap();
+    let output = kafkascope(&["list", "-"]).write_stdin(slice.stdout).output().unwrap();
+    let notes = String::from_utf8(output.stderr).unwrap();
+    assert!(notes.contains("truncated messages") && !notes.contains("cut"), "{notes}");
+}

@@ -5,5 +5,7 @@ mod live;
 mod many_files;
 mod modified;
 mod packets;
+#[cfg(unix)]
+mod pipes;
 mod reread;
 mod roundtrip;
