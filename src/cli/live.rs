@@ -32,6 +32,9 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
     session.may_give_up = arguments.ssh.is_none();
     let recording = session.recording();
     let (place, name) = Place::reach(arguments, &options, common)?;
+    if let Place::Host(remote) = &place {
+        session.clock = remote.clock();
+    }
     let start = || {
         let mut live = place.start(&options)?;
         if let Some(recording) = &recording {

@@ -113,11 +113,12 @@ fn record(feed: &mut Feed, recording: Option<&Recording>, common: &Common) -> an
 
 /// Shows the traffic of clients that the user starts.
 fn serve(arguments: &ProxyArgs, config: ClientConfig, common: &Common) -> anyhow::Result<End> {
-    let session = Session::prepare(&arguments.session, common)?;
+    let mut session = Session::prepare(&arguments.session, common)?;
     let protocol = config.local_protocol();
     process::raise_file_limit();
     let Started { proxy, tap, mut feed, mut warnings, readiness } = start(arguments, config, common)?;
     process::lower_priority();
+    session.clock = tap.clock();
     record(&mut feed, session.recording().as_ref(), common)?;
 
     if arguments.client_config.is_none() && arguments.properties.is_empty() {

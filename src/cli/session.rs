@@ -11,7 +11,7 @@ use kafkascope_formats::format::Format;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::{exchanges, list};
 use kafkascope_grouping::FieldColumns;
-use kafkascope_live::{Relay, RelayState};
+use kafkascope_live::{Clock, Relay, RelayState};
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
 use kafkascope_report::{describe, events};
@@ -41,6 +41,8 @@ pub(super) struct Session<'a> {
     pub(super) buffer: usize,
     /// Whether the age of a packet shows how full that buffer is, so that busy connections can be given up in time.
     pub(super) may_give_up: bool,
+    /// The clock that the packets have their times from.
+    pub(super) clock: Clock,
 }
 
 struct Printing {
@@ -95,6 +97,7 @@ impl<'a> Session<'a> {
                 printing: None,
                 buffer: DEFAULT_BACKLOG,
                 may_give_up: false,
+                clock: Clock::System,
             });
         }
         common::check_output(common)?;
@@ -114,7 +117,15 @@ impl<'a> Session<'a> {
         let printing = Printing { watching, columns, keys: input::keys(common)?, is_interrupted: Arc::default() };
         topics::given(common, &printing.keys)?;
         common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
-        Ok(Self { arguments, common, recording, printing: Some(printing), buffer: DEFAULT_BACKLOG, may_give_up: false })
+        Ok(Self {
+            arguments,
+            common,
+            recording,
+            printing: Some(printing),
+            buffer: DEFAULT_BACKLOG,
+            may_give_up: false,
+            clock: Clock::System,
+        })
     }
 
     /// Whether it runs in the terminal UI.
@@ -169,6 +180,7 @@ impl<'a> Session<'a> {
         let name = subject.name.clone();
         let relay = self.recording.as_ref().map(|recording| &recording.relay);
         let switch = self.recording.as_ref().map(|recording| recording.switch.clone()).unwrap_or_default();
+        switch.use_clock(self.clock);
         let open = || {
             let (feed, control) = start()?;
             let captures = self.open(&name, switch.control(feed), Reread::Yes);

@@ -11,6 +11,7 @@
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 mod blocks;
+mod clock;
 mod error;
 mod process;
 mod program;
@@ -27,6 +28,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
+pub use clock::Clock;
 pub use error::{LiveError, RecordingError, is_other_source};
 pub use process::Process;
 use program::{Program, wait_for};

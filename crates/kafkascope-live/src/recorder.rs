@@ -16,6 +16,7 @@ use self::keeper::Keeping;
 pub use self::keeper::{Keeper, Kept};
 use self::numbering::{Earlier, number_of, numbered};
 use super::blocks::{Format, Kind};
+use super::switch::Gate;
 use super::{Switch, lock};
 
 /// Writes a live capture to a file or a ring of files.
@@ -53,8 +54,7 @@ struct Writer {
     seen_hellos: u64,
     /// Their bytes don't count for the size of the ring: they could leave no room for packets.
     hello_bytes: u64,
-    /// No packets are written while it is stopped.
-    switch: Switch,
+    gate: Gate,
     /// An incomplete block.
     pending: Vec<u8>,
 }
@@ -107,7 +107,7 @@ impl Recorder {
             hellos: OpenHellos::default(),
             seen_hellos: 0,
             hello_bytes: 0,
-            switch: Switch::default(),
+            gate: Gate::default(),
             pending: Vec::new(),
         };
         writer.add_to_ring();
@@ -145,9 +145,9 @@ impl Recorder {
         lock(&self.0).hellos = hellos;
     }
 
-    /// Writes no packets while this switch is stopped.
+    /// Writes no packets that are captured while this switch is stopped.
     pub fn obey(&mut self, switch: Switch) {
-        lock(&self.0).switch = switch;
+        lock(&self.0).gate.switch = switch;
     }
 
     /// Returns a handle for taking files out of the ring.
@@ -174,7 +174,7 @@ impl Writer {
         let (mut from, mut to, mut ends) = (0, 0, Vec::new());
         while let Some((kind, length)) = self.format.next(pending.get(to..).unwrap_or_default()) {
             let block = pending.get(to..to + length).unwrap_or_default();
-            if kind == Kind::Packet && self.switch.is_stopped() {
+            if self.gate.discards(self.format, kind, block) {
                 if from < to {
                     self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
                     ends.clear();

@@ -15,7 +15,7 @@ use std::io;
 
 use super::error::{self, quoted};
 use super::tool::{self, Tool, Via};
-use super::{Capturing, Live, LiveError, LiveOptions};
+use super::{Capturing, Clock, Live, LiveError, LiveOptions};
 use shell::{Answer, Shell};
 
 /// Warnings may precede the cause.
@@ -28,6 +28,7 @@ pub struct Remote {
     tool: Tool,
     /// Their filter excludes the connection.
     options: LiveOptions,
+    clock: Clock,
 }
 
 impl Remote {
@@ -49,11 +50,16 @@ impl Remote {
                 note(&format!("{host} has no addresses in SSH_CONNECTION; excluding all traffic of port 22"));
                 "not tcp port 22".to_owned()
             });
-            Ok::<_, io::Error>((choose(&mut shell, options)?, exclusion))
+            Ok::<_, io::Error>((choose(&mut shell, options)?, exclusion, read_clock(&mut shell)?))
         };
-        let (tool, exclusion) = prepare().map_err(|error| failed(error.to_string()))?;
+        let (tool, exclusion, clock) = prepare().map_err(|error| failed(error.to_string()))?;
         let options = LiveOptions { filter: filter::both(&exclusion, &options.filter), ..options.clone() };
-        Ok(Self { shell, tool, options })
+        Ok(Self { shell, tool, options, clock })
+    }
+
+    /// The clock of that host.
+    pub fn clock(&self) -> Clock {
+        self.clock
     }
 
     /// The command that captures there, as a line for `sh`.
@@ -70,6 +76,13 @@ impl Remote {
         let (program, stdout) = self.shell.run(&command);
         Live::open(Capturing::new(self.tool, program, true), stdout, &self.options)
     }
+}
+
+/// Compares the host's clock with ours. If it doesn't tell the time, the two are assumed to agree.
+fn read_clock(shell: &mut Shell) -> io::Result<Clock> {
+    let asked = Clock::System.now();
+    let date = shell.ask("date +%s.%N")?;
+    Ok(Clock::of_host(date.line(), asked, Clock::System.now()).unwrap_or_default())
 }
 
 /// Refuses what `ssh` would take for an option, or could pass to the shell of a `ProxyCommand`.

@@ -2,13 +2,23 @@
 //!
 //! The capturing program goes on meanwhile, and its packets are discarded. Starting it again could need a password, and
 //! a proxy must keep serving its clients.
+//!
+//! The time of a packet decides, not its arrival: tcpdump delivers packets up to a second late.
+
+#[cfg(test)]
+mod tests;
+mod times;
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 
+use kafkascope_base::time::Time;
+
+use self::times::PacketTimes;
 use super::blocks::{Format, Kind};
+use super::{Clock, lock};
 
 /// Bytes that are read from the source at once.
 const CHUNK: usize = 256 << 10;
@@ -19,15 +29,36 @@ pub struct Switch(Arc<State>);
 
 #[derive(Debug, Default)]
 struct State {
-    is_stopped: AtomicBool,
+    history: Mutex<History>,
     discarded: AtomicU64,
 }
 
-/// A capture without the packets that arrive while its [`Switch`] is stopped.
+/// When a switch was stopped and started, by the clock of the packets.
+#[derive(Debug)]
+struct History {
+    clock: Clock,
+    /// The first entry is the state at the start of the capture.
+    changes: Vec<Change>,
+}
+
+#[derive(Debug)]
+struct Change {
+    time: Time,
+    is_stopped: bool,
+}
+
+/// Applies a [`Switch`] to one capture, of which it has to see every block.
+#[derive(Debug, Default)]
+pub(super) struct Gate {
+    pub(super) switch: Switch,
+    times: PacketTimes,
+}
+
+/// A capture without the packets that are captured while its [`Switch`] is stopped.
 #[derive(Debug)]
 pub struct Switched<R> {
     source: R,
-    switch: Switch,
+    gate: Gate,
     format: Format,
     chunk: Vec<u8>,
     /// The beginning of a block.
@@ -38,19 +69,25 @@ pub struct Switched<R> {
 impl Switch {
     /// Discards packets from now on.
     pub fn stop(&self) {
-        self.0.is_stopped.store(true, Ordering::Relaxed);
+        lock(&self.0.history).change(true);
     }
 
     /// Keeps packets again.
     pub fn start(&self) {
-        self.0.is_stopped.store(false, Ordering::Relaxed);
+        lock(&self.0.history).change(false);
     }
 
     pub fn is_stopped(&self) -> bool {
-        self.0.is_stopped.load(Ordering::Relaxed)
+        lock(&self.0.history).is_stopped()
     }
 
-    /// The number of packets that arrived while it was stopped.
+    /// Sets the clock that the packets have their times from. Call this before they are read.
+    pub fn use_clock(&self, clock: Clock) {
+        let mut history = lock(&self.0.history);
+        *history = History::new(clock, history.is_stopped());
+    }
+
+    /// The number of packets that were discarded so far.
     pub fn discarded(&self) -> u64 {
         self.0.discarded.load(Ordering::Relaxed)
     }
@@ -59,12 +96,58 @@ impl Switch {
     pub fn control<R: Read>(&self, source: R) -> Switched<R> {
         Switched {
             source,
-            switch: self.clone(),
+            gate: Gate { switch: self.clone(), times: PacketTimes::default() },
             format: Format::Unknown,
             chunk: vec![0; CHUNK],
             incomplete: Vec::new(),
             kept: VecDeque::new(),
         }
+    }
+}
+
+impl Default for History {
+    fn default() -> Self {
+        Self::new(Clock::System, false)
+    }
+}
+
+impl History {
+    fn new(clock: Clock, is_stopped: bool) -> Self {
+        Self { clock, changes: vec![Change { time: clock.now(), is_stopped }] }
+    }
+
+    fn change(&mut self, is_stopped: bool) {
+        if is_stopped != self.is_stopped() {
+            self.changes.push(Change { time: self.clock.now(), is_stopped });
+        }
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.changes.last().is_some_and(|change| change.is_stopped)
+    }
+
+    /// None for a time before the start of the capture.
+    fn was_stopped_at(&self, time: Time) -> Option<bool> {
+        // A change that seems to be in the future was made before the clock was set back.
+        let applies = |change: &&Change| change.time <= time || change.time > self.clock.now();
+        self.changes.iter().rfind(applies).map(|change| change.is_stopped)
+    }
+}
+
+impl Gate {
+    /// Whether a block is a packet that was captured while the switch was stopped.
+    pub(super) fn discards(&mut self, format: Format, kind: Kind, block: &[u8]) -> bool {
+        if kind != Kind::Packet {
+            self.times.learn(format, kind, block);
+            return false;
+        }
+        let history = lock(&self.switch.0.history);
+        if let [unchanged] = history.changes.as_slice() {
+            return unchanged.is_stopped;
+        }
+        let by_time = self.times.of(format, block).and_then(|time| history.was_stopped_at(time));
+        // Without a plausible time, only the arrival is left to go by.
+        by_time.unwrap_or_else(|| history.is_stopped())
     }
 }
 
@@ -81,8 +164,8 @@ impl<R: Read> Switched<R> {
         let mut rest = self.incomplete.as_slice();
         while let Some((kind, length)) = self.format.next(rest) {
             let block = rest.split_off(..length).unwrap_or_default();
-            if kind == Kind::Packet && self.switch.is_stopped() {
-                self.switch.0.discarded.fetch_add(1, Ordering::Relaxed);
+            if self.gate.discards(self.format, kind, block) {
+                self.gate.switch.0.discarded.fetch_add(1, Ordering::Relaxed);
             } else {
                 self.kept.extend(block);
             }
@@ -97,58 +180,5 @@ impl<R: Read> Read for Switched<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         while self.kept.is_empty() && self.fill()? {}
         self.kept.read(buffer)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Recorder;
-
-    const HEADER: [u8; 24] = [0xd4, 0xc3, 0xb2, 0xa1, 2, 0, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 0, 1, 0, 0, 0];
-
-    fn packet(content: u8) -> Vec<u8> {
-        [[0; 4], [0; 4], [4, 0, 0, 0], [4, 0, 0, 0], [content; 4]].concat()
-    }
-
-    /// Returns one piece per read, and stops the switch for the second and the third.
-    struct Source {
-        pieces: VecDeque<Vec<u8>>,
-        reads: usize,
-        switch: Switch,
-        recorder: Recorder,
-    }
-
-    impl Read for Source {
-        fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-            self.reads += 1;
-            if matches!(self.reads, 2 | 3) {
-                self.switch.stop();
-            } else {
-                self.switch.start();
-            }
-            let piece = self.pieces.pop_front().unwrap_or_default();
-            buffer[..piece.len()].copy_from_slice(&piece);
-            self.recorder.take(&piece)?;
-            Ok(piece.len())
-        }
-    }
-
-    #[test]
-    fn viewer_and_recording_lack_the_same_whole_packets() {
-        let all = [HEADER.to_vec(), packet(1), packet(2), packet(3), packet(4), packet(5)].concat();
-        // Each piece but the last ends inside of a packet.
-        let pieces = [&all[..50], &all[50..70], &all[70..90], &all[90..]].map(<[u8]>::to_vec).into();
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("a.pcap");
-        let switch = Switch::default();
-        let mut recorder = Recorder::create(&path, None, false).unwrap();
-        recorder.obey(switch.clone());
-        let mut shown = Vec::new();
-        switch.control(Source { pieces, reads: 0, switch: switch.clone(), recorder }).read_to_end(&mut shown).unwrap();
-        let expected = [HEADER.to_vec(), packet(1), packet(4), packet(5)].concat();
-        assert_eq!(shown, expected);
-        assert_eq!(std::fs::read(path).unwrap(), expected);
-        assert_eq!(switch.discarded(), 2);
     }
 }

@@ -14,6 +14,7 @@ mod tests;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use kafkascope_live::Clock;
 use kafkascope_os::notes::Notes;
 use kafkascope_protocol::protocol::Side;
 
@@ -68,6 +69,11 @@ impl Tap {
     /// The notes for the user.
     pub fn notes(&self) -> Arc<Notes> {
         Arc::clone(&self.notes)
+    }
+
+    /// The clock that the packets have their times from.
+    pub fn clock(&self) -> Clock {
+        self.queue.clock
     }
 
     /// Ends the feed after everything that was received up to now. Forwarding goes on.

@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
+use kafkascope_live::Clock;
 use kafkascope_protocol::protocol::Side;
 
 use crate::upstream::Unreachable;
@@ -32,8 +33,8 @@ pub(super) struct Queue {
     state: Mutex<State>,
     is_filled: Condvar,
     capacity: usize,
-    /// Times are measured from here, so that setting the system's clock doesn't change latencies or the order.
-    start: (Time, Instant),
+    /// It is steady, so that setting the system's clock doesn't change latencies or the order.
+    pub(super) clock: Clock,
 }
 
 #[derive(Debug, Default)]
@@ -116,9 +117,7 @@ impl Ends {
 
 impl Queue {
     pub(super) fn new(capacity: usize) -> Self {
-        let since_1970 = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let start = (Time::default().after(nanoseconds(since_1970)), Instant::now());
-        Self { state: Mutex::default(), is_filled: Condvar::new(), capacity, start }
+        Self { state: Mutex::default(), is_filled: Condvar::new(), capacity, clock: Clock::steady() }
     }
 
     /// Adds the first event of a connection. Returns its number, unless there is no room.
@@ -205,7 +204,7 @@ impl Queue {
     }
 
     pub(super) fn now(&self) -> Time {
-        self.start.0.after(nanoseconds(self.start.1.elapsed()))
+        self.clock.now()
     }
 
     fn push(&self, mut state: MutexGuard<'_, State>, connection: u64, event: Event, bytes: &[u8]) {
@@ -245,8 +244,4 @@ impl Queue {
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-fn nanoseconds(duration: Duration) -> i64 {
-    i64::try_from(duration.as_nanos()).unwrap_or(i64::MAX)
 }
