@@ -1,12 +1,22 @@
 //! `kafkascope live`: captures messages from a network interface.
 
+mod hints;
+
+use std::thread;
+use std::time::Duration;
+
 use kafkascope_base::text::sanitize;
-use kafkascope_live::{self as live, DEFAULT_FILTER, Live, LiveError, LiveOptions, Process, Remote, Stop};
+use kafkascope_live::{
+    self as live, DEFAULT_FILTER, IsOver, Listening, Live, LiveError, LiveOptions, Process, Remote, Stop,
+};
 use kafkascope_tui::Subject;
 
-use super::args::{Common, LiveArgs};
+use super::args::{Common, LiveArgs, SummaryFormat};
 use super::common::{self, End};
 use super::session::{Control, Session};
+
+/// How often a command that prints looks whether its interface is down.
+const LINK_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> {
     let is_elsewhere = arguments.pid.is_some() || arguments.ssh.is_some();
@@ -31,19 +41,44 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
     // Packets from another host may be late because of the network.
     session.may_give_up = arguments.ssh.is_none();
     let recording = session.recording();
-    let (place, name) = Place::reach(arguments, &options, common)?;
+    let explain = |error| hints::explain(error, arguments, &options);
+    let (place, name) = Place::reach(arguments, &options, common).map_err(explain)?;
     if let Place::Host(remote) = &place {
         session.clock = remote.clock();
     }
+    let listening = place.listening(&name, &options);
+    let has_notes = !session.is_interactive() && !common.quiet;
+    let is_over = session.start_limit();
     let start = || {
-        let mut live = place.start(&options)?;
+        let mut live = place.start(&options, &is_over).map_err(explain)?;
         if let Some(recording) = &recording {
             live.record(recording.start()?);
+        }
+        if has_notes && !live.is_stopped() {
+            // A program that reads the summary may expect nothing else from a capture without problems.
+            if !matches!(common.capture.summary, SummaryFormat::Json) {
+                common::log(&listening.text());
+            }
+            report_link(listening.clone(), sanitize(interface));
         }
         let stop = live.stop();
         Ok((live.into_feed(), stop))
     };
     session.run(Subject { name, ..Subject::default() }, start)
+}
+
+/// From now on, says when the interface is down, and when it is back. The capturing program just goes silent.
+fn report_link(listening: Listening, interface: String) {
+    thread::spawn(move || {
+        loop {
+            for (is_down, state) in [(true, "down"), (false, "up again")] {
+                while listening.is_down() != is_down {
+                    thread::sleep(LINK_INTERVAL);
+                }
+                common::log(&format!("the interface {interface} is {state}"));
+            }
+        }
+    });
 }
 
 /// Where the interface is.
@@ -71,11 +106,20 @@ impl Place {
         Ok((Self::Process(process), format!("{interface} of process {pid}")))
     }
 
-    fn start(self, options: &LiveOptions) -> Result<Live, LiveError> {
+    fn listening(&self, name: &str, options: &LiveOptions) -> Listening {
+        let listening = Listening::new(name, &options.filter).with_snap_length(options.snap_length);
         match self {
-            Self::Here => Live::start(options),
-            Self::Process(process) => Live::start_in(process, options),
-            Self::Host(remote) => remote.start(),
+            Self::Here => listening.watching(&options.interface, None),
+            Self::Process(process) => listening.watching(&options.interface, Some(process)),
+            Self::Host(_) => listening,
+        }
+    }
+
+    fn start(self, options: &LiveOptions, is_over: IsOver<'_>) -> Result<Live, LiveError> {
+        match self {
+            Self::Here => Live::start_unless(options, is_over),
+            Self::Process(process) => Live::start_in_unless(process, options, is_over),
+            Self::Host(remote) => remote.start_unless(is_over),
         }
     }
 }

@@ -29,6 +29,8 @@ use super::{check, open, topics, values};
 
 /// How often to check whether the session has to end.
 const TICK: Duration = Duration::from_millis(50);
+/// A source gets this long to start, even if `--duration` is shorter.
+const TIME_TO_START: Duration = Duration::from_secs(3);
 
 /// A session whose options are valid.
 pub(super) struct Session<'a> {
@@ -138,6 +140,12 @@ impl<'a> Session<'a> {
         self.recording.clone()
     }
 
+    /// Returns a test for whether to give up on a source that hasn't started yet. Its time counts from now.
+    pub(super) fn start_limit(&self) -> impl Fn() -> bool + Sync + use<> {
+        let is_interrupted = self.printing.as_ref().map(|printing| Arc::clone(&printing.is_interrupted));
+        limit(self.arguments.duration.map(|duration| duration.max(TIME_TO_START)), is_interrupted)
+    }
+
     /// Shows the capture that `start` returns.
     pub(super) fn run<F: Read + Send + 'static, C: Control>(
         mut self,
@@ -157,10 +165,10 @@ impl<'a> Session<'a> {
         (feed, control): (impl Read + Send + 'static, impl Control),
     ) -> anyhow::Result<End> {
         let Self { arguments, common, .. } = *self;
-        let end = self.open(&subject.name, feed, Reread::No).map_err(anyhow::Error::from).and_then(|captures| {
-            watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
-            self.print(captures, printing, subject)
-        });
+        // Opening waits for the header, which may only come with the first packet.
+        watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
+        let captures = self.open(&subject.name, feed, Reread::No).map_err(anyhow::Error::from);
+        let end = captures.and_then(|captures| self.print(captures, printing, subject));
         let end = match &self.recording {
             Some(recording) => end_recording(recording, &control, end)?,
             None => end?,
@@ -183,8 +191,8 @@ impl<'a> Session<'a> {
         switch.use_clock(self.clock);
         let open = || {
             let (feed, control) = start()?;
-            let captures = self.open(&name, switch.control(feed), Reread::Yes);
             watch(control.clone(), arguments.duration, None);
+            let captures = self.open(&name, switch.control(feed), Reread::Yes);
             let leave = move || match relay {
                 Some(relay) => complete(relay, &control),
                 None => control.stop(),
@@ -314,17 +322,23 @@ fn traits(arguments: &SessionArgs) -> FormatTraits {
 
 /// Ends the capture after `duration` or when a signal was received.
 fn watch(control: impl Control, duration: Option<Duration>, is_interrupted: Option<Arc<AtomicBool>>) {
-    // A time that the clock can't represent never comes.
-    let deadline = duration.and_then(|duration| Instant::now().checked_add(duration));
-    if deadline.is_none() && is_interrupted.is_none() {
+    if duration.is_none() && is_interrupted.is_none() {
         return;
     }
+    let is_over = limit(duration, is_interrupted);
     thread::spawn(move || {
-        let is_over = || deadline.is_some_and(|deadline| Instant::now() >= deadline);
-        let is_interrupted = || is_interrupted.as_ref().is_some_and(|signal| signal.load(Ordering::Relaxed));
-        while !is_over() && !is_interrupted() {
+        while !is_over() {
             thread::sleep(TICK);
         }
         control.drain();
     });
+}
+
+/// Returns a test for whether `duration` has passed, or a signal was received.
+fn limit(duration: Option<Duration>, is_interrupted: Option<Arc<AtomicBool>>) -> impl Fn() -> bool {
+    let start = Instant::now();
+    move || {
+        duration.is_some_and(|duration| start.elapsed() >= duration)
+            || is_interrupted.as_ref().is_some_and(|signal| signal.load(Ordering::Relaxed))
+    }
 }

@@ -3,6 +3,8 @@
 //!
 //! Tests are skipped without the privileges for capturing.
 
+mod start;
+
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -18,7 +20,7 @@ use kafkascope::capture::{CaptureReader, segment};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
-use crate::common::encapsulation::{LINKS, ip_packets, pcap, pcap_records};
+use crate::common::encapsulation::{LINKS, ip_packets, pcap};
 use crate::json::Json;
 use crate::stdout;
 use crate::support::{project_path, read};
@@ -408,17 +410,23 @@ pub(crate) fn installed(name: &str) -> Option<PathBuf> {
 #[test]
 fn default_filter_accepts_tagged_frames() {
     let Some(tcpdump) = installed("tcpdump") else { return kafkascope_testing::skip("tcpdump is not installed") };
+    // Apple's tcpdump can't read from a pipe, and may not know the link types of Linux.
+    let file = tempfile::NamedTempFile::with_suffix(".pcap").unwrap();
+    let links: &[_] = if cfg!(target_os = "linux") { &[1, 101, 113, 276] } else { &[1, 101] };
     for capture in ["captures/44-kafkajs-gzip.pcap", "captures/44-java-ipv6.pcap"] {
         let packets = ip_packets(&read(&project_path(capture)));
         for (name, (link, wrap)) in
-            LINKS.into_iter().filter(|(name, (link, _))| [1, 101, 113, 276].contains(link) || *name == "BSD loopback")
+            LINKS.into_iter().filter(|(name, (link, _))| links.contains(link) || *name == "BSD loopback")
         {
-            let file = pcap(link, packets.iter().map(|(time, ip)| (*time, wrap(ip))));
+            fs::write(&file, pcap(link, packets.iter().map(|(time, ip)| (*time, wrap(ip))))).unwrap();
             let output = assert_cmd::Command::new(&tcpdump)
-                .args(["-r", "-", "-w", "-", DEFAULT_FILTER])
-                .write_stdin(file)
+                .arg("-r")
+                .arg(file.path())
+                .args(["-w", "-", DEFAULT_FILTER])
                 .unwrap();
-            assert_eq!(pcap_records(&output.stdout).1.len(), packets.len(), "{name}");
+            let mut accepted = CaptureReader::new(output.stdout.as_slice()).unwrap();
+            let count = std::iter::from_fn(|| accepted.next().unwrap().map(|_| ())).count();
+            assert_eq!(count, packets.len(), "{name}");
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::live::{script, wait_until};
 use crate::tui::Terminal;
 
 /// Runs `live` in a folder, where it finds the stand-in and no `kafkascope-capture`.
-const LIVE: &str = r#"env PATH="$PWD" ./kafkascope live eth0"#;
+const LIVE: &str = r#"env PATH="$PWD" ./kafkascope live test0"#;
 
 struct Interface {
     folder: TempDir,
@@ -95,11 +95,14 @@ fn exit_code(child: &mut Child) -> Option<i32> {
     child.wait().unwrap().code()
 }
 
-/// Sends packets until the program says something, which it does when it next prints.
+/// Sends packets until the program says something after its first line, which it does when it next prints.
 fn first_error(interface: &mut Interface, child: &mut Child) -> String {
     let mut errors = BufReader::new(child.stderr.take().unwrap());
     interface.send(5);
     let mut line = String::new();
+    errors.read_line(&mut line).unwrap();
+    assert!(line.contains("listening on test0"), "{line}");
+    line.clear();
     errors.read_line(&mut line).unwrap();
     line
 }

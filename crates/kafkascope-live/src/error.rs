@@ -69,7 +69,11 @@ impl LiveError {
         let is_refused = is_code(EXIT_NOT_PERMITTED) || (!tool.is_own() && lower.contains("permi"));
         match interface {
             Some(interface) if is_refused => {
-                Self::NotPermitted { interface: interface.to_owned(), remedy: remedy(tool) }
+                // For `any`, macOS creates an interface. Only root may do that, whatever the rights on any file.
+                let needs_root = lower.contains("siocifcreate") || (cfg!(target_os = "macos") && interface == "any");
+                let remedy =
+                    if needs_root { format!("sudo kafkascope live {}", quoted(interface)) } else { remedy(tool) };
+                Self::NotPermitted { interface: interface.to_owned(), remedy }
             }
             _ if tool.is_own() => Self::Failed { what, message },
             _ => Self::Failed { what, message: format!("{}: {message}", tool.name()) },

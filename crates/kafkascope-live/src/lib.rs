@@ -13,6 +13,7 @@
 mod blocks;
 mod clock;
 mod error;
+mod listening;
 mod process;
 mod program;
 mod recorder;
@@ -20,6 +21,8 @@ mod relay;
 mod remote;
 mod switch;
 mod tool;
+#[cfg(unix)]
+mod watchdog;
 
 use std::io::{self, Cursor, Read};
 use std::process::{ChildStdout, Stdio};
@@ -30,6 +33,9 @@ use std::time::{Duration, Instant};
 
 pub use clock::Clock;
 pub use error::{LiveError, RecordingError, is_other_source};
+use kafkascope_traffic::capture::LinkType;
+use kafkascope_traffic::pcapng::{self, Resolution};
+pub use listening::Listening;
 pub use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
@@ -41,7 +47,8 @@ use tool::Tool;
 #[cfg(test)]
 mod tests;
 
-/// Default number of bytes to capture per packet: more than any packet has.
+/// Default number of bytes to capture per packet: the most that libpcap, tcpdump and dumpcap permit. Packets are only
+/// larger if Linux's BIG TCP is set up for that.
 pub const DEFAULT_SNAP_LENGTH: u32 = 262_144;
 /// Default size of the system's packet buffer in MiB: a third of a second at 200 MB/s.
 pub const DEFAULT_BUFFER: u32 = 64;
@@ -84,6 +91,9 @@ pub struct LiveOptions {
     /// Stop after this number of bytes.
     pub bytes: Option<u64>,
 }
+
+/// Asked while a capture starts. If it returns true, the capture is stopped, which isn't an error.
+pub type IsOver<'a> = &'a dyn Fn() -> bool;
 
 /// A running capture.
 #[derive(Debug)]
@@ -175,7 +185,13 @@ impl Live {
     /// # Errors
     /// When there is no such program, or it can't capture.
     pub fn start(options: &LiveOptions) -> Result<Self, LiveError> {
-        Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options)
+        Self::start_unless(options, &|| false)
+    }
+
+    /// Like [`Live::start`], with a way to end the wait.
+    #[doc(hidden)]
+    pub fn start_unless(options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
+        Self::start_any(&format!("capture on {}", options.interface), tool::installed(), options, is_over)
     }
 
     /// Starts a capture in the network namespace of a process. When the process ends, so does the feed.
@@ -183,6 +199,12 @@ impl Live {
     /// # Errors
     /// Like [`Live::start`], and when the user isn't allowed to enter the namespace.
     pub fn start_in(process: Process, options: &LiveOptions) -> Result<Self, LiveError> {
+        Self::start_in_unless(process, options, &|| false)
+    }
+
+    /// Like [`Live::start_in`], with a way to end the wait.
+    #[doc(hidden)]
+    pub fn start_in_unless(process: Process, options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
         let what = format!("capture in process {}", process.id());
         // Without another namespace to enter, the program may use the rights of its file.
         let tools = if process.shares_network() { Some(tool::installed()) } else { tool::installed_for(process.id()) };
@@ -190,7 +212,7 @@ impl Live {
             let message = "kafkascope-capture is missing; install it next to kafkascope".to_owned();
             return Err(LiveError::Failed { what, message });
         };
-        let live = Self::start_any(&what, tools, options)?;
+        let live = Self::start_any(&what, tools, options, is_over)?;
         // The capture keeps the namespace alive, so it would stay silent after the end of a container.
         let watched = Arc::downgrade(&live.capturing);
         thread::spawn(move || {
@@ -205,8 +227,8 @@ impl Live {
         Ok(live)
     }
 
-    fn start_any(what: &str, tools: Vec<Tool>, options: &LiveOptions) -> Result<Self, LiveError> {
-        tool::try_tools(what, tools, |tool| match Self::start_with(tool, options, GRACE) {
+    fn start_any(what: &str, tools: Vec<Tool>, options: &LiveOptions, is_over: IsOver<'_>) -> Result<Self, LiveError> {
+        tool::try_tools(what, tools, |tool| match Self::start_with(tool, options, GRACE, is_over) {
             Err(LiveError::Failed { what, message }) if error::lacks_interface(&message) => {
                 let message = list(tool).map_or(message, |list| error::no_such_interface(&list));
                 Err(LiveError::Failed { what, message })
@@ -215,33 +237,34 @@ impl Live {
         })
     }
 
-    fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration) -> Result<Self, LiveError> {
+    fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration, is_over: IsOver<'_>) -> Result<Self, LiveError> {
         let mut command = tool.command(&tool.arguments(options));
         // Ctrl-c goes to the whole process group, and would end the program before it has all packets.
-        #[cfg(unix)]
-        if !tool.lag().is_zero() {
-            std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        }
-        let (program, stdout) =
-            Program::spawn(&mut command, grace).map_err(|error| LiveError::cannot_run(tool, &error))?;
-        Self::open(Capturing::new(tool.clone(), program, false), stdout, options)
+        let spawn = if tool.lag().is_zero() { Program::spawn } else { Program::spawn_apart };
+        let (program, stdout) = spawn(&mut command, grace).map_err(|error| LiveError::cannot_run(tool, &error))?;
+        Self::open(Capturing::new(tool.clone(), program, false), stdout, options, is_over)
     }
 
-    /// Waits for the header of the capture, which is written when the interface is open.
-    fn open(capturing: Arc<Capturing>, mut stdout: ChildStdout, options: &LiveOptions) -> Result<Self, LiveError> {
+    /// Waits until the interface is open.
+    fn open(
+        capturing: Arc<Capturing>,
+        mut stdout: ChildStdout,
+        options: &LiveOptions,
+        is_over: IsOver<'_>,
+    ) -> Result<Self, LiveError> {
         let Capturing { tool, program, .. } = &*capturing;
-        let mut first = vec![0; 1 << 16];
-        let count = loop {
-            match stdout.read(&mut first) {
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                read => break read.unwrap_or(0),
+        let first = match program.wait_for_start(&mut stdout, is_over) {
+            Some(first) => first,
+            None if is_over() => {
+                *lock(&capturing.cause) = Some(format!("{} was stopped before it had reported its start", tool.name()));
+                capturing.stop();
+                Vec::new()
+            }
+            None => {
+                let code = program.wait();
+                return Err(LiveError::of(tool, Some(&options.interface), code, &program.notes()));
             }
         };
-        first.truncate(count);
-        if count == 0 {
-            let code = program.wait();
-            return Err(LiveError::of(tool, Some(&options.interface), code, &program.notes()));
-        }
         // What is on its way: in the pipe, and in the window and the buffers of an SSH connection.
         let underway = if capturing.is_remote { 16 << 20 } else { 1 << 20 };
         let feed = Feed {
@@ -257,6 +280,11 @@ impl Live {
             ended: false,
         };
         Ok(Self { capturing, feed })
+    }
+
+    /// Whether the capture was asked to end.
+    pub fn is_stopped(&self) -> bool {
+        self.capturing.is_stopped()
     }
 
     /// Saves all packets to files.
@@ -321,6 +349,13 @@ impl Read for Feed {
         let mut count = self.first.read(buffer)?;
         if count == 0 {
             count = self.read_more(buffer)?;
+        }
+        if count == 0 && self.bytes == 0 {
+            // The program has ended without a header. Readers and the recording still need a valid capture.
+            self.stdout = None;
+            pcapng::section_header(self.first.get_mut(), None, None);
+            pcapng::interface(self.first.get_mut(), LinkType::RAW, Resolution::Microseconds);
+            count = self.first.read(buffer)?;
         }
         if count == 0 {
             self.ended = true;

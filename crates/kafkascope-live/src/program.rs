@@ -6,7 +6,9 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use super::lock;
+#[cfg(unix)]
+use super::watchdog::Watchdog;
+use super::{IsOver, TICK, lock};
 
 /// Number of lines to keep.
 const NOTES: usize = 32;
@@ -22,6 +24,8 @@ pub(super) struct Program {
     /// The last lines of its standard error.
     notes: Arc<Mutex<Vec<String>>>,
     reader: Option<JoinHandle<()>>,
+    #[cfg(unix)]
+    watchdog: Option<Watchdog>,
 }
 
 impl Program {
@@ -35,7 +39,29 @@ impl Program {
             let notes = notes.clone();
             thread::spawn(move || read_notes(stderr, &notes))
         });
-        Ok((Self { child: Mutex::new(child), grace, notes, reader }, stdout))
+        let program = Self {
+            child: Mutex::new(child),
+            grace,
+            notes,
+            reader,
+            #[cfg(unix)]
+            watchdog: None,
+        };
+        Ok((program, stdout))
+    }
+
+    /// Starts a program that signals from the terminal don't reach. It still doesn't outlive this process.
+    #[cfg(unix)]
+    pub(super) fn spawn_apart(command: &mut Command, grace: Duration) -> io::Result<(Self, ChildStdout)> {
+        std::os::unix::process::CommandExt::process_group(command, 0);
+        let (mut program, stdout) = Self::spawn(command, grace)?;
+        program.watchdog = Watchdog::start(program.id());
+        Ok((program, stdout))
+    }
+
+    #[cfg(not(unix))]
+    pub(super) fn spawn_apart(command: &mut Command, grace: Duration) -> io::Result<(Self, ChildStdout)> {
+        Self::spawn(command, grace)
     }
 
     #[cfg(unix)]
@@ -45,6 +71,28 @@ impl Program {
 
     pub(super) fn grace(&self) -> Duration {
         self.grace
+    }
+
+    /// Waits until it captures, and returns its output so far. None if it ends before that, or the wait is over.
+    pub(super) fn wait_for_start(&self, stdout: &mut ChildStdout, is_over: IsOver<'_>) -> Option<Vec<u8>> {
+        while !wait_for(stdout, TICK) {
+            // Most programs write a header at once. On `any`, Apple's tcpdump writes it with the first packet.
+            if lock(&self.notes).iter().any(|note| note.contains("listening on ")) {
+                return Some(Vec::new());
+            }
+            if is_over() {
+                return None;
+            }
+        }
+        let mut first = vec![0; 1 << 16];
+        let count = loop {
+            match stdout.read(&mut first) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                read => break read.ok()?,
+            }
+        };
+        first.truncate(count);
+        (count > 0).then_some(first)
     }
 
     /// Writes to its standard input. If it has ended, its output tells why.

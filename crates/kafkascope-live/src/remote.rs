@@ -15,7 +15,7 @@ use std::io;
 
 use super::error::{self, quoted};
 use super::tool::{self, Tool, Via};
-use super::{Capturing, Clock, Live, LiveError, LiveOptions};
+use super::{Capturing, Clock, IsOver, Live, LiveError, LiveOptions};
 use shell::{Answer, Shell};
 
 /// Warnings may precede the cause.
@@ -58,6 +58,7 @@ impl Remote {
     }
 
     /// The clock of that host.
+    #[doc(hidden)]
     pub fn clock(&self) -> Clock {
         self.clock
     }
@@ -72,9 +73,15 @@ impl Remote {
     /// # Errors
     /// When the program or the connection fails.
     pub fn start(self) -> Result<Live, LiveError> {
+        self.start_unless(&|| false)
+    }
+
+    /// Like [`Remote::start`], with a way to end the wait.
+    #[doc(hidden)]
+    pub fn start_unless(self, is_over: IsOver<'_>) -> Result<Live, LiveError> {
         let command = self.command();
         let (program, stdout) = self.shell.run(&command);
-        Live::open(Capturing::new(self.tool, program, true), stdout, &self.options)
+        Live::open(Capturing::new(self.tool, program, true), stdout, &self.options, is_over)
     }
 }
 

@@ -344,7 +344,7 @@ const SHORT_GRACE: Duration = Duration::from_millis(300);
 fn start_with(tool: &Tool, options: &LiveOptions, grace: Duration) -> Result<Live, LiveError> {
     // If another test starts a process at the same time, the script may still be open for writing (ETXTBSY).
     loop {
-        match Live::start_with(tool, options, grace) {
+        match Live::start_with(tool, options, grace, &|| false) {
             Err(LiveError::CannotRun { message, .. }) if message.contains("busy") => {}
             outcome => return outcome,
         }
