@@ -72,6 +72,7 @@ pub use self::imp::ignores_hangup;
 #[cfg(unix)]
 mod imp {
     use std::io;
+    use std::process::Command;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, Ordering};
     use std::thread::{sleep, spawn};
@@ -103,8 +104,18 @@ mod imp {
         Ok(())
     }
 
-    /// Whether the process runs under `nohup`, which a handler would undo. Only Linux can say without unsafe code.
+    /// Whether the process runs under `nohup`, which a handler would undo. Asking `sigaction` would need unsafe code.
     pub fn ignores_hangup() -> Option<bool> {
+        status_ignores_hangup().or_else(child_ignores_hangup)
+    }
+
+    /// For systems without `/proc`: a child inherits that a signal is ignored, and then survives it.
+    fn child_ignores_hangup() -> Option<bool> {
+        let output = Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).env_clear().output().ok()?;
+        Some(output.status.success())
+    }
+
+    fn status_ignores_hangup() -> Option<bool> {
         let status = std::fs::read_to_string("/proc/self/status").ok()?;
         let mask = status.split_once("SigIgn:")?.1.split_whitespace().next()?;
         Some(u128::from_str_radix(mask, 16).ok()? & 1 << (SIGHUP - 1) != 0)

@@ -160,6 +160,33 @@ fn passes_signals_on_and_removes_the_copy() {
 }
 
 #[test]
+fn hangup_removes_the_copy_unless_it_is_ignored_without_proc() {
+    const HIDE_PROC: [&str; 6] = ["unshare", "-rm", "sh", "-c", r#"mount -t tmpfs none /proc && exec "$@""#, "sh"];
+    let without_proc = || {
+        let mut command = Command::new("env");
+        if cfg!(target_os = "linux") {
+            // The tests themselves may run under nohup.
+            command.arg("--default-signal=HUP").args(HIDE_PROC);
+        }
+        command
+    };
+    let program = env!("CARGO_BIN_EXE_kafkascope");
+    if !without_proc().args([program, "--version"]).output().unwrap().status.success() {
+        return kafkascope_testing::skip("cannot run without /proc");
+    }
+    for (launcher, rest, code) in [("env", "exec sleep 120", 129), ("nohup", "kill -HUP $$", 0)] {
+        let folder = tempfile::tempdir().unwrap();
+        let script = format!("echo $KCAT_CONFIG; kill -HUP $PPID; {rest}");
+        let arguments = [launcher, program, "proxy", &plain_broker(), "--", "sh", "-c", &script];
+        let output =
+            without_proc().args(arguments).env("TMPDIR", folder.path()).env("HOME", folder.path()).output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        let copy = String::from_utf8(output.stdout).unwrap();
+        assert!(copy.starts_with('/') && !Path::new(copy.trim_end()).exists(), "{copy}");
+    }
+}
+
+#[test]
 fn signals_for_the_group_arrive_once() {
     let script =
         "trap 'echo term' TERM; trap 'echo mark' USR1; trap 'exit 0' USR2; echo mark; while :; do sleep 0.01; done";
