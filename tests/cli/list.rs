@@ -507,7 +507,7 @@ fn reports_errors_while_printing_help() {
         let output = kafkascope().arg("--help").stdout(full).output().unwrap();
         assert_eq!(output.status.code(), Some(2));
         assert!(stderr(&output).starts_with("kafkascope: cannot write the help: "), "{}", stderr(&output));
-    } else {
+    } else if cfg!(target_os = "linux") {
         kafkascope_testing::skip("there is no /dev/full");
     }
 }

@@ -38,6 +38,8 @@ impl Files {
     }
 
     pub(crate) fn write(self, folder: &Path) -> Vec<PathBuf> {
+        // Tests that read these files run side by side, and macOS permits only 256 open files by default.
+        kafkascope_os::process::raise_file_limit();
         let mut paths = Vec::new();
         for (file, (_, compress)) in (0..self.count).zip(COMPRESSIONS.iter().cycle()) {
             let bytes = heartbeats((0..self.rounds).map(|round| round * self.count + file));

@@ -44,7 +44,8 @@ impl Broker {
         };
         thread::spawn(move || {
             for mut socket in listener.incoming().map(Result::unwrap) {
-                socket.set_read_timeout(Some(PATIENCE)).unwrap();
+                // macOS refuses options for a connection that was already reset.
+                let _ = socket.set_read_timeout(Some(PATIENCE));
                 let Some(config) = &tls else {
                     hand_over(Box::new(socket));
                     continue;

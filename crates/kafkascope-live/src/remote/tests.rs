@@ -38,7 +38,11 @@ fn sh_reads_quoted_words_unchanged() {
     use std::io::Write;
     use std::process::{Command, Stdio};
 
-    let characters: Vec<char> = "''\"\\ \t\n\r$`(){}[]<>|&;*?!#~=%^:,-/aZ0é\u{1}\u{81}".chars().collect();
+    let mut characters: Vec<char> = "''\"\\ \t\n\r$`(){}[]<>|&;*?!#~=%^:,-/aZ0é\u{1}\u{81}".chars().collect();
+    if cfg!(target_os = "macos") {
+        // Its `sh` is bash 3.2, which uses this character as an internal escape.
+        characters.retain(|character| *character != '\u{1}');
+    }
     let mut random = fastrand::Rng::with_seed(45);
     let word = |_| (0..random.usize(..7)).map(|_| characters[random.usize(..characters.len())]).collect::<String>();
     let words: Vec<String> = (0..3000).map(word).collect();
