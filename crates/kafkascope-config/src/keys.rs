@@ -78,9 +78,19 @@ impl Key {
         Self { code, modifiers: modifiers & (KeyModifiers::CONTROL | KeyModifiers::ALT | KeyModifiers::SHIFT) }
     }
 
+    /// The plain character, if the key looks like one that was typed with `AltGr`, which Windows reports as ctrl and
+    /// alt. ASCII letters, digits and the space need no `AltGr`, so they remain shortcuts.
+    fn without_alt_gr(self) -> Self {
+        let is_symbol = matches!(self.code, KeyCode::Char(letter) if !letter.is_ascii_alphanumeric() && letter != ' ');
+        if is_symbol && self.modifiers == KeyModifiers::CONTROL | KeyModifiers::ALT {
+            return Self { modifiers: KeyModifiers::NONE, ..self };
+        }
+        self
+    }
+
     /// The key, and whether ctrl was pressed with it.
     pub fn code(self) -> (KeyCode, bool) {
-        (self.code, self.modifiers.contains(KeyModifiers::CONTROL))
+        (self.code, self.without_alt_gr().modifiers.contains(KeyModifiers::CONTROL))
     }
 
     pub fn has_shift(self) -> bool {
@@ -90,7 +100,7 @@ impl Key {
     /// The character that the key types.
     pub fn letter(self) -> Option<char> {
         match self.code {
-            KeyCode::Char(letter) if self.modifiers.is_empty() => Some(letter),
+            KeyCode::Char(letter) if self.without_alt_gr().modifiers.is_empty() => Some(letter),
             _ => None,
         }
     }
@@ -126,7 +136,8 @@ impl Keys {
 impl fmt::Display for Keys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         // `gg` reads better than `g g`, but `ctrl-x k` needs the space.
-        let are_letters = self.0.iter().all(|key| key.letter().is_some_and(|letter| letter != ' '));
+        let are_letters =
+            self.0.iter().all(|key| key.modifiers.is_empty() && key.letter().is_some_and(|letter| letter != ' '));
         let keys: Vec<String> = self.0.iter().map(Key::to_string).collect();
         f.write_str(&keys.join(if are_letters { "" } else { " " }))
     }
@@ -217,7 +228,7 @@ impl Keymap {
     }
 
     pub fn press(&mut self, key: Key) -> Pressed {
-        self.pending.push(key);
+        self.pending.push(self.as_bound(&self.pending, key));
         if let Some((_, entry)) = self.bindings.iter().find(|(keys, _)| keys.0 == self.pending) {
             self.pending.clear();
             return Pressed::Action(entry.action);
@@ -231,8 +242,16 @@ impl Keymap {
         if was_pending && key.code != KeyCode::Esc { self.press(key) } else { Pressed::Unbound }
     }
 
+    /// What a key counts as after the keys `before`. A binding with ctrl and alt wins over a symbol typed with `AltGr`.
+    fn as_bound(&self, before: &[Key], key: Key) -> Key {
+        let sequence = [before, &[key]].concat();
+        let has_binding = self.bindings.iter().any(|(keys, _)| keys.0.starts_with(&sequence));
+        if has_binding { key } else { key.without_alt_gr() }
+    }
+
     /// Whether a key is bound to an action on its own.
     pub fn is_bound(&self, key: Key, action: Action) -> bool {
+        let key = self.as_bound(&[], key);
         self.bindings.iter().any(|(keys, entry)| entry.action == action && keys.0 == [key])
     }
 
@@ -272,6 +291,33 @@ mod tests {
         assert_eq!(keymap.keys_of(Action::SelectRange), [""; 0]);
         let both = Keymap::new(&[change("view", "V"), change("select-range", "V")]);
         assert!(matches!(both, Err(KeysError::Duplicate { .. })));
+    }
+
+    #[test]
+    fn alt_gr_types_symbols() {
+        let with_alt_gr = |letter| Key::parse(&format!("ctrl-alt-{letter}")).unwrap();
+        for symbol in "\\@{[|~€ł".chars() {
+            assert_eq!(with_alt_gr(symbol).letter(), Some(symbol));
+            assert_eq!(with_alt_gr(symbol).code(), (KeyCode::Char(symbol), false));
+        }
+        for shortcut in "aZ5 ".chars() {
+            assert_eq!(with_alt_gr(shortcut).letter(), None);
+        }
+    }
+
+    #[test]
+    fn bindings_with_ctrl_and_alt_win_over_alt_gr() {
+        let change = |name: &str, key: &str| (name.to_owned(), vec![key.to_owned()]);
+        let key = Key::parse("ctrl-alt-€").unwrap();
+        let mut keymap = Keymap::new(&[change("view", "€")]).unwrap();
+        assert_eq!(keymap.press(key), Pressed::Action(Action::View));
+        assert!(keymap.is_bound(key, Action::View));
+        assert_eq!(keymap.press(Key::parse("ctrl-alt-q").unwrap()), Pressed::Unbound);
+
+        let mut keymap = Keymap::new(&[change("view", "€"), change("quit", "ctrl-alt-€ €")]).unwrap();
+        assert_eq!([keymap.press(key), keymap.press(key)], [Pressed::Pending, Pressed::Action(Action::Quit)]);
+        assert!(!keymap.is_bound(key, Action::View));
+        assert_eq!(keymap.keys_of(Action::Quit), ["ctrl-alt-€ €"]);
     }
 
     #[test]
