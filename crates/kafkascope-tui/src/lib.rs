@@ -26,6 +26,7 @@ mod message;
 mod panes;
 mod pasted;
 mod proxy_info;
+mod shell;
 mod table;
 mod terminal;
 mod views;
@@ -33,7 +34,8 @@ mod views;
 pub use document::{Document, InputOptions};
 pub use pasted::Pasted;
 pub use proxy_info::ProxyInfo;
-pub use terminal::{FirstInput, prepare, run};
+pub use shell::{FirstInput, run};
+pub use terminal::prepare;
 
 #[cfg(test)]
 mod tests;

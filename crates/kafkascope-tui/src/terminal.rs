@@ -1,340 +1,236 @@
-//! Runs the UI on the terminal, and restores the terminal when it ends.
+//! The real terminal: takes it over, reports what happens to it, and restores it.
+//!
+//! Nothing here may print with `eprintln!` or through [`ratatui::Terminal`], which panic once the terminal is closed.
 
-mod documents;
+#[cfg(any(not(unix), test))]
+mod burst;
+pub(crate) mod clipboard;
+#[cfg(any(not(unix), test))]
+#[cfg_attr(unix, allow(dead_code, reason = "the tests only check that it compiles"))]
+mod console;
+mod modes;
+mod panics;
+mod screen;
+#[cfg(unix)]
+mod sequences;
 #[cfg_attr(not(unix), path = "terminal/no_signals.rs")]
 mod signals;
+#[cfg(unix)]
+mod tty;
 
-use std::io::{self, Write, stdout};
+use std::io::{self, BufWriter, IsTerminal, Write, stdout};
 use std::sync::Arc;
-use std::sync::mpsc::Receiver;
-use std::thread::{Scope, ScopedJoinHandle};
-use std::time::{Duration, Instant};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use crossterm::cursor::Show;
-use crossterm::event::{
-    self, DisableBracketedPaste, DisableMouseCapture, EnableBracketedPaste, EnableMouseCapture, Event, KeyCode,
-    KeyEvent, KeyEventKind, KeyModifiers,
-};
-use crossterm::execute;
-use crossterm::terminal::{self, EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode};
+use crossterm::event::MouseEvent;
+use kafkascope_config::Config;
 use kafkascope_config::keys::Key;
 use kafkascope_config::screen::{Background, ColorDepth};
-use kafkascope_index::MessageIndex;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
-use ratatui::{DefaultTerminal, TerminalOptions, Viewport};
 
-use self::documents::{Browser, End};
-use self::signals::{LONGEST_SLEEP, SignalHandler, block_suspend, wake};
-use super::Options;
-use super::app::{App, Request};
-use super::draw::charset::Charset;
-use super::draw::theme::{Theme, detect_background, detect_depth, query_background};
-use super::pasted::Pasted;
-
-/// Interval between updates while messages keep arriving.
-const TICK: Duration = Duration::from_millis(50);
-/// Shorter interval after a key press, whose result may have arrived while drawing.
-const TICK_AFTER_KEY: Duration = Duration::from_millis(1);
-/// With a timeout of zero, crossterm wouldn't look for events at all, so an overdue update would lock out all keys.
-const SHORTEST_WAIT: Duration = Duration::from_micros(100);
-/// The largest area that is drawn, because a terminal can claim to have 65,535 columns and rows. An 8K display with a
-/// tiny font has 1536 x 480.
-const MAX_SIZE: (u16, u16) = (1600, 500);
+#[cfg(not(unix))]
+use self::console::Keyboard;
+use self::panics::PanicReports;
+use self::screen::Screen;
+use self::signals::{SIGHUP, SignalHandler};
+#[cfg(unix)]
+use self::tty::Keyboard;
+use crate::draw::charset::Charset;
+use crate::draw::theme::{Theme, detect_background, detect_depth, query_background};
 
 /// Prepares signal handling. Call this before starting threads.
 pub fn prepare() {
-    block_suspend();
+    signals::block_suspend();
 }
 
-/// What the UI needs of the input that it starts with, besides its index.
-pub struct FirstInput<'a, 'p> {
-    /// Delivers its contents if it turns out to be bytes without a capture.
-    pub bytes: Receiver<Arc<Pasted<'p>>>,
-    /// Stops reading it. This is called if the user opens something else.
-    pub close: &'a mut dyn FnMut(),
+/// What the user or the system has done.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Incoming {
+    Key(Key),
+    Mouse(MouseEvent),
+    Paste(String),
+    /// The UI has to be drawn again in this area, even if it is the same.
+    Resize(Rect),
+    /// A signal asks for [`Terminal::suspend`].
+    #[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has this signal"))]
+    Suspend,
+    /// This signal ends the UI; SIGHUP if the terminal was closed. The process exits unless [`Terminal::close`] follows
+    /// promptly.
+    End(i32),
 }
 
-/// Runs the UI until the user quits or a signal arrives, which is returned. The worker threads, which are always
-/// returned, end by themselves after the message that they are working on.
-///
-/// # Errors
-/// When the terminal can't be used.
-pub fn run<'scope, 'p: 'scope>(
-    options: &Options<'p>,
-    index: &'scope MessageIndex<'p>,
-    first: FirstInput<'_, 'p>,
-    scope: &'scope Scope<'scope, '_>,
-) -> (anyhow::Result<Option<i32>>, Vec<ScopedJoinHandle<'scope, ()>>) {
+/// Passes an event to the UI, from any thread.
+type Sink = Arc<dyn Fn(Incoming) + Send + Sync>;
+
+/// The terminal while the UI has it. Dropping it restores the terminal.
+pub(crate) struct Terminal {
+    theme: Theme,
+    screen: Screen,
+    /// A terminal that has shrunk and grown again has lost text, although its size is the same.
+    was_resized: Arc<AtomicBool>,
+    has_mouse: bool,
+    /// Missing if the terminal was closed from the start.
+    keyboard: Option<Keyboard>,
+    signals: SignalHandler,
+    panics: PanicReports,
+    send: Sink,
+}
+
+impl Terminal {
+    /// Detects the theme, takes over the terminal, and starts the threads that send keys and signals. `send` must not
+    /// block.
+    pub(crate) fn open(
+        config: &Config,
+        colored: bool,
+        send: impl Fn(Incoming) + Send + Sync + 'static,
+    ) -> anyhow::Result<Self> {
+        let was_resized = Arc::new(AtomicBool::new(false));
+        let resized = was_resized.clone();
+        let send: Sink = Arc::new(move |event| {
+            resized.fetch_or(matches!(event, Incoming::Resize(_)), Ordering::Relaxed);
+            send(event);
+        });
+        // Signals come first, because asking for the background color already makes the terminal raw.
+        let signals = SignalHandler::start(send.clone()).context("cannot handle signals")?;
+        let mut terminal = Self {
+            theme: detect_theme(config, colored),
+            screen: Screen::default(),
+            was_resized,
+            has_mouse: config.mouse,
+            keyboard: None,
+            signals,
+            panics: PanicReports::collect(|| _ = modes::leave()),
+            send,
+        };
+        match terminal.take_over() {
+            Err(error) if is_closed(&error) => (terminal.send)(Incoming::End(SIGHUP)),
+            outcome => outcome.context("cannot use the terminal")?,
+        }
+        Ok(terminal)
+    }
+
+    fn take_over(&mut self) -> io::Result<()> {
+        self.signals.watch_size()?;
+        modes::enter(self.has_mouse)?;
+        let signals = self.signals.clone();
+        self.keyboard = Some(Keyboard::start(self.send.clone(), move || signals.end(SIGHUP))?);
+        Ok(())
+    }
+
+    pub(crate) fn theme(&self) -> Theme {
+        self.theme
+    }
+
+    /// The part of the terminal that is drawn.
+    #[allow(clippy::unused_self, reason = "changes of the size are only reported while the terminal is open")]
+    pub(crate) fn area(&self) -> Rect {
+        screen::area()
+    }
+
+    /// Shows what `draw` puts into an empty buffer of this area, with the cursor where it says. Writes nothing if
+    /// nothing has changed.
+    pub(crate) fn draw(&mut self, area: Rect, draw: impl FnOnce(&mut Buffer) -> Option<Position>) -> io::Result<()> {
+        let mut buffer = Buffer::empty(area);
+        let cursor = draw(&mut buffer);
+        // After a signal has ended a suspended UI, the shell keeps the terminal.
+        if !modes::is_entered() {
+            return Ok(());
+        }
+        if self.was_resized.swap(false, Ordering::Relaxed) {
+            self.clear()?;
+        }
+        self.screen.show(buffer, cursor, &mut BufWriter::new(stdout()))
+    }
+
+    /// Makes the next [`draw`](Self::draw) clear the terminal and write everything again.
+    #[allow(clippy::unnecessary_wraps, reason = "callers treat all requests to the terminal alike")]
+    pub(crate) fn clear(&mut self) -> io::Result<()> {
+        self.screen = Screen::default();
+        Ok(())
+    }
+
+    pub(crate) fn set_mouse(&mut self, on: bool) -> io::Result<()> {
+        self.has_mouse = on;
+        modes::set_mouse(on)
+    }
+
+    /// Restores the terminal and suspends the process. When it's resumed, this sends [`Incoming::Resize`] and returns.
+    pub(crate) fn suspend(&mut self) -> io::Result<()> {
+        #[cfg(unix)]
+        if !self.signals.is_ending() {
+            self.keyboard = None;
+            modes::leave()?;
+            self.signals.suspend()?;
+            if !self.signals.is_ending() {
+                self.take_over()?;
+            }
+        }
+        (self.send)(Incoming::Resize(self.area()));
+        self.clear()
+    }
+
+    /// Asks the terminal to copy, with the escape sequence OSC 52. Many terminals ignore it, and none answers.
+    #[allow(clippy::unused_self, reason = "only the owner of the terminal may write to it")]
+    pub(crate) fn offer_copy(&mut self, content: &[u8]) -> io::Result<()> {
+        let mut out = stdout().lock();
+        write!(out, "\x1b]52;c;{}\x1b\\", STANDARD.encode(content))?;
+        out.flush()
+    }
+
+    /// Restores the terminal. Takes how the loop has ended, and returns the signal that has ended it, which is SIGHUP
+    /// for the error of a closed terminal.
+    pub(crate) fn close(mut self, outcome: io::Result<Option<i32>>) -> anyhow::Result<Option<i32>> {
+        let restored = self.restore();
+        if let Ok(Some(signal)) = outcome {
+            return Ok(Some(signal));
+        }
+        match outcome.and(restored) {
+            Ok(()) => Ok(None),
+            Err(error) if is_closed(&error) => Ok(Some(SIGHUP)),
+            Err(error) => Err(error).context("the terminal failed"),
+        }
+    }
+
+    fn restore(&mut self) -> io::Result<()> {
+        self.keyboard = None;
+        modes::leave()
+    }
+}
+
+impl Drop for Terminal {
+    fn drop(&mut self) {
+        let _ = self.restore();
+        self.panics.print();
+        self.signals.set_returned();
+    }
+}
+
+fn detect_theme(config: &Config, colored: bool) -> Theme {
     let variable = |name: &str| std::env::var(name).ok();
-    let depth = match options.config.depth {
-        _ if !options.colored => ColorDepth::None,
+    let depth = match config.depth {
+        _ if !colored => ColorDepth::None,
         Some(depth) => depth,
         None => detect_depth(variable),
     };
-    let mut late_answer = LateAnswer::default();
-    let background = match options.config.background {
+    let background = match config.background {
         Some(background) => background,
         None if depth == ColorDepth::None => Background::Dark,
-        None => query_background().unwrap_or_else(|error| {
-            late_answer.is_expected = matches!(error, terminal_colorsaurus::Error::Timeout(_));
-            detect_background(variable)
-        }),
+        None => query_background().unwrap_or_else(|_| detect_background(variable)),
     };
     let mut theme = Theme::new(depth, background);
     theme.charset = Charset::detect(variable);
-    let (mut app, workers) = App::new(options, theme, index, scope);
-    app.opening.first_input = Some(first.bytes);
-    let outcome = with_screen(options.config.mouse, late_answer, |screen| {
-        let mut browser = Browser { screen, options, theme, jobs: index.jobs() };
-        match browser.browse(&mut app)? {
-            End::Quit(signal) => Ok(signal),
-            End::Replaced(document) => {
-                let notice = what_is_lost(&app, options);
-                drop(app);
-                (first.close)();
-                browser.browse_all(document, notice)
-            }
-        }
-    });
-    (outcome, workers)
+    theme
 }
 
-/// What the user has to know when the first input is replaced.
-fn what_is_lost(app: &App<'_, '_>, options: &Options<'_>) -> Option<String> {
-    let subject = &options.subject;
-    if subject.proxy.is_some() {
-        return Some("the proxy has stopped".to_owned());
+/// Whether the terminal has failed because it was closed.
+fn is_closed(error: &io::Error) -> bool {
+    #[cfg(unix)]
+    if error.raw_os_error() == Some(nix::libc::EIO) {
+        return true;
     }
-    if let Some(recording) = &subject.recording {
-        return Some(format!("the recording to {} has ended", recording.name));
-    }
-    let has_unused_filter = options.filter.is_some() && app.opening.has_found_bytes();
-    has_unused_filter.then(|| "the filter isn't applied, because filtering needs a capture".to_owned())
-}
-
-/// The terminal while the UI has it.
-struct Screen {
-    terminal: DefaultTerminal,
-    signals: SignalHandler,
-    late_answer: LateAnswer,
-    shown: Shown,
-    has_mouse: bool,
-}
-
-/// Why a UI no longer gets events.
-enum Exit<'p> {
-    End(End<'p>),
-    /// It goes on after these bytes were shown.
-    Covered(Arc<Pasted<'p>>),
-}
-
-/// Takes over the terminal for a function, which returns the signal that has ended it.
-fn with_screen(
-    has_mouse: bool,
-    late_answer: LateAnswer,
-    run: impl FnOnce(&mut Screen) -> io::Result<Option<i32>>,
-) -> anyhow::Result<Option<i32>> {
-    let signals = SignalHandler::start(restore).context("cannot handle signals")?;
-    let terminal = init().context("cannot use the terminal")?;
-    let mut screen = Screen { terminal, signals, late_answer, shown: None, has_mouse };
-    let outcome = set_mouse(has_mouse).and_then(|()| run(&mut screen));
-    let restored = if screen.signals.has_terminal() { restore() } else { Ok(()) };
-    screen.signals.set_returned();
-    match outcome {
-        // If the terminal is gone, restoring it fails.
-        Ok(Some(signal)) => Ok(Some(signal)),
-        outcome => outcome.and_then(|end| restored.map(|()| end)).context("the terminal failed"),
-    }
-}
-
-/// Takes over the terminal. Panics restore it before they are reported.
-fn init() -> io::Result<DefaultTerminal> {
-    let terminal = ratatui::try_init_with_options(TerminalOptions { viewport: Viewport::Fixed(area()?) })?;
-    execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste)?;
-    Ok(terminal)
-}
-
-/// The part of the terminal that is drawn.
-fn area() -> io::Result<Rect> {
-    let (width, height) = terminal::size()?;
-    Ok(Rect::new(0, 0, width.min(MAX_SIZE.0), height.min(MAX_SIZE.1)))
-}
-
-/// What the terminal shows, and the position of the cursor.
-type Shown = Option<(Buffer, Option<Position>)>;
-
-impl Screen {
-    /// Draws and handles events until the UI ends or is covered.
-    fn handle_events<'p>(&mut self, app: &mut App<'_, 'p>) -> io::Result<Exit<'p>> {
-        let notifier = app.index.notifier();
-        notifier.set_wake(wake);
-        // Installs the handler that wakes this thread.
-        event::poll(Duration::ZERO)?;
-        app.has_mouse = self.has_mouse;
-        let mut tick = TICK;
-        loop {
-            let seen = notifier.count();
-            draw(&mut self.terminal, app, &mut self.shown)?;
-            // While drawing, the UI may find that it has to clear the terminal first.
-            if let Some(exit) = self.handle_requests(app)? {
-                return Ok(exit);
-            }
-            if self.shown.is_none() {
-                // The terminal was cleared and has to be drawn again.
-                continue;
-            }
-            let sleep = app.next_update(Instant::now()).unwrap_or(LONGEST_SLEEP).clamp(SHORTEST_WAIT, LONGEST_SLEEP);
-            let mut wait = if notifier.start_waiting(seen) { sleep } else { tick };
-            tick = TICK;
-            // Handle all pending keys before drawing again.
-            while event::poll(wait)? {
-                match event::read()? {
-                    Event::Key(key) if key.kind != KeyEventKind::Release && !self.late_answer.contains(&key) => {
-                        app.key(Key::from(key));
-                        tick = TICK_AFTER_KEY;
-                    }
-                    Event::Mouse(mouse) => app.mouse(mouse),
-                    Event::Paste(text) => app.paste(&text),
-                    _ => {}
-                }
-                wait = SHORTEST_WAIT;
-                if let Some(exit) = self.handle_requests(app)? {
-                    return Ok(exit);
-                }
-            }
-            notifier.stop_waiting();
-        }
-    }
-
-    /// Handles requests to the terminal, and says whether the UI has to make way.
-    fn handle_requests<'p>(&mut self, app: &mut App<'_, 'p>) -> io::Result<Option<Exit<'p>>> {
-        let Self { terminal, signals, shown, has_mouse, .. } = self;
-        if signals.take_suspend() {
-            suspend(terminal, *has_mouse, signals, shown)?;
-        }
-        let request = app.request.take();
-        match &request {
-            Some(Request::Suspend) => suspend(terminal, *has_mouse, signals, shown)?,
-            Some(Request::Redraw) => clear(terminal, shown)?,
-            Some(Request::Mouse(on)) => {
-                *has_mouse = *on;
-                set_mouse(*on)?;
-            }
-            Some(Request::Copy(content)) => copy(content)?,
-            Some(Request::Quit) | None => {}
-        }
-        if let Some(signal) = signals.end_signal() {
-            return Ok(Some(Exit::End(End::Quit(Some(signal)))));
-        }
-        if request == Some(Request::Quit) {
-            return Ok(Some(Exit::End(app.opening.next.take().map_or(End::Quit(None), End::Replaced))));
-        }
-        Ok(app.opening.above.take().map(Exit::Covered))
-    }
-}
-
-/// The terminal's answer to a query that has timed out, for example `ESC ] 11;rgb:0000/0000/0000 ESC \`. Its characters
-/// arrive as keys.
-#[derive(Debug, Clone, Copy, Default)]
-struct LateAnswer {
-    is_expected: bool,
-    has_begun: bool,
-}
-
-impl LateAnswer {
-    /// Whether a key is a part of the answer.
-    fn contains(&mut self, key: &KeyEvent) -> bool {
-        self.has_begun |= self.is_expected && (key.code, key.modifiers) == (KeyCode::Char(']'), KeyModifiers::ALT);
-        let is_part = self.has_begun;
-        let ends = [(KeyCode::Char('\\'), KeyModifiers::ALT), (KeyCode::Char('g'), KeyModifiers::CONTROL)];
-        if is_part && ends.contains(&(key.code, key.modifiers)) {
-            *self = Self::default();
-        }
-        is_part
-    }
-}
-
-/// Draws the UI. Writes nothing if nothing has changed.
-fn draw(terminal: &mut DefaultTerminal, app: &mut App<'_, '_>, shown: &mut Shown) -> io::Result<()> {
-    let area = area()?;
-    if terminal.get_frame().area() != area {
-        terminal.resize(area)?;
-    }
-    let buffer = terminal.current_buffer_mut();
-    let cursor = app.draw(buffer);
-    let is_unchanged = shown.as_ref().is_some_and(|(drawn, at)| drawn == buffer && *at == cursor);
-    // A UI that is about to be replaced would only flicker.
-    if is_unchanged || app.request == Some(Request::Quit) {
-        buffer.reset();
-        return Ok(());
-    }
-    *shown = Some((buffer.clone(), cursor));
-    terminal.apply_buffer_with_cursor(cursor).map(|_| ())
-}
-
-fn set_mouse(on: bool) -> io::Result<()> {
-    if on { execute!(stdout(), EnableMouseCapture) } else { execute!(stdout(), DisableMouseCapture) }
-}
-
-/// Copies to the terminal's clipboard with the escape sequence OSC 52.
-fn copy(content: &[u8]) -> io::Result<()> {
-    let mut out = stdout().lock();
-    write!(out, "\x1b]52;c;{}\x1b\\", STANDARD.encode(content))?;
-    out.flush()
-}
-
-/// Restores the terminal, as far as possible if a step fails.
-fn restore() -> io::Result<()> {
-    let cooked = disable_raw_mode();
-    let left = execute!(stdout(), DisableMouseCapture, DisableBracketedPaste, LeaveAlternateScreen, Show);
-    cooked.and(left)
-}
-
-/// Clears the terminal, so that everything is drawn again. [`ratatui::Terminal::clear`] would ask for the cursor's
-/// position, which not every terminal reports.
-fn clear(terminal: &mut DefaultTerminal, shown: &mut Shown) -> io::Result<()> {
-    *shown = None;
-    terminal.resize(area()?)
-}
-
-/// Restores the terminal and suspends the process. Returns when it's resumed.
-fn suspend(
-    terminal: &mut DefaultTerminal,
-    has_mouse: bool,
-    signals: &SignalHandler,
-    shown: &mut Shown,
-) -> io::Result<()> {
-    if cfg!(unix) {
-        restore()?;
-        signals.set_terminal(false);
-        signals.suspend()?;
-        if signals.end_signal().is_some() {
-            return Ok(());
-        }
-        signals.set_terminal(true);
-        enable_raw_mode()?;
-        execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste)?;
-        set_mouse(has_mouse)?;
-    }
-    clear(terminal, shown)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ignores_late_answers() {
-        let key = |code, modifiers| KeyEvent::new(KeyCode::Char(code), modifiers);
-        let none = KeyModifiers::NONE;
-        let mut answer = LateAnswer { is_expected: true, has_begun: false };
-        let keys = [(']', KeyModifiers::ALT), ('1', none), ('q', none), ('\\', KeyModifiers::ALT), ('q', none)];
-        let ignored = keys.map(|(code, modifiers)| answer.contains(&key(code, modifiers)));
-        assert_eq!(ignored, [true, true, true, true, false]);
-        assert!(!answer.contains(&key(']', KeyModifiers::ALT)));
-    }
+    error.kind() == io::ErrorKind::BrokenPipe || !stdout().is_terminal()
 }

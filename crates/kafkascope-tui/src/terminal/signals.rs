@@ -1,45 +1,41 @@
-//! Signals, and closing of the terminal.
+//! Turns signals into events.
 //!
-//! Signals wake the UI thread, which restores the terminal and returns. If it doesn't, because its output is blocked or
-//! the terminal is gone, the process is ended without it.
+//! After a signal that ends it, the UI thread restores the terminal and returns. If it doesn't, for example because its
+//! output is blocked, the process is ended without it.
 
-use std::fs::File;
-use std::io::{self, IsTerminal, stdin};
-use std::os::fd::AsFd;
+use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
-use std::sync::mpsc::channel;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-use nix::sys::signal::{SigSet, Signal};
-use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGWINCH};
-use signal_hook::low_level::raise;
+use nix::sys::signal::{SigSet, Signal, raise};
+pub(super) use signal_hook::consts::SIGHUP;
+use signal_hook::consts::{SIGALRM, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGVTALRM, SIGWINCH, SIGXCPU, SIGXFSZ};
+use signal_hook::iterator::{Handle, Signals};
 
+use super::{Incoming, Sink, modes, screen};
+
+/// Without a handler, these would end the process and leave the terminal raw.
+const ENDING: [i32; 9] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM, SIGXCPU];
 /// Time for the UI thread to return before the process is ended.
-const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time for restoring the terminal after that. It may not accept output any more.
 const RESTORE_TIMEOUT: Duration = Duration::from_millis(300);
-/// Interval for checking that the terminal still exists, in milliseconds.
-const POLL_INTERVAL: u16 = 500;
+/// Time for completing recordings after SIGHUP, once the UI has returned.
+const HANGUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time for signals to arrive that were sent while the process was stopped.
 const SIGNAL_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// Receives signals on separate threads.
-#[derive(Debug, Clone)]
-pub(crate) struct SignalHandler(Arc<State>);
+#[derive(Clone)]
+pub(super) struct SignalHandler(Arc<State>);
 
-#[derive(Debug)]
 struct State {
-    /// Restores the terminal.
-    restore: fn() -> io::Result<()>,
-    /// The signal that ends the UI, or 0.
-    end: AtomicI32,
-    /// Whether to suspend the process.
-    suspend: AtomicBool,
-    /// Whether the terminal is in use.
-    has_terminal: AtomicBool,
+    send: Sink,
+    registered: Handle,
+    /// Whether the UI was asked to end.
+    is_ending: AtomicBool,
     /// Whether the UI has returned.
     has_returned: AtomicBool,
 }
@@ -47,7 +43,7 @@ struct State {
 /// Blocks SIGTSTP so that the UI can wait for it. Call this before starting threads, which inherit the mask.
 ///
 /// With a handler instead, the process would stop even where nothing could resume it.
-pub(crate) fn block_suspend() {
+pub(super) fn block_suspend() {
     let _ = suspend_signal().thread_block();
 }
 
@@ -56,132 +52,89 @@ fn suspend_signal() -> SigSet {
 }
 
 impl SignalHandler {
-    /// Starts handling signals. `restore` restores the terminal.
-    ///
-    /// # Errors
-    /// When signals can't be handled.
-    pub(crate) fn start(restore: fn() -> io::Result<()>) -> io::Result<Self> {
+    /// Starts handling the signals that end or suspend the UI.
+    pub(super) fn start(send: Sink) -> io::Result<Self> {
+        // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, saving fails.
+        signal_hook::flag::register(SIGXFSZ, Arc::default())?;
+        let signals = Signals::new(ENDING)?;
         let handler = Self(Arc::new(State {
-            restore,
-            end: AtomicI32::new(0),
-            suspend: AtomicBool::new(false),
-            has_terminal: AtomicBool::new(true),
+            send: send.clone(),
+            registered: signals.handle(),
+            is_ending: AtomicBool::new(false),
             has_returned: AtomicBool::new(false),
         }));
-        let mut signals = signal_hook::iterator::Signals::new([SIGTERM, SIGHUP, SIGINT, SIGQUIT])?;
-        let state = handler.clone();
-        spawn(move || signals.forever().for_each(|signal| state.end(signal)));
-        let state = handler.clone();
+        let receiver = handler.clone();
+        spawn(move || receiver.receive(signals));
         spawn(move || {
             while suspend_signal().wait().is_ok() {
-                state.0.suspend.store(true, Ordering::Relaxed);
-                wake();
-            }
-        });
-        let state = handler.clone();
-        spawn(move || {
-            if is_gone() {
-                state.end(SIGHUP);
+                send(Incoming::Suspend);
             }
         });
         Ok(handler)
     }
 
-    /// The signal that ends the UI.
-    pub(crate) fn end_signal(&self) -> Option<i32> {
-        Some(self.0.end.load(Ordering::Relaxed)).filter(|signal| *signal != 0)
+    /// Also reports changes of the size. From the start, they could interrupt the query for the background color.
+    pub(super) fn watch_size(&self) -> io::Result<()> {
+        self.0.registered.add_signal(SIGWINCH)
     }
 
-    /// Returns true once after SIGTSTP.
-    pub(crate) fn take_suspend(&self) -> bool {
-        self.0.suspend.swap(false, Ordering::Relaxed)
+    fn receive(&self, mut signals: Signals) {
+        // The mask is inherited, and programs such as perf block this signal.
+        let _ = SigSet::from(Signal::SIGWINCH).thread_unblock();
+        for signal in signals.forever() {
+            match signal {
+                SIGWINCH => (self.0.send)(Incoming::Resize(screen::area())),
+                _ => self.end(signal),
+            }
+        }
     }
 
-    /// Sets whether the terminal is in use.
-    pub(crate) fn set_terminal(&self, has_terminal: bool) {
-        self.0.has_terminal.store(has_terminal, Ordering::Relaxed);
-    }
-
-    /// Whether the terminal is in use.
-    pub(crate) fn has_terminal(&self) -> bool {
-        self.0.has_terminal.load(Ordering::Relaxed)
+    pub(super) fn is_ending(&self) -> bool {
+        self.0.is_ending.load(Ordering::Relaxed)
     }
 
     /// Notes that the UI has returned. From now on, signals end the process.
-    pub(crate) fn set_returned(&self) {
+    pub(super) fn set_returned(&self) {
         self.0.has_returned.store(true, Ordering::Relaxed);
     }
 
     /// Suspends the process. Returns when it's resumed.
-    pub(crate) fn suspend(&self) -> io::Result<()> {
+    pub(super) fn suspend(&self) -> io::Result<()> {
         let signal = suspend_signal();
         signal.thread_unblock()?;
-        let stopped = nix::sys::signal::raise(Signal::SIGTSTP);
+        let stopped = raise(Signal::SIGTSTP);
         signal.thread_block()?;
         stopped?;
         // A signal that ends a suspended process also resumes it.
-        let since = Instant::now();
-        while self.end_signal().is_none() && since.elapsed() < SIGNAL_TIMEOUT {
-            sleep(Duration::from_millis(5));
-        }
+        wait_until(SIGNAL_TIMEOUT, || self.is_ending());
         Ok(())
     }
 
     /// Asks the UI to end, and ends the process if it doesn't.
-    fn end(&self, signal: i32) {
-        self.0.end.store(signal, Ordering::Relaxed);
+    pub(super) fn end(&self, signal: i32) {
         let has_returned = || self.0.has_returned.load(Ordering::Relaxed);
         if !has_returned() {
-            wake();
-            let since = Instant::now();
-            while since.elapsed() < EXIT_TIMEOUT {
-                sleep(Duration::from_millis(5));
-                if has_returned() {
-                    return;
-                }
+            self.0.is_ending.store(true, Ordering::Relaxed);
+            (self.0.send)(Incoming::End(signal));
+            if wait_until(EXIT_TIMEOUT, has_returned) {
+                return;
             }
-        }
-        if self.has_terminal() {
-            let (done, is_done) = channel();
-            let restore = self.0.restore;
-            spawn(move || done.send(restore()));
-            let _ = is_done.recv_timeout(RESTORE_TIMEOUT);
+            let restoring = spawn(modes::leave);
+            wait_until(RESTORE_TIMEOUT, || restoring.is_finished());
+        } else if signal == SIGHUP {
+            // One closed terminal is reported several times: by a read, by the shell and by the kernel.
+            sleep(HANGUP_TIMEOUT);
         }
         kafkascope_os::files::remove_unpublished();
         std::process::exit(128 + signal);
     }
 }
 
-/// Longest sleep of the UI thread, which can be [woken](wake).
-pub(crate) const LONGEST_SLEEP: Duration = Duration::from_hours(1);
-
-/// Wakes the UI thread, which waits for changes of the terminal's size as well as for keys.
-pub(crate) fn wake() {
-    // The mask is inherited, and programs such as perf block the signal.
-    let _ = SigSet::from(Signal::SIGWINCH).thread_unblock();
-    let _ = raise(SIGWINCH);
-}
-
-/// Waits until the terminal is gone. Returns false if that can't be detected.
-fn is_gone() -> bool {
-    let Ok(terminal) = keyboard() else { return false };
-    loop {
-        // Errors and hangups are reported without asking for any event.
-        let mut polled = [PollFd::new(terminal.as_fd(), PollFlags::empty())];
-        match poll(&mut polled, PollTimeout::from(POLL_INTERVAL)) {
-            Ok(0) | Err(nix::errno::Errno::EINTR) => {}
-            Ok(_) => {
-                let [terminal] = polled;
-                let is_gone = |events: PollFlags| events.intersects(PollFlags::POLLHUP | PollFlags::POLLERR);
-                return terminal.revents().is_some_and(is_gone);
-            }
-            Err(_) => return false,
-        }
+/// Returns whether the condition was met in time.
+fn wait_until(timeout: Duration, is_met: impl Fn() -> bool) -> bool {
+    let since = Instant::now();
+    while !is_met() && since.elapsed() < timeout {
+        sleep(Duration::from_millis(5));
     }
-}
-
-/// Opens the terminal that keys are read from.
-fn keyboard() -> io::Result<File> {
-    let stdin = stdin();
-    if stdin.is_terminal() { Ok(File::from(stdin.as_fd().try_clone_to_owned()?)) } else { File::open("/dev/tty") }
+    is_met()
 }
