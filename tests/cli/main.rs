@@ -10,7 +10,7 @@
 //! | `live`, `live_pid`, `live_ssh`, `recorder`, `viewers` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
 //! | one test in `help` | another name for the program, as `argv[0]` |
 //! | `packages` | the licenses in `crates`, which may be symbolic links |
-//! | `tui` | tmux; `.ci/platforms` opens the terminal UI under wine |
+//! | `terminals`, `tui` | tmux; `.ci/platforms` opens the terminal UI under wine |
 #![cfg(test)]
 
 mod answers;
@@ -96,6 +96,8 @@ mod stats;
 mod streams;
 mod summary;
 mod tables;
+#[cfg(unix)]
+mod terminals;
 mod topics;
 #[cfg(unix)]
 mod tui;

@@ -7,6 +7,11 @@ use std::process::{Command, Output};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use nix::sys::signal::Signal;
+
+/// Older versions of macOS have no `C.UTF-8`.
+const LOCALE: &str = if cfg!(target_os = "macos") { "en_US.UTF-8" } else { "C.UTF-8" };
+
 /// A tmux session that runs the program.
 pub(crate) struct Terminal {
     socket: String,
@@ -23,7 +28,14 @@ impl Terminal {
             .args(["sh", "-c", &program])
             .current_dir(env!("CARGO_MANIFEST_DIR"))
             .env("TERM", "xterm-256color")
-            .env("LC_ALL", "C.UTF-8")
+            .env("LC_ALL", LOCALE)
+            .env_remove("NO_COLOR")
+            // As over ssh, copies only reach this tmux server, and not the developer's clipboard.
+            .env("SSH_TTY", "test")
+            .env_remove("SSH_CONNECTION")
+            .env_remove("SSH_CLIENT")
+            .env_remove("DISPLAY")
+            .env_remove("WAYLAND_DISPLAY")
             .output();
         match started {
             Ok(output) if output.status.success() => Some(Self { socket }),
@@ -34,8 +46,8 @@ impl Terminal {
         }
     }
 
-    fn tmux(&self, arguments: &[&str]) -> Output {
-        Command::new("tmux").args(["-L", &self.socket]).args(arguments).output().unwrap()
+    pub(crate) fn tmux(&self, arguments: &[&str]) -> Output {
+        Command::new("tmux").args(["-u", "-L", &self.socket]).args(arguments).output().unwrap()
     }
 
     pub(crate) fn press(&self, keys: &[&str]) {
@@ -234,7 +246,7 @@ fn dumb_terminals_get_a_suggestion() {
 }
 
 /// Waits for the program to start and returns its process id.
-fn process(file: &std::path::Path) -> String {
+pub(crate) fn process(file: &std::path::Path) -> String {
     let since = Instant::now();
     loop {
         let text = std::fs::read_to_string(file).unwrap_or_default();
@@ -246,7 +258,7 @@ fn process(file: &std::path::Path) -> String {
     }
 }
 
-fn signal(name: &str, process: &str) -> bool {
+pub(crate) fn signal(name: &str, process: &str) -> bool {
     let command = format!("kill -{name} {process}");
     Command::new("sh").args(["-c", &command]).output().unwrap().status.success()
 }
@@ -254,15 +266,20 @@ fn signal(name: &str, process: &str) -> bool {
 /// A command that runs the program, and prints its exit code and whether the terminal settings were restored.
 fn check_terminal_settings(folder: &std::path::Path) -> String {
     let folder = folder.display();
+    // macOS sets the flag `pendin` by itself when raw mode ends.
+    let settings = r"printf '%s\n' $(stty -a) | grep -v pendin";
     format!(
-        "stty -g > {folder}/before; sh -c 'echo $$ > {folder}/process; exec kafkascope captures/tour.pcapng'; \
-         echo CODE $?; stty -g | cmp - {folder}/before && echo SANE; true"
+        "{settings} > {folder}/before; sh -c 'echo $$ > {folder}/process; exec kafkascope captures/tour.pcapng'; \
+         echo CODE $?; {settings} | cmp - {folder}/before && echo SANE; true"
     )
 }
 
 #[test]
 fn signals_restore_the_terminal() {
-    for (name, code) in [("TERM", 143), ("HUP", 129), ("INT", 130), ("QUIT", 131)] {
+    use Signal::{SIGALRM, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+    for ending in [SIGTERM, SIGHUP, SIGINT, SIGQUIT, SIGUSR1, SIGUSR2, SIGALRM] {
+        let name = ending.as_str().trim_start_matches("SIG");
+        let code = 128 + ending as i32;
         let folder = tempfile::tempdir().unwrap();
         let Some(terminal) = Terminal::start(name, (120, 40), &check_terminal_settings(folder.path())) else { return };
         terminal.expect(&["ApiVersionsRequest message v5"]);
@@ -282,36 +299,21 @@ fn suspending_restores_the_terminal() {
     let folder = tempfile::tempdir().unwrap();
     // With job control, like an interactive shell.
     let command = format!(
-        "bash -c 'set -m; {}; fg; echo CODE $?'",
+        "bash -c 'set -m; {}; read line; fg; echo CODE $?'",
         check_terminal_settings(folder.path()).replace('\'', "\"").replace("$$", "\\$\\$")
     );
     let Some(terminal) = Terminal::start("stop", (120, 40), &command) else { return };
     terminal.expect(&["ApiVersionsRequest message v5"]);
     let process = process(&folder.path().join("process"));
     assert!(signal("TSTP", &process));
+    terminal.expect(&[&format!("CODE {}", 128 + Signal::SIGTSTP as i32), "SANE"]);
+    terminal.press(&["Enter"]);
     terminal.expect(&["ApiVersionsRequest message v5"]);
     terminal.press(&["q"]);
-    terminal.expect(&["CODE 148", "SANE", "CODE 0"]);
+    terminal.expect(&["CODE 0"]);
 }
 
-#[test]
-fn exits_when_the_terminal_is_closed() {
-    let folder = tempfile::tempdir().unwrap();
-    // SIGHUP is ignored, so the program must notice it in another way.
-    let command = format!("trap '' HUP; {}", check_terminal_settings(folder.path()));
-    let Some(terminal) = Terminal::start("gone", (120, 40), &command) else { return };
-    terminal.expect(&["ApiVersionsRequest message v5"]);
-    let process = process(&folder.path().join("process"));
-    assert!(signal("0", &process));
-    terminal.tmux(&["kill-server"]);
-    let since = Instant::now();
-    while signal("0", &process) {
-        assert!(since.elapsed() < Duration::from_secs(10), "timeout: still running");
-        sleep(Duration::from_millis(30));
-    }
-}
-
-/// Activity of a process: context switches of the main thread, which draws, and number of writes.
+/// Activity of a process: context switches of the threads that draw and that read keys, and number of writes.
 #[cfg(target_os = "linux")]
 fn activity(process: &str) -> (u64, u64) {
     let number = |file: &str, name: &str| {
@@ -319,7 +321,12 @@ fn activity(process: &str) -> (u64, u64) {
         let line = text.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         line.trim().parse::<u64>().unwrap()
     };
-    (number("status", "voluntary_ctxt_switches:"), number("io", "syscw:"))
+    let threads = std::fs::read_dir(format!("/proc/{process}/task")).unwrap().map(Result::unwrap);
+    let is_keyboard =
+        |thread: &std::fs::DirEntry| std::fs::read(thread.path().join("comm")).is_ok_and(|name| name == b"keyboard\n");
+    let ids = threads.filter(is_keyboard).map(|thread| thread.file_name()).chain([process.into()]);
+    let switches = ids.map(|id| number(&format!("task/{}/status", id.display()), "voluntary_ctxt_switches:"));
+    (switches.sum(), number("io", "syscw:"))
 }
 
 /// The program must not wake up without input: with a complete capture, with live input, and with a filter.
@@ -380,7 +387,7 @@ fn check_idle((name, before, input, texts): (&str, &str, &str, [&str; 2])) {
 }
 
 /// A shell command that waits, and the function that ends it. A fixed time would be too short on a slow machine.
-fn gate(folder: &std::path::Path) -> (String, impl FnOnce()) {
+pub(crate) fn gate(folder: &std::path::Path) -> (String, impl FnOnce()) {
     let file = folder.join("closed");
     std::fs::write(&file, "").unwrap();
     (format!("while [ -e '{}' ]; do sleep 0.05; done", file.display()), move || std::fs::remove_file(file).unwrap())
@@ -420,7 +427,8 @@ fn follows_and_pauses_a_growing_file() {
     let mut file = std::fs::File::create(&path).unwrap();
     let thirds = [whole.len() / 3, whole.len() / 3 * 2, whole.len()];
     file.write_all(&whole[..thirds[0]]).unwrap();
-    let command = format!("kafkascope --follow {}", path.display());
+    // The long temporary paths of macOS would crowd the status bar.
+    let command = format!("cd '{}'; kafkascope --follow growing.pcapng", folder.path().display());
     let Some(terminal) = Terminal::start("follow", (120, 40), &command) else { return };
     terminal.expect(&["growing.pcapng", "live", "msg/s", "89/89", ", following"]);
     terminal.press(&["F"]);
@@ -455,7 +463,7 @@ fn decrypts_with_late_secrets() {
     let name = concat!(env!("CARGO_MANIFEST_DIR"), "/captures/44-sarama-tls12-aes256gcm-rsa");
     let whole = std::fs::read(format!("{name}.pcap")).unwrap();
     let (keys, fifo) = (folder.path().join("keys.log"), folder.path().join("fifo"));
-    let command = format!("mkfifo {0}; kafkascope --keylog {1} {0}", fifo.display(), keys.display());
+    let command = format!("cd '{}'; mkfifo fifo; kafkascope --keylog keys.log fifo", folder.path().display());
     let Some(terminal) = Terminal::start("keys", (120, 40), &command) else { return };
     terminal.expect(&["waiting for input"]);
     let mut input = std::fs::OpenOptions::new().write(true).open(&fifo).unwrap();
@@ -535,11 +543,11 @@ fn captures_from_an_interface() {
     terminal.quit();
 }
 
-/// The terminal is read in blocks of 1,024 bytes. What remains must not wait for another key.
+/// The terminal is read in blocks of 4,096 bytes. What remains must not wait for another key.
 #[test]
 fn reads_all_pending_keys() {
     let Some(terminal) = Terminal::start("pending", (120, 40), "kafkascope captures/tour.pcapng") else { return };
     terminal.expect(&["1/341"]);
-    terminal.press(&[&("k".repeat(1500) + "jj")]);
+    terminal.press(&[&("k".repeat(4200) + "jj")]);
     terminal.expect(&[" 3/341"]);
 }
