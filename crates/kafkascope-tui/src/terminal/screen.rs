@@ -34,10 +34,8 @@ impl Screen {
         }
         CrosstermBackend::new(&mut out).draw(self.buffer.diff(&buffer).into_iter())?;
         *self = Self { buffer, cursor };
-        match cursor {
-            Some(Position { x, y }) => execute!(&mut out, MoveTo(x, y), Show),
-            None => execute!(&mut out, Hide),
-        }
+        let Some(Position { x, y }) = cursor else { return execute!(&mut out, Hide) };
+        execute!(&mut out, MoveTo(x, y), Show)
     }
 }
 
