@@ -180,3 +180,20 @@ fn the_snap_length_comes_from_the_packets() {
         assert_eq!(snap_length(&index(opened, |_| {}).summary()), expected);
     }
 }
+
+#[test]
+fn many_short_pauses_make_a_stream() {
+    struct Trickle(std::io::Cursor<Vec<u8>>);
+    impl Read for Trickle {
+        fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+            thread::sleep(std::time::Duration::from_millis(10));
+            (&mut self.0).take(50).read(buffer)
+        }
+    }
+    let mut captures = Captures::new();
+    captures.add_stream("replay", Trickle(std::io::Cursor::new(read("44-java-none.pcap"))), Reread::No).unwrap();
+    while captures.description().flow == Flow::Opening {
+        captures.next().unwrap();
+    }
+    assert_eq!(captures.description(), STREAM);
+}

@@ -32,8 +32,10 @@ pub(super) enum Arrival {
 
 /// Results wait this long in all for a program that writes an old capture into a pipe.
 const PATIENCE: Duration = Duration::from_millis(100);
-/// A single read that takes this long shows that the writer waits for traffic itself.
-const STALL: Duration = Duration::from_millis(200);
+/// Reads that take this long together show that the writer waits for traffic itself, in one pause or in many short ones.
+const STALL: Duration = Duration::from_millis(400);
+/// A shorter read has only copied bytes that were there.
+const MIN_PAUSE: Duration = Duration::from_millis(1);
 /// Packets that are younger are live traffic.
 const RECENT: Duration = Duration::from_mins(1);
 
@@ -108,8 +110,11 @@ enum PaceState {
     /// Waiting for the header says nothing: `ssh host cat old.pcap` takes time to start, too.
     #[default]
     BeforeHeader,
-    BetweenReads,
-    ReadingSince(Instant),
+    /// `waited` is the sum of the pauses before the current read, if there is one.
+    Undecided {
+        waited: Duration,
+        reading_since: Option<Instant>,
+    },
     Stream,
 }
 
@@ -125,20 +130,29 @@ impl Pace {
     }
 
     pub(super) fn start(&self) {
-        *self.state() = PaceState::BetweenReads;
+        *self.state() = PaceState::Undecided { waited: Duration::ZERO, reading_since: None };
     }
 
-    fn advance(&self, next: PaceState) {
-        let mut state = self.state();
-        if !matches!(*state, PaceState::BeforeHeader | PaceState::Stream) {
-            *state = next;
+    fn begin_read(&self) {
+        if let PaceState::Undecided { reading_since, .. } = &mut *self.state() {
+            *reading_since = Some(Instant::now());
+        }
+    }
+
+    fn end_read(&self) {
+        if let PaceState::Undecided { waited, reading_since } = &mut *self.state()
+            && let Some(start) = reading_since.take()
+            && start.elapsed() >= MIN_PAUSE
+        {
+            *waited += start.elapsed();
         }
     }
 
     /// Brings the state up to date, and returns it.
     fn state(&self) -> MutexGuard<'_, PaceState> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if matches!(*state, PaceState::ReadingSince(start) if start.elapsed() >= STALL) {
+        if matches!(*state, PaceState::Undecided { waited, reading_since: Some(start) } if waited + start.elapsed() >= STALL)
+        {
             *state = PaceState::Stream;
         }
         state
@@ -152,9 +166,9 @@ struct Timed {
 
 impl Read for Timed {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.pace.advance(PaceState::ReadingSince(Instant::now()));
+        self.pace.begin_read();
         let result = self.reader.read(buffer);
-        self.pace.advance(PaceState::BetweenReads);
+        self.pace.end_read();
         result
     }
 }
