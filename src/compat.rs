@@ -31,7 +31,8 @@ pub mod index {
             listener: &dyn Fn(Update),
         ) {
             let historian = kafkascope_models::historian::new;
-            kafkascope_index::records::follow(index, decoding, filter, historian, cancelled, listener);
+            let follower = kafkascope_index::matching::Follower::polling(cancelled);
+            kafkascope_index::records::follow(index, decoding, filter, historian, follower, listener);
         }
     }
 }

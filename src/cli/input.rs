@@ -17,9 +17,7 @@ use kafkascope_pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_report::pasted;
-use kafkascope_traffic::capture::{
-    Captures, Flow, InputDescription, OpenError, OpenOptions, Opened, Reread, open_input,
-};
+use kafkascope_traffic::capture::{Captures, InputDescription, OpenError, OpenOptions, Opened, Reread, open_input};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
 
@@ -112,7 +110,7 @@ pub(super) fn with_advice(error: anyhow::Error, common: &Common) -> anyhow::Erro
 pub(super) fn write(
     captures: Captures,
     keys: KeyLog,
-    (_, traits): (bool, FormatTraits),
+    traits: FormatTraits,
     numbers: &[Numbers],
     format: Write<'_>,
     common: &Common,
@@ -130,8 +128,8 @@ fn process(
     collected: Option<&str>,
     common: &Common,
 ) -> anyhow::Result<End> {
-    // A pipe that is still opening is treated as a stream, so that the output doesn't depend on its timing.
-    let grows = captures.description().flow != Flow::Finite;
+    // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
+    let grows = !captures.description().can_look_ahead();
     let prefix = collected.map(|name| format!("{name}: ")).unwrap_or_default();
     let options = &common.capture;
     let catalog = common::catalog(common)?;
@@ -235,7 +233,7 @@ fn look_ahead_limit(traits: FormatTraits, filter: Option<&Filter>, common: &Comm
 pub(super) fn keys(common: &Common) -> anyhow::Result<KeyLog> {
     let CaptureOptions { files, follow, .. } = &common.capture;
     // Interfaces and proxies have no files.
-    let may_be_live = || files.is_empty() || InputDescription::before_opening(files, *follow).flow != Flow::Finite;
+    let may_be_live = || files.is_empty() || !InputDescription::before_opening(files, *follow).can_look_ahead();
     let mut keys = KeyLog::default();
     for path in &common.capture.keylog {
         match keys.add_file(path) {

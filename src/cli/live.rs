@@ -64,7 +64,7 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
         let stop = live.stop();
         Ok((live.into_feed(), stop))
     };
-    session.run(Subject { name, ..Subject::default() }, start)
+    session.run(Subject { name, listening: Some(listening.clone()), ..Subject::default() }, start)
 }
 
 /// From now on, says when the interface is down, and when it is back. The capturing program just goes silent.

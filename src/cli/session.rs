@@ -1,8 +1,8 @@
 //! What `live` and `proxy` share: shows packets as they arrive, until a limit is reached or the user ends it.
 
 use std::io::Read;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -17,13 +17,13 @@ use kafkascope_report::findings::Watching;
 use kafkascope_report::{describe, events};
 use kafkascope_traffic::capture::{CaptureError, Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_tui::{self as tui, RecordingInfo, Subject};
+use kafkascope_tui::{self as tui, Document, InputControl, RecordingInfo, Subject};
 
 use super::args::{Common, SessionArgs};
 use super::common::{self, End};
 use super::filter::{self, FormatTraits};
 use super::input::{self, Write};
-use super::open::Opened;
+use super::open::Timeouts;
 use super::recording::{self, DEFAULT_BACKLOG, Recording};
 use super::{check, open, topics, values};
 
@@ -55,7 +55,7 @@ struct Printing {
 }
 
 /// Ends a source of packets from any thread.
-pub(super) trait Control: Clone + Send + 'static {
+pub(super) trait Control: Clone + Send + Sync + 'static {
     /// Ends it after all packets up to now.
     fn drain(&self);
 
@@ -72,6 +72,26 @@ pub(super) trait Control: Clone + Send + 'static {
     /// What the packets themselves don't show: why it has ended, and losses.
     fn notes(&self) -> Vec<String> {
         Vec::new()
+    }
+}
+
+/// A source in the terminal UI, and its recording.
+struct ShownSource<C> {
+    control: C,
+    relay: Option<Relay>,
+    closing: Once,
+}
+
+impl<C: Control> InputControl for ShownSource<C> {
+    fn drain(&self) {
+        self.control.end_recording();
+    }
+
+    fn close(&self) {
+        self.closing.call_once(|| match &self.relay {
+            Some(relay) => complete(relay, &self.control),
+            None => self.control.stop(),
+        });
     }
 }
 
@@ -193,17 +213,14 @@ impl<'a> Session<'a> {
             let (feed, control) = start()?;
             watch(control.clone(), arguments.duration, None);
             let captures = self.open(&name, switch.control(feed), Reread::Yes);
-            let leave = move || match relay {
-                Some(relay) => complete(relay, &control),
-                None => control.stop(),
-            };
+            let source = ShownSource { control, relay: relay.cloned(), closing: Once::new() };
             match captures {
                 // The recording doesn't need the temporary file.
                 Err(error) if !(is_read_error(&error) && relay.is_some_and(Relay::is_running)) => {
-                    leave();
+                    source.close();
                     Err(error.into())
                 }
-                captures => Ok(Opened { captures, leave }),
+                captures => Ok(Document::live(&name, captures, Arc::new(source))),
             }
         };
         let recording = self.recording.as_ref();
@@ -211,11 +228,10 @@ impl<'a> Session<'a> {
             recording: recording
                 .map(|recording| RecordingInfo { name: recording.name(), relay: recording.relay.clone() }),
             switch: Some(switch.clone()),
-            is_transient: recording.is_none(),
             inputs: common.inputs.iter().chain(&arguments.write).cloned().collect(),
             ..subject
         };
-        open::show(open, subject, true, common)
+        open::show(open, subject, Timeouts::PROGRAM, common)
     }
 
     /// Starts to read a source. With a recording, it is read to its end even if this fails.
@@ -270,7 +286,7 @@ impl<'a> Session<'a> {
         };
         // Packets are dropped while nothing reads them.
         let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };
-        input::write(captures, keys, (true, traits), &[], beside_recording, common)
+        input::write(captures, keys, traits, &[], beside_recording, common)
     }
 }
 

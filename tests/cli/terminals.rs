@@ -111,3 +111,18 @@ fn copies_to_the_buffer_of_tmux() {
     terminal.wait("nothing was copied", |_| terminal.tmux(&["show-buffer"]).stdout.starts_with(b"00"));
     terminal.expect(&["copied"]);
 }
+
+#[test]
+fn asks_before_a_named_pipe_is_discarded() {
+    let folder = tempfile::tempdir().unwrap();
+    let (wait, end_input) = gate(folder.path());
+    let [pipe, saved] = ["traffic", "saved.pcapng"].map(|name| folder.path().join(name).display().to_string());
+    let command = format!("mkfifo {pipe}; ( (cat captures/tour.pcapng; {wait}) > {pipe} & ); kafkascope {pipe}");
+    let Some(terminal) = Terminal::start("named", SIZE, &command) else { return };
+    terminal.expect(&["341/341", ", following"]);
+    terminal.press(&["q"]);
+    terminal.expect(&["aren't saved"]);
+    terminal.press(&["s", &saved, "Enter"]);
+    terminal.expect(&["kafkascope: saved 341 messages"]);
+    end_input();
+}

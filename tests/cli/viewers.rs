@@ -186,6 +186,8 @@ fn ui_forgets_with_its_ring_and_says_when_that_fails() {
     let screen = terminal.wait("the status doesn't say that recording failed", has_failed);
     assert!(!["recording to", " live ", "damaged"].iter().any(|claim| screen.contains(claim)), "{screen}");
     terminal.press(&["q"]);
+    terminal.expect(&["the captured messages aren't saved"]);
+    terminal.press(&["q"]);
     terminal.expect(&["no such folder", "ENDED 3"]);
 }
 

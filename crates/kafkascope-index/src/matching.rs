@@ -42,7 +42,23 @@ type Listener<'l> = &'l dyn Fn(&mut Matches, bool);
 /// Maximum number of characters of comments in a row.
 const MAX_COMMENT: usize = 400;
 /// Time between checks for new messages.
-pub(super) const INTERVAL: Duration = Duration::from_millis(30);
+const INTERVAL: Duration = Duration::from_millis(30);
+
+/// How a search keeps up with an index that is still growing.
+#[derive(Clone, Copy)]
+pub struct Follower<'a> {
+    /// Ends the search.
+    pub cancelled: &'a AtomicBool,
+    /// Returns when the index may have changed, or the search was cancelled.
+    pub wait: &'a dyn Fn(),
+}
+
+impl<'a> Follower<'a> {
+    /// One that looks at the index at short intervals.
+    pub fn polling(cancelled: &'a AtomicBool) -> Self {
+        Self { cancelled, wait: &|| std::thread::sleep(INTERVAL) }
+    }
+}
 
 /// Finds all messages that match a filter, including those that arrive later. Returns what the listener left.
 ///
@@ -54,14 +70,25 @@ pub fn follow<'p>(
     cancelled: &AtomicBool,
     listener: Listener<'_>,
 ) -> Matches {
-    let matcher = &matcher(index, decoding, filter, cancelled);
-    find(index, (matcher, ExchangeFilter::new(matcher.filter()).with_separate_times()), cancelled, listener)
+    follow_with(index, decoding, filter, Follower::polling(cancelled), listener)
+}
+
+/// Like [`follow`], for a caller that knows when the index changes.
+pub fn follow_with<'p>(
+    index: &MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
+    filter: Filter,
+    follower: Follower<'_>,
+    listener: Listener<'_>,
+) -> Matches {
+    let matcher = &matcher(index, decoding, filter, follower);
+    find(index, (matcher, ExchangeFilter::new(matcher.filter()).with_separate_times()), follower, listener)
 }
 
 fn find<'p>(
     index: &MessageIndex<'p>,
     (matcher, filter): (&Matcher<'p>, ExchangeFilter<'_>),
-    cancelled: &AtomicBool,
+    Follower { cancelled, wait }: Follower<'_>,
     listener: Listener<'_>,
 ) -> Matches {
     let is_cancelled = || cancelled.load(Ordering::Relaxed);
@@ -87,7 +114,7 @@ fn find<'p>(
         if is_finished {
             break;
         }
-        std::thread::sleep(INTERVAL);
+        wait();
     }
     report.matches
 }
@@ -97,19 +124,19 @@ pub(super) fn matcher<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
     mut filter: Filter,
-    cancelled: &AtomicBool,
+    Follower { cancelled, wait }: Follower<'_>,
 ) -> Matcher<'p> {
     let wait_for = |is_ready: &dyn Fn() -> bool| {
         while !is_ready() && !index.status().finished && !cancelled.load(Ordering::Relaxed) {
-            std::thread::sleep(INTERVAL);
+            wait();
         }
         is_ready()
     };
     wait_for(&|| index.status().first.is_some());
-    let Status { first, total, .. } = index.status();
+    let Status { first, input, .. } = index.status();
     if let Some(first) = first {
         let has_reached = |time| index.entry(index.len()).is_some_and(|last| last.time >= time);
-        filter.resolve_times(first, &|time| total.map(|_| wait_for(&|| has_reached(time))));
+        filter.resolve_times(first, &|time| input.can_look_ahead().then(|| wait_for(&|| has_reached(time))));
     }
     Matcher::new(Arc::new(filter), decoding)
 }
@@ -117,8 +144,9 @@ pub(super) fn matcher<'p>(
 /// Returns the messages of a complete index that match a filter. Exchanges that overlap a range of time stay whole.
 pub fn matching<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, conditions: Filter) -> Vec<u64> {
     let cancelled = &AtomicBool::new(false);
-    let matcher = &matcher(index, decoding, conditions, cancelled);
-    listed(find(index, (matcher, ExchangeFilter::new(matcher.filter())), cancelled, &|_, _| {}).changes)
+    let follower = Follower::polling(cancelled);
+    let matcher = &matcher(index, decoding, conditions, follower);
+    listed(find(index, (matcher, ExchangeFilter::new(matcher.filter())), follower, &|_, _| {}).changes)
 }
 
 fn listed(changes: BTreeMap<u64, bool>) -> Vec<u64> {

@@ -1,5 +1,7 @@
 //! Waking a thread that waits for changes.
 
+use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -8,13 +10,26 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 pub struct Notifier {
     notifications: AtomicU64,
     is_waiting: AtomicBool,
-    wake: OnceLock<fn()>,
+    wake: OnceLock<Waker>,
+}
+
+struct Waker(Box<dyn Fn() + Send + Sync + UnwindSafe + RefUnwindSafe>);
+
+impl fmt::Debug for Waker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Waker")
+    }
 }
 
 impl Notifier {
     /// Sets the function that wakes the waiting thread. Only the first call has an effect.
     pub fn set_wake(&self, wake: fn()) {
-        let _ = self.wake.set(wake);
+        self.set_waker(wake);
+    }
+
+    /// Like [`Notifier::set_wake`], for a closure.
+    pub fn set_waker(&self, wake: impl Fn() + Send + Sync + UnwindSafe + RefUnwindSafe + 'static) {
+        let _ = self.wake.set(Waker(Box::new(wake)));
     }
 
     /// Reports that there is something new.
@@ -22,7 +37,7 @@ impl Notifier {
         // Both sides write first and then read, so that at least one of them sees the other.
         self.notifications.fetch_add(1, Ordering::SeqCst);
         if self.is_waiting.swap(false, Ordering::SeqCst)
-            && let Some(wake) = self.wake.get()
+            && let Some(Waker(wake)) = self.wake.get()
         {
             wake();
         }

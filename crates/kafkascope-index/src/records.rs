@@ -3,16 +3,17 @@
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 
 use kafkascope_pipeline::{Renderer, Report, Rows, Unit, run_fed};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::filter::Filter;
 use kafkascope_query::history::{History, NewHistorian};
 use kafkascope_query::records::{self, Decoding, Found};
+use kafkascope_traffic::capture::Flow;
 use kafkascope_traffic::conversation::Message;
 
-use super::matching::{INTERVAL, matcher};
+use super::matching::{Follower, matcher};
 use super::{MessageBuffer, MessageIndex};
 
 /// Consecutive matching records of a batch.
@@ -52,10 +53,11 @@ pub fn follow<'p>(
     decoding: DecodeOptions<'p>,
     filter: Option<Filter>,
     historian: NewHistorian,
-    cancelled: &AtomicBool,
+    follower: Follower<'_>,
     listener: &dyn Fn(Update),
 ) {
-    let filter = filter.map(|filter| matcher(index, decoding, filter, cancelled));
+    let Follower { cancelled, wait } = follower;
+    let filter = filter.map(|filter| matcher(index, decoding, filter, follower));
     let mut report = Runs { decoding, listener, count: 0 };
     // Only writing could fail.
     let _ = run_fed(&mut report, (index.catalog(), index.jobs()), filter, Some(historian), |feed| {
@@ -83,14 +85,14 @@ pub fn follow<'p>(
             events.for_each(|(_, event)| feed.event(event));
             let is_waiting = done == total && !status.finished;
             // In a file, the rest of a transaction is only a moment away.
-            if is_waiting && status.may_wait {
+            if is_waiting && status.input.flow != Flow::Finite {
                 feed.pause();
             }
             if done > before {
                 listener(Update::Progress { done, unreadable, is_current: done == total });
             }
             if is_waiting {
-                std::thread::sleep(INTERVAL);
+                wait();
             } else if done == total {
                 return;
             }

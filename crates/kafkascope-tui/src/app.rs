@@ -1,152 +1,133 @@
-//! The state of the UI, and what keys do to it.
+//! One open document: its panes, its input and its workers, and what actions do to them.
+//!
+//! The modules below carry out the actions of one subject each. [`updating`] takes over what the workers have found, and
+//! [`screen`] only reads.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
-use std::thread::{Scope, ScopedJoinHandle};
-use std::time::Duration;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Instant;
 
-use drilling::Stop;
 use kafkascope_base::text::sanitize;
 use kafkascope_config::action::{Action, Motion};
-use kafkascope_config::keys::{Key, Keymap, Pressed};
+use kafkascope_config::keys::Keymap;
 use kafkascope_config::screen::Arrangement;
 use kafkascope_formats::time_format::TimeFormat;
-use kafkascope_index::matching::Matches as FilterReply;
-use kafkascope_index::{Forgotten, MessageIndex, Status, Step};
+use kafkascope_index::{Forgotten, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
-use kafkascope_report::message::decoded::DecodedMessage;
-use leaving::Leaving;
-use pasted::PastedPanes;
-use reading::Reading;
-use recording::Recording;
-use renaming::Renaming;
-use tabling::Scans;
-use typeahead::Typeahead;
+use ratatui::layout::Rect;
 
-use self::rate::Rate;
-use super::draw::layout::{Layout, Pane, Panes};
-use super::draw::theme::Theme;
-use super::input::command::Command;
-use super::input::piped::PipedInput;
-use super::input::prompt::{Input, Prompt, Question};
-use super::input::seen::{Collector, SeenValues};
-use super::jobs::filter::{self, ActiveFilter};
-use super::jobs::opening::Opening;
-use super::jobs::save::{Export, Saver};
-use super::jobs::search::{self, Search};
-use super::jobs::selected;
-use super::jobs::sort::{self, SortBy, SortJob};
-use super::jobs::source::Source;
-use super::jobs::target::Target;
-use super::jobs::worker::{Threads, Worker};
-use super::jobs::{self, rows};
-use super::message::condition::Condition;
-use super::message::dissection::packet::Packet;
-use super::message::pattern::Pattern;
-use super::panes::buttons::{Buttons, unbound_hint};
-use super::panes::help::Help;
-use super::panes::list::ListPane;
-use super::panes::save_dialog::SaveDialog;
-use super::panes::view::MessagePanes;
-use super::table::scan::{Reader, Snapshot};
-use super::views::{Readiness, View, ViewKind, Views};
-use super::{Options, Subject};
+pub(crate) use self::dialogs::Mode;
+use self::drilling::Stop;
+use self::pasted::PastedPanes;
+use self::reading::Reading;
+use self::renaming::Renaming;
+use self::tabling::Scans;
+use crate::clock::Clock;
+use crate::departure::Departure;
+use crate::document::{Contents, Document, FirstInput};
+use crate::draw::layout::{Layout, Pane, Panes};
+use crate::draw::theme::Theme;
+use crate::event::Effect;
+use crate::following::Following;
+use crate::input::prompt::{History, Question};
+use crate::input::seen::{Collector, SeenValues};
+use crate::input::typeahead::Typeahead;
+use crate::intake::Intake;
+use crate::jobs::copying::{self, CopyJob, CopyReply};
+use crate::jobs::decoders::Decoders;
+use crate::jobs::filter::{self, ActiveFilter};
+use crate::jobs::opening::Opening;
+use crate::jobs::resent::Resent;
+use crate::jobs::save::Saver;
+use crate::jobs::search::Search;
+use crate::jobs::sort::{self, SortBy, SortJob};
+use crate::jobs::source::Source;
+use crate::jobs::worker::{Worker, Workers};
+use crate::navigation::Navigation;
+use crate::panes::help::Help;
+use crate::panes::list::ListPane;
+use crate::panes::view::MessagePanes;
+use crate::saving::Saves;
+use crate::views::{Readiness, View, ViewKind, Views};
+use crate::{Index, Options, Subject};
 
 mod columns;
-mod draw;
+mod dialogs;
 mod drilling;
-mod emptiness;
 mod export;
 mod filtering;
 mod forgetting;
 mod leaving;
+mod live;
 mod mouse;
 mod navigation;
 mod packet_panes;
 mod pasted;
-pub(crate) mod rate;
 mod reading;
-mod recording;
 mod renaming;
+mod screen;
 mod searching;
 mod sorting;
-mod status_bar;
 mod tabling;
 mod typeahead;
 mod updating;
 mod viewing;
 
-/// The UI.
-pub(super) struct App<'b, 'p> {
-    pub(super) index: &'b MessageIndex<'p>,
+/// An open document.
+#[allow(clippy::struct_excessive_bools, reason = "they are unrelated")]
+pub(super) struct App {
+    pub(super) index: Arc<Index>,
     /// The messages of that index, or else pasted bytes.
-    source: Source<'b, 'p>,
-    pub(super) pasted: PastedPanes,
-    pub(super) opening: Opening<'p>,
-    decoding: DecodeOptions<'p>,
-    pub(super) subject: Subject,
+    source: Source,
+    pasted: PastedPanes,
+    opening: Opening,
+    decoding: DecodeOptions<'static>,
+    subject: Subject,
     keymap: Keymap,
     theme: Theme,
     pub(super) panes: Panes,
     pub(super) list: ListPane,
-    pub(super) message: MessagePanes<'p>,
-    pub(super) capture: CaptureState,
-    navigation: Navigation,
+    pub(super) message: MessagePanes<'static>,
+    pub(super) intake: Intake,
+    following: Following,
+    /// What the index no longer has, as far as the panes have dropped it too.
+    forgotten: Forgotten,
+    pub(super) navigation: Navigation,
     pub(super) views: Views,
     /// The places that `Enter` has led down from, the latest at the end.
     trail: Vec<Stop>,
-    pub(super) scans: Scans,
+    scans: Scans,
     pub(super) search: Search,
     pub(super) filter: ActiveFilter,
-    pub(super) seen: Seen,
-    pub(super) resent: Resent,
+    seen: Seen,
+    resent: Resent,
     pub(super) sorting: Sorting,
-    pub(super) export: Export,
-    pub(super) reading: Reading<'p>,
-    decoders: Decoders<'p>,
-    /// Answers to questions, the latest at the end.
-    answers: Vec<(Question, String)>,
+    pub(super) saves: Saves,
+    copying: Worker<CopyJob, CopyReply>,
+    reading: Reading,
+    decoders: Decoders,
+    history: History,
     pub(super) mode: Mode,
     pub(super) typeahead: Typeahead,
     /// Shown until the next key.
     pub(super) notice: Option<Notice>,
-    /// For the terminal to carry out.
-    pub(super) request: Option<Request>,
     pub(super) has_mouse: bool,
-    leaving: Leaving,
-    recording: Recording,
+    /// The user has pressed a key or used the mouse.
+    is_touched: bool,
+    /// The last action was a request to suspend, which got a warning.
+    has_warned_of_suspending: bool,
+    /// A worker has panicked, so results may be missing for good.
+    is_impaired: bool,
     renaming: Renaming,
-    buttons: Buttons,
-}
-
-/// Progress of reading the capture.
-#[derive(Debug, Default)]
-pub(super) struct CaptureState {
-    /// The status that is shown. It doesn't change while paused.
-    status: Status,
-    /// Nothing more is read. Unlike the status, this is also current while paused.
-    has_ended: bool,
-    /// What the index no longer has, as far as the UI has dropped it too.
-    forgotten: Forgotten,
-    /// For input of unknown length.
-    rate: Option<Rate>,
-    pub(super) piped: PipedInput,
-    /// The newest message is always selected.
-    follow: bool,
-    pub(super) paused: bool,
-}
-
-/// Messages to return to.
-#[derive(Debug, Default)]
-struct Navigation {
-    marks: HashMap<char, u64>,
-    /// Where jumps started.
-    history: Vec<u64>,
-    /// The last selected message. None may be selected now because of a filter.
-    last: Option<u64>,
-    /// The other message of an exchange: the selected message, the number of messages when it was searched, and the
-    /// result.
-    counterpart: Option<(u64, u64, Option<u64>)>,
+    workers: Workers,
+    window: Rect,
+    /// The time of the current update.
+    clock: Clock,
+    /// What the current update asks of the shell.
+    effects: Vec<Effect>,
+    /// Set when the document can be left, until the update ends.
+    departure: Option<Departure>,
 }
 
 /// Values that occur in the capture, as suggestions for filters.
@@ -162,48 +143,6 @@ pub(super) struct Sorting {
     pub(super) rows: BTreeSet<u64>,
 }
 
-/// Requests with batches that were sent before. They are looked for in the background.
-pub(super) struct Resent {
-    pub(super) worker: Worker<Filter, FilterReply>,
-    has_started: bool,
-    requests: HashSet<u64>,
-}
-
-/// Workers that decode the messages that are about to be shown.
-struct Decoders<'p> {
-    rows: Worker<rows::Job, Vec<rows::ListedRow>>,
-    message: Worker<u64, Result<Box<DecodedMessage<'p>>, String>>,
-    packet: Worker<u64, Result<Packet, String>>,
-    /// Time to wait for them before drawing.
-    timeout: Duration,
-}
-
-/// What keys do.
-pub(super) enum Mode {
-    /// Their bindings apply.
-    Normal,
-    /// The next letter sets a mark or goes to it.
-    Mark {
-        go: bool,
-    },
-    /// The next letter is the mark to compare with.
-    Compare,
-    Prompt(Prompt),
-    Help(Help),
-    CopyMenu,
-    TableCopyMenu,
-    ColumnMenu,
-    /// Asks which condition to add to the filter, or (true) to exclude.
-    ConditionMenu(Vec<(char, Condition)>, bool),
-    SaveMenu,
-    /// Asks for the format of the selected messages.
-    Save(SaveDialog),
-    /// Asks whether to lose a live capture.
-    Leave,
-    /// Asks whether to replace a file.
-    Replace(Target),
-}
-
 /// A short text in the bottom line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Notice {
@@ -211,73 +150,39 @@ pub(super) struct Notice {
     is_error: bool,
 }
 
-/// What the terminal has to do.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Request {
-    Quit,
-    Suspend,
-    Redraw,
-    Mouse(bool),
-    Copy(Vec<u8>),
-}
-
-/// Answers that are remembered.
-const MAX_ANSWERS: usize = 200;
-const DECODE_TIMEOUT: Duration = Duration::from_millis(8);
-
-impl<'b, 'p> App<'b, 'p> {
-    /// Creates the UI and starts its worker threads.
+impl App {
+    /// Creates the state for an input whose messages go into an empty index.
     pub(super) fn new(
-        options: &Options<'p>,
+        options: &Options,
         theme: Theme,
-        index: &'b MessageIndex<'p>,
-        scope: &'b Scope<'b, '_>,
-    ) -> (Self, Vec<ScopedJoinHandle<'b, ()>>) {
+        index: Arc<Index>,
+        input: FirstInput,
+        window: Rect,
+        now: Instant,
+    ) -> Self {
         let (config, decoding) = (&options.config, options.decoding);
-        let mut threads = Threads::new(scope, index.notifier());
-        let mut rows = rows::Builder::new(decoding, options.zone.clone());
-        let source = options.pasted.clone().map_or(Source::Capture(index), Source::Pasted);
-        let rows = threads.spawn_with(source.clone(), move |source, job: rows::Job, context| match source {
-            Source::Capture(index) => rows::decode(index, &mut rows, job, context),
-            Source::Pasted(pasted) => context.reply(jobs::pasted::rows(pasted, &job.0)),
-        });
-        let message = threads.spawn_with(source.clone(), move |source, number, context| {
-            selected::decode(source, decoding, number, context);
-        });
-        let packet = threads.spawn(move |number, context| context.reply(selected::packet(index, decoding, number)));
-        let search = threads.spawn_with(source.clone(), move |source, job, context| match source {
-            Source::Capture(index) => search::search(index, decoding, &job, context),
-            Source::Pasted(pasted) => jobs::pasted::search(pasted, decoding, &job, context),
-        });
-        let counter = threads.spawn_with(source.clone(), move |source, job, context| match source {
-            Source::Capture(index) => search::count(index, decoding, &job, context),
-            Source::Pasted(pasted) => jobs::pasted::count(pasted, decoding, &job, context),
-        });
-        let filter = threads.spawn(move |filter, context| {
-            filter::filter(index, decoding, filter, context);
-        });
-        let compare = threads.spawn_with(source.clone(), move |source, job: reading::CompareJob, context| {
-            context.reply(reading::compare(source, decoding, job, &context.cancelled));
-        });
-        let resent = threads.spawn(move |resent, context| {
-            filter::filter(index, decoding, resent, context);
-        });
-        let sorter = threads.spawn(move |job, context| sort::sort(index, &job, context));
+        let workers = Workers::new(Arc::clone(&index));
+        let source = match &input {
+            FirstInput::Open(Document { contents: Contents::Bytes(pasted), .. }) => Source::Pasted(Arc::clone(pasted)),
+            _ => Source::Capture(Arc::clone(&index)),
+        };
+        let filter =
+            workers.add("filtering", move |index, filter, context| filter::filter(index, decoding, filter, context));
+        let sorter = workers.add("sorting", |index, job, context| sort::sort(index, &job, context));
         let mut collector = Collector::default();
-        let seen = threads.spawn(move |(), context| {
+        let seen = workers.add("collecting suggestions", move |index, (), context| {
             context.reply(collector.update(index, || context.is_cancelled()));
         });
-        let saver = Saver { index, decoding, zone: options.zone.clone() };
-        let export = threads.spawn(move |job, context| saver.run(&job, context));
-        let scans = threads.spawn(move |(rows, task): (Snapshot, _), context| {
-            context.reply(rows.run(&task, Reader { index, decoding, go_on: &|_| !context.is_cancelled() }));
+        let zone = options.zone.clone();
+        let saver = workers.add("saving", move |index, job, context| {
+            Saver { index, decoding, zone: zone.clone() }.run(&job, context);
         });
-        let views = Views::new((options, theme), index, &mut threads);
+        let copying = source.worker(&workers, "copying", move |source, job, context| {
+            copying::render(source, decoding, job, context);
+        });
         let mut app = Self {
-            index,
-            source,
             pasted: PastedPanes::default(),
-            opening: Opening::new(options.input.hints.clone(), decoding, &mut threads),
+            opening: Opening::new(&options.input.hints, decoding, &workers),
             decoding,
             subject: options.subject.clone(),
             keymap: config.keymap.clone(),
@@ -285,112 +190,62 @@ impl<'b, 'p> App<'b, 'p> {
             panes: Panes::new(Layout { arrangement: config.arrangement, detail: config.detail, ..Layout::default() }),
             list: ListPane::new(config.columns.clone(), config.time, options.zone.clone()),
             message: MessagePanes::default(),
-            capture: CaptureState { follow: options.follow, ..CaptureState::default() },
+            intake: Intake::new(Arc::clone(&index), &options.subject, options.input.clone(), &workers),
+            following: Following::default(),
+            forgotten: Forgotten::default(),
             navigation: Navigation::default(),
-            views,
+            views: Views::new(options, theme, Arc::clone(&index), &workers),
             trail: Vec::new(),
-            scans: Scans::new(scans),
-            search: Search { worker: search, pattern: None, progress: 0, counter, count: None },
-            filter: ActiveFilter {
-                worker: filter,
-                parsed: None,
-                text: None,
-                progress: 0,
-                is_filling: false,
-                anchor: None,
-                again: None,
-            },
+            scans: Scans::new(decoding, &workers),
+            search: Search::new(&source, decoding, &workers),
+            filter: ActiveFilter::new(filter),
             seen: Seen { worker: seen, values: SeenValues::default() },
             sorting: Sorting { worker: sorter, by: None, rows: BTreeSet::new() },
-            resent: Resent { worker: resent, has_started: false, requests: HashSet::new() },
-            export: Export { worker: export, progress: None, pending: None },
-            reading: Reading::new(compare),
-            decoders: Decoders { rows, message, packet, timeout: DECODE_TIMEOUT },
-            answers: Vec::new(),
+            resent: Resent::new(decoding, &workers),
+            saves: Saves::new(saver),
+            copying,
+            reading: Reading::new(&source, decoding, &workers),
+            decoders: Decoders::new(options, &source, &workers),
+            history: History::default(),
             mode: Mode::Normal,
             typeahead: Typeahead::default(),
             notice: None,
-            request: None,
             has_mouse: config.mouse,
-            leaving: Leaving::default(),
-            recording: Recording::default(),
+            is_touched: false,
+            has_warned_of_suspending: false,
+            is_impaired: false,
             renaming: Renaming::default(),
-            buttons: Buttons::default(),
+            window,
+            clock: Clock::at(now),
+            effects: vec![Effect::Watch(Arc::clone(&index))],
+            departure: None,
+            workers,
+            source,
+            index,
         };
         app.message.hex.width = config.hex_width;
-        app.set_filter(options.filter.clone());
-        if let Some(pasted) = &options.pasted {
-            app.start_pasted(pasted);
-        }
-        (app, threads.handles)
+        app.start(input, options.filter.clone());
+        app
     }
 
-    fn press(&mut self, key: Key) {
-        self.notice = None;
-        match std::mem::replace(&mut self.mode, Mode::Normal) {
-            Mode::Normal => match self.keymap.press(key) {
-                Pressed::Action(action) => _ = self.submit(action),
-                // Esc has only cancelled a sequence of keys.
-                Pressed::Unbound if !self.keymap.is_bound(key, Action::Escape) => {
-                    self.notify(unbound_hint(&key.to_string(), &self.keymap));
-                }
-                Pressed::Unbound | Pressed::Pending => {}
-            },
-            Mode::Help(mut help) => {
-                if help.press(key, &mut self.keymap) {
-                    self.mode = Mode::Help(help);
-                }
+    fn start(&mut self, input: FirstInput, filter: Option<Filter>) {
+        match input {
+            FirstInput::Awaited(document) => self.opening.first.start(document),
+            FirstInput::Open(Document { contents: Contents::Captures(captures), control, .. }) => {
+                self.intake.start(captures, control);
             }
-            Mode::Prompt(mut prompt) => match prompt.press(key) {
-                Input::Edited => {
-                    self.mode = Mode::Prompt(prompt);
-                    self.suggest();
+            FirstInput::Open(Document { contents: Contents::Bytes(pasted), .. }) => {
+                if filter.is_some() {
+                    self.fail(leaving::UNUSED_FILTER);
                 }
-                Input::Entered(text) => {
-                    self.remember(prompt.question, &text);
-                    self.answer(prompt.question, text);
-                }
-                Input::Cancelled => self.leaving.on_success = false,
-            },
-            mode => {
-                let letter = key.letter();
-                match (mode, letter) {
-                    (Mode::Mark { go }, Some(letter)) => self.mark(letter, go),
-                    (Mode::Compare, Some(letter)) => self.compare_with(letter),
-                    (Mode::CopyMenu, Some(letter)) => self.copy(letter),
-                    (Mode::ColumnMenu, Some(letter)) => self.toggle_column(letter),
-                    (Mode::TableCopyMenu, Some(letter)) => self.copy_from_table(letter),
-                    (Mode::ConditionMenu(conditions, is_excluded), Some(letter)) => {
-                        if let Some((_, condition)) = conditions.iter().find(|(key, _)| *key == letter) {
-                            self.add_condition(condition, is_excluded);
-                        }
-                    }
-                    (Mode::SaveMenu, Some(letter)) => self.select_messages(letter),
-                    (Mode::Save(dialog), Some(letter)) => self.select_format(dialog, letter),
-                    (Mode::Replace(target), Some('y' | 'Y')) => self.save(target),
-                    (Mode::Replace(_), _) => {
-                        self.leaving.on_success = false;
-                        self.notify("not saved");
-                    }
-                    (Mode::Leave, _) => self.confirm_leaving(key),
-                    _ => {}
-                }
+                return self.start_pasted(&pasted);
             }
         }
-    }
-
-    /// Adds pasted text to the open prompt, or else opens the bytes in it.
-    fn insert(&mut self, text: &str) {
-        if let Mode::Prompt(prompt) = &mut self.mode {
-            prompt.paste(text);
-            self.suggest();
-        } else if matches!(self.mode, Mode::Normal) {
-            self.open_paste(text);
-        }
+        self.set_filter(filter);
     }
 
     fn act(&mut self, action: Action) {
-        self.recording.has_warned &= action == Action::Suspend;
+        self.has_warned_of_suspending &= action == Action::Suspend;
         if self.act_while_reading(action)
             || self.act_on_pasted(action)
             || self.act_on_view(action)
@@ -465,15 +320,12 @@ impl<'b, 'p> App<'b, 'p> {
             Action::Stop => self.set_capturing(false),
             Action::Start => self.set_capturing(true),
             Action::Follow => self.toggle_follow(),
-            Action::Pause => {
-                self.capture.paused = !self.capture.paused;
-                self.notify(if self.capture.paused { "paused; new messages are kept" } else { "resumed" });
-            }
+            Action::Pause => self.toggle_pause(),
             Action::Help => self.mode = Mode::Help(Help::new(self.help_subject())),
-            Action::Redraw => self.request = Some(Request::Redraw),
+            Action::Redraw => self.effects.push(Effect::Clear),
             Action::Suspend => self.suspend(),
             Action::Cancel if self.cancel() => {}
-            Action::Cancel | Action::Quit => self.leave(),
+            Action::Cancel | Action::Quit => self.quit(),
             Action::Search => self.ask(Question::Search, ""),
             Action::SearchNext => self.search_next(true),
             Action::SearchPrevious => self.search_next(false),
@@ -506,75 +358,6 @@ impl<'b, 'p> App<'b, 'p> {
         }
     }
 
-    fn ask(&mut self, question: Question, proposal: &str) {
-        let earlier = self.answers.iter().filter(|(answered, _)| *answered == question);
-        let history = earlier.map(|(_, answer)| answer.clone()).collect();
-        self.mode = Mode::Prompt(Prompt::new(question, proposal, history));
-        self.suggest();
-    }
-
-    /// Keeps an answer, so that the user can recall it.
-    fn remember(&mut self, question: Question, answer: &str) {
-        if !answer.is_empty() {
-            self.answers.retain(|(answered, known)| *answered != question || known != answer);
-            self.answers.push((question, answer.to_owned()));
-            self.answers.drain(..self.answers.len().saturating_sub(MAX_ANSWERS));
-        }
-    }
-
-    fn answer(&mut self, question: Question, text: String) {
-        match question {
-            Question::Message | Question::Offset | Question::Element => self.run_command(question, text.trim()),
-            Question::Search if text.is_empty() && self.is_in_table() => self.search_table(None, true),
-            Question::Search if text.is_empty() => self.search_next(true),
-            Question::Search => match Pattern::parse(&text, self.panes.focus == Pane::Hex) {
-                Ok(pattern) if self.reading.viewer.is_some() => {
-                    let found = self.reading.viewer.as_mut().map(|viewer| viewer.search(&text, &pattern));
-                    match found {
-                        Some(Err(error)) => self.fail(error),
-                        found => self.notify(found.and_then(Result::ok).unwrap_or_default()),
-                    }
-                }
-                Ok(pattern) if self.is_in_table() => self.search_table(Some((text, pattern)), true),
-                Ok(pattern) => {
-                    self.search.pattern = Some((text, pattern));
-                    self.search_first();
-                }
-                Err(error) => self.fail(error),
-            },
-            Question::Filter => self.filter_in_place(|app| app.enter_filter(text.trim())),
-            Question::File | Question::LargeFile => match self.target(text.trim()) {
-                Ok(target) if target.exists => self.mode = Mode::Replace(target),
-                Ok(target) => self.save(target),
-                Err(error) => self.fail(error),
-            },
-        }
-    }
-
-    /// Does what was typed after `:`.
-    fn run_command(&mut self, question: Question, text: &str) {
-        if text.is_empty() {
-            return;
-        }
-        let in_bytes = question == Question::Offset;
-        match Command::parse(text, in_bytes) {
-            Ok(Command::Run(action)) => _ = self.submit(action),
-            Ok(Command::Answer(action, answer)) => self.submit_with_answer(action, answer),
-            Ok(Command::Table(heading)) => {
-                self.reading.close();
-                self.show(ViewKind::Overview);
-                self.views.reports.go_to_table(heading);
-            }
-            Ok(Command::OpenFile(path)) => self.open_file(path),
-            Ok(Command::Place) if question == Question::Element => self.go_to_element(text),
-            Ok(Command::Place) => {
-                self.reading.close();
-                self.submit_place(text.to_owned(), in_bytes);
-            }
-            Err(error) => self.fail(error),
-        }
-    }
-
     fn motion(&mut self, motion: Motion) {
         let (areas, hex) = (self.panes.areas, self.message.hex);
         match (self.panes.focus, self.message.shown_mut()) {
@@ -600,15 +383,9 @@ impl<'b, 'p> App<'b, 'p> {
         self.follow_if_at_end(motion, (self.list.scroll.cursor + 1, len));
     }
 
-    /// Leaving the last row stops following, and going to the end starts it again. Rows count from 1.
-    fn follow_if_at_end(&mut self, motion: Motion, (row, len): (u64, u64)) {
-        let is_end = matches!(motion, Motion::Last | Motion::LineEnd) && !self.capture.status.finished;
-        self.capture.follow = row >= len && (self.capture.follow || is_end);
-    }
-
     fn next_hex_width(&mut self) {
         self.message.hex.width = self.message.hex.width.next();
-        self.resize(self.panes.areas.window());
+        self.divide_window();
         let (hex, area) = (self.message.hex, self.panes.areas.hex);
         let shown = match self.message.shown() {
             Some(view) if !area.is_empty() => Some(view.hex.bytes_per_row(&view.message, area, hex)),
@@ -630,34 +407,14 @@ impl<'b, 'p> App<'b, 'p> {
 
     fn toggle_mouse(&mut self) {
         self.has_mouse = !self.has_mouse;
-        self.request = Some(Request::Mouse(self.has_mouse));
+        self.effects.push(Effect::SetMouse(self.has_mouse));
         self.notify(if self.has_mouse { "mouse on" } else { "mouse off: select text as usual" });
-    }
-
-    fn toggle_follow(&mut self) {
-        let follow = !self.capture.follow || self.capture.paused || self.capture.has_ended;
-        if follow {
-            self.capture.paused = false;
-            self.update_status();
-            self.move_in_list(Motion::Last);
-        } else {
-            self.capture.follow = false;
-        }
-        self.notify(match (follow, self.capture.follow && !self.capture.has_ended) {
-            (true, true) => "following the newest message",
-            (true, false) if self.is_recording() => "end of what the display has read",
-            (true, false) => "end of the capture",
-            (false, _) => "not following",
-        });
     }
 
     /// Undoes the first of these that applies. Popups and prompts handle the key themselves.
     fn escape(&mut self) {
         if self.search.worker.is_busy() {
             self.cancel();
-        } else if self.export.worker.is_busy() {
-            self.export.worker.cancel();
-            self.notify("cancelled");
         } else if let Some(view) = self.message.shown_mut().filter(|view| view.hex.anchor.is_some()) {
             view.hex.anchor = None;
         } else if self.panes.layout.zoomed {
@@ -675,36 +432,45 @@ impl<'b, 'p> App<'b, 'p> {
             self.show(ViewKind::Messages);
         } else if self.panes.focus != Pane::List {
             self.panes.focus(Pane::List);
-        } else {
-            // The pattern stays for the next match.
-            self.search.counter.cancel();
-            self.search.count = None;
+        } else if !self.search.forget_count() {
+            // This comes last, because going back from a message must not cost a save in the background.
+            self.cancel_save();
         }
     }
 
     /// Stops the first work that is running, and returns whether there was any. Incomplete results are discarded,
     /// because they would look complete.
     fn cancel(&mut self) -> bool {
-        if self.search.worker.is_busy() {
+        if !self.cancel_awaited_work() {
+            return self.cancel_save();
+        }
+        self.notify("cancelled");
+        true
+    }
+
+    /// Like [`App::cancel`], for the work that keys can wait for.
+    fn cancel_awaited_work(&mut self) -> bool {
+        if self.saves.departure().is_some() {
+            self.saves.cancel();
+        } else if self.awaited().is_some() {
+            self.opening.file.cancel();
+            self.opening.paste.cancel();
+            self.copying.cancel();
+        } else if self.search.worker.is_busy() {
             self.search.worker.cancel();
-        } else if self.opening.worker.is_busy() {
-            self.opening.worker.cancel();
         } else if self.reading.worker.is_busy() {
             self.reading.worker.cancel();
         } else if self.sorting.worker.is_busy() {
             self.sort(None);
         } else if self.cancel_scan() {
-        } else if self.is_filtering() {
+        } else if self.is_filling() {
             self.set_filter(None);
         } else if !self.views.shown.is_list() && self.readiness().1 != Readiness::Complete {
-            self.views.view().into_iter().for_each(View::cancel);
+            self.views.view_mut().into_iter().for_each(View::cancel);
             self.show(ViewKind::Messages);
-        } else if self.export.worker.is_busy() {
-            self.export.worker.cancel();
         } else {
             return false;
         }
-        self.notify("cancelled");
         true
     }
 
@@ -712,7 +478,6 @@ impl<'b, 'p> App<'b, 'p> {
     fn toggle_range(&mut self) {
         let Some(view) = self.message.shown_mut() else { return };
         view.hex.anchor = view.hex.anchor.xor(Some(view.hex.cursor));
-        self.capture.follow = false;
         self.panes.focus(Pane::Hex);
     }
 

@@ -1,15 +1,15 @@
-//! Files that are opened while the UI is running, and files that turn out not to be captures.
+//! The one way into the UI, for files, folders, pipes and live sources, and for bytes without a capture.
 
-use std::path::{Path, PathBuf};
+use std::io::Read;
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context, bail};
-use kafkascope_base::small_file;
+use anyhow::Context;
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_report::pasted::{Hints, MAX_INPUT, may_be_input};
-use kafkascope_traffic::capture::{Captures, OpenError, Reread};
+use kafkascope_traffic::capture::{Captures, OpenError, OpenOptions, Opened, Reread, expand_folders, open_input};
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
@@ -17,12 +17,47 @@ use kafkascope_traffic::topic_sources::{self, Pairs};
 use crate::pasted::Pasted;
 
 /// Something that the UI can show.
-pub enum Document<'p> {
-    /// A capture that isn't read yet.
-    Capture(PathBuf, Box<Captures>),
-    /// Bytes without a capture, and the file that they are from.
-    Bytes(Option<PathBuf>, Arc<Pasted<'p>>),
+pub struct Document {
+    pub(crate) name: String,
+    /// The files that it is read from.
+    pub(crate) files: Vec<PathBuf>,
+    pub(crate) contents: Contents,
+    pub control: Option<Arc<dyn InputControl>>,
 }
+
+pub(crate) enum Contents {
+    /// Captures that aren't read yet. With an error, the UI only shows that, while their source goes on.
+    Captures(Result<Box<Captures>, String>),
+    Bytes(Arc<Pasted<'static>>),
+}
+
+/// Ends an input from any thread. Each method may be called more than once.
+pub trait InputControl: Send + Sync {
+    /// Ends it after all packets up to now.
+    fn drain(&self);
+
+    /// Ends it when the UI doesn't need the last packets.
+    fn close(&self) {
+        self.drain();
+    }
+}
+
+/// The flag of [`OpenOptions`] that ends pipes and followed files.
+impl InputControl for AtomicBool {
+    fn drain(&self) {
+        self.store(true, Ordering::Relaxed);
+    }
+}
+
+/// The input that a UI starts with.
+pub enum FirstInput {
+    Open(Document),
+    /// Opening takes long, as for a pipe. The UI can be used meanwhile.
+    Awaited(AwaitedDocument),
+}
+
+/// Waits until a document is open. Its error is a sentence.
+pub(crate) type AwaitedDocument = Box<dyn FnOnce() -> Result<Document, String> + Send>;
 
 /// The options that apply to every input of a run.
 #[derive(Debug, Clone, Default)]
@@ -40,7 +75,7 @@ pub struct InputOptions {
 
 impl InputOptions {
     /// Fills an index until the captures end or `stop` is set.
-    pub fn index(&self, index: &MessageIndex<'_>, captures: Captures, stop: &AtomicBool) {
+    pub(crate) fn index(&self, index: &MessageIndex<'_>, captures: Captures, stop: &AtomicBool) {
         if self.has_host_names {
             captures.names().use_host_names();
         }
@@ -53,32 +88,73 @@ impl InputOptions {
     }
 }
 
-impl<'p> Document<'p> {
-    /// Opens a regular file as a capture or, if it is none, as bytes.
+impl Document {
+    /// Opens files, folders and pipes as captures or, if there is one and it is no capture, as bytes. Setting `stop`
+    /// ends the wait for a pipe.
     ///
     /// # Errors
-    /// If the file can't be read, or is neither.
+    /// If they can't be read, or are neither.
     pub fn open(
-        path: &Path,
+        paths: &[PathBuf],
+        follow: bool,
+        stop: Arc<AtomicBool>,
         hints: &Hints,
-        decoding: DecodeOptions<'p>,
-        cancelled: &Arc<AtomicBool>,
+        decoding: DecodeOptions<'static>,
     ) -> anyhow::Result<Self> {
-        let name = path.display().to_string();
-        // A pipe or a device could block for ever.
-        if !path.metadata().with_context(|| format!("cannot open {name}"))?.is_file() {
-            bail!("cannot open {name}: it isn't a regular file");
-        }
-        let mut captures = Captures::new();
-        let refusal = match captures.add_file(path, Reread::Yes) {
-            Ok(()) => return Ok(Self::Capture(path.to_owned(), Box::new(captures))),
-            Err(refusal) => refusal,
+        let name = Self::name_of(paths);
+        let files = expand_folders(paths)?;
+        let options = OpenOptions { follow, reread: Reread::Yes, stop };
+        let (refusal, bytes) = match open_input(&files, &options)? {
+            Opened::Captures(captures) => {
+                return Ok(Self {
+                    name,
+                    files,
+                    contents: Contents::Captures(Ok(captures)),
+                    control: Some(options.stop),
+                });
+            }
+            Opened::Other { refusal, bytes } => (refusal, bytes),
         };
         if !matches!(&refusal, OpenError::Capture { error, .. } if may_be_input(error)) {
             return Err(refusal.into());
         }
-        let Ok(input) = small_file::read(path, MAX_INPUT) else { return Err(refusal.into()) };
-        let pasted = Pasted::instead_of_capture(&name, input, &refusal, hints, decoding, cancelled)?;
-        Ok(Self::Bytes(Some(path.to_owned()), Arc::new(pasted)))
+        let mut input = Vec::new();
+        bytes.take(MAX_INPUT + 1).read_to_end(&mut input).with_context(|| format!("cannot read {name}"))?;
+        if input.len() as u64 > MAX_INPUT {
+            return Err(refusal.into());
+        }
+        let pasted = Pasted::instead_of_capture(&name, input, &refusal, hints, decoding, &options.stop)?;
+        Ok(Self { files, ..Self::bytes(pasted) })
+    }
+
+    /// The packets of an interface or a proxy.
+    pub fn live(name: &str, captures: Result<Captures, OpenError>, control: Arc<dyn InputControl>) -> Self {
+        let captures = captures.map(Box::new).map_err(|error| format!("{:#}", anyhow::Error::from(error)));
+        Self {
+            name: name.to_owned(),
+            files: Vec::new(),
+            contents: Contents::Captures(captures),
+            control: Some(control),
+        }
+    }
+
+    /// Bytes without a capture.
+    pub fn bytes(pasted: Pasted<'static>) -> Self {
+        Self {
+            name: pasted.name.clone(),
+            files: Vec::new(),
+            contents: Contents::Bytes(Arc::new(pasted)),
+            control: None,
+        }
+    }
+
+    /// Summarizes the names of inputs.
+    pub fn name_of(paths: &[PathBuf]) -> String {
+        let first = paths.first().map(|path| path.display().to_string()).unwrap_or_default();
+        let first = if first == "-" { "standard input".to_owned() } else { first };
+        match paths.len() {
+            0 | 1 => first,
+            count => format!("{first} and {} more", count - 1),
+        }
     }
 }

@@ -2,7 +2,7 @@
 
 pub(crate) mod command;
 pub(crate) mod completion;
-pub(crate) mod piped;
 pub(crate) mod place;
 pub(crate) mod prompt;
 pub(crate) mod seen;
+pub(crate) mod typeahead;

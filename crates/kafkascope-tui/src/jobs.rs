@@ -1,11 +1,14 @@
 //! Work that runs in the background.
 
+pub(crate) mod copying;
+pub(crate) mod decoders;
 pub(crate) mod examination;
 pub(crate) mod exchanges;
 pub(crate) mod filter;
 pub(crate) mod messages;
 pub(crate) mod opening;
 pub(crate) mod pasted;
+pub(crate) mod resent;
 pub(crate) mod rows;
 pub(crate) mod save;
 pub(crate) mod search;
@@ -13,4 +16,5 @@ pub(crate) mod selected;
 pub(crate) mod sort;
 pub(crate) mod source;
 pub(crate) mod target;
+pub(crate) mod task;
 pub(crate) mod worker;

@@ -1,44 +1,58 @@
 //! The terminal UI: a list of messages above a tree of fields and their bytes.
 //!
-//! [`App`](app::App) is the state. Keys change it through one table of [actions](kafkascope_config::action), and drawing
-//! shows it. Everything that can take long runs as [`jobs`] on other threads, so the UI always responds.
+//! It is one loop. The [`shell`] turns keys, signals, timers and the results of [`jobs`] into [events](event), passes each
+//! to [`Ui::update`](ui::Ui::update), and carries out the effects that come back. Drawing changes nothing. Each open
+//! document is an [`App`](app::App), which keys change through one table of [actions](kafkascope_config::action).
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use kafkascope_config::Config;
-use kafkascope_live::{Relay, Switch};
+use kafkascope_live::{Listening, Relay, Switch};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
 
 mod app;
+mod clock;
+mod departure;
 mod document;
 mod draw;
+mod event;
+mod following;
 mod input;
+mod intake;
 mod jobs;
 mod ladder;
 mod message;
+mod navigation;
 mod panes;
 mod pasted;
 mod proxy_info;
+mod saving;
 mod shell;
 mod table;
 mod terminal;
+mod ui;
 mod views;
 
-pub use document::{Document, InputOptions};
+pub use document::{Document, FirstInput, InputControl, InputOptions};
+pub use event::Exit;
 pub use pasted::Pasted;
 pub use proxy_info::ProxyInfo;
-pub use shell::{FirstInput, run};
+pub use shell::{Threads, run};
+#[cfg(unix)]
+pub use terminal::describe_input;
 pub use terminal::prepare;
 
 #[cfg(test)]
 mod tests;
+
+/// The messages of a document.
+type Index = kafkascope_index::MessageIndex<'static>;
 
 /// What the UI shows.
 #[derive(Debug, Clone, Default)]
@@ -53,8 +67,8 @@ pub struct Subject {
     pub recording: Option<RecordingInfo>,
     /// Stops a live capture, and starts it again.
     pub switch: Option<Switch>,
-    /// The input can't be read again, so the messages are lost when the UI ends.
-    pub is_transient: bool,
+    /// Set if the packets are those of an interface.
+    pub listening: Option<Listening>,
     /// Files that the user can't save to because they are in use.
     pub inputs: Vec<PathBuf>,
     /// Captures and key logs may be replaced by other kinds of files.
@@ -74,19 +88,15 @@ pub struct RecordingInfo {
 
 /// Options of the UI.
 #[derive(Debug, Clone)]
-pub struct Options<'p> {
+pub struct Options {
     /// What to show.
     pub subject: Subject,
-    /// Bytes to list instead of the messages of the index, which is empty then.
-    pub pasted: Option<Arc<Pasted<'p>>>,
     /// How further files and pasted text are read.
     pub input: InputOptions,
     /// How records are decoded.
-    pub decoding: DecodeOptions<'p>,
+    pub decoding: DecodeOptions<'static>,
     /// Whether to use colors.
     pub colored: bool,
-    /// Whether to follow the newest message from the start.
-    pub follow: bool,
     /// The filter to start with.
     pub filter: Option<Filter>,
     /// The user's settings.

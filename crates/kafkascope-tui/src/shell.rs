@@ -1,247 +1,160 @@
-//! Runs the UI on the terminal.
+//! The event loop with the real terminal, clock and threads. Tests replace this file, and nothing else.
 
 use std::io;
-use std::num::NonZeroUsize;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, OnceLock};
-use std::thread::{self, Scope, ScopedJoinHandle};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use kafkascope_index::MessageIndex;
-use kafkascope_traffic::capture::Captures;
-use ratatui::layout::Rect;
+use crate::document::FirstInput;
+use crate::event::{Effect, Event, Exit};
+use crate::jobs::task::{Host, INDEXING, OPENING, Report, Task, Wait};
+use crate::terminal::{Terminal, clipboard};
+use crate::ui::Ui;
+use crate::{Index, Options};
 
-use crate::app::{App, Request};
-use crate::document::Document;
-use crate::draw::theme::Theme;
-use crate::pasted::Pasted;
-use crate::terminal::{Incoming, Terminal, clipboard};
-use crate::{Options, Subject};
+/// How long events that have piled up may delay a frame.
+const MAX_BATCH: Duration = Duration::from_millis(8);
+/// Time for tasks to end after the UI. One may be decoding a large message.
+const TASK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Interval between updates while messages keep arriving.
-const TICK: Duration = Duration::from_millis(50);
-/// Shorter interval after a key press, whose result may have arrived while drawing.
-const TICK_AFTER_KEY: Duration = Duration::from_millis(1);
-
-/// Wakes the loop with `None`.
-static WAKER: OnceLock<Sender<Option<Incoming>>> = OnceLock::new();
-
-/// What the UI needs of the input that it starts with, besides its index.
-pub struct FirstInput<'a, 'p> {
-    /// Delivers its contents if it turns out to be bytes without a capture.
-    pub bytes: Receiver<Arc<Pasted<'p>>>,
-    /// Stops reading it. This is called if the user opens something else.
-    pub close: &'a mut dyn FnMut(),
-}
-
-/// Runs the UI until the user quits or a signal arrives, which is returned. The worker threads, which are always
-/// returned, end by themselves after the message that they are working on.
+/// Runs the UI until the user quits or a signal arrives. `index` gets the messages of the first input.
 ///
 /// # Errors
 /// When the terminal can't be used.
-pub fn run<'scope, 'p: 'scope>(
-    options: &Options<'p>,
-    index: &'scope MessageIndex<'p>,
-    first: FirstInput<'_, 'p>,
-    scope: &'scope Scope<'scope, '_>,
-) -> (anyhow::Result<Option<i32>>, Vec<ScopedJoinHandle<'scope, ()>>) {
+pub fn run(options: Options, index: Arc<Index>, first: FirstInput, threads: &mut Threads) -> anyhow::Result<Exit> {
     let (sender, events) = channel();
-    let _ = WAKER.set(sender.clone());
-    let terminal = match Terminal::open(&options.config, options.colored, move |event| _ = sender.send(Some(event))) {
-        Ok(terminal) => terminal,
-        Err(error) => return (Err(error), Vec::new()),
-    };
-    let theme = terminal.theme();
-    let (mut app, workers) = App::new(options, theme, index, scope);
-    app.opening.first_input = Some(first.bytes);
-    let mut screen = Screen { area: terminal.area(), terminal, events, has_mouse: options.config.mouse };
-    let mut browser = Browser { screen: &mut screen, options, theme, jobs: index.jobs() };
-    let outcome = browser.browse(&mut app).and_then(|end| match end {
-        End::Quit(signal) => Ok(signal),
-        End::Replaced(document) => {
-            let notice = what_is_lost(&app, options);
-            drop(app);
-            (first.close)();
-            browser.browse_all(document, notice)
-        }
+    let post = Post(sender);
+    let keys = post.clone();
+    let terminal =
+        Terminal::open(&options.config, options.colored, move |incoming| keys.send(Event::Terminal(incoming)))?;
+    let ui = Ui::new(options, index, first, terminal.theme(), terminal.area(), Instant::now());
+    let mut shell = Shell { terminal, post, threads, timer: Some(Instant::now()), stale_since: None };
+    let mut exit = Exit::default();
+    let outcome = shell.run(ui, &events).map(|ended| {
+        exit = ended;
+        exit.signal
     });
-    (screen.terminal.close(outcome), workers)
+    exit.signal = shell.terminal.close(outcome)?;
+    Ok(exit)
 }
 
-/// What the user has to know when the first input is replaced.
-fn what_is_lost(app: &App<'_, '_>, options: &Options<'_>) -> Option<String> {
-    let subject = &options.subject;
-    if subject.proxy.is_some() {
-        return Some("the proxy has stopped".to_owned());
-    }
-    if let Some(recording) = &subject.recording {
-        return Some(format!("the recording to {} has ended", recording.name));
-    }
-    let has_unused_filter = options.filter.is_some() && app.opening.has_found_bytes();
-    has_unused_filter.then(|| "the filter isn't applied, because filtering needs a capture".to_owned())
-}
-
-/// The terminal while the UI has it.
-struct Screen {
+struct Shell<'t> {
     terminal: Terminal,
-    events: Receiver<Option<Incoming>>,
-    area: Rect,
-    has_mouse: bool,
+    post: Post,
+    threads: &'t mut Threads,
+    timer: Option<Instant>,
+    /// Since when a frame is due.
+    stale_since: Option<Instant>,
 }
 
-/// Why a UI no longer gets events.
-enum Exit<'p> {
-    End(End<'p>),
-    /// It goes on after these bytes were shown.
-    Covered(Arc<Pasted<'p>>),
-}
-
-impl Screen {
-    /// Draws and handles events until the UI ends or is covered.
-    fn handle_events<'p>(&mut self, app: &mut App<'_, 'p>) -> io::Result<Exit<'p>> {
-        let notifier = app.index.notifier();
-        notifier.set_wake(|| _ = WAKER.get().map(|waker| waker.send(None)));
-        app.has_mouse = self.has_mouse;
-        let mut tick = TICK;
+impl Shell<'_> {
+    fn run(&mut self, mut ui: Ui, events: &Receiver<Event>) -> io::Result<Exit> {
         loop {
-            let seen = notifier.count();
-            self.terminal.draw(self.area, |buffer| app.draw(buffer))?;
-            let is_cleared = app.request == Some(Request::Redraw);
-            if let Some(exit) = self.handle_requests(app)? {
-                return Ok(exit);
+            let pending = events.try_recv().ok();
+            if self.stale_since.take_if(|since| pending.is_none() || since.elapsed() >= MAX_BATCH).is_some() {
+                self.terminal.draw(ui.window(), |buffer| ui.draw(buffer))?;
             }
-            if is_cleared {
-                continue;
-            }
-            let sleep = app.next_update(Instant::now()).unwrap_or(Duration::MAX);
-            let mut wait = if notifier.start_waiting(seen) { sleep } else { tick };
-            tick = TICK;
-            while let Ok(Some(event)) = self.events.recv_timeout(wait) {
-                match event {
-                    Incoming::Key(key) => app.key(key),
-                    Incoming::Mouse(mouse) => app.mouse(mouse),
-                    Incoming::Paste(text) => app.paste(&text),
-                    Incoming::Resize(area) => self.area = area,
-                    Incoming::Suspend => self.terminal.suspend()?,
-                    Incoming::End(signal) => return Ok(Exit::End(End::Quit(Some(signal)))),
-                }
-                tick = TICK_AFTER_KEY;
-                wait = Duration::ZERO;
-                if let Some(exit) = self.handle_requests(app)? {
+            let event = match (pending, self.timer.take()) {
+                (Some(event), _) => Some(event),
+                (None, Some(timer)) => events.recv_timeout(timer.saturating_duration_since(Instant::now())).ok(),
+                (None, None) => events.recv().ok(),
+            };
+            for effect in ui.update(event.unwrap_or(Event::Timer), Instant::now()) {
+                if let Some(exit) = self.carry_out(effect)? {
                     return Ok(exit);
                 }
             }
-            notifier.stop_waiting();
         }
     }
 
-    /// Handles requests to the terminal, and says whether the UI has to make way.
-    fn handle_requests<'p>(&mut self, app: &mut App<'_, 'p>) -> io::Result<Option<Exit<'p>>> {
-        match app.request.take() {
-            Some(Request::Suspend) => self.terminal.suspend()?,
-            Some(Request::Redraw) => self.terminal.clear()?,
-            Some(Request::Mouse(on)) => {
-                self.has_mouse = on;
-                self.terminal.set_mouse(on)?;
+    fn carry_out(&mut self, effect: Effect) -> io::Result<Option<Exit>> {
+        let post = self.post.clone();
+        match effect {
+            Effect::Run(task) => self.threads.run(task, &post),
+            Effect::Watch(index) => {
+                index.notifier().set_waker(move || post.send(Event::Indexed));
+                self.post.send(Event::Indexed);
             }
-            Some(Request::Copy(content)) => {
+            Effect::SetTimer(time) => self.timer = Some(time),
+            Effect::Draw => _ = self.stale_since.get_or_insert_with(Instant::now),
+            Effect::Clear => self.terminal.clear()?,
+            Effect::SetMouse(is_on) => self.terminal.set_mouse(is_on)?,
+            Effect::Suspend => self.terminal.suspend()?,
+            Effect::Copy { what, content } => {
                 self.terminal.offer_copy(&content)?;
-                thread::spawn(move || clipboard::copy(&content));
+                self.threads.copy(what, content, post);
             }
-            Some(Request::Quit) => {
-                return Ok(Some(Exit::End(app.opening.next.take().map_or(End::Quit(None), End::Replaced))));
-            }
-            None => {}
+            Effect::Quit(exit) => return Ok(Some(exit)),
         }
-        Ok(app.opening.above.take().map(Exit::Covered))
+        Ok(None)
     }
 }
 
-/// What all documents are shown with.
-struct Browser<'a, 'p> {
-    screen: &'a mut Screen,
-    /// Those of the first input.
-    options: &'a Options<'p>,
-    theme: Theme,
-    jobs: NonZeroUsize,
+/// The threads of the UI. When it has ended, they end by themselves after the message that they are working on.
+#[derive(Debug, Default)]
+pub struct Threads {
+    tasks: Vec<JoinHandle<()>>,
+    clipboard: Option<JoinHandle<()>>,
 }
 
-/// Why the user no longer sees a document.
-enum End<'p> {
-    /// The user has quit, or this signal has arrived.
-    Quit(Option<i32>),
-    Replaced(Document<'p>),
-}
-
-impl<'p> Browser<'_, 'p> {
-    /// Runs a UI until it ends, with the bytes that are pasted meanwhile above it.
-    fn browse(&mut self, app: &mut App<'_, 'p>) -> io::Result<End<'p>> {
-        let mut exit = self.screen.handle_events(app)?;
-        loop {
-            let pasted = match exit {
-                Exit::End(end) => return Ok(end),
-                Exit::Covered(pasted) => pasted,
-            };
-            exit = self.with_app(Document::Bytes(None, pasted), |browser, above| {
-                above.cover(app);
-                browser.screen.handle_events(above)
-            })?;
-            match exit {
-                Exit::End(End::Quit(None)) => {}
-                // Only the UI below knows whether something would be lost.
-                Exit::End(End::Replaced(document)) => app.leave_for(document),
-                // Further pasted bytes take the place of the previous ones.
-                Exit::End(End::Quit(Some(_))) | Exit::Covered(_) => continue,
-            }
-            exit = self.screen.handle_events(app)?;
-        }
-    }
-
-    /// Shows a document and those that replace it. Returns the signal that has ended the last one.
-    fn browse_all(&mut self, mut document: Document<'p>, mut notice: Option<String>) -> io::Result<Option<i32>> {
-        loop {
-            let end = self.with_app(document, |browser, app| {
-                if let Some(notice) = notice.take() {
-                    app.fail(notice);
-                }
-                browser.browse(app)
-            })?;
-            match end {
-                End::Quit(signal) => return Ok(signal),
-                End::Replaced(next) => document = next,
-            }
-        }
-    }
-
-    /// Calls a function with a new UI for a document, whose threads end afterwards.
-    fn with_app<T>(&mut self, document: Document<'p>, run: impl FnOnce(&mut Self, &mut App<'_, 'p>) -> T) -> T {
-        let (name, path, captures, pasted) = match document {
-            Document::Capture(path, captures) => (path.display().to_string(), Some(path), Some(captures), None),
-            Document::Bytes(path, pasted) => (pasted.name.clone(), path, None, Some(pasted)),
+impl Threads {
+    /// Gives the threads time to end, and returns whether they have. Reading the input may be blocked by another
+    /// program, so it has a timeout of its own.
+    pub fn wait(&self, for_input: Duration) -> bool {
+        let since = Instant::now();
+        let running = || self.tasks.iter().chain(&self.clipboard).filter(|thread| !thread.is_finished());
+        let timeout = |thread: &JoinHandle<()>| match thread.thread().name() {
+            Some(INDEXING | OPENING) => for_input,
+            _ => TASK_TIMEOUT,
         };
-        let first = &self.options.subject;
-        let subject = Subject {
-            name,
-            has_keys: first.has_keys,
-            searches: first.searches.clone(),
-            inputs: first.inputs.iter().cloned().chain(path).collect(),
-            is_forced: first.is_forced,
-            ..Subject::default()
+        while running().any(|thread| since.elapsed() < timeout(thread)) {
+            thread::sleep(Duration::from_millis(5));
+        }
+        running().next().is_none()
+    }
+
+    fn run(&mut self, task: Task, post: &Post) {
+        self.tasks.retain(|thread| !thread.is_finished());
+        let (host, failure) = (post.clone(), task.failure("the system has no thread for it"));
+        match thread::Builder::new().name(task.name.to_owned()).spawn(move || task.run(&host)) {
+            Ok(thread) => self.tasks.push(thread),
+            Err(_) => post.report(failure),
+        }
+    }
+
+    fn copy(&mut self, what: String, content: Vec<u8>, post: Post) {
+        let previous = self.clipboard.take();
+        let copy = move || {
+            // The last copy has to be the one that stays.
+            let _ = previous.map(JoinHandle::join);
+            post.send(Event::Copied { what, delivery: clipboard::copy(&content) });
         };
-        let options = Options { subject, pasted, follow: false, filter: None, ..self.options.clone() };
-        let index = MessageIndex::new(options.decoding.catalog).with_jobs(Some(self.jobs));
-        let stop = AtomicBool::new(false);
-        thread::scope(|scope| {
-            match captures {
-                Some(captures) => _ = scope.spawn(|| options.input.index(&index, *captures, &stop)),
-                // The UI always has an index. Without a capture, that is empty and complete.
-                None => options.input.index(&index, Captures::new(), &stop),
-            }
-            let (mut app, _) = App::new(&options, self.theme, &index, scope);
-            let outcome = run(self, &mut app);
-            stop.store(true, Ordering::Relaxed);
-            outcome
-        })
+        self.clipboard = thread::Builder::new().spawn(copy).ok();
+    }
+}
+
+/// The way from other threads into the loop.
+#[derive(Clone)]
+struct Post(Sender<Event>);
+
+impl Post {
+    fn send(&self, event: Event) {
+        // Without a receiver, the UI has ended.
+        let _ = self.0.send(event);
+    }
+}
+
+impl Host for Post {
+    fn now(&self) -> Instant {
+        Instant::now()
+    }
+
+    fn report(&self, report: Report) {
+        self.send(Event::Task(report));
+    }
+
+    fn wait(&self, wait: Wait) {
+        wait.block();
     }
 }

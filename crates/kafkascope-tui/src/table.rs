@@ -50,6 +50,8 @@ pub(crate) struct Table {
     pub(crate) pattern: Option<(String, Pattern)>,
     /// Positions of rows that are highlighted besides the cursor.
     pub(crate) range: Option<RangeInclusive<u64>>,
+    /// The message of the selected row is shown below the table.
+    pub(crate) is_row_opened: bool,
     /// Where the rows are drawn.
     area: Rect,
     names: names::ColumnNames,
@@ -83,7 +85,8 @@ impl Table {
             return self.forget_loaded();
         }
         // At the beginning, the most important rows are of interest.
-        let selected = self.selected().filter(|_| self.scroll.cursor > 0).map(|row| row.target.clone());
+        let selected =
+            self.selected().filter(|_| self.scroll.cursor > 0 || self.is_row_opened).map(|row| row.target.clone());
         self.sort = self.sort.and_then(|(section, column)| {
             let section = self.sheet.sections.get(section)?;
             Some((sheet.sections.iter().position(|it| it.is_same(section))?, column))
@@ -359,10 +362,5 @@ impl Table {
         wanted.retain(|position| is_outdated || !self.loaded.contains_key(position));
         let job = (!wanted.is_empty()).then(|| (self.snapshot(), wanted));
         self.loader.iter_mut().zip(job).for_each(|(loader, job)| loader.start(job));
-    }
-
-    #[cfg(test)]
-    pub(crate) fn is_busy(&self) -> bool {
-        self.loader.as_ref().is_some_and(Worker::is_busy)
     }
 }

@@ -47,6 +47,15 @@ pub fn prepare() {
     signals::block_suspend();
 }
 
+/// For fuzzing: describes the events that some reads from a terminal give, up to a pause after the last one.
+#[cfg(unix)]
+pub fn describe_input<'a>(reads: impl Iterator<Item = &'a [u8]>) -> Vec<String> {
+    let mut decoder = sequences::Decoder::default();
+    let mut events: Vec<Incoming> = reads.flat_map(|bytes| decoder.decode(bytes)).collect();
+    events.extend(decoder.expire());
+    events.iter().map(|event| format!("{event:?}")).collect()
+}
+
 /// What the user or the system has done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Incoming {

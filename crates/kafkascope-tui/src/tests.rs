@@ -1,16 +1,15 @@
-//! Tests of the whole UI without a terminal.
+//! Tests of the whole UI in the simulated [`shell`].
 //!
 //! The files in `tests/screens` have keys and what the terminal shows after them. With `KAFKASCOPE_BLESS=1` they are
 //! updated; review the difference.
 
 use std::fmt::Write as _;
 use std::fs;
-use std::io::{Cursor, Read};
+use std::io::Cursor;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use kafkascope_config::keys::Key;
 use kafkascope_config::screen::{Background, ColorDepth};
@@ -23,15 +22,13 @@ use kafkascope_query::zone::Zone;
 use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation;
-use ratatui::Terminal;
-use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
 use ratatui::style::{Color, Style};
 
-use super::app::{App, Request};
+use self::shell::{Feed, TestUi};
 use super::draw::theme::Theme;
 use super::panes::tree::TreePane;
-use super::{InputOptions, Options, Subject};
+use super::{Document, FirstInput, InputControl, InputOptions, Options, Subject};
 
 mod bytes;
 mod columns;
@@ -41,6 +38,7 @@ mod filter;
 mod folded;
 mod forgetting;
 mod input;
+mod live;
 mod navigation;
 mod panes;
 mod pasted;
@@ -49,6 +47,8 @@ mod reading;
 mod records;
 mod renaming;
 mod repairs;
+mod shell;
+mod simulation;
 mod sizes;
 mod tables;
 mod tasks;
@@ -78,40 +78,7 @@ fn read<'p>(catalog: &'p Catalog, capture: &Path) -> MessageIndex<'p> {
     index
 }
 
-/// The UI with a simulated terminal.
-struct TestUi<'b, 'p> {
-    terminal: Terminal<TestBackend>,
-    app: App<'b, 'p>,
-}
-
-impl TestUi<'_, '_> {
-    /// Draws until all workers are done.
-    fn settle(&mut self) {
-        let start = Instant::now();
-        loop {
-            self.draw();
-            let app = &mut self.app;
-            if !app.is_waiting()
-                && app.typeahead.is_empty()
-                && !app.search.worker.is_busy()
-                && !app.sorting.worker.is_busy()
-                && !app.search.counter.is_busy()
-                && !app.filter.worker.is_busy()
-                && !app.seen.worker.is_busy()
-                && !app.resent.worker.is_busy()
-                && !app.export.worker.is_busy()
-                && !app.reading.worker.is_busy()
-                && !app.opening.worker.is_busy()
-                && !app.scans.is_busy()
-                && !app.views.is_busy()
-            {
-                break;
-            }
-            assert!(start.elapsed() < Duration::from_mins(1), "the UI keeps working:\n{}", self.text());
-        }
-        self.draw();
-    }
-
+impl TestUi {
     /// Presses keys, and waits for the result of each. Text in quotes is typed.
     fn press(&mut self, keys: &str) {
         self.press_with(keys, Self::settle);
@@ -128,20 +95,15 @@ impl TestUi<'_, '_> {
                 (vec![key.to_owned()], after)
             };
             for key in typed {
-                self.app.key(Key::parse(&key).unwrap_or_else(|| panic!("{key:?} isn't a key")));
+                self.key(Key::parse(&key).unwrap_or_else(|| panic!("{key:?} isn't a key")));
             }
             after_each(self);
             rest = after.trim_start();
         }
     }
 
-    fn draw(&mut self) {
-        let Self { terminal, app } = self;
-        terminal.draw(|frame| _ = app.draw(frame.buffer_mut())).unwrap();
-    }
-
     fn text(&self) -> String {
-        let buffer = self.terminal.backend().buffer();
+        let buffer = &self.screen;
         let row = |y| (0..buffer.area.width).map(|x| buffer[(x, y)].symbol()).collect::<String>();
         (0..buffer.area.height).map(|y| row(y) + "\n").collect()
     }
@@ -154,24 +116,22 @@ impl TestUi<'_, '_> {
         }
     }
 
-    /// Draws until a condition holds, for input that hasn't ended.
+    /// Runs until the UI is idle, when a condition has to hold.
+    #[track_caller]
     fn wait_for(&mut self, condition: impl Fn(&Self) -> bool) {
-        let start = Instant::now();
-        while !condition(self) {
-            self.draw();
-            assert!(start.elapsed() < Duration::from_mins(1), "{}", self.text());
-        }
+        self.settle();
+        assert!(condition(self), "{}", self.text());
     }
 
     /// The selected row of the shown table, from 1, and the number of rows.
-    fn place(&mut self) -> (u64, u64) {
+    fn place(&self) -> (u64, u64) {
         self.app.views.view().unwrap().place()
     }
 
     /// Presses keys that copy something, and returns it.
     fn copied(&mut self, keys: &str) -> String {
         self.press(keys);
-        let Some(Request::Copy(text)) = self.app.request.take() else { panic!("nothing was copied:\n{}", self.text()) };
+        let Some(text) = self.clipboard.take() else { panic!("nothing was copied:\n{}", self.text()) };
         String::from_utf8(text).unwrap()
     }
 
@@ -180,75 +140,99 @@ impl TestUi<'_, '_> {
     }
 }
 
-fn options(catalog: &Catalog) -> Options<'_> {
+fn catalog() -> &'static Catalog {
+    static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
+    &CATALOG
+}
+
+fn options() -> Options {
     Options {
         subject: Subject::default(),
-        pasted: None,
         input: InputOptions::default(),
-        decoding: DecodeOptions::new(catalog),
+        decoding: DecodeOptions::new(catalog()),
         colored: true,
-        follow: false,
         filter: None,
         config: Config::default(),
         zone: Zone::utc(),
     }
 }
 
-/// Runs a test with a capture. A `registry.json` beside it has the schemas of its records.
-fn with_ui<T>(
-    capture: &Path,
-    (width, height): (u16, u16),
-    theme: Theme,
-    test: impl FnOnce(&mut TestUi<'_, '_>) -> T,
-) -> T {
-    let catalog = Catalog::builtin();
-    let index = read(&catalog, capture);
-    let decoders = SavedRegistry::read(&capture.with_file_name("registry.json")).ok().map(|registry| {
-        let mut decoders = Decoders::default();
-        decoders.set_registry(Arc::new(registry));
-        decoders
-    });
-    let mut options = options(&catalog);
-    options.subject.name = capture.file_name().unwrap().to_string_lossy().into_owned();
-    options.decoding.decoders = decoders.as_ref();
-    std::thread::scope(|scope| {
-        let (app, _) = App::new(&options, theme, &index, scope);
-        let mut ui = TestUi { terminal: Terminal::new(TestBackend::new(width, height)).unwrap(), app };
-        ui.settle();
-        test(&mut ui)
-    })
+fn open(options: &Options, path: &Path) -> FirstInput {
+    FirstInput::Open(
+        Document::open(&[path.to_owned()], false, Arc::default(), &options.input.hints, options.decoding).unwrap(),
+    )
 }
 
-/// Waits for a signal, and then ends.
-struct Pause(Receiver<()>);
+/// A UI that hasn't begun to read its capture.
+fn start_ui(options: &Options, capture: &Path, size: (u16, u16)) -> TestUi {
+    TestUi::start(options, open(options, capture), size, MONOCHROME)
+}
 
-impl Read for Pause {
-    fn read(&mut self, _: &mut [u8]) -> std::io::Result<usize> {
-        let _ = self.0.recv();
-        Ok(0)
+/// Runs a test with a capture. A `registry.json` beside it has the schemas of its records.
+fn with_ui<T>(capture: &Path, size: (u16, u16), theme: Theme, test: impl FnOnce(&mut TestUi) -> T) -> T {
+    let mut options = options();
+    options.subject.name = capture.file_name().unwrap().to_string_lossy().into_owned();
+    if let Ok(registry) = SavedRegistry::read(&capture.with_file_name("registry.json")) {
+        let mut decoders = Decoders::default();
+        decoders.set_registry(Arc::new(registry));
+        options.decoding.decoders = Some(Box::leak(Box::new(decoders)));
+    }
+    let mut ui = TestUi::start(&options, open(&options, capture), size, theme);
+    ui.settle();
+    test(&mut ui)
+}
+
+/// A pcap file as live input. Dropping it sends the remaining packets, and ends the input.
+struct LiveTraffic {
+    feed: Feed,
+    unsent: Vec<u8>,
+}
+
+impl LiveTraffic {
+    fn new(path: &Path) -> Self {
+        let (feed, bytes) = (Feed::default(), kafkascope_testing::read(path));
+        let (header, packets) = bytes.split_at(24);
+        feed.write(header);
+        Self { feed, unsent: packets.to_vec() }
+    }
+
+    fn ui(&self, options: &Options, size: (u16, u16)) -> TestUi {
+        TestUi::start(options, self.feed.open(Captures::new()), size, MONOCHROME)
+    }
+
+    fn send(&mut self, packets: usize) {
+        let after =
+            |at: &usize| Some(at + 16 + u32::from_le_bytes(*self.unsent.get(at + 8..)?.first_chunk()?) as usize);
+        let end = std::iter::successors(Some(0), after).nth(packets).unwrap_or(self.unsent.len());
+        self.feed.write(self.unsent.drain(..end).as_slice());
+    }
+
+    /// The number of messages in the packets so far, counted without the UI.
+    fn messages_sent(&self) -> u64 {
+        let (index, mut captures) = (MessageIndex::new(catalog()), Captures::new());
+        captures.add_live("sent", Cursor::new(self.feed.bytes()), Reread::Yes).unwrap();
+        Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false));
+        index.len()
     }
 }
 
-/// Runs a test with a pcap file as live input. It pauses after some packets, until the test drops the sender.
+impl Drop for LiveTraffic {
+    fn drop(&mut self) {
+        self.send(usize::MAX);
+        self.feed.drain();
+    }
+}
+
+/// Runs a test with a pcap file as live input, of which some packets have arrived.
 fn with_live_ui(
-    options: &Options<'_>,
+    options: &Options,
     (path, packets): (&Path, u64),
-    (width, height): (u16, u16),
-    test: impl FnOnce(&mut TestUi<'_, '_>, Sender<()>),
+    size: (u16, u16),
+    test: impl FnOnce(&mut TestUi, LiveTraffic),
 ) {
-    let bytes = kafkascope_testing::read(path);
-    let after_packet = |at: usize, _| at + 16 + u32::from_le_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize;
-    let (before, after) = bytes.split_at((0..packets).fold(24, after_packet));
-    let (resume, pause) = channel();
-    let mut captures = Captures::new();
-    let feed = Cursor::new(before.to_vec()).chain(Pause(pause)).chain(Cursor::new(after.to_vec()));
-    captures.add_live("test", feed, Reread::Yes).unwrap();
-    let index = MessageIndex::new(options.decoding.catalog);
-    std::thread::scope(|scope| {
-        scope.spawn(|| Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false)));
-        let (app, _) = App::new(options, MONOCHROME, &index, scope);
-        test(&mut TestUi { terminal: Terminal::new(TestBackend::new(width, height)).unwrap(), app }, resume);
-    });
+    let mut traffic = LiveTraffic::new(path);
+    traffic.send(packets as usize);
+    test(&mut traffic.ui(options, size), traffic);
 }
 
 /// The text of the terminal, then a letter per cell for its style, and a legend.
@@ -300,7 +284,7 @@ fn run_script(script: &str) -> String {
         for keys in script.lines().filter(|line| line.starts_with("keys:")) {
             ui.press(keys.strip_prefix("keys:").unwrap());
             writeln!(out, "{keys}").unwrap();
-            out.push_str(&render(ui.terminal.backend().buffer()));
+            out.push_str(&render(&ui.screen));
         }
     });
     out
@@ -376,13 +360,14 @@ fn random_keys_and_sizes_never_panic() {
     with_ui(&capture("tour.pcapng"), (80, 24), Theme::new(ColorDepth::Named, Background::Dark), |ui| {
         for _ in 0..800 * kafkascope_testing::thoroughness() {
             if random.u8(..) < 8 {
-                ui.terminal.backend_mut().resize(random.u16(0..140), random.u16(0..50));
+                ui.resize(random.u16(0..140), random.u16(0..50));
             }
             for key in keys[random.usize(..keys.len())].split(' ') {
-                ui.app.key(Key::parse(key).unwrap());
+                ui.key(Key::parse(key).unwrap());
             }
             ui.draw();
-            ui.app.request = None;
+            ui.step();
+            ui.step();
         }
     });
 }

@@ -17,7 +17,7 @@ pub(super) mod target;
 mod traffic;
 mod writer;
 
-use std::time::Instant;
+use std::sync::Arc;
 
 pub(super) use kafkascope_config::action::ViewKind;
 use kafkascope_config::action::{Action, Motion};
@@ -31,26 +31,31 @@ use self::records::Records;
 use self::reports::Reports;
 use self::target::Target;
 use self::traffic::Traffic;
-use super::Options;
+use super::clock::Clock;
 use super::draw::theme::Theme;
+use super::following::Following;
+use super::intake::Intake;
 use super::jobs::exchanges::{self, Pairing};
 use super::jobs::filter::ActiveFilter;
-use super::jobs::worker::Threads;
+use super::jobs::worker::Workers;
 use super::panes::list::ListPane;
 use super::table::Table;
 use super::table::scan::{Reader, Snapshot};
+use super::{Index, Options};
 
 /// Fills a table. Moving, searching, sorting, copying and saving are the table's job.
 pub(super) trait View {
-    fn table(&mut self) -> &mut Table;
+    fn table(&self) -> &Table;
+
+    fn table_mut(&mut self) -> &mut Table;
 
     /// Takes what its workers have found, and starts the work that is due. Only the shown view is updated.
-    fn update(&mut self, context: &mut Context<'_, '_>);
+    fn update(&mut self, context: &Context<'_, '_>);
 
-    fn readiness(&mut self) -> Readiness;
+    fn readiness(&self) -> Readiness;
 
     /// What it is about, then its progress and what is missing.
-    fn titles(&mut self, context: &Context<'_, '_>) -> Vec<String>;
+    fn titles(&self, context: &Context<'_, '_>) -> Vec<String>;
 
     /// Its own keys for the bottom line, the most useful first.
     fn hints(&self) -> &'static [(Action, &'static str)];
@@ -65,17 +70,17 @@ pub(super) trait View {
     fn forget(&mut self, forgotten: Forgotten);
 
     /// Runs an action that has a meaning of its own in this view. Returns what to tell the user, which may be empty.
-    fn act(&mut self, _: Action, _: &mut Context<'_, '_>) -> Option<String> {
+    fn act(&mut self, _: Action, _: &Context<'_, '_>, _: &mut Following) -> Option<String> {
         None
     }
 
     /// What is selected.
-    fn target(&mut self, _: &Context<'_, '_>) -> Option<Target> {
+    fn target(&self, _: &Context<'_, '_>) -> Option<Target> {
         self.table().selected().map(|row| row.target.clone())
     }
 
     /// The selected row, from 1, and the number of rows.
-    fn place(&mut self) -> (u64, u64) {
+    fn place(&self) -> (u64, u64) {
         self.table().place()
     }
 
@@ -88,14 +93,6 @@ pub(super) trait View {
     fn is_chronological(&self) -> bool {
         true
     }
-
-    /// When it has something to do without new input.
-    fn next_update(&self) -> Option<Instant> {
-        None
-    }
-
-    #[cfg(test)]
-    fn is_busy(&self) -> bool;
 }
 
 /// What views know of the rest of the UI.
@@ -106,9 +103,10 @@ pub(super) struct Context<'a, 'p> {
     /// It doesn't change while the display is paused.
     pub(super) status: &'a Status,
     pub(super) forgotten: Forgotten,
-    pub(super) is_paused: bool,
+    pub(super) intake: &'a Intake,
+    pub(super) clock: &'a Clock,
     /// The newest row is always selected.
-    pub(super) follow: &'a mut bool,
+    pub(super) is_following: bool,
     pub(super) theme: Theme,
     /// The width of the table, and its lines with the headings.
     pub(super) size: (u16, u16),
@@ -148,42 +146,44 @@ impl Readiness {
     }
 }
 
-impl Context<'_, '_> {
-    /// Whether more messages depend on another program, so that nothing can wait for all of them.
-    fn is_live(&self) -> bool {
-        (self.status.may_wait || !self.status.opened) && !self.status.finished
-    }
-}
-
 impl Views {
-    /// Starts the worker threads.
-    pub(super) fn new<'b, 'p>(
-        (options, theme): (&Options<'p>, Theme),
-        index: &'b MessageIndex<'p>,
-        threads: &mut Threads<'b, '_>,
-    ) -> Self {
+    pub(super) fn new(options: &Options, theme: Theme, index: Arc<Index>, workers: &Workers) -> Self {
         let (decoding, zone, thresholds) = (options.decoding, options.zone.clone(), options.config.thresholds.clone());
         let examiner = Examiner { index, decoding, zone, thresholds, theme, has_keys: options.subject.has_keys };
-        let [records, packets] = [(); 2].map(|()| {
-            Table::with_loader(threads.spawn(move |(rows, positions): (Snapshot, Vec<u64>), context| {
+        let [records, packets] = ["reading records", "reading packets"].map(|name| {
+            Table::with_loader(workers.add(name, move |index, (rows, positions): (Snapshot, Vec<u64>), context| {
                 context.reply(rows.read(&positions, Reader { index, decoding, go_on: &|_| true }));
             }))
         });
+        let pairing =
+            workers.add("pairing messages", |index, messages, context| exchanges::pair(index, &messages, context));
         Self {
             shown: ViewKind::default(),
-            exchanges: Pairing::new(threads.spawn(move |messages, context| exchanges::pair(index, &messages, context))),
-            reports: Reports::new(&examiner, threads),
-            folded: FoldedView::new(index, decoding, threads),
-            ladder: LadderView::new(index, decoding, threads),
-            traffic: Traffic::new(index, threads),
-            records: Records::new(records, index, decoding, threads),
-            packets: Packets::new(packets, index, threads),
+            exchanges: Pairing::new(pairing),
+            reports: Reports::new(&examiner, workers),
+            folded: FoldedView::new(decoding, workers),
+            ladder: LadderView::new(decoding, workers),
+            traffic: Traffic::new(workers),
+            records: Records::new(records, decoding, workers),
+            packets: Packets::new(packets, workers),
             opened: None,
         }
     }
 
     /// The shown view, unless it is a list of messages.
-    pub(super) fn view(&mut self) -> Option<&mut dyn View> {
+    pub(super) fn view(&self) -> Option<&dyn View> {
+        Some(match self.shown {
+            ViewKind::Messages | ViewKind::Exchanges => return None,
+            ViewKind::Overview | ViewKind::Findings | ViewKind::Connections | ViewKind::Events => &self.reports,
+            ViewKind::Folded => &self.folded,
+            ViewKind::Ladder => &self.ladder,
+            ViewKind::Traffic => &self.traffic,
+            ViewKind::Records => &self.records,
+            ViewKind::Packets => &self.packets,
+        })
+    }
+
+    pub(super) fn view_mut(&mut self) -> Option<&mut dyn View> {
         Some(match self.shown {
             ViewKind::Messages | ViewKind::Exchanges => return None,
             ViewKind::Overview | ViewKind::Findings | ViewKind::Connections | ViewKind::Events => &mut self.reports,
@@ -195,21 +195,27 @@ impl Views {
         })
     }
 
-    pub(super) fn table(&mut self) -> Option<&mut Table> {
+    pub(super) fn table(&self) -> Option<&Table> {
         self.view().map(View::table)
     }
 
+    pub(super) fn table_mut(&mut self) -> Option<&mut Table> {
+        self.view_mut().map(View::table_mut)
+    }
+
     /// Updates the shown view, and the count of findings.
-    pub(super) fn update(&mut self, context: &mut Context<'_, '_>) {
+    pub(super) fn update(&mut self, context: &Context<'_, '_>) {
         let is_report =
             matches!(self.shown, ViewKind::Overview | ViewKind::Findings | ViewKind::Connections | ViewKind::Events);
         if !is_report || context.filter.text.is_some() {
             self.reports.check(context);
         }
-        let Some(view) = self.view() else { return };
+        let is_row_opened = self.opened.is_some();
+        let Some(view) = self.view_mut() else { return };
+        view.table_mut().is_row_opened = is_row_opened;
         view.update(context);
-        if *context.follow && view.is_chronological() && view.table().sorted_by().is_none() {
-            view.table().apply(Motion::Last);
+        if context.is_following && view.is_chronological() && view.table().sorted_by().is_none() {
+            view.table_mut().apply(Motion::Last);
         }
     }
 
@@ -228,17 +234,5 @@ impl Views {
 
     fn all(&mut self) -> [&mut dyn View; 6] {
         [&mut self.reports, &mut self.folded, &mut self.ladder, &mut self.traffic, &mut self.records, &mut self.packets]
-    }
-
-    /// When there is something to do without new input.
-    pub(super) fn next_update(&mut self) -> Option<Instant> {
-        self.reports.next_check().into_iter().chain(self.view().and_then(|view| view.next_update())).min()
-    }
-
-    #[cfg(test)]
-    pub(super) fn is_busy(&mut self) -> bool {
-        self.exchanges.worker.is_busy()
-            || self.reports.is_checking()
-            || self.view().is_some_and(|view| view.is_busy() || view.table().is_busy())
     }
 }

@@ -192,7 +192,7 @@ impl Report {
         }
         // Packets are dropped while nothing reads them.
         let traits = FormatTraits { is_whole: true, patience: Patience::Brief, ..FormatTraits::default() };
-        match input::write(captures, self.keys, (true, traits), &[], format, common) {
+        match input::write(captures, self.keys, traits, &[], format, common) {
             Err(error) if !common::is_broken_pipe(&error) => Err(error),
             _ => Ok(Outcome { verdict: check.verdict.get(), drops: drops.get() }),
         }

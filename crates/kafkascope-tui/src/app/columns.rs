@@ -4,7 +4,7 @@ use super::{App, Mode};
 use crate::draw::layout::Pane;
 use crate::message::condition::column_of;
 
-impl App<'_, '_> {
+impl App {
     /// Handles a key in the menu of columns, which stays open.
     pub(super) fn toggle_column(&mut self, key: char) {
         if let Some(name) = self.list.fields.name_of(key) {

@@ -8,6 +8,7 @@ use kafkascope_query::filter::Filter;
 
 use super::App;
 use crate::draw::layout::Pane;
+use crate::input::typeahead::Deferred;
 use crate::panes::view::Destination;
 use crate::views::ViewKind;
 use crate::views::target::Target;
@@ -24,7 +25,7 @@ pub(super) struct Stop {
 
 const MAX_TRAIL: usize = 100;
 
-impl App<'_, '_> {
+impl App {
     fn here(&self) -> Stop {
         Stop {
             view: self.views.shown,
@@ -70,8 +71,8 @@ impl App<'_, '_> {
         true
     }
 
-    pub(super) fn selected_target(&mut self) -> Option<Target> {
-        self.with_view(|view, context| view.target(context))
+    pub(super) fn selected_target(&self) -> Option<Target> {
+        self.views.view()?.target(&self.view_context())
     }
 
     /// Opens what the selected row stands for.
@@ -79,7 +80,7 @@ impl App<'_, '_> {
         let Some(target) = self.selected_target() else { return };
         let is_described = |link: &Link| self.views.reports.described().is_some_and(|it| it.name == link.name);
         match &target {
-            Target::Unfold(fold) => self.views.table().into_iter().for_each(|table| table.unfold(*fold)),
+            Target::Unfold(fold) => self.views.table_mut().into_iter().for_each(|table| table.unfold(*fold)),
             Target::Subject(link) if link.scope.is_all() => self.open_partition(link),
             Target::Subject(link) if !is_described(link) => {
                 self.descend(ViewKind::Overview);
@@ -103,7 +104,6 @@ impl App<'_, '_> {
     }
 
     fn list_messages(&mut self, filter: &str) {
-        self.capture.follow &= self.views.shown != ViewKind::Traffic;
         self.descend(if self.views.shown == ViewKind::Folded { ViewKind::Exchanges } else { ViewKind::Messages });
         self.narrow_filter(filter);
         // The list starts at its top, not at the message that was selected before.
@@ -192,12 +192,12 @@ impl App<'_, '_> {
                 (packet, Some(offset).filter(|_| self.panes.focus != Pane::List))
             }
         };
-        if packet <= self.capture.forgotten.packets {
+        if packet <= self.forgotten.packets {
             return self.fail(format!("packet {packet} is forgotten"));
         }
         let focus = self.panes.focus;
         self.descend(ViewKind::Packets);
-        self.capture.follow = false;
+        self.following.stop();
         self.views.packets.show(Some(packet), true);
         self.panes.focus(focus);
         offset.inspect(|offset| self.message.select_packet_byte(packet, *offset));
@@ -231,7 +231,10 @@ impl App<'_, '_> {
         match self.selected_target().filter(|target| target.message().is_some()) {
             Some(target) => {
                 self.open_below(target, 0);
-                self.defer(action);
+                // A forgotten message can't be opened.
+                if self.views.opened.is_some() {
+                    self.typeahead.defer(Deferred::Action(action));
+                }
             }
             None => self.notify("this key needs a message, and this row has none of its own"),
         }

@@ -1,18 +1,25 @@
 //! Copying fields and saving messages.
 
-use kafkascope_base::units::counted;
+use std::sync::Arc;
+
 use kafkascope_os::files::{Readers, Replace};
 
-use super::{App, Mode, Request};
+use super::{App, Mode};
+use crate::departure::Departure;
+use crate::event::Effect;
 use crate::input::prompt::Question;
+use crate::input::typeahead::Deferred;
+use crate::jobs::copying::{CopyJob, CopyReply, Copyable};
 use crate::jobs::messages::MessageList;
-use crate::jobs::save::{Pending, SaveFormat, SaveJob, SaveReply, Selection};
+use crate::jobs::save::{Content, SaveFormat, Selection};
 use crate::jobs::target::Target;
-use crate::message::copy::{Copied, MAX_CLIPBOARD, Source, copy, copy_menu, node_json};
+use crate::message::copy::{Copied, MAX_CLIPBOARD, Source, copy, copy_menu};
 use crate::panes::save_dialog::{Choice, SaveDialog};
 use crate::panes::view::AnyView;
+use crate::saving::{Finished, Save};
+use crate::terminal::clipboard::Delivery;
 
-impl App<'_, '_> {
+impl App {
     pub(super) fn open_copy_menu(&mut self) {
         if self.has_fields() {
             self.mode = Mode::CopyMenu;
@@ -33,46 +40,50 @@ impl App<'_, '_> {
         if !copy_menu(source, self.message.packet.is_some()).iter().any(|(known, _)| *known == form) {
             return self.notify(format!("the menu has no {letter}; nothing was copied"));
         }
-        let json = |number| self.source.json(number, self.decoding.impatient());
-        let (is_file, rows) = (letter != form, &self.sorting.rows);
-        let copied = match (self.message.packet, self.message.view.as_ref().map(|view| &view.message)) {
-            (Some(number), _) => {
-                let json = |_| Err("a packet has no JSON".to_owned());
-                copy(form, (&view.message, &format!("packet-{number}")), source, json, is_file)
-            }
-            (None, None) => return,
-            _ if form == 'm' && !rows.is_empty() => {
-                rows.iter().copied().map(json).collect::<Result<Vec<_>, _>>().map(|lines| Copied {
-                    what: format!("{} as NDJSON", counted(rows.len() as u64, "message", "messages")),
-                    file_name: "selected.ndjson".to_owned(),
-                    content: lines.concat(),
-                })
-            }
-            (None, Some(message)) if form == 'm' => json(message.number).map(|content| Copied {
-                what: format!("message {} as NDJSON", message.number),
-                file_name: format!("message-{}.ndjson", message.number),
-                content,
-            }),
-            (None, Some(message)) => {
-                let json = |node| Ok(node_json(message, node, &json(message.number)?));
-                copy(form, (message, &format!("message-{}", message.number)), source, json, is_file)
-            }
+        let is_file = letter != form;
+        if let Some(number) = self.message.packet {
+            let json = |_| Err("a packet has no JSON".to_owned());
+            return self
+                .deliver(copy(form, (&view.message, &format!("packet-{number}")), source, json, is_file), is_file);
+        }
+        let Some(message) = self.message.view.as_ref().map(|view| Arc::clone(&view.message)) else { return };
+        let what = match form {
+            'm' if self.sorting.rows.is_empty() => Copyable::Message(message.number),
+            'm' => Copyable::Selected(self.sorting.rows.iter().copied().collect()),
+            _ => Copyable::Part { message, part: source, form },
         };
-        match copied {
-            Ok(copied) => self.deliver(copied, is_file),
-            Err(error) => self.fail(error),
+        self.copying.start(CopyJob { what, is_file });
+    }
+
+    pub(super) fn take_copied(&mut self) {
+        if let Some(CopyReply { copied, is_file }) = self.copying.result() {
+            self.deliver(copied, is_file);
         }
     }
 
     /// Copies to the clipboard, or asks for a file name.
-    pub(crate) fn deliver(&mut self, copied: Copied, is_file: bool) {
+    pub(crate) fn deliver(&mut self, copied: Result<Copied, String>, is_file: bool) {
+        let copied = match copied {
+            Ok(copied) => copied,
+            Err(error) => return self.fail(error),
+        };
         if is_file || copied.content.len() > MAX_CLIPBOARD {
-            self.ask(if is_file { Question::File } else { Question::LargeFile }, &copied.file_name);
-            self.export.pending = Some(Pending::Copied(copied));
+            let question = if is_file { Question::File } else { Question::LargeFile };
+            let name = copied.file_name.clone();
+            self.ask_file_name(Save::Content(Content::Copied(copied)), question, &name);
         } else {
-            self.notify(format!("copied {} ({})", copied.what, bytes(copied.content.len())));
-            self.request = Some(Request::Copy(copied.content));
+            let what = format!("{} ({})", copied.what, copied.size());
+            self.effects.push(Effect::Copy { what, content: copied.content });
         }
+    }
+
+    /// Says where a copy has gone, as far as that is known.
+    pub(crate) fn report_copy(&mut self, what: &str, delivery: Delivery) {
+        self.notify(match delivery {
+            Delivery::Clipboard => format!("copied {what}"),
+            Delivery::TmuxBuffer => format!("copied {what} to tmux's buffer"),
+            Delivery::Unconfirmed => format!("sent {what} to the terminal (OSC 52); not all terminals accept that"),
+        });
     }
 
     pub(super) fn open_save_menu(&mut self) {
@@ -96,14 +107,11 @@ impl App<'_, '_> {
         if !self.can_save(letter) {
             return self.notify(format!("the menu has no {letter}; nothing was saved"));
         }
-        if !self.export.worker.is_busy() {
-            self.leaving.on_success = false;
-        }
         if letter == 't' {
             return self.save_table();
         }
         let Some(number) = self.selected() else { return };
-        let some = |numbers| Selection::Messages(MessageList::of(numbers));
+        let some = |numbers| Some(Selection::Messages(MessageList::of(numbers)));
         let (selection, name) = match letter {
             'm' => (some(vec![number]), format!("message-{number}")),
             'e' => {
@@ -117,11 +125,11 @@ impl App<'_, '_> {
             }
             'c' => {
                 let Some(entry) = self.index.entry(number) else { return };
-                (Selection::Connection(entry.connection), format!("connection-{}", entry.connection.0))
+                (Some(Selection::Connection(entry.connection)), format!("connection-{}", entry.connection.0))
             }
             'a' => {
                 let name = if self.filter.text.is_some() { "filtered" } else { "messages" };
-                (Selection::Messages(self.list.messages.in_capture_order()), name.to_owned())
+                (None, name.to_owned())
             }
             _ => return self.notify("no messages are selected; Space selects them"),
         };
@@ -130,81 +138,71 @@ impl App<'_, '_> {
         self.mode = Mode::Save(SaveDialog::new(selection, name, allows_secrets));
     }
 
-    /// The file with the name that the user has entered.
-    pub(super) fn target(&self, name: &str) -> Result<Target, String> {
-        let is_capture = matches!(self.export.pending, Some(Pending::Messages(_, SaveFormat::Pcapng(_))));
+    pub(super) fn select_format(&mut self, dialog: SaveDialog, letter: char) {
+        match dialog.choose(letter) {
+            Choice::Ask(dialog) => self.mode = Mode::Save(dialog),
+            Choice::Done { save, name } => self.ask_file_name(save, Question::File, &name),
+        }
+    }
+
+    /// Saves under the name that the user has entered, or asks whether to replace that file.
+    pub(super) fn save_as(&mut self, save: Save, name: &str) {
+        match self.target(&save, name) {
+            Ok(target) if target.exists => self.mode = Mode::Replace(target, save),
+            Ok(target) => _ = self.save(save, target),
+            Err(error) => self.fail(error),
+        }
+    }
+
+    fn target(&self, save: &Save, name: &str) -> Result<Target, String> {
+        let is_capture = matches!(save.format(), Some(SaveFormat::Pcapng(_)));
         let mut target = Target::new(name, &self.subject.inputs, Replace::new(is_capture, self.subject.is_forced))?;
         if is_capture || self.subject.proxy.is_some() {
             target.readers = Readers::Owner;
         }
-        match &self.export.pending {
-            Some(Pending::Messages(_, format)) => target.note_format(&format.name()),
-            Some(Pending::Table(_)) => target.note_format("csv"),
-            Some(Pending::Copied(_)) | None => {}
+        if let Some(format) = save.format() {
+            target.note_format(&format.name());
+        } else if matches!(save, Save::Content(Content::Table(_))) {
+            target.note_format("csv");
         }
         Ok(target)
     }
 
-    pub(super) fn select_format(&mut self, dialog: SaveDialog, letter: char) {
-        match dialog.choose(letter) {
-            Choice::Ask(dialog) => self.mode = Mode::Save(dialog),
-            Choice::Done { selection, format, name } => {
-                self.export.pending = Some(Pending::Messages(selection, format));
-                self.ask(Question::File, &name);
-            }
+    /// Starts a save, or lets it wait for the running one. Returns whether it has started.
+    pub(super) fn save(&mut self, save: Save, target: Target) -> bool {
+        if self.saves.target().is_some() {
+            self.wait("the previous save", Deferred::Save(Box::new(save), target));
+            return false;
         }
+        self.notify(format!("saving to {target}"));
+        self.saves.start(save, target, &self.list.messages, &self.intake);
+        true
     }
 
-    /// Saves to the file name that the user has entered.
-    pub(super) fn save(&mut self, target: Target) {
-        match self.export.pending.take() {
-            Some(Pending::Copied(Copied { what, content, .. })) => match target.write(&content) {
-                Ok(()) => self.notify(format!("saved {what} to {target} ({})", bytes(content.len()))),
-                Err(error) => self.fail(error),
-            },
-            Some(_) if self.export.worker.is_busy() => {
-                self.fail("another export is running; press Ctrl-C to cancel it");
-            }
-            Some(Pending::Messages(mut selection, format)) => {
-                if self.leaving.on_success {
-                    selection = Selection::Messages(MessageList::all(self.index));
+    /// Returns whether a save was running.
+    pub(super) fn cancel_save(&mut self) -> bool {
+        let Some(target) = self.saves.cancel() else { return false };
+        self.notify(format!("cancelled saving to {target}"));
+        true
+    }
+
+    pub(super) fn take_saved(&mut self) {
+        let was_awaited = self.saves.departure().is_some() || self.typeahead.has_save();
+        match self.saves.update(&self.intake, &self.clock) {
+            Some(Finished::Saved(outcome, then)) => {
+                self.notify(&outcome);
+                if let Some(departure) = then {
+                    self.leave(Departure { saved: Some(outcome), ..departure });
                 }
-                self.notify(format!("saving to {target}"));
-                self.export.progress = None;
-                self.leaving.saving = match &selection {
-                    // Tables leave most fields out.
-                    _ if matches!(format, SaveFormat::Table(..)) => 0,
-                    Selection::Messages(messages) if messages.subset.is_none() => messages.total,
-                    _ => 0,
-                };
-                self.export.worker.start(SaveJob::Messages(selection, format, target));
             }
-            Some(Pending::Table(rows)) => {
-                self.notify(format!("saving to {target}"));
-                (self.export.progress, self.leaving.saving) = (None, 0);
-                self.export.worker.start(SaveJob::Table(rows, target));
+            Some(Finished::Failed(error)) => {
+                // The waiting keys count on a success, and would hide the error.
+                if was_awaited {
+                    self.typeahead.clear();
+                }
+                self.fail(error);
             }
             None => {}
         }
     }
-
-    pub(super) fn take_save_replies(&mut self) {
-        for reply in self.export.worker.replies() {
-            match reply {
-                SaveReply::Progress(done, all) => self.export.progress = Some((done, all)),
-                SaveReply::Done(Ok(text)) => {
-                    self.notify(text);
-                    self.finish_leaving();
-                }
-                SaveReply::Done(Err(error)) => {
-                    self.leaving.on_success = false;
-                    self.fail(error);
-                }
-            }
-        }
-    }
-}
-
-fn bytes(count: usize) -> String {
-    counted(count as u64, "byte", "bytes")
 }

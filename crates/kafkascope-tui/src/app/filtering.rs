@@ -9,10 +9,11 @@ use crate::draw::layout::Pane;
 use crate::input::command;
 use crate::input::completion::Completion;
 use crate::input::prompt::Question;
+use crate::jobs::messages::MessageList;
 use crate::message::condition::Condition;
 use crate::panes::help::{self, Help};
 
-impl App<'_, '_> {
+impl App {
     /// Lists only matching messages; all if the filter is empty.
     pub(crate) fn set_filter(&mut self, filter: Option<Filter>) {
         let selected = self.list.selected().or(self.navigation.last);
@@ -53,7 +54,7 @@ impl App<'_, '_> {
 
     /// Applies a filter that the user didn't type, which can be recalled like one.
     pub(super) fn set_filter_text(&mut self, text: &str) {
-        self.remember(Question::Filter, text);
+        self.history.add(Question::Filter, text);
         self.enter_filter(text);
     }
 
@@ -123,7 +124,7 @@ impl App<'_, '_> {
                 }
                 self.finish_filtering_again();
             } else {
-                self.list.messages.update(&reply.changes);
+                self.change_matches(|messages| messages.update(&reply.changes));
             }
             self.filter.progress = reply.checked;
             if let Some(anchor) = self.filter.anchor.filter(|anchor| *anchor <= reply.checked) {
@@ -136,33 +137,26 @@ impl App<'_, '_> {
                 ));
             }
         }
-        self.filter.is_filling &= self.is_filtering() || self.filter.worker.is_busy() && !self.is_live();
+        self.filter.is_filling &= self.is_filtering() || self.filter.worker.is_busy() && !self.intake.is_open_ended();
     }
 
-    /// Notes requests that were sent again. The search for them waits until a file was read.
-    pub(super) fn take_resent(&mut self) {
-        let status = &self.capture.status;
-        if !self.resent.has_started
-            && (status.finished || status.total.is_none())
-            && let Ok(filter) = Filter::parse("produce request resent", self.decoding.catalog, &self.list.zone)
-        {
-            self.resent.has_started = true;
-            self.resent.worker.start(filter);
+    /// Changes the matches of the filter. A late response can add or remove earlier rows, which must not take the
+    /// message from a user who is looking at it.
+    pub(super) fn change_matches(&mut self, change: impl FnOnce(&mut MessageList)) {
+        if self.moves_to_newest() || self.filter.is_filling && self.filter.anchor.is_some() {
+            change(&mut self.list.messages);
+            self.list.scroll.cursor = self.list.scroll.cursor.min(self.list.len().saturating_sub(1));
+        } else {
+            let is_held = self.intake.is_stream() || self.panes.focus != Pane::List || self.reading.is_open();
+            if let Some(kept) = self.list.change_around_selection(change, is_held) {
+                self.notify(format!("#{kept} doesn't match the filter any more, but stays listed"));
+            }
         }
-        for reply in self.resent.worker.replies() {
-            self.resent.requests.extend(reply.changes.into_iter().filter_map(|(request, is)| is.then_some(request)));
-        }
     }
 
-    /// Whether more messages depend on another program, so that nothing can wait for all of them.
-    pub(super) fn is_live(&self) -> bool {
-        let status = &self.capture.status;
-        (status.may_wait || !status.opened) && !status.finished
-    }
-
-    /// Whether more messages are about to be listed.
-    pub(super) fn is_reading_file(&self) -> bool {
-        !self.capture.status.finished && !self.is_live() && !self.capture.paused
+    /// Whether the filter is on its first way through the messages. Afterwards, it is only briefly behind a stream.
+    pub(super) fn is_filling(&self) -> bool {
+        self.filter.is_filling && self.is_filtering()
     }
 
     /// Whether the filter hasn't seen all messages yet.

@@ -3,14 +3,14 @@
 use super::App;
 use crate::draw::layout::Pane;
 
-impl App<'_, '_> {
+impl App {
     /// Catches up with what the index has forgotten. This can't wait for the end of a pause.
     pub(super) fn follow_forgetting(&mut self) {
         let forgotten = self.index.forgotten();
-        if forgotten == self.capture.forgotten {
+        if forgotten == self.forgotten {
             return;
         }
-        let is_first = std::mem::replace(&mut self.capture.forgotten, forgotten).messages == 0;
+        let is_first = std::mem::replace(&mut self.forgotten, forgotten).messages == 0;
         let (last, selected) = (forgotten.messages, self.list.selected());
         self.list.forget(last);
         if let Some(again) = &mut self.filter.again {
@@ -19,11 +19,9 @@ impl App<'_, '_> {
         self.cancel_scan();
         self.views.forget(forgotten);
         self.sorting.rows.retain(|number| *number > last);
-        self.resent.requests.retain(|number| *number > last);
-        self.search.counter.cancel();
-        self.search.count = None;
-        self.navigation.history.retain(|number| *number > last);
-        self.navigation.counterpart = None;
+        self.resent.forget(last);
+        self.search.forget_count();
+        self.navigation.forget(last);
 
         if is_first && last > 0 && self.notice.is_none() {
             self.notify("the oldest messages are forgotten from now on; the ring isn't affected");
@@ -39,14 +37,14 @@ impl App<'_, '_> {
         if was_opened {
             self.panes.focus(Pane::List);
         }
-        if was_opened || self.views.shown.is_list() && !self.capture.follow {
+        if was_opened || self.views.shown.is_list() && !self.following.is_on() {
             self.refuse_forgotten(selected);
         }
     }
 
     /// Returns true and says so if a message is forgotten.
     pub(super) fn refuse_forgotten(&mut self, number: u64) -> bool {
-        let last = self.capture.forgotten.messages;
+        let last = self.forgotten.messages;
         let is_forgotten = (1..=last).contains(&number);
         if is_forgotten {
             self.fail(format!("#{number} is forgotten; only the latest messages are kept"));

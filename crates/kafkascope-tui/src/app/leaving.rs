@@ -1,91 +1,143 @@
-//! Quitting, or opening something else. Both ask first if messages would be lost.
+//! Quitting, or opening something else. Both wait for a running save, and ask first if messages would be lost.
+
+use std::collections::VecDeque;
 
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::{Key, Pressed};
 use kafkascope_slice::Level;
 
-use super::{App, Mode, Request};
-use crate::document::Document;
+use super::{App, Mode};
+use crate::departure::{Departure, Next, Typed};
+use crate::document::{Contents, Document};
+use crate::event::Effect;
 use crate::input::prompt::Question;
-use crate::jobs::messages::MessageList;
-use crate::jobs::opening::{Job, Opened};
-use crate::jobs::save::{Pending, SaveFormat, Selection};
 use crate::jobs::target::typed_path;
+use crate::saving::Save;
 
-/// What was saved of a capture that can't be read again.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Leaving {
-    /// Number of messages that are being saved, if all are.
-    pub(super) saving: u64,
-    saved: u64,
-    /// Quit when they are saved.
-    pub(super) on_success: bool,
-}
+/// What the user is told if the filter of the command line meets bytes without a capture.
+pub(super) const UNUSED_FILTER: &str = "the filter isn't applied, because filtering needs a capture";
 
-impl<'p> App<'_, 'p> {
-    /// Opens a capture or a file of bytes instead of what is shown, which stays if that fails.
-    pub(super) fn open_file(&mut self, path: &str) {
-        if path.is_empty() {
+impl App {
+    /// Opens a capture, a folder, a pipe or a file of bytes instead of what is shown, which stays if that fails.
+    pub(super) fn open_file(&mut self, name: &str) {
+        let path = typed_path(name);
+        if name.is_empty() {
             return self.fail("give the name of a file to open");
         }
-        self.opening.worker.start(Job::File(typed_path(path)));
-        self.notify(format!("opening {path}…"));
+        if name == "-" || is_device(&path) {
+            return self.fail(format!("cannot open {name}: it isn't a file, a folder or a named pipe"));
+        }
+        self.opening.file.start(path);
+        self.notify(format!("opening {name}…"));
     }
 
     /// Shows the bytes in pasted text above what is shown.
-    pub(super) fn open_paste(&mut self, text: &str) {
-        self.opening.worker.start(Job::Paste(text.to_owned()));
+    pub(super) fn open_paste(&mut self, text: String) {
+        self.opening.paste.start(text);
         self.notify("reading the pasted text…");
     }
 
     pub(super) fn take_opened(&mut self) {
-        let Some(result) = self.opening.take_result() else { return };
-        self.notice = None;
-        match result {
-            Ok(Opened::Instead(document)) => self.leave_for(document),
-            Ok(Opened::Above(pasted)) => self.opening.above = Some(pasted),
-            Err(error) => self.fail(error),
+        match self.opening.first.result() {
+            Some(Ok(Document { contents: Contents::Captures(captures), control, .. })) => {
+                self.intake.start(captures, control);
+            }
+            Some(Ok(bytes)) => self.leave(Departure::to(Next::Instead(Box::new(bytes)))),
+            Some(Err(error)) => self.intake.start(Err(error), None),
+            None => {}
+        }
+        match self.opening.take_next() {
+            Some(Ok(next)) => {
+                self.notice = None;
+                self.leave(Departure::to(next));
+            }
+            Some(Err(error)) => {
+                // The waiting keys were meant for the other document.
+                self.typeahead.clear();
+                self.fail(error);
+            }
+            None => {}
         }
     }
 
-    /// Like quitting, but the document is shown afterwards.
-    pub(crate) fn leave_for(&mut self, document: Document<'p>) {
-        self.leave();
-        self.opening.next = Some(document);
+    pub(super) fn quit(&mut self) {
+        self.leave(Departure::to(Next::Nothing));
     }
 
-    pub(super) fn leave(&mut self) {
-        self.opening.next = None;
-        if self.export.worker.is_busy() {
-            return self.fail("still saving; press Ctrl-C to cancel that");
+    /// Leaves the document as soon as nothing is lost by that. All ways out of it lead through here.
+    pub(crate) fn leave(&mut self, mut departure: Departure) {
+        if !matches!(departure.next, Next::Nothing) {
+            departure.typed.extend(self.typeahead.take_typed());
         }
-        // A pipe that ended at once is most likely from a file.
-        let is_lost = self.subject.is_transient && self.capture.piped.is_live && self.index.len() > self.leaving.saved;
-        if is_lost {
-            self.mode = Mode::Leave;
+        let only_covers = matches!(departure.next, Next::Above(_)) && !self.pasted.is_above;
+        if only_covers {
+            self.departure = Some(departure);
+            return;
+        }
+        let Some(departure) = self.saves.delay(departure) else { return };
+        if self.intake.is_only_copy() && !self.saves.has_all(&self.intake) {
+            // Keys that were typed before the question don't answer it.
+            self.typeahead.clear();
+            self.mode = Mode::Leave(departure);
         } else {
-            self.request = Some(Request::Quit);
+            self.departure = Some(departure);
         }
     }
 
     /// Handles the answer to the question whether to save.
-    pub(super) fn confirm_leaving(&mut self, key: Key) {
+    pub(super) fn confirm_leaving(&mut self, departure: Departure, key: Key) {
         if matches!(key.letter(), Some('s' | 'w')) {
-            let messages = MessageList::all(self.index);
             let level = if self.decoding.show_secrets { Level::None } else { Level::Secrets };
-            self.export.pending = Some(Pending::Messages(Selection::Messages(messages), SaveFormat::Pcapng(level)));
-            self.leaving.on_success = true;
-            self.ask(Question::File, "capture.pcapng");
+            self.ask_file_name(Save::Last(level, departure), Question::File, "capture.pcapng");
         } else if matches!(self.keymap.press(key), Pressed::Action(Action::Quit | Action::Cancel)) {
-            self.request = Some(Request::Quit);
+            self.departure = Some(departure);
         }
     }
 
-    /// Called after messages were saved.
-    pub(super) fn finish_leaving(&mut self) {
-        self.leaving.saved = self.leaving.saved.max(self.leaving.saving);
-        if self.leaving.on_success {
-            self.request = Some(Request::Quit);
+    /// Takes the departure that nothing delays any more, with all keys that follow it.
+    pub(crate) fn take_departure(&mut self) -> Option<Departure> {
+        let mut departure = self.departure.take()?;
+        departure.typed.extend(self.typeahead.take_typed());
+        Some(departure)
+    }
+
+    /// Takes the keys that were typed for this document, and what the previous one has left to say.
+    pub(crate) fn take_over(&mut self, typed: VecDeque<Typed>, notice: Option<String>) {
+        self.is_touched |= !typed.is_empty();
+        self.typeahead.extend(typed);
+        if let Some(notice) = notice {
+            self.notify(notice);
         }
     }
+
+    /// What the user has to know when the document is replaced.
+    pub(crate) fn what_ends_with_it(&self) -> Option<String> {
+        if self.subject.proxy.is_some() {
+            return Some("the proxy still forwards, but its traffic is no longer shown or saved".to_owned());
+        }
+        if let Some(recording) = &self.subject.recording {
+            return Some(format!("the recording to {} has ended", recording.name));
+        }
+        let status = self.intake.status();
+        let was_no_capture = !self.opening.first.is_busy() && !status.opened && !status.finished;
+        (was_no_capture && self.filter.text.is_some()).then(|| UNUSED_FILTER.to_owned())
+    }
+
+    /// Ends the input. The work on it ends when the document is dropped.
+    pub(crate) fn close(&mut self) -> Vec<Effect> {
+        self.intake.close();
+        self.take_effects()
+    }
+}
+
+/// Reading a terminal would take the keys from the UI.
+#[cfg(unix)]
+fn is_device(path: &std::path::Path) -> bool {
+    use std::os::unix::fs::FileTypeExt;
+    path.metadata().is_ok_and(|about| about.file_type().is_char_device())
+}
+
+#[cfg(not(unix))]
+fn is_device(_: &std::path::Path) -> bool {
+    false
 }

@@ -13,13 +13,16 @@ use crate::views::{View, ViewKind};
 /// Rows per step of the wheel.
 const WHEEL: u16 = 3;
 
-impl App<'_, '_> {
+impl App {
     pub(crate) fn mouse(&mut self, event: MouseEvent) {
+        // The screen that was clicked on is about to be replaced.
+        if self.awaited().is_some() {
+            return;
+        }
         self.filter.anchor = None;
         let at = Position::new(event.column, event.row);
-        if event.kind != MouseEventKind::Moved {
-            self.capture.piped.is_user_active = true;
-        }
+        self.is_touched = true;
+        self.workers.allow_retries();
         let is_click = event.kind == MouseEventKind::Down(MouseButton::Left);
         if !matches!(self.mode, Mode::Normal) {
             if is_click {
@@ -27,7 +30,7 @@ impl App<'_, '_> {
             }
             return;
         }
-        if is_click && let Some(action) = self.buttons.at(at) {
+        if is_click && let Some(action) = self.button_at(at) {
             self.notice = None;
             self.submit(action);
             return;
@@ -73,6 +76,7 @@ impl App<'_, '_> {
             return;
         }
         let Some((pane, inside)) = self.panes.pane_at(at) else { return };
+        self.following.stop_if(pane != Pane::List);
         let selected =
             |app: &Self| (app.panes.focus, app.list.scroll.cursor, app.message.shown().map(|view| view.tree.cursor()));
         let (before, hex) = (selected(self), self.message.hex);
@@ -112,7 +116,7 @@ impl App<'_, '_> {
             }
             (Some(Pane::List), _) if self.views.shown == ViewKind::Traffic => {
                 self.views.traffic.set_range(true);
-                self.views.traffic.table().drag(at);
+                self.views.traffic.table_mut().drag(at);
             }
             _ => {}
         }
@@ -121,9 +125,9 @@ impl App<'_, '_> {
     /// Handles a click if a table is there. One on a title sorts by its column.
     fn click_table(&mut self, at: Position) -> bool {
         let is_inside = self.view_area().contains(at);
-        let Some(view) = self.views.view().filter(|_| is_inside) else { return self.is_covered() };
-        self.capture.follow &= !view.is_chronological();
-        let hit = view.table().click(at);
+        let Some(view) = self.views.view_mut().filter(|_| is_inside) else { return self.is_covered() };
+        self.following.stop_if(view.is_chronological());
+        let hit = view.table_mut().click(at);
         self.panes.focus(Pane::List);
         match hit {
             Some(Hit::Heading(section, column)) => self.sort_table(Some((section, column))),
@@ -147,21 +151,21 @@ impl App<'_, '_> {
         let row = row.checked_sub(1).map(|row| self.list.scroll.top + u64::from(row));
         let Some(row) = row.filter(|row| *row < self.list.len()) else { return false };
         self.list.scroll.cursor = row;
-        self.capture.follow = false;
+        self.following.stop();
         true
     }
 
     fn wheel(&mut self, at: Position, down: bool) {
         let is_inside = self.view_area().contains(at);
-        if let Some(view) = self.views.view().filter(|_| is_inside) {
-            self.capture.follow &= !view.is_chronological();
-            return view.table().scroll(down, WHEEL.into());
+        if let Some(view) = self.views.view_mut().filter(|_| is_inside) {
+            self.following.stop_if(view.is_chronological());
+            return view.table_mut().scroll(down, WHEEL.into());
         }
         let Some((pane, _)) = self.panes.pane_at(at).filter(|_| !self.is_covered()) else { return };
         let (areas, hex) = (self.panes.areas, self.message.hex);
+        self.following.stop();
         match (pane, self.message.shown_mut()) {
             (Pane::List, _) => {
-                self.capture.follow = false;
                 self.list.scroll.scroll(down, WHEEL.into(), self.list.len(), self.list_height());
             }
             (Pane::Tree, Some(view)) => {

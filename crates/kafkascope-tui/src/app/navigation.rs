@@ -11,21 +11,14 @@ use crate::message::pattern::Pattern;
 use crate::panes::view::{AnyView, Destination};
 use crate::views::ViewKind;
 
-const MAX_HISTORY: usize = 100;
-/// How far after a request its response is looked for while drawing, in messages.
-const MAX_DISTANCE: usize = 1 << 14;
-
-impl App<'_, '_> {
+impl App {
     /// Goes to a message and remembers where it came from.
     pub(crate) fn jump(&mut self, number: u64) {
         if self.refuse_forgotten(number) {
             return;
         }
         if let Some(from) = self.list.selected().filter(|from| *from != number) {
-            self.navigation.history.push(from);
-            if self.navigation.history.len() > MAX_HISTORY {
-                self.navigation.history.remove(0);
-            }
+            self.navigation.note_jump(from);
         }
         self.select(number);
     }
@@ -42,7 +35,7 @@ impl App<'_, '_> {
             self.list.messages.update(&[(number, true)].into());
             self.notify(format!("#{number} doesn't match the filter, but is listed now"));
         }
-        self.capture.follow = false;
+        self.following.stop();
         self.filter.anchor = None;
         self.scroll_to(number);
         self.views.ladder.select(number);
@@ -79,7 +72,7 @@ impl App<'_, '_> {
     }
 
     pub(super) fn back(&mut self) {
-        match self.navigation.history.pop() {
+        match self.navigation.back() {
             Some(number) => self.select(number),
             None => self.notify("no earlier position"),
         }
@@ -123,19 +116,6 @@ impl App<'_, '_> {
         self.source.find_next(from, step, wanted, |number| self.list.messages.contains(number))
     }
 
-    /// The other message of an exchange, if it's near.
-    pub(super) fn counterpart(&mut self, number: u64) -> Option<u64> {
-        let total = self.list.messages.total;
-        match self.navigation.counterpart {
-            Some((cached, at, found)) if cached == number && (at == total || found.is_some()) => found,
-            _ => {
-                let found = self.index.near_counterpart(number, MAX_DISTANCE);
-                self.navigation.counterpart = Some((number, total, found));
-                found
-            }
-        }
-    }
-
     pub(super) fn mark(&mut self, letter: char, go: bool) {
         match (go, self.navigation.marks.get(&letter)) {
             (true, Some(number)) => self.jump(*number),
@@ -150,8 +130,8 @@ impl App<'_, '_> {
 
     /// Goes to the byte or the message that was entered. Returns false if it may be in the unread part of a file.
     pub(super) fn go_to(&mut self, text: &str, in_bytes: bool) -> bool {
-        let start = self.capture.status.first.unwrap_or(Time::from_nanoseconds(0));
-        let end = self.index.entry(self.index.len()).map_or(start, |entry| entry.time);
+        let start = self.intake.status().first.unwrap_or(Time::from_nanoseconds(0));
+        let end = self.index.entry(self.list.messages.total).map_or(start, |entry| entry.time);
         let (offset, place) = (Offset::parse(text, in_bytes), Place::parse(text, start, end, &self.list.zone));
         if self.views.shown == ViewKind::Packets && offset.is_none() {
             return self.go_to_packet(place);
@@ -161,7 +141,7 @@ impl App<'_, '_> {
             Some(Place::Time(time)) => time > end,
             _ => false,
         };
-        if is_ahead && self.is_reading_file() {
+        if is_ahead && self.intake.is_reading_file() {
             return false;
         }
         // These views have a row for any message. Others would hide it.
@@ -187,12 +167,12 @@ impl App<'_, '_> {
     }
 
     fn go_to_packet(&mut self, place: Option<Place>) -> bool {
-        let (first, count) = (self.capture.forgotten.packets + 1, self.index.packet_count());
+        let (first, count) = (self.forgotten.packets + 1, self.intake.packets());
         match place {
-            Some(Place::Message(number)) if number > count && self.is_reading_file() => return false,
+            Some(Place::Message(number)) if number > count && self.intake.is_reading_file() => return false,
             Some(Place::Message(number)) if (first..=count).contains(&number) => {
                 self.views.packets.go_to(number);
-                self.capture.follow = false;
+                self.following.stop();
             }
             _ => self.fail(format!("expected a packet from {first} to {count}, or an offset (0x2a)")),
         }
@@ -201,8 +181,10 @@ impl App<'_, '_> {
 
     fn go_to_place(&mut self, text: &str, place: Option<Place>) {
         match place {
-            Some(Place::Message(number)) if (1..=self.source.len()).contains(&number) => self.jump(number),
-            Some(Place::Message(_)) => self.fail(format!("messages are numbered from 1 to {}", self.source.len())),
+            Some(Place::Message(number)) if (1..=self.list.messages.total).contains(&number) => self.jump(number),
+            Some(Place::Message(_)) => {
+                self.fail(format!("messages are numbered from 1 to {}", self.list.messages.total));
+            }
             Some(Place::Correlation(id)) => {
                 self.search.pattern = Some((format!("correlation id {id}"), Pattern::Correlation(id)));
                 self.search_first();
@@ -210,7 +192,7 @@ impl App<'_, '_> {
             Some(Place::Time(_)) if self.source.pasted().is_some() => {
                 self.notify("going to a time needs a capture; these are only bytes");
             }
-            Some(Place::Time(time)) => match message_at(self.index, time) {
+            Some(Place::Time(time)) => match message_at(&self.index, time) {
                 Some(number) => {
                     while text.contains(':') && self.list.time != TimeFormat::Absolute {
                         self.list.next_time_format();
@@ -232,7 +214,7 @@ impl App<'_, '_> {
         }
         view.sync_tree(self.panes.areas.tree.height);
         self.message.remember_field();
-        self.capture.follow = false;
+        self.following.stop();
         // Only this pane has a cursor on a byte.
         self.panes.focus(Pane::Hex);
     }

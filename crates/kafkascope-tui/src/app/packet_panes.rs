@@ -22,7 +22,7 @@ const FOR_MESSAGES: &[Action] = &[
     Action::Columns,
 ];
 
-impl App<'_, '_> {
+impl App {
     /// Starts to load the wanted packet, and shows it once it's there.
     pub(super) fn load_packet(&mut self) {
         let height = self.panes.areas.tree.height;

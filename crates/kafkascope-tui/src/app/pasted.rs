@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
-use super::{App, Request};
+use super::App;
 use crate::draw::layout::Pane;
 use crate::draw::text::{Pen, keep_end};
 use crate::panes::columns::Columns;
@@ -53,9 +53,9 @@ pub(super) fn wrong_byte(pasted: &Pasted<'_>, number: u64) -> Option<Destination
     Some(offset.map_or(Destination::Problem(Step::Forward), Destination::Byte))
 }
 
-impl App<'_, '_> {
+impl App {
     /// Puts this UI of pasted bytes above another one, whose files must not be overwritten meanwhile.
-    pub(crate) fn cover(&mut self, below: &App<'_, '_>) {
+    pub(crate) fn cover(&mut self, below: &App) {
         self.pasted.is_above = true;
         self.pasted.covers_live = below.live_line().is_some();
         self.subject.inputs.clone_from(&below.subject.inputs);
@@ -65,7 +65,7 @@ impl App<'_, '_> {
     pub(super) fn start_pasted(&mut self, pasted: &Pasted<'_>) {
         self.list.columns = Columns::new(COLUMNS.to_vec());
         self.list.messages.total = pasted.len();
-        self.capture.follow = false;
+        self.intake.start_empty();
         if let Some(number) = pasted.first_malformed {
             self.list.scroll.cursor = number - 1;
             self.panes.focus(Pane::Hex);
@@ -92,7 +92,7 @@ impl App<'_, '_> {
         }
         self.pasted.was_in_list |= self.panes.focus == Pane::List && self.source.len() > 1;
         match action {
-            Action::Escape if self.escape_closes_paste() => self.request = Some(Request::Quit),
+            Action::Escape if self.escape_closes_paste() => self.quit(),
             Action::Save => {
                 let key = self.keymap.keys_of(Action::Copy).into_iter().next().unwrap_or_else(|| "copy".to_owned());
                 self.notify(format!("saving messages needs a capture; {key} and a capital letter saves bytes or JSON"));
@@ -105,8 +105,7 @@ impl App<'_, '_> {
     /// Whether there is nothing else to undo.
     fn escape_closes_paste(&self) -> bool {
         let has_range = self.message.shown().is_some_and(|view| view.hex.anchor.is_some());
-        let has_more =
-            has_range || self.panes.layout.zoomed || self.search.worker.is_busy() || self.search.count.is_some();
+        let has_more = has_range || self.panes.layout.zoomed || self.search.worker.is_busy() || self.search.has_count();
         let is_at_top = self.panes.focus == Pane::List || !self.pasted.was_in_list;
         self.pasted.is_above && is_at_top && !has_more && self.sorting.rows.is_empty()
     }
@@ -148,7 +147,7 @@ impl App<'_, '_> {
         }
         if self.search.worker.is_busy() {
             status.push_str("  searching…");
-        } else if let Some(matches) = self.match_count() {
+        } else if let Some(matches) = self.search.match_count(&self.list.messages) {
             status = format!("{status}  {matches}");
         }
         let mut right = self.list.selected().map(|number| format!("{number}/{} ", pasted.len())).unwrap_or_default();

@@ -14,19 +14,21 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{App, Mode};
+use crate::draw::theme::Theme;
 use crate::input::prompt::Question;
 use crate::jobs::source::Source;
-use crate::jobs::worker::Worker;
+use crate::jobs::worker::{Worker, Workers};
 use crate::panes::comparison::Comparison;
+use crate::panes::hex::Offsets;
 use crate::panes::view::AnyView;
 use crate::panes::viewer::Viewer;
 
 /// What covers the panes.
-pub(crate) struct Reading<'p> {
+pub(crate) struct Reading {
     /// An open value.
-    pub(super) viewer: Option<Viewer<'p>>,
-    comparison: Option<Comparison<'p>>,
-    pub(crate) worker: Worker<CompareJob, Compared<'p>>,
+    pub(super) viewer: Option<Viewer<'static>>,
+    comparison: Option<Comparison<'static>>,
+    pub(crate) worker: Worker<CompareJob, Compared>,
 }
 
 /// The numbers of two messages to show side by side.
@@ -41,7 +43,7 @@ pub(crate) struct CompareJob {
 /// Nodes that are searched for a value to read.
 const MAX_SEARCHED: usize = 100_000;
 
-type Compared<'p> = Result<Box<Comparison<'p>>, String>;
+type Compared = Result<Box<Comparison<'static>>, String>;
 type Hints = [(Action, &'static str)];
 
 /// Keys for the bottom line.
@@ -69,8 +71,11 @@ const EXCHANGE_HINTS: &Hints = &[
     (Action::PreviousMessage, "previous"),
 ];
 
-impl<'p> Reading<'p> {
-    pub(super) fn new(worker: Worker<CompareJob, Compared<'p>>) -> Self {
+impl Reading {
+    pub(super) fn new(source: &Source, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+        let worker = source.worker(workers, "comparing messages", move |source, job, context| {
+            context.reply(compare(source, decoding, job, &context.cancelled));
+        });
         Self { viewer: None, comparison: None, worker }
     }
 
@@ -96,6 +101,22 @@ impl<'p> Reading<'p> {
         }
     }
 
+    pub(super) fn lay_out(&mut self, area: Rect) {
+        if let Some(viewer) = &mut self.viewer {
+            viewer.lay_out(area);
+        } else if let Some(comparison) = &mut self.comparison {
+            comparison.lay_out(area);
+        }
+    }
+
+    pub(super) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets) {
+        if let Some(viewer) = &self.viewer {
+            viewer.draw(area, buffer, theme, offsets);
+        } else if let Some(comparison) = &self.comparison {
+            comparison.draw(area, buffer, theme);
+        }
+    }
+
     pub(super) fn hints(&self) -> Option<&'static Hints> {
         let comparison = self
             .comparison
@@ -106,17 +127,17 @@ impl<'p> Reading<'p> {
 }
 
 /// Decodes and compares two messages.
-pub(super) fn compare<'p>(
-    source: &Source<'_, 'p>,
-    decoding: DecodeOptions<'p>,
+fn compare(
+    source: &Source,
+    decoding: DecodeOptions<'static>,
     CompareJob { left, right, is_exchange }: CompareJob,
     cancelled: &Arc<AtomicBool>,
-) -> Compared<'p> {
+) -> Compared {
     let decode = |number| source.decode(number, decoding, cancelled).map_err(|error| format!("#{number}: {error}"));
     Ok(Box::new(Comparison::new(decode(left)?, decode(right)?, is_exchange)))
 }
 
-impl App<'_, '_> {
+impl App {
     /// Opens the selected value, or the first record or longest text in the selected node.
     pub(super) fn view_value(&mut self) {
         let Some(number) = self.selected() else { return };
@@ -153,18 +174,6 @@ impl App<'_, '_> {
         AnyView::select(view, node, height);
         self.reading.viewer = Some(viewer);
         self.message.remember_field();
-        self.capture.follow = false;
-    }
-
-    pub(super) fn draw_reading(&mut self, buffer: &mut Buffer) {
-        let areas = self.panes.areas;
-        let y = areas.status_bar.bottom();
-        let area = Rect { y, height: areas.bottom.y.saturating_sub(y), ..buffer.area };
-        if let Some(viewer) = &mut self.reading.viewer {
-            viewer.draw(area, buffer, self.theme, self.message.hex.offsets);
-        } else if let Some(comparison) = &mut self.reading.comparison {
-            comparison.draw(area, buffer, self.theme);
-        }
     }
 
     /// Shows the request and response of the selected exchange side by side.
@@ -272,7 +281,7 @@ impl App<'_, '_> {
 
     /// Runs an action in the viewer or comparison. Returns false if it's the same as elsewhere.
     pub(super) fn act_while_reading(&mut self, action: Action) -> bool {
-        if matches!(action, Action::Show(_)) {
+        if matches!(action, Action::Show(_)) || action == Action::Follow && self.intake.is_stream() {
             self.reading.close();
         }
         let is_general = matches!(

@@ -7,7 +7,7 @@ use super::App;
 use crate::draw::scroll::Scroll;
 use crate::jobs::sort::{SortBy, SortJob};
 
-impl App<'_, '_> {
+impl App {
     /// Sorts the list, or restores the order of the capture.
     pub(super) fn sort(&mut self, by: Option<SortBy>) {
         if self.refuse_without_capture(Action::Sort) {
@@ -16,7 +16,7 @@ impl App<'_, '_> {
         let Some(selected) = self.selected() else { return };
         self.sorting.worker.cancel();
         self.sorting.by = by;
-        self.capture.follow = false;
+        self.following.stop();
         if let Some(by) = by {
             let messages = self.list.messages.in_capture_order();
             self.sorting.worker.start(SortJob { by, messages });
@@ -26,6 +26,11 @@ impl App<'_, '_> {
             self.scroll_to(selected);
             self.notify("in the order of the capture");
         }
+    }
+
+    /// The column that the list is sorted by, once the sort is done.
+    pub(super) fn sorted_by(&self) -> Option<SortBy> {
+        self.sorting.by.filter(|_| self.list.messages.order.is_some())
     }
 
     pub(super) fn take_sorted(&mut self) {
@@ -49,8 +54,6 @@ impl App<'_, '_> {
                 self.sorting.rows.insert(number);
             }
         }
-        // The selected rows would scroll away.
-        self.capture.follow = false;
         self.move_in_list(kafkascope_config::action::Motion::Down);
         let count = counted(self.sorting.rows.len() as u64, "message", "messages");
         self.notify(format!("{count} selected; s saves, Esc clears the selection"));

@@ -2,13 +2,17 @@
 
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, Motion};
+use kafkascope_protocol::dissect::DecodeOptions;
 
-use super::{App, Mode, Request};
+use super::{App, Mode};
 use crate::draw::layout::Pane;
+use crate::event::Effect;
 use crate::input::prompt::Question;
-use crate::jobs::save::Pending;
-use crate::jobs::worker::Worker;
+use crate::jobs::save::Content;
+use crate::jobs::worker::{Worker, Workers};
 use crate::message::pattern::Pattern;
+use crate::saving::Save;
+use crate::table::Table;
 use crate::table::scan::{Outcome, Reader, Snapshot, Task};
 use crate::views::records::rows::OFFSET;
 use crate::views::{Readiness, ViewKind};
@@ -35,7 +39,10 @@ enum Purpose {
 }
 
 impl Scans {
-    pub(super) fn new(worker: Worker<(Snapshot, Task), Outcome>) -> Self {
+    pub(super) fn new(decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+        let worker = workers.add("reading a table", move |index, (rows, task): (Snapshot, Task), context| {
+            context.reply(rows.run(&task, Reader { index, decoding, go_on: &|_| !context.is_cancelled() }));
+        });
         Self { worker, purpose: Purpose::Other, wanted: None }
     }
 
@@ -51,7 +58,7 @@ impl Scans {
 pub(super) const COPY_MENU: [(char, &str); 3] =
     [('r', "this row"), ('t', "this table, separated by tabs"), ('f', "the filter for this row")];
 
-impl App<'_, '_> {
+impl App {
     /// Whether the keys are for a table.
     pub(super) fn is_in_table(&self) -> bool {
         !self.views.shown.is_list() && self.panes.focus == Pane::List && !self.reading.is_open()
@@ -77,7 +84,7 @@ impl App<'_, '_> {
                 return self.act_on_table(action);
             }
             _ if self.panes.focus != Pane::List => return false,
-            _ if let Some(notice) = self.with_view(|view, context| view.act(action, context)) => {
+            _ if let Some(notice) = self.act_in_view(action) => {
                 if !notice.is_empty() {
                     self.notify(notice);
                 }
@@ -90,7 +97,7 @@ impl App<'_, '_> {
     fn act_on_table(&mut self, action: Action) -> bool {
         let (is_covered, is_findings) = (self.is_covered(), self.views.shown == ViewKind::Findings);
         let is_opened = self.views.opened.is_some();
-        let Some(table) = self.views.table() else { return false };
+        let Some(table) = self.views.table_mut() else { return false };
         match action {
             Action::Move(motion) => self.move_in_table(motion),
             Action::Open | Action::Toggle => self.drill_down(),
@@ -133,8 +140,8 @@ impl App<'_, '_> {
     }
 
     pub(super) fn move_in_table(&mut self, motion: Motion) {
-        let Some(view) = self.views.view() else { return };
-        view.table().apply(motion);
+        let Some(view) = self.views.view_mut() else { return };
+        view.table_mut().apply(motion);
         if view.is_chronological() {
             let place = view.place();
             self.follow_if_at_end(motion, place);
@@ -144,9 +151,9 @@ impl App<'_, '_> {
     /// Sorts the table by a column of a section, or restores its order.
     pub(super) fn sort_table(&mut self, by: Option<(usize, usize)>) {
         self.scans.worker.cancel();
-        let Some(view) = self.views.view() else { return };
-        self.capture.follow &= !view.is_chronological();
-        let unread = view.table().sort(by);
+        let Some(view) = self.views.view_mut() else { return };
+        self.following.stop_if(view.is_chronological());
+        let unread = view.table_mut().sort(by);
         let title = view.table().sorted_by().map(|(title, _)| title.to_owned());
         match (title, unread) {
             (Some(title), Some(column)) => {
@@ -160,7 +167,7 @@ impl App<'_, '_> {
 
     /// Searches the table for a new pattern, or for the last one.
     pub(super) fn search_table(&mut self, pattern: Option<(String, Pattern)>, is_forward: bool) {
-        let Some(table) = self.views.table() else { return };
+        let Some(table) = self.views.table_mut() else { return };
         table.pattern = pattern.or(table.pattern.take());
         match table.pattern.clone() {
             Some((text, pattern)) => {
@@ -173,7 +180,7 @@ impl App<'_, '_> {
 
     /// Selects a record as soon as the view has all of them.
     pub(super) fn seek_record(&mut self, offset: i64) {
-        (self.scans.wanted, self.capture.follow) = (Some(offset), false);
+        self.scans.wanted = Some(offset);
     }
 
     /// Copies what a letter of [`COPY_MENU`] stands for.
@@ -181,8 +188,7 @@ impl App<'_, '_> {
         match (letter, self.selected_target().and_then(|target| target.filter())) {
             ('r' | 't', _) => self.scan(Task::Copy { is_all: letter == 't' }, Purpose::Other),
             ('f', Some(filter)) => {
-                self.notify(format!("copied {filter}"));
-                self.request = Some(Request::Copy(filter.into_bytes()));
+                self.effects.push(Effect::Copy { what: filter.clone(), content: filter.into_bytes() });
             }
             ('f', None) => self.notify("no filter can select this row"),
             _ => {}
@@ -190,16 +196,20 @@ impl App<'_, '_> {
     }
 
     pub(super) fn save_table(&mut self) {
-        self.export.pending = self.views.table().map(|table| Pending::Table(table.snapshot()));
-        self.ask(Question::File, &format!("{}.csv", self.views.shown.name()));
+        let Some(rows) = self.views.table().map(Table::snapshot) else { return };
+        self.ask_file_name(
+            Save::Content(Content::Table(rows)),
+            Question::File,
+            &format!("{}.csv", self.views.shown.name()),
+        );
     }
 
     fn scan(&mut self, task: Task, purpose: Purpose) {
-        let Some(rows) = self.views.table().map(|table| table.snapshot()) else { return };
+        let Some(rows) = self.views.table().map(Table::snapshot) else { return };
         self.scans.purpose = purpose;
         // The next sheet could replace these rows before a worker has answered.
         if rows.is_in_memory() {
-            self.finish_scan(rows.run(&task, Reader { index: self.index, decoding: self.decoding, go_on: &|_| true }));
+            self.finish_scan(rows.run(&task, Reader { index: &self.index, decoding: self.decoding, go_on: &|_| true }));
         } else {
             self.scans.worker.start((rows, task));
         }
@@ -208,7 +218,7 @@ impl App<'_, '_> {
     /// Stops the work on the table, and returns whether there was any.
     pub(super) fn cancel_scan(&mut self) -> bool {
         let was_busy = self.scans.is_busy();
-        if let Some(table) = self.views.table().filter(|_| self.scans.is_sorting()) {
+        if let Some(table) = self.views.table_mut().filter(|_| self.scans.is_sorting()) {
             table.sort(None);
         }
         self.scans.worker.cancel();
@@ -227,12 +237,13 @@ impl App<'_, '_> {
     }
 
     fn finish_scan(&mut self, outcome: Outcome) {
-        let Some(view) = self.views.view() else { return };
-        let (is_chronological, table) = (view.is_chronological(), view.table());
+        let Some(view) = self.views.view_mut() else { return };
+        let (is_chronological, table) = (view.is_chronological(), view.table_mut());
         match (outcome, std::mem::take(&mut self.scans.purpose)) {
             (Outcome::Found(rank, is_plain), purpose) => {
                 table.select_rank(rank);
-                (self.capture.follow, self.notice) = (self.capture.follow && !is_chronological, None);
+                self.following.stop_if(is_chronological);
+                self.notice = None;
                 match purpose {
                     Purpose::Record(_) if is_plain => self.notify("this is the next record"),
                     Purpose::Record(offset) => {
@@ -259,8 +270,7 @@ impl App<'_, '_> {
                 }
             }
             (Outcome::Copied(text, count), _) => {
-                self.notify(format!("copied {}", counted(count, "row", "rows")));
-                self.request = Some(Request::Copy(text));
+                self.effects.push(Effect::Copy { what: counted(count, "row", "rows"), content: text });
             }
             (Outcome::Refused(reason), purpose) => {
                 if matches!(purpose, Purpose::Sort) {

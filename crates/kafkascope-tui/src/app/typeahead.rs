@@ -1,103 +1,90 @@
-//! Keys that are typed before the result that they apply to exists. They wait for it, in order.
-
-use std::collections::VecDeque;
-use std::time::{Duration, Instant};
+//! Decides whether a key is handled at once, or waits for the result that it applies to.
 
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::Key;
 
-use super::{App, Mode, Request};
+use super::{App, Mode};
+use crate::departure::{Next, Typed};
 use crate::draw::layout::Pane;
+use crate::following::holds_message;
+use crate::input::typeahead::Deferred;
+use crate::table::Table;
 use crate::views::{Readiness, View, ViewKind};
 
-#[derive(Debug, Default)]
-pub(crate) struct Typeahead {
-    queue: VecDeque<Input>,
-    /// What the first one is waiting for, and since when.
-    obstacle: Option<(&'static str, Instant)>,
-}
-
-#[derive(Debug)]
-enum Input {
-    Action(Action),
-    /// An answer to "go to", and whether it was given in the bytes.
-    Place(String, bool),
-    /// The answer to the question that the action before it asks.
-    Answer(String),
-    Key(Key),
-    Paste(String),
-}
-
-/// After this time the user has seen the wait, so keys that close something are meant to end it.
-const REACTION_TIME: Duration = Duration::from_millis(500);
-/// After these, letters may be text or a choice in a menu.
-const ASKING: [Action; 7] =
-    [Action::GoTo, Action::Search, Action::Filter, Action::Save, Action::Copy, Action::SetMark, Action::GoToMark];
 const REST_OF_FILE: &str = "the rest of the capture";
 
-impl Typeahead {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.queue.is_empty()
-    }
-
-    /// What the keys are waiting for.
-    pub(super) fn obstacle(&self) -> Option<&'static str> {
-        self.obstacle.filter(|_| !self.is_empty()).map(|(what, _)| what)
-    }
-}
-
-impl App<'_, '_> {
+impl App {
     pub(crate) fn key(&mut self, key: Key) {
-        self.capture.piped.is_user_active = true;
-        let is_noticed = self.typeahead.obstacle.is_some_and(|(_, since)| since.elapsed() > REACTION_TIME);
+        self.is_touched = true;
+        self.workers.allow_retries();
+        if self.typeahead.is_empty() && self.awaited().is_none() {
+            return self.press(key);
+        }
         let is = |action| self.keymap.is_bound(key, action);
-        if self.typeahead.is_empty() {
-            self.press(key);
-        } else if is(Action::Cancel) || is_noticed && is(Action::Escape) {
-            self.typeahead = Typeahead::default();
-            self.cancel();
-            self.notify("cancelled");
-        } else if is_noticed && is(Action::Quit) && !self.may_be_asking() {
-            self.typeahead = Typeahead::default();
-            self.leave();
+        let is_noticed = self.typeahead.is_noticed(self.clock.now());
+        let is_quitting = self.saves.departure().is_some_and(|departure| matches!(departure.next, Next::Nothing));
+        // A copy may end with the question for a file name.
+        let may_be_text = self.typeahead.may_be_asking(&self.keymap) || self.copying.is_busy();
+        let wants_to_quit = is(Action::Quit) && is_noticed && !may_be_text && !self.typeahead.has_save();
+        let closes_paste = wants_to_quit && self.opening.paste.is_busy();
+        if is(Action::Cancel) || is(Action::Escape) && (is_noticed || is_quitting) || closes_paste {
+            self.cancel_wait();
+        } else if wants_to_quit {
+            self.typeahead.clear();
+            self.opening.file.cancel();
+            self.quit();
         } else if is(Action::Suspend) && key.letter().is_none() {
             self.suspend();
         } else {
-            self.typeahead.queue.push_back(Input::Key(key));
+            self.typeahead.extend([Typed::Key(key)]);
         }
     }
 
-    /// Whether the waiting input may open a prompt or a menu.
-    fn may_be_asking(&self) -> bool {
-        self.typeahead.queue.iter().any(|input| match input {
-            Input::Action(action) => ASKING.contains(action),
-            Input::Key(key) => ASKING.iter().any(|action| self.keymap.is_bound(*key, *action)),
-            Input::Place(..) | Input::Answer(_) | Input::Paste(_) => false,
-        })
+    pub(crate) fn paste(&mut self, text: String) {
+        self.workers.allow_retries();
+        self.typeahead.extend([Typed::Paste(text)]);
     }
 
-    pub(crate) fn paste(&mut self, text: &str) {
-        if self.typeahead.is_empty() {
-            self.insert(text);
+    /// Drops the waiting keys, and stops the work that they wait for. A save in the background isn't meant by that.
+    fn cancel_wait(&mut self) {
+        self.typeahead.clear();
+        if self.saves.withdraw_after_drain() {
+            return self.notify("cancelled leaving; the capture has ended already, and is still being saved");
+        }
+        self.cancel_awaited_work();
+        self.notify("cancelled");
+    }
+
+    /// The work that all input waits for, because it decides which document or dialog gets the input.
+    pub(crate) fn awaited(&self) -> Option<&'static str> {
+        if self.opening.file.is_busy() {
+            Some("the file")
+        } else if self.opening.paste.is_busy() {
+            Some("the pasted bytes")
+        } else if self.copying.is_busy() {
+            Some("the copy")
         } else {
-            self.typeahead.queue.push_back(Input::Paste(text.to_owned()));
+            self.saves.departure().map(|_| "the save")
         }
     }
 
     /// Runs an action, or defers it. Returns whether it has run.
     pub(super) fn submit(&mut self, action: Action) -> bool {
-        let Some(what) = self.obstacle(action) else {
-            (self.typeahead.obstacle, self.filter.anchor) = (None, None);
-            self.act(action);
-            return true;
-        };
-        self.wait(what, Input::Action(action));
-        false
+        // Before any wait, so that the action gets the message that the user has seen.
+        let awaits_first = self.following.is_on() && self.list.len() == 0 && self.views.shown.is_list();
+        self.following.stop_if(!awaits_first && holds_message(action, self.panes.focus == Pane::List));
+        if let Some(what) = self.obstacle(action) {
+            self.wait(what, Deferred::Action(action));
+            return false;
+        }
+        self.filter.anchor = None;
+        self.act(action);
+        true
     }
 
     /// Runs an action, and answers its question.
     pub(super) fn submit_with_answer(&mut self, action: Action, answer: &str) {
-        self.typeahead.queue.push_front(Input::Answer(answer.to_owned()));
+        self.typeahead.defer(Deferred::Answer(answer.to_owned()));
         self.submit(action);
     }
 
@@ -107,7 +94,6 @@ impl App<'_, '_> {
             Mode::Prompt(prompt) => {
                 let question = prompt.question;
                 self.mode = Mode::Normal;
-                self.remember(question, &text);
                 self.answer(question, text);
             }
             // The action has said why it asks nothing.
@@ -118,55 +104,54 @@ impl App<'_, '_> {
     /// Goes to a place, or defers that until it was read. Returns whether it is done.
     pub(super) fn submit_place(&mut self, text: String, in_bytes: bool) -> bool {
         let is_done = self.go_to(&text, in_bytes);
-        if is_done {
-            self.typeahead.obstacle = None;
-        } else {
-            self.wait(REST_OF_FILE, Input::Place(text, in_bytes));
+        if !is_done {
+            self.wait(REST_OF_FILE, Deferred::Place { text, in_bytes });
         }
         is_done
     }
 
-    fn wait(&mut self, what: &'static str, input: Input) {
-        let since = self.typeahead.obstacle.map_or_else(Instant::now, |(_, since)| since);
-        self.typeahead.obstacle = Some((what, since));
-        self.typeahead.queue.push_front(input);
+    pub(super) fn wait(&mut self, what: &'static str, deferred: Deferred) {
+        self.typeahead.wait_for(what, self.clock.now());
+        self.typeahead.defer(deferred);
     }
 
-    /// Runs an action before all other input, as soon as it can.
-    pub(super) fn defer(&mut self, action: Action) {
-        self.typeahead.queue.push_front(Input::Action(action));
-    }
-
-    /// Handles the input that no longer has to wait. Returns whether there was any.
-    pub(super) fn replay(&mut self) -> bool {
-        let mut has_changed = false;
-        // The terminal takes one request at a time, and only a redraw can be dropped.
-        while self.request.as_ref().is_none_or(|request| *request == Request::Redraw)
-            && let Some(input) = self.typeahead.queue.pop_front()
-        {
-            match input {
-                Input::Action(action) if !self.submit(action) => break,
-                Input::Action(_) => {}
-                Input::Place(text, in_bytes) => {
-                    if !self.submit_place(text, in_bytes) {
-                        break;
-                    }
-                }
-                Input::Answer(text) => self.give_answer(text),
-                Input::Key(key) => self.press(key),
-                Input::Paste(text) => self.insert(&text),
-            }
-            has_changed = true;
+    /// Handles the next input if it no longer has to wait. Returns whether it did.
+    pub(super) fn replay_next(&mut self) -> bool {
+        if let Some(what) = self.awaited() {
+            self.typeahead.wait_for(what, self.clock.now());
+            return false;
         }
-        has_changed
+        if let Some(deferred) = self.typeahead.next_deferred() {
+            let is_done = self.retry(deferred);
+            if is_done {
+                self.typeahead.end_wait();
+            }
+            return is_done;
+        }
+        self.typeahead.end_wait();
+        match self.typeahead.next_typed() {
+            Some(Typed::Key(key)) => self.press(key),
+            Some(Typed::Paste(text)) => self.insert(text),
+            None => return false,
+        }
+        true
+    }
+
+    fn retry(&mut self, deferred: Deferred) -> bool {
+        match deferred {
+            Deferred::Action(action) => self.submit(action),
+            Deferred::Place { text, in_bytes } => self.submit_place(text, in_bytes),
+            Deferred::Save(save, target) => self.save(*save, target),
+            Deferred::Answer(text) => {
+                self.give_answer(text);
+                true
+            }
+        }
     }
 
     /// The work that an action depends on, if it isn't done.
-    fn obstacle(&mut self, action: Action) -> Option<&'static str> {
+    fn obstacle(&self, action: Action) -> Option<&'static str> {
         let is_dependent = action.needs_message() || action == Action::Show(ViewKind::Ladder);
-        // Earlier keys may have changed the state since it was drawn.
-        self.resize(self.panes.areas.window());
-        self.update();
         if self.reading.worker.is_busy() && action != Action::Cancel {
             return Some("the comparison");
         }
@@ -174,7 +159,9 @@ impl App<'_, '_> {
             return None;
         }
         // The next column can be chosen while the rows are sorted by one.
-        if self.scans.is_busy() && !(self.scans.is_sorting() && action == Action::Sort) {
+        if (self.scans.worker.is_busy() || self.scans.is_busy() && !self.is_impaired)
+            && !(self.scans.is_sorting() && action == Action::Sort)
+        {
             return Some("the rows");
         }
         if self.search.worker.is_busy() {
@@ -183,8 +170,12 @@ impl App<'_, '_> {
         if self.sorting.worker.is_busy() {
             return Some("the sort");
         }
-        if action == Action::Sort && self.is_reading_file() {
+        if action == Action::Sort && self.intake.is_reading_file() {
             return Some(REST_OF_FILE);
+        }
+        // After a panic, a missing result may never come, unless its worker is still at it.
+        if self.is_impaired && !self.filter.is_filling {
+            return (self.message.is_loading() && self.decoders.message.is_busy()).then_some("the message");
         }
         let is_in_list = self.panes.focus == Pane::List && !self.reading.is_open();
         // Other actions only concern the selected row.
@@ -203,7 +194,7 @@ impl App<'_, '_> {
         }
         let only_moves = is_in_list && matches!(action, Action::Move(_))
             || !self.reading.is_open() && matches!(action, Action::NextMessage | Action::PreviousMessage);
-        if !only_moves && self.views.table().is_some_and(|table| table.is_loading()) {
+        if !only_moves && self.views.table().is_some_and(Table::is_loading) {
             return Some("the rows");
         }
         (self.message.is_loading() && !only_moves && (!self.is_covered() || action == Action::GoTo))
@@ -211,9 +202,9 @@ impl App<'_, '_> {
     }
 
     /// What fills the shown view, and how far it has got.
-    pub(super) fn readiness(&mut self) -> (&'static str, Readiness) {
+    pub(super) fn readiness(&self) -> (&'static str, Readiness) {
         let is_empty = self.list.len() == 0;
-        if self.list.messages.total == 0 && self.is_reading_file() {
+        if self.list.messages.total == 0 && self.intake.is_reading_file() {
             return ("the first message", Readiness::Nothing);
         }
         match self.views.shown {

@@ -1,51 +1,141 @@
-//! Takes over what the index and the workers have found, before each key and each frame.
+//! What follows each event: takes over what the index and the workers have found, and lays out the panes.
 
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use kafkascope_base::text::sanitize;
 use kafkascope_protocol::values::FailureKind;
+use kafkascope_query::row::NO_RESPONSE;
+use ratatui::layout::Rect;
 
 use super::pasted::wrong_byte;
-use super::{App, DECODE_TIMEOUT, Notice, Request};
-use crate::input::piped::{InputState, Reaction};
+use super::screen::needs_status_line;
+use super::{App, Mode};
+use crate::clock::Clock;
+use crate::draw::layout::Demands;
+use crate::event::Effect;
 use crate::panes::view::Destination;
+use crate::table::Table;
 
-/// How often to look for notes of a proxy, at the state of a recording, and at a stopped capture.
-const NOTES_INTERVAL: Duration = Duration::from_millis(250);
-/// A view that is due may still have to wait for a filter or a file, which mustn't keep the screen busy.
-const MIN_VIEW_WAIT: Duration = Duration::from_millis(50);
-/// Time between checks for decoded messages while waiting.
-const POLL_INTERVAL: Duration = Duration::from_micros(500);
-
-impl App<'_, '_> {
-    /// Like [`App::update`], but waits briefly for messages that are about to be shown.
-    pub(super) fn refresh(&mut self) {
-        self.update();
-        let deadline = Instant::now() + self.decoders.timeout;
-        while self.is_waiting() && Instant::now() < deadline {
-            sleep(POLL_INTERVAL);
-            self.take_decoded();
-        }
+impl App {
+    /// Begins an update.
+    pub(crate) fn set_time(&mut self, now: Instant) {
+        self.clock = Clock::at(now);
     }
 
-    /// Processes updates from the index and the workers, and starts the work that the state asks for.
-    pub(super) fn update(&mut self) {
+    /// Brings the state up to date after an event, with the keys that no longer have to wait.
+    pub(crate) fn update(&mut self, window: Rect) -> Vec<Effect> {
+        self.window = window;
+        self.refresh();
+        while self.departure.is_none() && self.replay_next() {
+            self.refresh();
+        }
+        self.take_effects()
+    }
+
+    pub(super) fn take_effects(&mut self) -> Vec<Effect> {
+        self.effects.drain(..).chain(self.workers.take_tasks().into_iter().map(Effect::Run)).collect()
+    }
+
+    /// When the state changes without any event.
+    pub(crate) fn timer(&self) -> Option<Instant> {
+        self.clock.timer()
+    }
+
+    /// Whether something visible isn't decoded yet.
+    pub(crate) fn is_loading(&self) -> bool {
+        self.message.is_loading() || self.views.table().is_some_and(Table::is_loading) || self.decoders.rows.is_busy()
+    }
+
+    pub(crate) fn report_panic(&mut self, sentence: &str) {
+        self.is_impaired = true;
+        // They may have been typed for the result that is missing now.
+        self.typeahead.clear();
+        self.fail(sentence);
+    }
+
+    /// Takes the results, and starts the work that the state asks for.
+    fn refresh(&mut self) {
         self.take_opened();
-        self.update_status();
+        self.take_input();
+        self.divide_window();
         self.apply_topic_names();
         self.take_filter_replies();
-        self.take_resent();
+        self.resent.update(&self.intake);
         self.take_sorted();
         self.take_seen_values();
         self.take_search_replies();
-        self.take_save_replies();
-        self.take_notes();
+        self.take_copied();
+        self.take_saved();
         self.refresh_exchanges();
         self.take_comparison();
+        // Results can move the focus, and with it a pane.
+        self.divide_window();
         self.refresh_views();
-        if self.capture.follow {
+        self.decode_selected();
+        self.take_decoded();
+        self.lay_out();
+    }
+
+    fn take_input(&mut self) {
+        let news = self.intake.update(&self.clock);
+        self.follow_forgetting();
+        self.count_messages();
+        if news.needs_repaint {
+            self.effects.push(Effect::Clear);
+        }
+        if let Some(error) = news.error {
+            self.fail(error);
+        }
+    }
+
+    pub(super) fn count_messages(&mut self) {
+        let total = self.source.pasted().map_or(self.intake.messages(), |pasted| pasted.len());
+        self.list.messages.total = total.max(self.forgotten.messages);
+        self.following.update(self.intake.description(), total);
+    }
+
+    /// Whether the cursor moves to new messages now. What is typed after `:` may be an offset in the selected one.
+    pub(super) fn moves_to_newest(&self) -> bool {
+        self.following.is_on() && !matches!(&self.mode, Mode::Prompt(prompt) if prompt.question.takes_commands())
+    }
+
+    /// Gives each pane its area.
+    pub(super) fn divide_window(&mut self) {
+        let list_height = self.source.pasted().map(|pasted| pasted.height(self.window));
+        let demands = Demands {
+            status_line: list_height.is_none() && needs_status_line(self.window),
+            live_line: self.live_line().is_some(),
+            list_height,
+            hex_width: self.message.hex.width,
+        };
+        self.panes.resize(self.window, demands);
+        self.lay_out_notes();
+    }
+
+    /// Lets the visible panes scroll and wrap for their areas, so that drawing has nothing to change.
+    fn lay_out(&mut self) {
+        let areas = self.panes.areas;
+        if self.views.shown.is_list() && self.list.len() > 0 {
+            let (index, resent) = (&self.index, &self.resent);
+            self.list.add_notes(areas.list.height.into(), |request| {
+                [index.outcome(request).is_lost().then_some(NO_RESPONSE), resent.contains(request).then_some("resent")]
+            });
+            let has_marks = !self.navigation.marks.is_empty() || !self.sorting.rows.is_empty();
+            self.list.lay_out(areas.list, self.sorted_by(), has_marks);
+        }
+        if !self.is_covered() {
+            self.message.lay_out(&areas);
+        }
+        self.reading.lay_out(self.body_area());
+        if let Mode::Help(help) = &mut self.mode {
+            help.lay_out(&self.keymap, self.subject.proxy.as_ref(), self.window, self.theme);
+        }
+    }
+
+    fn decode_selected(&mut self) {
+        if self.moves_to_newest() {
             self.list.scroll.cursor = self.list.len().saturating_sub(1);
+            self.filter.anchor = None;
         }
         // While a filter fills the list, the selected message stays until its row is known.
         let is_filling = self.filter.anchor.is_some_and(|anchor| self.is_filtering() && self.filter.progress < anchor);
@@ -66,79 +156,13 @@ impl App<'_, '_> {
                 None => self.message.clear(),
             }
         }
-        self.list.counterpart = selected.and_then(|number| self.counterpart(number));
-        self.take_decoded();
-    }
-
-    pub(super) fn update_status(&mut self) {
-        self.follow_forgetting();
-        let (status, now) = (self.index.status(), Instant::now());
-        self.capture.has_ended = status.finished;
-        // After the status: an index that ends with its recording must not seem to have stopped before it.
-        self.update_recording();
-        if status.finished || status.total.is_some() {
-            self.capture.rate = None;
-        } else {
-            self.capture.rate.get_or_insert_default().update(now, self.index.len(), status.bytes);
-        }
-        if status.total.is_none() {
-            let state = match (status.finished, status.opened) {
-                (true, _) => InputState::Finished,
-                (false, true) => InputState::Open,
-                (false, false) => InputState::Waiting,
-            };
-            let reaction = self.capture.piped.update(now, state);
-            if reaction != Reaction::Nothing {
-                self.request.get_or_insert(Request::Redraw);
-            }
-            self.capture.follow |= reaction == Reaction::Follow;
-        } else {
-            // Until a file is open, it looks like a pipe that is waited for.
-            self.capture.piped.cancel_redraw();
-        }
-        if self.capture.paused {
-            return;
-        }
-        let known = self.capture.status.errors.len();
-        if let Some(error) = status.errors.get(known..).and_then(<[String]>::last) {
-            self.fail(error.clone());
-        }
-        self.capture.status = status;
-        self.list.messages.total = self.source.len();
-    }
-
-    /// Time until something changes by itself.
-    pub(crate) fn next_update(&mut self, now: Instant) -> Option<Duration> {
-        let rate = self.capture.rate.as_ref().and_then(|rate| rate.next_update(now));
-        let notes =
-            (self.subject.proxy.is_some() || self.is_recording() || self.is_stopped()).then_some(NOTES_INTERVAL);
-        rate.into_iter()
-            .chain(self.capture.piped.next_update(now))
-            .chain(notes)
-            .chain((!self.typeahead.is_empty()).then_some(DECODE_TIMEOUT))
-            .chain(self.renaming.next_update(now))
-            .chain(self.views.next_update().map(|time| time.saturating_duration_since(now).max(MIN_VIEW_WAIT)))
-            .min()
-    }
-
-    /// Shows the newest note of a proxy. The help has all of them.
-    fn take_notes(&mut self) {
-        if let Some(text) = self.subject.proxy.as_ref().and_then(|proxy| proxy.notes.take().pop()) {
-            self.notice = Some(Notice { text, is_error: true });
-        }
-    }
-
-    /// Whether something visible isn't decoded yet.
-    pub(crate) fn is_waiting(&mut self) -> bool {
-        self.message.is_loading()
-            || self.views.table().is_some_and(|table| table.is_loading())
-            || !self.list.missing_rows(self.list_height()).is_empty()
+        self.list.counterpart =
+            selected.and_then(|number| self.navigation.counterpart(number, &self.index, self.list.messages.total));
     }
 
     fn take_decoded(&mut self) {
-        self.load_rows();
         for rows in self.decoders.rows.replies() {
-            self.list.add(rows, self.capture.status.first);
+            self.list.add(rows, self.intake.status().first);
         }
         let missing = self.list.missing_rows(self.list_height());
         if !missing.is_empty() && !self.decoders.rows.is_busy() {

@@ -8,6 +8,7 @@ use kafkascope_config::action::{self, Action};
 
 use super::completion::Completion;
 use super::place::Offset;
+use crate::jobs::target::typed_path;
 
 /// What the user has asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -133,7 +134,7 @@ pub(crate) fn completion(before: &str, in_bytes: bool) -> Completion {
 
 /// The entries of a folder that have a beginning. Those of folders end with a slash.
 fn file_names(folder: &str, beginning: &str) -> Vec<String> {
-    let Ok(entries) = Path::new(".").join(folder).read_dir() else { return Vec::new() };
+    let Ok(entries) = Path::new(".").join(typed_path(folder)).read_dir() else { return Vec::new() };
     let mut names = Vec::new();
     for entry in entries.take(MAX_ENTRIES).flatten() {
         let Ok(name) = entry.file_name().into_string() else { continue };

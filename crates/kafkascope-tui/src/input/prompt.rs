@@ -169,6 +169,29 @@ impl Prompt {
     }
 }
 
+/// The answers that the user can recall, the latest at the end.
+#[derive(Debug, Default)]
+pub(crate) struct History(Vec<(Question, String)>);
+
+/// Answers that are remembered.
+const MAX_ANSWERS: usize = 200;
+
+impl History {
+    pub(crate) fn add(&mut self, question: Question, answer: &str) {
+        if !answer.is_empty() {
+            self.0.retain(|(answered, known)| *answered != question || known != answer);
+            self.0.push((question, answer.to_owned()));
+            self.0.drain(..self.0.len().saturating_sub(MAX_ANSWERS));
+        }
+    }
+
+    /// A prompt with the earlier answers to its question.
+    pub(crate) fn prompt(&self, question: Question, proposal: &str) -> Prompt {
+        let earlier = self.0.iter().filter(|(answered, _)| *answered == question);
+        Prompt::new(question, proposal, earlier.map(|(_, answer)| answer.clone()).collect())
+    }
+}
+
 /// What a key does to the line, as in a shell.
 fn edit(code: KeyCode, is_ctrl: bool) -> Option<InputRequest> {
     Some(match (code, is_ctrl) {

@@ -1,7 +1,7 @@
 //! The analysis that the views read. It is kept, so only new messages are read for the next question.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafkascope_index::{Forgotten, MessageIndex, Step};
 use kafkascope_models::analysis::Analysis;
@@ -43,7 +43,7 @@ pub(crate) struct Examination<'p> {
     /// Some connections that ended weren't examined.
     is_limited: bool,
     /// The time that reading has taken.
-    spent: Duration,
+    pub(crate) spent: Duration,
 }
 
 /// Messages and bytes between two looks at whether the result is still wanted.
@@ -91,7 +91,7 @@ impl<'p> Examination<'p> {
         if self.is_final {
             return true;
         }
-        let (start, needed) = (Instant::now(), self.analysis.needed(extent.last));
+        let needed = self.analysis.needed(extent.last);
         let (from, mut bytes) = (self.last.max(needed.start().saturating_sub(1)), 0);
         let entries = index.entries(from, Step::Forward).take(CHUNK).take_while(|entry| {
             let has_room = bytes < CHUNK_BYTES;
@@ -119,7 +119,6 @@ impl<'p> Examination<'p> {
             // Only writing could fail.
             let _ = pipeline::run(input, &mut self.analysis);
         }
-        self.spent += start.elapsed();
         is_covered
     }
 

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use kafkascope_index::{MessageIndex, Step};
 use kafkascope_protocol::protocol::Side;
 
+use crate::clock::Clock;
 use crate::jobs::messages::MessageList;
 use crate::jobs::worker::{JobContext, Worker};
 
@@ -31,18 +32,19 @@ pub(crate) struct Pairing {
     basis: Option<(Option<String>, usize, Instant)>,
     /// The order of the messages at that time.
     order: Option<Arc<[u64]>>,
+    /// The next reply is the first one in that order.
+    pub(crate) has_new_order: bool,
 }
 
 /// Messages between two replies.
 const CHUNK: usize = 1 << 16;
-/// Time between checks for new messages.
-const INTERVAL: Duration = Duration::from_millis(30);
-/// Time between starts because of new messages that match the filter.
-const RESTART: Duration = Duration::from_secs(1);
+/// Time between starts because of new messages that match the filter. Each start reads all messages.
+const REST: Duration = Duration::from_millis(100);
+const REST_PER_MESSAGE: Duration = Duration::from_micros(1);
 
 impl Pairing {
     pub(crate) fn new(worker: Worker<MessageList, Reply>) -> Self {
-        Self { worker, basis: None, order: None }
+        Self { worker, basis: None, order: None, has_new_order: false }
     }
 
     pub(crate) fn stop(&mut self) {
@@ -50,18 +52,20 @@ impl Pairing {
         self.basis = None;
     }
 
-    /// Starts the worker if it is necessary. While a filter still looks for messages, it isn't started for each of
-    /// them.
-    pub(crate) fn update(&mut self, filter: Option<&str>, messages: &MessageList, is_filtering: bool) {
+    /// Starts the worker if it is necessary. While more matches are to come, it `may_lag` instead of starting for
+    /// each of them.
+    pub(crate) fn update(&mut self, filter: Option<&str>, messages: &MessageList, may_lag: bool, clock: &Clock) {
         let len = messages.subset.as_ref().map_or(0, Vec::len);
         let [known, order] = [&self.order, &messages.order].map(|order| order.as_ref().map(|order| order.as_ptr()));
+        let rest = REST + REST_PER_MESSAGE.saturating_mul(messages.kept().try_into().unwrap_or(u32::MAX));
         let is_current = self.basis.as_ref().is_some_and(|(text, known, started)| {
             text.as_deref() == filter
-                && (*known == len || self.worker.is_busy() || is_filtering && started.elapsed() < RESTART)
+                && (*known == len || self.worker.is_busy() || may_lag && !clock.has_reached(*started + rest))
         });
         if !is_current || known != order {
+            self.has_new_order |= known != order;
             self.order.clone_from(&messages.order);
-            self.basis = Some((filter.map(ToOwned::to_owned), len, Instant::now()));
+            self.basis = Some((filter.map(ToOwned::to_owned), len, clock.now()));
             self.worker.start(messages.clone());
         }
     }
@@ -102,16 +106,21 @@ pub(crate) fn pair(index: &MessageIndex<'_>, messages: &MessageList, context: &J
             if last == before || last >= messages.total {
                 return context.reply(Reply { from: 0, exchanges: sorted(exchanges, order), is_sorted: true });
             }
+        } else if subset.is_some() {
+            // They replace those of fewer matches, and a part of them could lack the selected one.
+            if last - before < CHUNK as u64 {
+                return context.reply(Reply { from: 0, exchanges, is_sorted: false });
+            }
         } else if changed < exchanges.len() || is_first {
             let newer = exchanges.get(changed..).unwrap_or_default().to_vec();
             context.reply(Reply { from: changed, exchanges: newer, is_sorted: false });
             is_first = false;
         }
         if last == before {
-            if is_finished || subset.is_some() {
+            if is_finished {
                 return;
             }
-            std::thread::sleep(INTERVAL);
+            context.wait_for_index();
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Filtering all messages in the background.
 
 use kafkascope_index::MessageIndex;
-use kafkascope_index::matching::{self, Matches};
+use kafkascope_index::matching::{self, Follower, Matches};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 
@@ -24,6 +24,12 @@ pub(crate) struct ActiveFilter {
     pub(crate) again: Option<MessageList>,
 }
 
+impl ActiveFilter {
+    pub(crate) fn new(worker: Worker<Filter, Matches>) -> Self {
+        Self { worker, parsed: None, text: None, progress: 0, is_filling: false, anchor: None, again: None }
+    }
+}
+
 /// Finds all messages that match a filter, including those that arrive later.
 pub(crate) fn filter<'p>(
     index: &MessageIndex<'p>,
@@ -36,7 +42,8 @@ pub(crate) fn filter<'p>(
         changes.extend(newer.changes);
         *waiting = Matches { changes, ..newer };
     };
-    matching::follow(index, decoding, filter, &context.cancelled, &|matches, is_current| {
+    let follower = Follower { cancelled: &context.cancelled, wait: &|| context.wait_for_index() };
+    matching::follow_with(index, decoding, filter, follower, &|matches, is_current| {
         if is_current {
             context.reply_merged(matches.take(), merge);
         } else {

@@ -1,7 +1,7 @@
 //! Rows of the message list, decoded in the background.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafkascope_grouping::{FieldColumns, FieldReader};
 use kafkascope_index::matching::comments;
@@ -68,7 +68,7 @@ pub(crate) fn decode<'p>(
 ) {
     let mut buffer = MessageBuffer::default();
     let mut rows = Vec::new();
-    let mut last_reply = Instant::now();
+    let mut last_reply = context.now();
     let clock = (index.status().first.unwrap_or_default(), &builder.zone);
     let mut fields = columns.as_deref().map(|it| (it, FieldReader::new(it, builder.decoding, clock, MAX_TEXT)));
     for number in numbers.into_iter().take_while(|_| !context.is_cancelled()) {
@@ -84,8 +84,8 @@ pub(crate) fn decode<'p>(
                 ListedRow { row: Row::unreadable(number, &error.to_string()), full_summary: None, fields: Vec::new() }
             }
         });
-        if last_reply.elapsed() > INTERVAL {
-            last_reply = Instant::now();
+        if context.now() - last_reply > INTERVAL {
+            last_reply = context.now();
             context.reply(std::mem::take(&mut rows));
         }
     }

@@ -19,14 +19,14 @@ use kafkascope_traffic::stream::ConnectionId;
 
 use super::messages::{MessageList, pipeline_input};
 use super::target::{Target, sentence};
-use super::worker::{JobContext, Worker};
+use super::worker::JobContext;
 use crate::message::copy::Copied;
 use crate::table::scan::{Reader, Snapshot};
 
 /// What to save, and where.
-pub(crate) enum SaveJob {
-    Messages(Selection, SaveFormat, Target),
-    Table(Snapshot, Target),
+pub(crate) struct SaveJob {
+    pub(crate) content: Content,
+    pub(crate) target: Target,
 }
 
 #[derive(Debug, Clone)]
@@ -74,20 +74,20 @@ pub(crate) enum SaveReply {
     Done(Result<String, String>),
 }
 
-/// The running export, and the next one.
-pub(crate) struct Export {
-    pub(crate) worker: Worker<SaveJob, SaveReply>,
-    /// Number of messages saved so far, and of all.
-    pub(crate) progress: Option<(u64, u64)>,
-    /// What to save when the user has entered a file name.
-    pub(crate) pending: Option<Pending>,
-}
-
 /// Something to save.
-pub(crate) enum Pending {
+pub(crate) enum Content {
     Copied(Copied),
     Messages(Selection, SaveFormat),
     Table(Snapshot),
+}
+
+impl Content {
+    /// The number of its messages, if it has all so far with their fields. Otherwise 0.
+    pub(crate) fn covers(&self) -> u64 {
+        let Self::Messages(Selection::Messages(messages), format) = self else { return 0 };
+        let lacks_fields = matches!(format, SaveFormat::Table(..) | SaveFormat::Pcapng(Level::Records | Level::All));
+        if lacks_fields || messages.subset.is_some() { 0 } else { messages.total }
+    }
 }
 
 /// Saves messages of an index.
@@ -100,10 +100,13 @@ pub(crate) struct Saver<'b, 'p> {
 type Context<'a> = JobContext<'a, SaveReply>;
 
 impl<'p> Saver<'_, 'p> {
-    pub(crate) fn run(&self, job: &SaveJob, context: &Context<'_>) {
-        context.reply(SaveReply::Done(match job {
-            SaveJob::Messages(selection, format, target) => self.save((selection, format, target), context),
-            SaveJob::Table(rows, target) => self.save_rows(rows, target, context),
+    pub(crate) fn run(&self, SaveJob { content, target }: &SaveJob, context: &Context<'_>) {
+        context.reply(SaveReply::Done(match content {
+            Content::Messages(selection, format) => self.save((selection, format, target), context),
+            Content::Table(rows) => self.save_rows(rows, target, context),
+            Content::Copied(copied) => {
+                target.write(&copied.content).map(|()| format!("saved {} to {target} ({})", copied.what, copied.size()))
+            }
         }));
     }
 

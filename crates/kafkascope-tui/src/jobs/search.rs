@@ -13,7 +13,9 @@ use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::conversation::Message;
 
 use super::messages::MessageList;
-use super::worker::{JobContext, Worker};
+use super::pasted;
+use super::source::Source;
+use super::worker::{JobContext, Worker, Workers};
 use crate::message::pattern::{Match, Pattern, Spot};
 
 /// The last search.
@@ -23,8 +25,86 @@ pub(crate) struct Search {
     pub(crate) pattern: Option<(String, Pattern)>,
     /// Number of messages searched.
     pub(crate) progress: u64,
-    pub(crate) counter: Worker<CountJob, CountReply>,
-    pub(crate) count: Option<Count>,
+    counter: Worker<CountJob, CountReply>,
+    count: Option<Count>,
+}
+
+impl Search {
+    pub(crate) fn new(source: &Source, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+        let worker = source.worker(workers, "searching", move |source, job, context| match source {
+            Source::Capture(index) => search(index, decoding, &job, context),
+            Source::Pasted(bytes) => pasted::search(bytes, decoding, &job, context),
+        });
+        let counter = source.worker(workers, "counting matches", move |source, job, context| match source {
+            Source::Capture(index) => count(index, decoding, &job, context),
+            Source::Pasted(bytes) => pasted::count(bytes, decoding, &job, context),
+        });
+        Self { worker, pattern: None, progress: 0, counter, count: None }
+    }
+
+    /// Searches the listed messages for the pattern. Returns it as typed, or `None` if there is none.
+    pub(crate) fn start(
+        &mut self,
+        start: u64,
+        in_start: Extent,
+        forward: bool,
+        listed: &MessageList,
+    ) -> Option<String> {
+        let (text, pattern) = self.pattern.clone()?;
+        let of = (text.clone(), listed.len());
+        let known = self.count.as_ref().filter(|count| count.of == of);
+        let messages = match known.and_then(|count| count.matches.all.clone()) {
+            // Only the selected message and those with matches.
+            Some(mut all) if !all.is_empty() => {
+                if let Err(place) = all.binary_search(&start) {
+                    all.insert(place, start);
+                }
+                MessageList::of(all)
+            }
+            _ => listed.in_capture_order(),
+        };
+        self.worker.start(SearchJob { pattern, start, in_start, forward, messages });
+        self.progress = 0;
+        Some(text)
+    }
+
+    /// Counts all matches of a new search, once its first match is shown.
+    pub(crate) fn count_matches(&mut self, listed: &MessageList) {
+        let Some((text, pattern)) = &self.pattern else { return };
+        let of = (text.clone(), listed.len());
+        if self.count.as_ref().is_none_or(|count| count.of != of) {
+            let job = CountJob { pattern: pattern.clone(), messages: listed.in_capture_order() };
+            self.counter.start(job);
+            self.count = Some(Count { of, matches: CountReply::default() });
+        }
+    }
+
+    pub(crate) fn take_count(&mut self) {
+        for matches in self.counter.replies() {
+            if let Some(count) = &mut self.count {
+                count.matches = matches;
+            }
+        }
+    }
+
+    /// The number of messages with matches, as shown.
+    pub(crate) fn match_count(&self, listed: &MessageList) -> Option<String> {
+        let Count { of, matches } = self.count.as_ref()?;
+        let is_current = self.pattern.as_ref().is_some_and(|(text, _)| *text == of.0);
+        let more = if matches.all.is_none() { "+" } else { "" };
+        let noun = if matches.count == 1 { "message matches" } else { "messages match" };
+        (is_current && of.1 == listed.len()).then(|| format!("{}{more} {noun}", matches.count))
+    }
+
+    pub(crate) fn has_count(&self) -> bool {
+        self.count.is_some()
+    }
+
+    /// Drops the count of matches, and returns whether there was one. The pattern stays for the next match.
+    pub(crate) fn forget_count(&mut self) -> bool {
+        self.counter.cancel();
+        self.count.take().is_some()
+    }
 }
 
 /// Matching messages of a search.

@@ -1,6 +1,5 @@
 //! Decodes the selected message or packet.
 
-use std::thread::sleep;
 use std::time::Duration;
 
 use kafkascope_index::MessageIndex;
@@ -16,11 +15,11 @@ use crate::message::dissection::packet::Packet;
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Replies at once, and again whenever the registry has sent a schema that the message may need.
-pub(crate) fn decode<'p>(
-    source: &Source<'_, 'p>,
-    decoding: DecodeOptions<'p>,
+pub(crate) fn decode(
+    source: &Source,
+    decoding: DecodeOptions<'static>,
     number: u64,
-    context: &JobContext<'_, Result<Box<DecodedMessage<'p>>, String>>,
+    context: &JobContext<'_, Result<Box<DecodedMessage<'static>>, String>>,
 ) {
     let answered = || decoding.decoders.map(Decoders::answered);
     while !context.is_cancelled() {
@@ -35,7 +34,7 @@ pub(crate) fn decode<'p>(
             return;
         }
         while answered() == before && !context.is_cancelled() {
-            sleep(POLL_INTERVAL);
+            context.sleep(POLL_INTERVAL);
         }
     }
 }

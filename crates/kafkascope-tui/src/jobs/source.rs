@@ -9,17 +9,29 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_report::message::decoded::DecodedMessage;
 
+use super::worker::{JobContext, Worker, Workers};
 use crate::pasted::{Entry, Pasted};
 
 /// Answers the questions about messages that need no capture.
 #[derive(Debug, Clone)]
-pub(crate) enum Source<'b, 'p> {
-    Capture(&'b MessageIndex<'p>),
-    Pasted(Arc<Pasted<'p>>),
+pub(crate) enum Source {
+    Capture(Arc<MessageIndex<'static>>),
+    Pasted(Arc<Pasted<'static>>),
 }
 
-impl<'p> Source<'_, 'p> {
-    pub(crate) fn pasted(&self) -> Option<&Arc<Pasted<'p>>> {
+impl Source {
+    /// Creates a worker whose jobs get this source.
+    pub(crate) fn worker<J, R>(
+        &self,
+        workers: &Workers,
+        name: &'static str,
+        mut run: impl FnMut(&Self, J, &JobContext<'_, R>) + Send + 'static,
+    ) -> Worker<J, R> {
+        let source = self.clone();
+        workers.add(name, move |_, job, context| run(&source, job, context))
+    }
+
+    pub(crate) fn pasted(&self) -> Option<&Arc<Pasted<'static>>> {
         match self {
             Self::Capture(_) => None,
             Self::Pasted(pasted) => Some(pasted),
@@ -38,9 +50,9 @@ impl<'p> Source<'_, 'p> {
     pub(crate) fn decode(
         &self,
         number: u64,
-        decoding: DecodeOptions<'p>,
+        decoding: DecodeOptions<'static>,
         cancelled: &Arc<AtomicBool>,
-    ) -> Result<DecodedMessage<'p>, String> {
+    ) -> Result<DecodedMessage<'static>, String> {
         match self {
             Self::Capture(index) => {
                 let mut buffer = MessageBuffer::default();
@@ -54,7 +66,7 @@ impl<'p> Source<'_, 'p> {
     }
 
     /// A message as a line of JSON.
-    pub(crate) fn json(&self, number: u64, decoding: DecodeOptions<'p>) -> Result<Vec<u8>, String> {
+    pub(crate) fn json(&self, number: u64, decoding: DecodeOptions<'static>) -> Result<Vec<u8>, String> {
         match self {
             Self::Capture(index) => {
                 let mut buffer = MessageBuffer::default();
@@ -118,6 +130,6 @@ impl<'p> Source<'_, 'p> {
     }
 }
 
-fn entry<'a, 'p>(pasted: &'a Pasted<'p>, number: u64) -> Result<&'a Entry<'p>, String> {
+fn entry<'a>(pasted: &'a Pasted<'static>, number: u64) -> Result<&'a Entry<'static>, String> {
     pasted.get(number).ok_or_else(|| "there is no such message".to_owned())
 }

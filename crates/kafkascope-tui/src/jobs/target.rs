@@ -53,6 +53,16 @@ impl Target {
         }
     }
 
+    /// The path without links, which is the same however the user has named an existing file.
+    pub(crate) fn real_path(&self) -> PathBuf {
+        self.path.canonicalize().unwrap_or_else(|_| self.path.clone())
+    }
+
+    /// The same file after a capture was saved to it, which is replaced.
+    pub(crate) fn again(self) -> Self {
+        Self { exists: true, replace: Replace::Captures, ..self }
+    }
+
     /// Opens the file. It appears under its name, or replaces the existing one, when it is published.
     pub(crate) fn create(&self) -> Result<Output, String> {
         Output::create_for(self.readers, &self.path, self.replace).map_err(|error| sentence(&error))

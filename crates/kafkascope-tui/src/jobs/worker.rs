@@ -1,105 +1,128 @@
-//! Background threads, so that the UI responds to keys during long operations.
+//! Background work as the UI sees it, so that it responds to keys during long operations.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread::{Scope, ScopedJoinHandle};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use kafkascope_index::Notifier;
+use super::task::{Changes, Deliver, Host, Report, Task, TaskState, Until, Wait, lock};
+use crate::Index;
 
-/// A thread that works on one job at a time. A new job cancels the previous one.
-#[derive(Debug)]
+/// Works on one job at a time. A new job cancels the previous one, whose replies are never seen.
 pub(crate) struct Worker<J, R> {
-    /// The job that the thread takes when it is woken.
-    next: Shared<Option<(J, Link<R>)>>,
-    wake: Sender<()>,
+    name: &'static str,
+    /// A job holds the lock while it runs, so the next one waits for it.
+    run: Arc<Mutex<Run<J, R>>>,
+    workers: Workers,
     current: Option<Link<R>>,
+    /// The [attempt](Workers::allow_retries) in which its last job has panicked.
+    failed_attempt: Option<u64>,
 }
 
-type Shared<T> = Arc<Mutex<T>>;
-/// What a job shares with the UI: the flag that cancels it, and its replies.
-type Link<R> = (Arc<AtomicBool>, Shared<Outbox<R>>);
+type Run<J, R> = dyn FnMut(&Index, J, &JobContext<'_, R>) + Send;
 
-#[derive(Debug)]
-struct Outbox<R> {
-    replies: Vec<R>,
-    is_done: bool,
+/// What a job shares with its worker.
+struct Link<R> {
+    cancelled: Arc<AtomicBool>,
+    mailbox: Arc<Mutex<Mailbox<R>>>,
 }
 
-impl<R> Default for Outbox<R> {
-    fn default() -> Self {
-        Self { replies: Vec::new(), is_done: false }
+struct Mailbox<R> {
+    /// Replies whose report is on its way to the event loop.
+    posted: Vec<R>,
+    delivered: Vec<R>,
+    state: TaskState,
+}
+
+impl<R: Send> Deliver for Mutex<Mailbox<R>> {
+    fn deliver(&self, state: TaskState) {
+        let mailbox = &mut *lock(self);
+        mailbox.delivered.append(&mut mailbox.posted);
+        mailbox.state = state;
     }
 }
 
-/// A running job's connection to the UI.
-pub(crate) struct JobContext<'a, R> {
-    /// Set when the result is no longer needed.
-    pub(crate) cancelled: Arc<AtomicBool>,
-    outbox: Shared<Outbox<R>>,
-    notifier: &'a Notifier,
-    reported: Cell<Instant>,
+/// Creates the workers of a document, and collects the tasks that they start.
+#[derive(Clone)]
+pub(crate) struct Workers {
+    index: Arc<Index>,
+    changes: Arc<Changes>,
+    started: Rc<RefCell<Vec<Task>>>,
+    attempt: Rc<Cell<u64>>,
 }
 
-/// Minimum time between progress reports.
-const INTERVAL: Duration = Duration::from_millis(30);
-
-/// The threads of all workers. They end when the workers are dropped.
-pub(crate) struct Threads<'scope, 'env> {
-    scope: &'scope Scope<'scope, 'env>,
-    notifier: &'scope Notifier,
-    pub(crate) handles: Vec<ScopedJoinHandle<'scope, ()>>,
-}
-
-impl<'scope, 'env> Threads<'scope, 'env> {
-    pub(crate) fn new(scope: &'scope Scope<'scope, 'env>, notifier: &'scope Notifier) -> Self {
-        Self { scope, notifier, handles: Vec::new() }
+impl Workers {
+    pub(crate) fn new(index: Arc<Index>) -> Self {
+        Self { index, changes: Arc::default(), started: Rc::default(), attempt: Rc::default() }
     }
 
-    /// Like [`Threads::spawn`], for jobs that all need the same thing.
-    pub(crate) fn spawn_with<S: Send + 'scope, J: Send + 'scope, R: Send + 'scope>(
-        &mut self,
-        shared: S,
-        mut run: impl FnMut(&S, J, &JobContext<'_, R>) + Send + 'scope,
+    /// Creates a worker. `name` says what it is doing, such as "sorting".
+    pub(crate) fn add<J, R>(
+        &self,
+        name: &'static str,
+        run: impl FnMut(&Index, J, &JobContext<'_, R>) + Send + 'static,
     ) -> Worker<J, R> {
-        self.spawn(move |job, context| run(&shared, job, context))
+        Worker { name, run: Arc::new(Mutex::new(run)), workers: self.clone(), current: None, failed_attempt: None }
     }
 
-    /// Starts a thread that runs jobs.
-    pub(crate) fn spawn<J: Send + 'scope, R: Send + 'scope>(
-        &mut self,
-        mut run: impl FnMut(J, &JobContext<'_, R>) + Send + 'scope,
-    ) -> Worker<J, R> {
-        let next = Arc::new(Mutex::new(None));
-        let (jobs, notifier) = (Arc::clone(&next), self.notifier);
-        let (wake, wakeups) = channel();
-        self.handles.push(self.scope.spawn(move || {
-            for (job, link) in wakeups.iter().filter_map(|()| lock(&jobs).take()) {
-                let context = JobContext::new(link, notifier);
-                if !context.is_cancelled() {
-                    run(job, &context);
-                }
-                lock(&context.outbox).is_done = true;
-                notifier.notify();
+    /// Starts work that has no result and can't be cancelled.
+    pub(crate) fn start_detached(&self, name: &'static str, work: impl Fn() + Send + 'static) {
+        let mut worker: Worker<(), ()> = self.add(name, move |_, (), _| work());
+        worker.start(());
+        worker.current = None;
+    }
+
+    /// The tasks that were started since the last call.
+    pub(crate) fn take_tasks(&self) -> Vec<Task> {
+        self.started.take()
+    }
+
+    /// Resumes the jobs that [wait for the index](JobContext::wait_for_index), if this count of its changes is new.
+    pub(crate) fn announce(&self, changes: u64) {
+        self.changes.set_count(changes);
+    }
+
+    /// Lets workers that have panicked take jobs again. Without a pause until the next key, a result that is always
+    /// asked for would panic in a loop.
+    pub(crate) fn allow_retries(&self) {
+        self.attempt.set(self.attempt.get() + 1);
+    }
+}
+
+impl<J: Send + 'static, R: Send + 'static> Worker<J, R> {
+    pub(crate) fn start(&mut self, job: J) {
+        self.cancel();
+        if self.failed_attempt == Some(self.workers.attempt.get()) {
+            return;
+        }
+        let mailbox = Mailbox { posted: Vec::new(), delivered: Vec::new(), state: TaskState::Running };
+        let link = Link { cancelled: Arc::default(), mailbox: Arc::new(Mutex::new(mailbox)) };
+        let (cancelled, mailbox) = (Arc::clone(&link.cancelled), Arc::clone(&link.mailbox));
+        let Workers { index, changes, .. } = self.workers.clone();
+        let run = Arc::clone(&self.run);
+        let work = Box::new(move |host: &dyn Host| {
+            // A newer job may have overtaken it, and hold the lock for as long as a stream lasts.
+            if cancelled.load(Ordering::Relaxed) {
+                return;
             }
-        }));
-        Worker { next, wake, current: None }
+            let mut run = lock(&run);
+            let seen = Cell::new(changes.count());
+            let context = JobContext { cancelled, mailbox, host, changes, seen, reported: Cell::new(host.now()) };
+            if !context.is_cancelled() {
+                run(&index, job, &context);
+            }
+        });
+        self.workers.started.borrow_mut().push(Task { name: self.name, work, mailbox: link.mailbox.clone() });
+        self.current = Some(link);
     }
 }
 
 impl<J, R> Worker<J, R> {
-    pub(crate) fn start(&mut self, job: J) {
-        self.cancel();
-        *lock(&self.next) = Some((job, self.current.get_or_insert_default().clone()));
-        // Fails only if the thread panicked, which ends the program anyway.
-        let _ = self.wake.send(());
-    }
-
     pub(crate) fn cancel(&mut self) {
-        if let Some((cancelled, _)) = self.current.take() {
-            cancelled.store(true, Ordering::Relaxed);
+        if let Some(link) = self.current.take() {
+            link.cancelled.store(true, Ordering::Relaxed);
+            self.workers.changes.wake();
         }
     }
 
@@ -107,14 +130,26 @@ impl<J, R> Worker<J, R> {
         self.current.is_some()
     }
 
-    /// Takes the replies of the current job that have arrived.
+    /// Takes the replies of the current job that were delivered.
     pub(crate) fn replies(&mut self) -> Vec<R> {
-        let Some((_, outbox)) = &self.current else { return Vec::new() };
-        let Outbox { replies, is_done } = std::mem::take(&mut *lock(outbox));
-        if is_done {
-            self.current = None;
+        let Some(link) = self.current.take() else { return Vec::new() };
+        let mut mailbox = lock(&link.mailbox);
+        let (replies, state) = (std::mem::take(&mut mailbox.delivered), mailbox.state.clone());
+        drop(mailbox);
+        match state {
+            TaskState::Running => self.current = Some(link),
+            TaskState::Done => {}
+            TaskState::Failed(_) => self.failed_attempt = Some(self.workers.attempt.get()),
         }
         replies
+    }
+
+    /// Takes the last reply of the current job, once that has ended and can no longer be cancelled.
+    pub(crate) fn result(&mut self) -> Option<R> {
+        if lock(&self.current.as_ref()?.mailbox).state == TaskState::Running {
+            return None;
+        }
+        self.replies().pop()
     }
 }
 
@@ -124,68 +159,76 @@ impl<J, R> Drop for Worker<J, R> {
     }
 }
 
-impl<'a, R> JobContext<'a, R> {
-    fn new((cancelled, outbox): Link<R>, notifier: &'a Notifier) -> Self {
-        Self { cancelled, outbox, notifier, reported: Cell::new(Instant::now()) }
-    }
+/// A running job's connection to the UI.
+pub(crate) struct JobContext<'a, R> {
+    /// Set when the result is no longer needed.
+    pub(crate) cancelled: Arc<AtomicBool>,
+    mailbox: Arc<Mutex<Mailbox<R>>>,
+    host: &'a dyn Host,
+    changes: Arc<Changes>,
+    /// The count of those changes before the job last read the index.
+    seen: Cell<u64>,
+    reported: Cell<Instant>,
+}
 
+/// Minimum time between progress reports.
+const INTERVAL: Duration = Duration::from_millis(30);
+
+impl<R> JobContext<'_, R> {
     pub(crate) fn is_cancelled(&self) -> bool {
         self.cancelled.load(Ordering::Relaxed)
     }
 
+    pub(crate) fn now(&self) -> Instant {
+        self.host.now()
+    }
+
+    /// Waits until the index has changed or the job is cancelled.
+    pub(crate) fn wait_for_index(&self) {
+        self.wait(Until::Change(self.seen.get()));
+        self.seen.set(self.changes.count());
+    }
+
+    /// Waits until some time has passed or the job is cancelled.
+    pub(crate) fn sleep(&self, duration: Duration) {
+        self.wait(Until::Elapsed(duration));
+    }
+
+    fn wait(&self, until: Until) {
+        self.host.wait(Wait { until, changes: Arc::clone(&self.changes), cancelled: Arc::clone(&self.cancelled) });
+    }
+}
+
+impl<R: Send + 'static> JobContext<'_, R> {
     pub(crate) fn reply(&self, reply: R) {
-        lock(&self.outbox).replies.push(reply);
-        self.notifier.notify();
+        self.post(|posted| posted.push(reply));
     }
 
     /// Like [`JobContext::reply`], but adds to a reply that the UI hasn't taken yet. Those of an endless job would pile
     /// up while the terminal is blocked.
     pub(crate) fn reply_merged(&self, reply: R, merge: impl FnOnce(&mut R, R)) {
-        let replies = &mut lock(&self.outbox).replies;
-        match replies.last_mut() {
+        self.post(|posted| match posted.last_mut() {
             Some(waiting) => merge(waiting, reply),
-            None => replies.push(reply),
-        }
-        self.notifier.notify();
+            None => posted.push(reply),
+        });
     }
 
     /// Replies unless the last progress report is recent.
     pub(crate) fn report_progress(&self, reply: impl FnOnce() -> R) {
-        if self.reported.get().elapsed() >= INTERVAL {
-            self.reported.set(Instant::now());
+        let now = self.now();
+        if now - self.reported.get() >= INTERVAL {
+            self.reported.set(now);
             self.reply(reply());
         }
     }
-}
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn latest_job_wins() {
-        let notifier = Notifier::default();
-        std::thread::scope(|scope| {
-            let run = |job: u32, context: &JobContext<'_, u32>| {
-                while job < 5 && !context.is_cancelled() {
-                    std::thread::yield_now();
-                }
-                context.reply(job);
-            };
-            let mut worker = Threads::new(scope, &notifier).spawn(run);
-            (1..=5).for_each(|job| worker.start(job));
-            let mut replies = Vec::new();
-            while worker.is_busy() {
-                replies.extend(worker.replies());
-            }
-            assert_eq!(replies, [5]);
-            worker.start(1);
-            worker.cancel();
-            assert!(!worker.is_busy());
-        });
+    fn post(&self, add: impl FnOnce(&mut Vec<R>)) {
+        let mut mailbox = lock(&self.mailbox);
+        let has_report = !mailbox.posted.is_empty();
+        add(&mut mailbox.posted);
+        drop(mailbox);
+        if !has_report {
+            self.host.report(Report { mailbox: self.mailbox.clone(), state: TaskState::Running });
+        }
     }
 }

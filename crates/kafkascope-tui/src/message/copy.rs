@@ -1,6 +1,7 @@
 //! The forms in which a field or a range of bytes can be copied.
 
 use kafkascope_base::text::is_unsafe;
+use kafkascope_base::units::counted;
 use kafkascope_formats::tree_json;
 use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Span, Value, uuid_text, value_of};
 use kafkascope_report::message::decoded::DecodedMessage;
@@ -77,6 +78,12 @@ pub(crate) struct Copied {
     /// The proposed file name.
     pub(crate) file_name: String,
     pub(crate) content: Vec<u8>,
+}
+
+impl Copied {
+    pub(crate) fn size(&self) -> String {
+        counted(self.content.len() as u64, "byte", "bytes")
+    }
 }
 
 /// Renders a source in a form of its [`copy_menu`], except for whole messages. `stem` starts the name of the file, and

@@ -13,7 +13,7 @@ use crate::draw::theme::Theme;
 /// An action, and what it does here in a word or two.
 pub(crate) type Hint = (Action, &'static str);
 
-/// Where keys were drawn in the last frame.
+/// Where keys were drawn in a frame.
 #[derive(Debug, Default)]
 pub(crate) struct Buttons {
     drawn: Vec<(Rect, Action)>,
@@ -27,10 +27,6 @@ pub(crate) const TABS_WIDTH: u16 = 70;
 const MAX_HINTS: usize = 10;
 
 impl Buttons {
-    pub(crate) fn clear(&mut self) {
-        self.drawn.clear();
-    }
-
     pub(crate) fn at(&self, position: Position) -> Option<Action> {
         self.drawn.iter().find(|(area, _)| area.contains(position)).map(|(_, action)| *action)
     }

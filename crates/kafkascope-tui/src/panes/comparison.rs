@@ -271,7 +271,16 @@ impl<'p> Comparison<'p> {
         format!("{}{}", shortened_heading(&message.heading, room), end.trim_end())
     }
 
-    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    /// Scrolls so that the cursor is visible in an area, whose first line has the titles.
+    pub(crate) fn lay_out(&mut self, area: Rect) {
+        let is_first = std::mem::replace(&mut self.height, area.height.saturating_sub(1)) == 0;
+        if is_first && self.is_exchange && self.height > 0 {
+            self.show_result();
+        }
+        self.scroll.reveal_cursor(self.rows.len() as u64, self.height.into());
+    }
+
+    pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
         Clear.render(area, buffer);
         if area.height == 0 || area.width <= GUTTER {
             return;
@@ -283,11 +292,6 @@ impl<'p> Comparison<'p> {
             let right = area.x + width + GUTTER;
             (Rect { width, ..area }, Rect { x: right, width: area.right() - right, ..area })
         };
-        let is_first_drawing = std::mem::replace(&mut self.height, area.height) == 0;
-        if is_first_drawing && self.is_exchange {
-            self.show_result();
-        }
-        self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
         let rows: Vec<u32> =
             self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
         let branches = |shape| -> Vec<Branch> { rows.iter().map(|number| self.branch(*number, shape)).collect() };

@@ -27,7 +27,7 @@ pub(crate) struct Help {
     /// The first visible line.
     top: u64,
     height: u64,
-    len: u64,
+    lines: Vec<Line>,
 }
 
 /// What the help starts with.
@@ -63,7 +63,7 @@ const NAME: usize = 24;
 
 impl Help {
     pub(crate) fn new(subject: Subject) -> Self {
-        Self { subject, query: String::new(), prompt: None, top: 0, height: 0, len: 0 }
+        Self { subject, query: String::new(), prompt: None, top: 0, height: 0, lines: Vec::new() }
     }
 
     /// Shows only the entries with a text.
@@ -97,29 +97,40 @@ impl Help {
         true
     }
 
+    /// Adds pasted text to the query, if that is being typed.
+    pub(crate) fn paste(&mut self, text: &str) {
+        if let Some(mut prompt) = self.prompt.take() {
+            prompt.paste(text);
+            self.search(prompt.text());
+            self.prompt = Some(prompt);
+        }
+    }
+
     fn scroll(&mut self, motion: Motion) {
         let mut scroll = Scroll { cursor: self.top, top: self.top };
-        scroll.apply(motion, self.len, self.height);
+        scroll.apply(motion, self.lines.len() as u64, self.height);
         self.top = scroll.cursor;
     }
 
+    /// Makes the lines for a window.
+    pub(crate) fn lay_out(&mut self, keymap: &Keymap, proxy: Option<&ProxyInfo>, window: Rect, theme: Theme) {
+        let (width, height) = popup_size(window);
+        let within_border = |length: u16| usize::from(length.saturating_sub(2));
+        let page = Page { keymap, theme, width: within_border(width), height: within_border(height) };
+        self.lines = self.lines(&page, proxy);
+        self.height = page.height as u64;
+        self.top = self.top.min(self.max_top());
+    }
+
+    fn max_top(&self) -> u64 {
+        (self.lines.len() as u64).saturating_sub(self.height)
+    }
+
     /// Returns the position of the text cursor if there is one.
-    pub(crate) fn draw(
-        &mut self,
-        keymap: &Keymap,
-        proxy: Option<&ProxyInfo>,
-        buffer: &mut Buffer,
-        theme: Theme,
-    ) -> Option<Position> {
-        let size = (WIDTH.min(buffer.area.width), buffer.area.height.saturating_sub(2));
-        let inner = draw_popup("Help", size, buffer, theme);
-        let page = Page { keymap, theme, width: inner.width.into(), height: inner.height.into() };
-        let lines = self.lines(&page, proxy);
-        self.height = inner.height.into();
-        self.len = lines.len() as u64;
-        let max_top = self.len.saturating_sub(self.height);
-        self.top = self.top.min(max_top);
-        for (y, line) in (inner.y..inner.bottom()).zip(lines.iter().skip(self.top as usize)) {
+    pub(crate) fn draw(&self, keymap: &Keymap, buffer: &mut Buffer, theme: Theme) -> Option<Position> {
+        let inner = draw_popup("Help", popup_size(buffer.area), buffer, theme);
+        let max_top = self.max_top();
+        for (y, line) in (inner.y..inner.bottom()).zip(self.lines.iter().skip(self.top as usize)) {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..inner });
             for (text, style) in line {
                 pen.put(text, *style);
@@ -158,6 +169,10 @@ impl Help {
         }
         lines
     }
+}
+
+fn popup_size(window: Rect) -> (u16, u16) {
+    (WIDTH.min(window.width), window.height.saturating_sub(2))
 }
 
 /// Lays out the parts of the help.

@@ -298,10 +298,15 @@ impl HexPane {
         self.top = self.top.min(cursor_row).max((cursor_row + 1).saturating_sub(height));
     }
 
+    /// Scrolls so that the cursor is visible in an area.
+    pub(crate) fn lay_out(&mut self, message: &dyn Dissection, area: Rect, options: HexOptions) {
+        self.reveal_cursor(self.grid(message, area, options), message.buffer(self.buffer).len() as u32, area);
+    }
+
     /// Draws the visible rows, with a line before the first byte of each field. Secrets are masked. Returns the legend
     /// of their colors.
     pub(crate) fn draw(
-        &mut self,
+        &self,
         message: &dyn Dissection,
         selected: u32,
         area: Rect,
@@ -311,7 +316,6 @@ impl HexPane {
     ) -> Legend {
         let bytes = message.buffer(self.buffer);
         let grid = self.grid(message, area, options);
-        self.reveal_cursor(grid, bytes.len() as u32, area);
         let highlighted = self.highlighted(message, selected).map_or(0..0, |span| span.start..span.end());
         let boundary = |at: u32| {
             let field = message.node_at(self.buffer, at).and_then(|leaf| message.span(leaf));

@@ -51,7 +51,7 @@ pub(crate) struct ListPane {
     pub(crate) fields: Fields,
     pub(crate) time: TimeFormat,
     pub(crate) zone: Zone,
-    /// The header as last drawn: layout and width of the marks.
+    /// The header as last laid out: layout and width of the marks.
     header: Option<(Layout, usize)>,
 }
 
@@ -88,7 +88,7 @@ impl ListPane {
         }
     }
 
-    /// The layout as last drawn.
+    /// The layout as last laid out.
     pub(crate) fn layout(&self) -> Option<Layout> {
         self.header.map(|(layout, _)| layout)
     }
@@ -146,6 +146,37 @@ impl ListPane {
         let shows_response = self.shows_response;
         let cursor = selected.map_or(0, |first| self.row_of(first, None));
         self.shows_response = shows_response;
+        self.move_with_row(cursor);
+    }
+
+    /// Changes which messages are listed, while the selected one keeps its place on the screen. If it `is_held`, it
+    /// stays listed even against the change, and is returned then.
+    pub(crate) fn change_around_selection(
+        &mut self,
+        change: impl FnOnce(&mut MessageList),
+        is_held: bool,
+    ) -> Option<u64> {
+        let selected = self.selected();
+        change(&mut self.messages);
+        let Some(selected) = selected else {
+            self.scroll = Scroll::default();
+            return None;
+        };
+        // An exchange is listed for either of its halves, and gets its row when they are paired.
+        let other_half = if self.exchanges.is_some() { self.counterpart } else { None };
+        let is_listed = other_half.into_iter().chain([selected]).any(|number| self.messages.contains(number));
+        let is_kept = is_held && !is_listed;
+        if is_kept {
+            self.messages.update(&[(selected, true)].into());
+        }
+        if self.exchanges.is_none() && self.selected() != Some(selected) {
+            self.move_with_row(self.messages.row_of(selected).min(self.len().saturating_sub(1)));
+        }
+        is_kept.then_some(selected)
+    }
+
+    /// Puts the cursor where its row is now, without moving it on the screen.
+    fn move_with_row(&mut self, cursor: u64) {
         self.scroll = Scroll { cursor, top: cursor.saturating_sub(self.scroll.cursor.saturating_sub(self.scroll.top)) };
     }
 
@@ -188,15 +219,28 @@ impl ListPane {
         }
     }
 
-    /// Draws the header and the visible rows.
-    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, options: &ListOptions<'_, '_>) {
+    /// Fits the columns and the names in them into an area. `has_marks` says that some rows are marked or selected.
+    pub(crate) fn lay_out(&mut self, area: Rect, sorted_by: Option<SortBy>, has_marks: bool) {
         self.widths.grow(Column::Number, self.messages.total.to_string().len());
         let window = usize::from(area.width);
-        let layout = self.columns.layout(window, &self.widths, self.exchanges.is_some(), options.sorted_by);
+        let layout = self.columns.layout(window, &self.widths, self.exchanges.is_some(), sorted_by);
+        let mark_width = if has_marks { 2 } else { 1 };
+        let fields = self.fields.widths(window.saturating_sub(layout.total() + mark_width));
+        self.header = Some((layout, mark_width));
+        self.scroll.reveal_cursor(self.len(), area.height.saturating_sub(1).into());
+        let visible = (self.scroll.top..).take(area.height.into()).filter_map(|at| self.row(at));
+        let visible: Vec<u64> = visible.map(|row| row.first).collect();
+        self.names.learn(&layout, visible.iter().filter_map(|number| self.rows.get(number)));
+        self.fields.learn(&fields, &visible);
+    }
+
+    /// Draws the header and the visible rows.
+    pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, options: &ListOptions<'_, '_>) {
+        let Some((layout, mark_width)) = self.header else { return };
+        let window = usize::from(area.width);
         let theme = options.theme;
         let heading = if options.has_focus { theme.focused_heading() } else { theme.heading() };
         let header = Rect { height: area.height.min(1), ..area };
-        let mark_width = if options.marks.is_empty() && options.rows.is_empty() { 1 } else { 2 };
         let mut canvas = PenCanvas { pen: Pen::new(buffer, header), theme, base: heading };
         let time = self.time_header();
         let renamed: Vec<_> =
@@ -205,15 +249,9 @@ impl ListPane {
         layout.draw_titles(&mut canvas, mark_width, &renamed);
         self.fields.draw_titles(&mut canvas, &fields);
         canvas.put("Summary", Ink::Header);
-        self.header = Some((layout, mark_width));
         if options.has_focus && !area.is_empty() {
             buffer.set_string(area.x, area.y, FOCUS_MARK, heading);
         }
-        self.scroll.reveal_cursor(self.len(), area.height.saturating_sub(1).into());
-        let visible = (self.scroll.top..).take(area.height.into()).filter_map(|at| self.row(at));
-        let visible: Vec<u64> = visible.map(|row| row.first).collect();
-        self.names.learn(&layout, visible.iter().filter_map(|number| self.rows.get(number)));
-        self.fields.learn(&fields, &visible);
         let row_before = |row: u64| self.rows.get(&self.row(row.checked_sub(1)?)?.first);
         let mut previous = row_before(self.scroll.top).and_then(|row| row.time);
         for (y, at) in (area.y + 1..area.bottom()).zip(self.scroll.top..) {

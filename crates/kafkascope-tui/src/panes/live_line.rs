@@ -14,6 +14,8 @@ use crate::draw::theme::Theme;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Source {
     Capturing,
+    /// It goes on when the interface is up again.
+    InterfaceDown,
     /// The user has stopped it, and can start it again.
     Stopped,
     /// Another program captures, so it can't be stopped from here.
@@ -27,7 +29,8 @@ pub(crate) enum Source {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Display {
     Following,
-    NotFollowing,
+    /// This many messages have arrived since.
+    NotFollowing(u64),
     /// This many messages aren't listed yet.
     Paused(u64),
 }
@@ -44,25 +47,29 @@ impl LiveLine {
     pub(crate) fn state(self) -> String {
         let source = match self.source {
             Source::Capturing | Source::Piped => "● capturing",
+            Source::InterfaceDown => "■ interface down",
             Source::Stopped => "■ stopped",
             Source::Ended => "■ ended",
             Source::OnlyRecording => "● only recording",
         };
+        let is_running = matches!(self.source, Source::Capturing | Source::Piped);
         match self.display {
             Display::Paused(0) => format!("{source}, paused"),
             Display::Paused(waiting) => {
                 format!("{source}, paused, {} waiting", counted(waiting, "message", "messages"))
             }
-            _ if !matches!(self.source, Source::Capturing | Source::Piped) => source.to_owned(),
+            Display::NotFollowing(new @ 1..) if !is_running => format!("{source}, {new} new"),
+            _ if !is_running => source.to_owned(),
             Display::Following => format!("{source}, following"),
-            Display::NotFollowing => format!("{source}, not following"),
+            Display::NotFollowing(0) => format!("{source}, not following"),
+            Display::NotFollowing(new) => format!("{source}, not following, {new} new"),
         }
     }
 
     /// The keys that change the state.
     pub(crate) fn hints(self) -> Vec<Hint> {
         let mut hints = match self.source {
-            Source::Capturing => vec![(Action::Stop, "stop")],
+            Source::Capturing | Source::InterfaceDown => vec![(Action::Stop, "stop")],
             Source::Stopped => vec![(Action::Start, "start again")],
             Source::Piped | Source::Ended | Source::OnlyRecording => Vec::new(),
         };

@@ -5,11 +5,13 @@ use kafkascope_formats::{ndjson, tree_json};
 use kafkascope_slice::Level;
 
 use super::menu::Menu;
-use crate::jobs::save::{SaveFormat, Selection, help_of, name_of};
+use crate::jobs::save::{Content, SaveFormat, Selection, help_of, name_of};
+use crate::saving::Save;
 
 /// Messages that are about to be saved.
 pub(crate) struct SaveDialog {
-    selection: Selection,
+    /// `None` for all listed messages.
+    selection: Option<Selection>,
     /// The proposed name of the file, without its extension.
     name: String,
     /// Whether a capture may be saved with its secrets.
@@ -23,7 +25,7 @@ pub(crate) enum Choice {
     /// The dialog stays open.
     Ask(SaveDialog),
     /// Only the file is left to choose. `name` is a proposal.
-    Done { selection: Selection, format: SaveFormat, name: String },
+    Done { save: Save, name: String },
 }
 
 /// A format and its letter.
@@ -66,7 +68,7 @@ fn tables() -> Vec<(char, Table)> {
 }
 
 impl SaveDialog {
-    pub(crate) fn new(selection: Selection, name: String, allows_secrets: bool) -> Self {
+    pub(crate) fn new(selection: Option<Selection>, name: String, allows_secrets: bool) -> Self {
         Self { selection, name, allows_secrets, table_format: None }
     }
 
@@ -107,6 +109,10 @@ impl SaveDialog {
     }
 
     fn done(self, format: SaveFormat) -> Choice {
-        Choice::Done { selection: self.selection, format, name: format!("{}.{}", self.name, format.name()) }
+        let save = match self.selection {
+            Some(selection) => Save::Content(Content::Messages(selection, format)),
+            None => Save::Listed(format),
+        };
+        Choice::Done { save, name: format!("{}.{}", self.name, format.name()) }
     }
 }

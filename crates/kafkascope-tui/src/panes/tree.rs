@@ -196,9 +196,19 @@ impl TreePane {
         self.scroll.top > 0
     }
 
+    /// Scrolls so that the cursor, and what was just unfolded, are visible in an area.
+    pub(crate) fn lay_out(&mut self, message: &dyn Dissection, area: Rect) {
+        if std::mem::take(&mut self.has_opened) {
+            let last = self.selected() + message.descendants(self.selected());
+            let end = self.rows.partition_point(|row| row.node <= last) as u64;
+            self.scroll.top = self.scroll.top.max(end.saturating_sub(area.height.into()));
+        }
+        self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
+    }
+
     /// Draws the visible rows.
     pub(crate) fn draw(
-        &mut self,
+        &self,
         message: &dyn Dissection,
         area: Rect,
         buffer: &mut Buffer,
@@ -206,12 +216,6 @@ impl TreePane {
         legend: &mut Legend,
         (theme, has_focus): (Theme, bool),
     ) {
-        if std::mem::take(&mut self.has_opened) {
-            let last = self.selected() + message.descendants(self.selected());
-            let end = self.rows.partition_point(|row| row.node <= last) as u64;
-            self.scroll.top = self.scroll.top.max(end.saturating_sub(area.height.into()));
-        }
-        self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
         let rows: Vec<Row> =
             self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
         let branches: Vec<Branch> = rows.iter().map(|row| self.branch(message, *row)).collect();

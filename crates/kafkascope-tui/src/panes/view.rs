@@ -10,6 +10,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::hex::{HexOptions, HexPane};
 use super::tree::TreePane;
+use crate::draw::layout::Areas;
 use crate::message::dissection::Dissection;
 use crate::message::dissection::packet::Packet;
 use crate::message::pattern::Match;
@@ -111,8 +112,20 @@ impl<'p> MessagePanes<'p> {
     /// Shows another message. `height` is that of the tree pane.
     pub(crate) fn show(&mut self, message: DecodedMessage<'p>, height: u16) {
         let message = Arc::new(message);
-        self.original = Some(Arc::clone(&message));
-        self.view = Some(View::new(message, self.field.as_ref(), height));
+        let has_same_nodes = |shown: &DecodedMessage<'_>| {
+            shown.number == message.number && shown.tree.nodes().len() == message.tree.nodes().len()
+        };
+        match &mut self.view {
+            // It was decoded again for the name of a topic, which mustn't move the cursor or end a repair.
+            Some(view) if self.original.as_deref().is_some_and(has_same_nodes) => {
+                if view.message.is_repaired {
+                    return self.go_to_destination(height);
+                }
+                view.message = Arc::clone(&message);
+            }
+            view => *view = Some(View::new(Arc::clone(&message), self.field.as_ref(), height)),
+        }
+        self.original = Some(message);
         self.go_to_destination(height);
     }
 
@@ -210,6 +223,15 @@ impl<'p> MessagePanes<'p> {
             (_, Some(node)) => view.select(node, height),
         }
         self.field = Some(view.field());
+    }
+
+    /// Scrolls both panes to their cursors.
+    pub(crate) fn lay_out(&mut self, areas: &Areas) {
+        let options = self.hex;
+        if let Some(view) = self.shown_mut() {
+            view.hex.lay_out(&view.message, areas.hex, options);
+            view.tree.lay_out(&view.message, areas.tree);
+        }
     }
 
     pub(crate) fn remember_field(&mut self) {

@@ -54,6 +54,15 @@ struct Line {
     indent: u16,
 }
 
+/// Where the parts of the viewer are.
+struct Parts {
+    title: Rect,
+    lines: Rect,
+    bytes: Rect,
+    /// Bytes in a row.
+    per_row: u16,
+}
+
 /// Longer values are cut.
 const MAX_CONTENT: usize = 1 << 20;
 const MAX_MATCHES: usize = 100_000;
@@ -165,37 +174,65 @@ impl<'p> Viewer<'p> {
         Some(format!("match {} of {}", current + 1, self.matches.len()))
     }
 
-    /// Draws the text and its bytes.
-    pub(crate) fn draw(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets) {
-        Clear.render(area, buffer);
+    /// Divides the area of the viewer.
+    fn parts(&self, area: Rect) -> Parts {
         let title = Rect { height: area.height.min(1), ..area };
-        draw_title(std::slice::from_ref(&self.title), 0, title, buffer, theme, true);
         let area = Rect { y: area.y + title.height, height: area.height - title.height, ..area };
         if self.text.is_none() {
             let per_row = [32, 16, 8].into_iter().find(|count| hex_width(*count) <= area.width).unwrap_or(4);
-            let rows = (0..self.content().len()).step_by(per_row.into());
-            let line = |start| Line { start, end: (start + usize::from(per_row)).min(self.content().len()), indent: 0 };
-            self.lines = rows.map(line).collect();
-            self.height = area.height;
-            self.scroll.reveal_cursor(self.lines.len() as u64, area.height.into());
-            let selected = self.lines.get(self.scroll.cursor as usize).map_or((0, 0), |line| (line.start, line.end));
-            self.draw_bytes((self.scroll.top as usize, per_row), selected, area, buffer, (theme, offsets));
-            return;
+            return Parts { title, lines: area, bytes: area, per_row };
         }
-        let (text_area, bytes_area, per_row) = if area.width >= BESIDE {
+        if area.width >= BESIDE {
             let per_row = if area.width >= WIDE { 16 } else { 8 };
             let width = area.width - hex_width(per_row) - 2;
             let right = Rect { x: area.x + width + 2, width: hex_width(per_row), ..area };
-            (Rect { width, ..area }, right, per_row)
-        } else {
-            let below = if area.height < 9 { 0 } else { area.height / 3 };
-            let above = Rect { height: area.height - below, ..area };
-            let per_row = if area.width >= hex_width(16) { 16 } else { 8 };
-            (above, Rect { y: above.bottom(), height: below, ..area }, per_row)
-        };
-        self.draw_text(text_area, buffer, theme);
-        let selected = self.highlighted();
-        let mut bytes_area = bytes_area;
+            return Parts { title, lines: Rect { width, ..area }, bytes: right, per_row };
+        }
+        let below = if area.height < 9 { 0 } else { area.height / 3 };
+        let above = Rect { height: area.height - below, ..area };
+        let per_row = if area.width >= hex_width(16) { 16 } else { 8 };
+        Parts { title, lines: above, bytes: Rect { y: above.bottom(), height: below, ..area }, per_row }
+    }
+
+    /// Wraps the value for an area, scrolls to the cursor, and finds the bytes of its line.
+    pub(crate) fn lay_out(&mut self, area: Rect) {
+        let Parts { lines: area, per_row, .. } = self.parts(area);
+        if self.width != area.width {
+            // The same text stays selected.
+            let at = self.lines.get(self.scroll.cursor as usize).map_or(0, |line| line.start);
+            let len = self.content().len();
+            let row = |start| Line { start, end: (start + usize::from(per_row)).min(len), indent: 0 };
+            self.width = area.width;
+            self.lines = match &self.text {
+                Some(text) => wrap(&text.text, usize::from(area.width).saturating_sub(1).max(1)),
+                None => (0..len).step_by(per_row.into()).map(row).collect(),
+            };
+            self.scroll.cursor = self.lines.partition_point(|line| line.start <= at).saturating_sub(1) as u64;
+        }
+        self.height = area.height;
+        self.scroll.reveal_cursor(self.lines.len() as u64, area.height.into());
+        let line = self.lines.get(self.scroll.cursor as usize).copied();
+        if line != self.highlighted.map(|(known, _)| known) {
+            self.highlighted = line.map(|line| (line, self.bytes_of(line).unwrap_or_default()));
+        }
+    }
+
+    /// Draws the text and its bytes.
+    pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets) {
+        Clear.render(area, buffer);
+        let Parts { title, lines, bytes: mut bytes_area, per_row } = self.parts(area);
+        draw_title(std::slice::from_ref(&self.title), 0, title, buffer, theme, true);
+        let selected = self.highlighted.map(|(_, range)| range).unwrap_or_default();
+        if self.text.is_none() {
+            return self.draw_bytes(
+                (self.scroll.top as usize, per_row),
+                selected,
+                bytes_area,
+                buffer,
+                (theme, offsets),
+            );
+        }
+        self.draw_text(lines, buffer, theme);
         if bytes_area.x == area.x && bytes_area.height > 0 {
             let title = Rect { height: 1, ..bytes_area };
             draw_title(&["bytes".to_owned()], 0, title, buffer, theme, false);
@@ -208,17 +245,8 @@ impl<'p> Viewer<'p> {
         self.draw_bytes((top, per_row), selected, bytes_area, buffer, (theme, offsets));
     }
 
-    /// The range of the bytes that the cursor's line shows.
-    fn highlighted(&mut self) -> (usize, usize) {
-        let Some(line) = self.lines.get(self.scroll.cursor as usize).copied() else { return (0, 0) };
-        let known = self.highlighted.filter(|(known, _)| *known == line).map(|(_, range)| range);
-        let range = known.or_else(|| self.bytes_of(line)).unwrap_or_default();
-        self.highlighted = Some((line, range));
-        range
-    }
-
     fn bytes_of(&self, line: Line) -> Option<(usize, usize)> {
-        let text = self.text.as_ref()?;
+        let Some(text) = &self.text else { return Some((line.start, line.end)) };
         let Some(json) = &self.decoded else { return Some((text.source(line.start), text.source(line.end))) };
         let path = if text.is_json { json_path(json, text.source(line.start)) } else { Vec::new() };
         let field = node_in_value(&self.message, self.node, &path);
@@ -228,17 +256,8 @@ impl<'p> Viewer<'p> {
         Some((start, start + span.len as usize))
     }
 
-    fn draw_text(&mut self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    fn draw_text(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
         let Some(text) = &self.text else { return };
-        if self.width != area.width {
-            // The same text stays selected.
-            let at = self.lines.get(self.scroll.cursor as usize).map_or(0, |line| line.start);
-            self.width = area.width;
-            self.lines = wrap(&text.text, usize::from(area.width).saturating_sub(1).max(1));
-            self.scroll.cursor = self.lines.partition_point(|line| line.start <= at).saturating_sub(1) as u64;
-        }
-        self.height = area.height;
-        self.scroll.reveal_cursor(self.lines.len() as u64, area.height.into());
         let lines = self.lines.iter().zip(0..).skip(self.scroll.top as usize);
         for (y, (line, number)) in (area.y..area.bottom()).zip(lines) {
             let row = Rect { y, height: 1, ..area };

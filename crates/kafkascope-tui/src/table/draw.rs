@@ -42,6 +42,10 @@ impl Table {
         }
     }
 
+    pub(crate) fn area(&self) -> Rect {
+        self.area
+    }
+
     fn margin(&self) -> usize {
         // Stored rows aren't known beforehand.
         1 + usize::from(self.sheet.has_marks || self.sheet.rows.made().is_none())

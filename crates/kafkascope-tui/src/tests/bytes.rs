@@ -2,18 +2,17 @@
 //! id 1 is at 0x28, the host `127.0.0.1` at 0x31, and the port 9092 at 0x3b.
 
 use super::{MONOCHROME, TestUi, capture, with_ui};
-use crate::app::Request;
 
-fn with_message_20(test: impl FnOnce(&mut TestUi<'_, '_>)) {
+fn with_message_20(test: impl FnOnce(&mut TestUi)) {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "20" enter"#);
         test(ui);
     });
 }
 
-fn copy(ui: &mut TestUi<'_, '_>, form: &str) -> String {
+fn copy(ui: &mut TestUi, form: &str) -> String {
     ui.press(&format!("c {form}"));
-    let Some(Request::Copy(content)) = ui.app.request.take() else { panic!("{}", ui.notice()) };
+    let Some(content) = ui.clipboard.take() else { panic!("{}", ui.notice()) };
     String::from_utf8(content).unwrap()
 }
 
@@ -57,7 +56,7 @@ fn all_offsets_change_at_once() {
         let frame = ui.app.message.view.as_ref().unwrap().message.frame.clone();
         let start = file.windows(frame.len()).position(|window| window == frame).unwrap();
         let (field, cursor, text) = (start + 0x28, start + 0x2a, start + 0x32);
-        ui.terminal.backend_mut().resize(152, 35);
+        ui.resize(152, 35);
         ui.press(r#": "0x2a" enter o o"#);
         ui.assert_shown(&[
             &format!("{cursor:#06x} ({cursor}), byte 3 of 4 in ControllerId int32 = 1  [{field:#06x}, 4B]"),
@@ -102,7 +101,7 @@ fn secrets_are_neither_read_nor_copied() {
         assert!(ui.text().contains("int16 25856 ") && !ui.text().contains(" int32 ("), "{}", ui.text());
         ui.press("V l l c h");
         assert_eq!(ui.notice(), "the selection contains a secret; use --show-secrets to copy it");
-        assert_eq!(ui.app.request, None);
+        assert_eq!(ui.clipboard, None);
         ui.press("esc");
         assert!(ui.text().contains("byte 1 of 9 in Password") && !ui.text().contains("zigzag"), "{}", ui.text());
     });

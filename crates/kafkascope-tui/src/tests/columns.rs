@@ -1,6 +1,6 @@
 use super::{MONOCHROME, TestUi, capture, production, with_ui};
 
-impl TestUi<'_, '_> {
+impl TestUi {
     /// Moves the cursor of the tree to the first node with this name.
     fn select_node(&mut self, name: &str) {
         let view = self.app.message.shown_mut().unwrap();

@@ -1,17 +1,15 @@
 //! Finding the way without knowing the keys: the `:` line, the help, hints, and the line of a live capture.
 
 use kafkascope_live::Switch;
-use kafkascope_protocol::protocol::Catalog;
 
 use super::{MONOCHROME, TestUi, capture, options, with_live_ui, with_ui};
-use crate::app::Request;
 use crate::views::ViewKind;
 
-fn with_tour(test: impl FnOnce(&mut TestUi<'_, '_>)) {
+fn with_tour(test: impl FnOnce(&mut TestUi)) {
     with_ui(&capture("tour.pcapng"), (80, 24), MONOCHROME, test);
 }
 
-fn last_line(ui: &TestUi<'_, '_>) -> String {
+fn last_line(ui: &TestUi) -> String {
     ui.text().lines().last().unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -27,7 +25,7 @@ fn names_are_completed_and_explained() {
         ui.press(r#": "recrods" enter"#);
         assert!(ui.notice().contains("records"), "{}", ui.notice());
         ui.press(r#": "q" enter"#);
-        assert_eq!(ui.app.request, Some(Request::Quit));
+        assert!(ui.exit.is_some());
     });
 }
 
@@ -44,7 +42,7 @@ fn questions_are_answered_in_the_same_line() {
 #[test]
 fn topics_and_groups_lead_to_their_tables() {
     with_tour(|ui| {
-        let heading = |ui: &TestUi<'_, '_>| ui.text().lines().nth(3).unwrap().trim().to_owned();
+        let heading = |ui: &TestUi| ui.text().lines().nth(3).unwrap().trim().to_owned();
         ui.press(r#": "groups" enter"#);
         assert!(heading(ui).starts_with("Group "), "{}", ui.text());
         // A comparison is closed for it.
@@ -127,10 +125,8 @@ fn error_code_without_a_message_opens_nothing() {
 
 #[test]
 fn live_capture_shows_its_state_and_its_keys() {
-    let catalog = Catalog::builtin();
     let switch = Switch::default();
-    let mut options = options(&catalog);
-    options.follow = true;
+    let mut options = options();
     options.subject.switch = Some(switch.clone());
     with_live_ui(&options, (&capture("44-java-none.pcap"), 20), (80, 24), |ui, resume| {
         ui.wait_for(|ui| ui.app.list.len() > 1);
@@ -147,7 +143,7 @@ fn live_capture_shows_its_state_and_its_keys() {
         assert!(switch.is_stopped());
         assert!(line_after("esc X P").starts_with("x stop P resume F follow s save ● capturing, paused"));
         assert!(!switch.is_stopped());
-        line_after("P");
+        line_after("F");
         drop(resume);
         ui.wait_for(|ui| last_line(ui) == "s save ■ ended");
     });

@@ -14,12 +14,12 @@ use kafkascope_traffic::conversation::MessageKind;
 use serde_json::Value;
 
 use super::{MONOCHROME, TestUi, capture, read, with_ui};
-use crate::app::{Mode, Request};
+use crate::app::Mode;
 use crate::input::prompt::Question;
 use crate::jobs::target::Target;
 use crate::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD};
 
-impl TestUi<'_, '_> {
+impl TestUi {
     /// Selects a node of a message by its path.
     pub(super) fn select(&mut self, number: u64, path: &str) {
         self.app.jump(number);
@@ -31,9 +31,9 @@ impl TestUi<'_, '_> {
     }
 
     fn clipboard(&mut self) -> String {
-        match self.app.request.take() {
-            Some(Request::Copy(content)) => String::from_utf8(content).unwrap(),
-            other => panic!("{other:?} {:?}", self.app.notice),
+        match self.clipboard.take() {
+            Some(content) => String::from_utf8(content).unwrap(),
+            None => panic!("{:?}", self.app.notice),
         }
     }
 
@@ -66,7 +66,7 @@ fn copies_fields_in_all_forms() {
         ui.select(5, "topics");
         assert_eq!(serde_json::from_str::<Value>(&ui.copy("j")).unwrap(), message["body"]["topics"]);
         ui.press("c v");
-        assert!(ui.app.request.is_none() && ui.notice().contains("no value of its own"), "{}", ui.notice());
+        assert!(ui.clipboard.is_none() && ui.notice().contains("no value of its own"), "{}", ui.notice());
         ui.select(5, "header.requestApiKey");
         assert_eq!(ui.copy("v"), "3");
         // The size isn't part of the message's JSON.
@@ -74,7 +74,7 @@ fn copies_fields_in_all_forms() {
         let node: Value = serde_json::from_str(&ui.copy("j")).unwrap();
         assert_eq!((&node["name"], &node["value"], &node["length"]), (&"size".into(), &48.into(), &4.into()));
         ui.press("c x c esc");
-        assert!(ui.app.request.is_none() && matches!(ui.app.mode, Mode::Normal));
+        assert!(ui.clipboard.is_none() && matches!(ui.app.mode, Mode::Normal));
     });
 }
 
@@ -85,7 +85,7 @@ fn saves_fields_and_asks_before_replacing_files() {
     with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
         ui.select(5, "topics[0].name");
         ui.press("c V");
-        let Mode::Prompt(prompt) = &ui.app.mode else { panic!() };
+        let Mode::FileName(prompt, _) = &ui.app.mode else { panic!() };
         assert_eq!(prompt.parts(), ("message-5-Name.txt", ""));
         ui.enter_file_name(&path);
         assert_eq!(fs::read(&path).unwrap(), b"newer");
@@ -93,7 +93,7 @@ fn saves_fields_and_asks_before_replacing_files() {
         for (answer, expected) in [("n", "newer"), ("esc", "newer"), ("y", "06 6e 65 77 65 72")] {
             ui.press("c H");
             ui.enter_file_name(&path);
-            assert!(matches!(ui.app.mode, Mode::Replace(_)));
+            assert!(matches!(ui.app.mode, Mode::Replace(..)));
             ui.press(answer);
             assert_eq!(fs::read(&path).unwrap(), expected.as_bytes());
         }
@@ -143,11 +143,13 @@ fn large_copies_are_saved_to_files() {
     with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
         let copied =
             |length| Copied { what: "hex".to_owned(), file_name: "x.hex".to_owned(), content: vec![b'0'; length] };
-        ui.app.deliver(copied(MAX_CLIPBOARD), false);
+        ui.app.deliver(Ok(copied(MAX_CLIPBOARD)), false);
+        ui.settle();
         assert_eq!(ui.clipboard().len(), MAX_CLIPBOARD);
-        ui.app.deliver(copied(MAX_CLIPBOARD + 1), false);
-        assert!(ui.app.request.is_none());
-        assert!(matches!(&ui.app.mode, Mode::Prompt(prompt) if prompt.question == Question::LargeFile));
+        ui.app.deliver(Ok(copied(MAX_CLIPBOARD + 1)), false);
+        ui.settle();
+        assert!(ui.clipboard.is_none());
+        assert!(matches!(&ui.app.mode, Mode::FileName(prompt, _) if prompt.question == Question::LargeFile));
     });
 }
 
@@ -237,7 +239,7 @@ fn secrets_are_never_copied() {
                     for (form, _) in COPY_MENU {
                         ui.app.message.shown_mut().unwrap().select(selected, 10);
                         ui.press(&format!("c {form}"));
-                        if let Some(Request::Copy(content)) = ui.app.request.take() {
+                        if let Some(content) = ui.clipboard.take() {
                             let copied = String::from_utf8(content).unwrap();
                             assert!("pjm".contains(form), "{name} #{number} {form}: {copied}");
                             assert!(texts.iter().all(|text| !copied.contains(text)), "{name} #{number}: {copied}");

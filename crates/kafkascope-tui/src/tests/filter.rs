@@ -1,7 +1,7 @@
 use super::{MONOCHROME, TestUi, capture, with_ui};
 use crate::app::Mode;
 
-impl TestUi<'_, '_> {
+impl TestUi {
     fn filter(&self) -> &str {
         self.app.filter.text.as_deref().unwrap_or_default()
     }

@@ -26,7 +26,7 @@ fn a_line_leads_to_its_exchanges_and_their_bytes() {
 }
 
 /// The sum of the counts of all lines that have exchanges.
-fn folded_exchanges(ui: &mut TestUi<'_, '_>) -> u64 {
+fn folded_exchanges(ui: &mut TestUi) -> u64 {
     let table = ui.copied("c t");
     let lines = table.lines().skip(1).filter(|line| line.contains("\t#"));
     lines.map(|line| line.split('×').next().unwrap().replace(',', "").parse::<u64>().unwrap()).sum()
@@ -49,8 +49,7 @@ fn counts_add_up_to_the_filtered_exchanges() {
 
 #[test]
 fn lines_follow_live_traffic() {
-    let catalog = Catalog::builtin();
-    with_live_ui(&options(&catalog), (&capture("44-java-txn.pcap"), 40), (140, 200), |ui, resume| {
+    with_live_ui(&options(), (&capture("44-java-txn.pcap"), 40), (140, 200), |ui, resume| {
         ui.wait_for(|ui| ui.app.list.len() > 0);
         ui.press_with("u", TestUi::draw);
         ui.wait_for(|ui| ui.text().contains("ApiVersions"));

@@ -27,7 +27,7 @@ fn response(correlation: u32) -> Vec<u8> {
 struct Traffic {
     lasting: GeneratedTcp,
     rounds: u32,
-    input: Sender<Vec<u8>>,
+    input: Feed,
 }
 
 impl Traffic {
@@ -38,17 +38,17 @@ impl Traffic {
         tcp
     }
 
-    fn start(input: Sender<Vec<u8>>) -> Self {
+    fn start(input: Feed) -> Self {
         let mut out = Vec::new();
         pcapng::section_header(&mut out, None, None);
         pcapng::interface(&mut out, LinkType::RAW, Resolution::Nanoseconds);
         let lasting = Self::connect(&mut out, 0, Time::default());
-        input.send(out).unwrap();
+        input.write(&out);
         Self { lasting, rounds: 0, input }
     }
 
     /// Sends more rounds, and waits until the UI has them.
-    fn send(&mut self, ui: &mut TestUi<'_, '_>, rounds: u32) {
+    fn send(&mut self, ui: &mut TestUi, rounds: u32) {
         let mut out = Vec::new();
         for round in self.rounds + 1..=self.rounds + rounds {
             let time = |step: i64| Time::from_nanoseconds(i64::from(round) * Time::SECOND + step * Time::MILLISECOND);
@@ -61,46 +61,22 @@ impl Traffic {
             self.lasting.data(&mut out, Side::Response, &response(round), time(6));
         }
         self.rounds += rounds;
-        self.input.send(out).unwrap();
+        self.input.write(&out);
         let messages = u64::from(self.rounds) * 4;
         ui.wait_for(|ui| ui.app.index.len() == messages);
         ui.draw();
     }
 }
 
-struct Arriving {
-    current: Cursor<Vec<u8>>,
-    rest: Receiver<Vec<u8>>,
-}
-
-impl Read for Arriving {
-    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
-        if self.current.position() == self.current.get_ref().len() as u64 {
-            self.current = Cursor::new(self.rest.recv().unwrap_or_default());
-        }
-        self.current.read(buffer)
-    }
-}
-
-/// The input ends when the test drops the traffic.
-fn with_limited_ui(test: impl FnOnce(&mut TestUi<'_, '_>, Traffic)) {
-    let catalog = Catalog::builtin();
-    let options = Options { follow: true, ..options(&catalog) };
-    let (input, rest) = channel();
-    let traffic = Traffic::start(input);
+fn with_limited_ui(test: impl FnOnce(&mut TestUi, Traffic)) {
+    let traffic = Traffic::start(Feed::default());
     let mut captures = Captures::new();
     captures.limit_spools(LIMIT);
-    captures.add_live("test", Arriving { current: Cursor::default(), rest }, Reread::Yes).unwrap();
-    let index = MessageIndex::new(&catalog);
-    std::thread::scope(|scope| {
-        scope.spawn(|| Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false)));
-        let (app, _) = App::new(&options, MONOCHROME, &index, scope);
-        test(&mut TestUi { terminal: Terminal::new(TestBackend::new(220, 40)).unwrap(), app }, traffic);
-    });
+    test(&mut TestUi::start(&options(), traffic.input.open(captures), (220, 40), MONOCHROME), traffic);
 }
 
-fn end(ui: &mut TestUi<'_, '_>, traffic: Traffic) {
-    drop(traffic);
+fn end(ui: &mut TestUi, traffic: &Traffic) {
+    traffic.input.drain();
     ui.wait_for(|ui| ui.app.index.status().finished);
     ui.settle();
 }
@@ -109,7 +85,7 @@ fn end(ui: &mut TestUi<'_, '_>, traffic: Traffic) {
 fn memory_levels_off_while_numbers_keep_counting() {
     with_limited_ui(|ui, mut traffic| {
         // The largest size would depend on how soon the indexer gets to forget after it has listed the messages.
-        let mut median = |ui: &mut TestUi<'_, '_>| {
+        let mut median = |ui: &mut TestUi| {
             let mut sizes = [(); 20].map(|()| {
                 traffic.send(ui, 50);
                 ui.app.index.memory()
@@ -120,9 +96,9 @@ fn memory_levels_off_while_numbers_keep_counting() {
         let [_, early, _, late] = [(); 4].map(|()| median(ui));
         assert!(late < early + early / 4, "{early}, then {late}");
         ui.wait_for(|ui| ui.app.list.selected() == Some(16_000));
-        end(ui, traffic);
+        end(ui, &traffic);
 
-        let index = ui.app.index;
+        let index = &*std::sync::Arc::clone(&ui.app.index);
         let forgotten = index.forgotten();
         ui.assert_shown(&["16000 messages", &format!("first {} forgotten", forgotten.messages)]);
         assert!(!ui.text().contains("following"), "{}", ui.text());
@@ -164,7 +140,7 @@ fn filter_and_selection_survive_until_the_message_is_forgotten() {
         ui.draw();
         assert_eq!(ui.app.list.selected(), Some(1593));
         traffic.send(ui, 600);
-        end(ui, traffic);
+        end(ui, &traffic);
 
         let first = ui.app.index.forgotten().messages + 1;
         let expected = (first..=ui.app.index.len()).filter(|number| number % 4 == 1);
@@ -181,7 +157,7 @@ fn views_cover_the_messages_that_are_left() {
             traffic.send(ui, 100);
             ui.press_with(view, TestUi::draw);
             traffic.send(ui, 500);
-            end(ui, traffic);
+            end(ui, &traffic);
             let forgotten = ui.app.index.forgotten();
             let kept = 2400 - forgotten.messages;
             ui.press("g g");
@@ -204,7 +180,7 @@ fn views_cover_the_messages_that_are_left() {
 fn saves_the_messages_that_are_left() {
     with_limited_ui(|ui, mut traffic| {
         traffic.send(ui, 600);
-        end(ui, traffic);
+        end(ui, &traffic);
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("left.pcapng");
         ui.press(&format!("s a p ctrl-u \"{}\" enter", file.display()));
@@ -218,8 +194,8 @@ fn copied_cells_are_no_formulas() {
     with_limited_ui(|ui, mut traffic| {
         let mut out = Vec::new();
         traffic.lasting.data(&mut out, Side::Request, &request("=1+1", 1), Time::default());
-        traffic.input.send(out).unwrap();
-        end(ui, traffic);
+        traffic.input.write(&out);
+        end(ui, &traffic);
         ui.press("6");
         for keys in ["c r", "c t"] {
             let copied = ui.copied(keys);

@@ -1,12 +1,19 @@
-use std::time::Instant;
-
 use crossterm::event::{KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 
-use super::{MONOCHROME, TestUi, capture, with_ui};
-use crate::app::Request;
-use crate::input::piped::InputState;
+use super::*;
+use crate::event::Event;
+use crate::terminal::Incoming;
 
-impl TestUi<'_, '_> {
+impl TestUi {
+    fn mouse(&mut self, kind: MouseEventKind, column: u16, row: u16) {
+        self.send(Event::Terminal(Incoming::Mouse(MouseEvent { kind, column, row, modifiers: KeyModifiers::NONE })));
+    }
+
+    pub(super) fn click_at(&mut self, column: u16, row: u16) {
+        self.mouse(MouseEventKind::Down(MouseButton::Left), column, row);
+        self.mouse(MouseEventKind::Up(MouseButton::Left), column, row);
+    }
+
     /// Clicks on the first occurrence of a text.
     pub(super) fn click(&mut self, text: &str) {
         self.drag(text, text);
@@ -20,7 +27,7 @@ impl TestUi<'_, '_> {
         for (kind, text) in pressed.chain(moved).chain([(MouseEventKind::Up(MouseButton::Left), to)]) {
             let (row, line) = screen.lines().enumerate().find(|(_, line)| line.contains(text)).expect(&screen);
             let column = line.split_once(text).unwrap().0.chars().count() as u16;
-            self.app.mouse(MouseEvent { kind, column, row: row as u16, modifiers: KeyModifiers::NONE });
+            self.mouse(kind, column, row as u16);
         }
         self.settle();
     }
@@ -29,10 +36,11 @@ impl TestUi<'_, '_> {
 #[test]
 fn pasted_text_runs_no_actions() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
-        ui.app.paste("hello q");
-        assert_eq!(ui.app.request, None);
+        ui.paste("hello q");
+        ui.settle();
+        assert_eq!(ui.exit, None);
         ui.press("f");
-        ui.app.paste("api ==\tFetch\n");
+        ui.paste("api ==\tFetch\n");
         ui.press("enter");
         assert_eq!(ui.app.filter.text.as_deref(), Some("api == Fetch"));
     });
@@ -41,7 +49,7 @@ fn pasted_text_runs_no_actions() {
 #[test]
 fn clicks_on_headers_sort() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
-        let sizes = |ui: &TestUi<'_, '_>| -> Vec<u64> {
+        let sizes = |ui: &TestUi| -> Vec<u64> {
             let numbers = (0..ui.app.list.len()).map(|row| ui.app.list.messages.number(row).unwrap());
             numbers.map(|number| ui.app.index.entry(number).unwrap().size).collect()
         };
@@ -64,38 +72,29 @@ fn clicks_on_keys_press_them() {
         assert!(ui.text().contains("Keys for the messages"), "{}", ui.text());
         ui.press("esc");
         ui.click("q quit");
-        assert_eq!(ui.app.request, Some(Request::Quit));
+        assert!(ui.exit.is_some());
     });
 }
 
 #[test]
-fn file_that_opens_after_the_first_frame_leaves_no_redraw_pending() {
+fn file_that_opens_after_the_first_frame_gets_the_filter_and_is_not_live() {
+    let FirstInput::Open(document) = open(&options(), &capture("tour.pcapng")) else { panic!() };
+    let mut ui = TestUi::start(&options(), FirstInput::Awaited(Box::new(|| Ok(document))), (120, 40), MONOCHROME);
+    ui.draw();
+    ui.assert_shown(&["waiting for input"]);
+    ui.press_with(r#"f "client_id=denied metadata" enter"#, TestUi::draw);
+    ui.advance(Duration::from_secs(2));
+    ui.settle();
+    ui.assert_shown(&[" 1/2 of 341 "]);
+    assert!(ui.app.live_line().is_none());
+}
+
+#[test]
+fn pasted_text_searches_the_help() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
-        let now = Instant::now();
-        ui.app.capture.piped.update(now, InputState::Waiting);
-        assert!(ui.app.capture.piped.next_update(now).is_some());
+        ui.press("? /");
+        ui.paste("clipboard-less");
         ui.settle();
-        assert_eq!(ui.app.capture.piped.next_update(now), None);
-    });
-}
-
-#[test]
-fn asks_before_a_live_capture_is_lost() {
-    with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
-        ui.app.subject.is_transient = true;
-        ui.app.capture.piped.is_live = true;
-        ui.press("q");
-        assert_eq!(ui.app.request, None);
-        assert!(ui.text().contains("s save and quit"), "{}", ui.text());
-        ui.press("esc");
-        assert!(!ui.text().contains("s save and quit"));
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("live.pcapng");
-        ui.press(&format!("q w ctrl-u \"{}\" enter", file.display()));
-        assert_eq!(ui.app.request.take(), Some(Request::Quit), "{}", ui.notice());
-        let (saved, all) = (super::read(ui.app.index.catalog(), &file).len(), ui.app.index.len());
-        assert_eq!(saved, all);
-        ui.press("q");
-        assert_eq!(ui.app.request.take(), Some(Request::Quit));
+        ui.assert_shown(&["nothing about clipboard-less"]);
     });
 }

@@ -9,7 +9,7 @@ use super::{MONOCHROME, TestUi, capture, with_ui};
 use crate::message::pattern::{Pattern, Spot};
 
 /// Runs a test with a copy of a capture that can be modified.
-fn with_copy(test: impl FnOnce(&mut TestUi<'_, '_>, &Path)) {
+fn with_copy(test: impl FnOnce(&mut TestUi, &Path)) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("copy.pcapng");
     fs::copy(capture("tour.pcapng"), &file).unwrap();
@@ -17,7 +17,7 @@ fn with_copy(test: impl FnOnce(&mut TestUi<'_, '_>, &Path)) {
 }
 
 /// The row of a message in the list.
-fn row(ui: &TestUi<'_, '_>, number: &str) -> String {
+fn row(ui: &TestUi, number: &str) -> String {
     let text = ui.text();
     let row = text.lines().skip(1).find(|line| line.split_whitespace().next() == Some(number));
     row.unwrap_or_else(|| panic!("{number} isn't listed:\n{text}")).to_owned()
@@ -30,7 +30,7 @@ fn reports_unreadable_messages() {
         assert_eq!(ui.notice(), "zzzz not found");
         let length = fs::metadata(file).unwrap().len();
         OpenOptions::new().write(true).open(file).unwrap().set_len(length / 2).unwrap();
-        let index = ui.app.index;
+        let index = &*std::sync::Arc::clone(&ui.app.index);
         let is_lost = |number: &u64| index.message(*number, &mut MessageBuffer::default()).is_err();
         let lost = (1..=index.len()).filter(is_lost).count();
         assert!(lost > 20 && lost < index.len() as usize);
@@ -123,9 +123,9 @@ fn describes_hex_settings() {
 fn following_ends_a_pause() {
     with_copy(|ui, _| {
         ui.press("P");
-        assert!(ui.app.capture.paused && ui.text().contains("paused"));
+        assert!(ui.app.intake.is_paused() && ui.text().contains("paused"));
         ui.press("F");
-        assert!(!ui.app.capture.paused && ui.text().contains(" 341/341 "), "{}", ui.text());
+        assert!(!ui.app.intake.is_paused() && ui.text().contains(" 341/341 "), "{}", ui.text());
         assert_eq!(ui.notice(), "end of the capture");
     });
 }
@@ -147,7 +147,7 @@ fn search_finds_all_matches_in_order() {
         }
         assert!(expected.len() > 10);
         ui.press(": 1 enter enter / \"adm-b\" enter");
-        let selected = |ui: &TestUi<'_, '_>| {
+        let selected = |ui: &TestUi| {
             let view = ui.app.message.view.as_ref().unwrap();
             (view.message.number, view.tree.selected())
         };

@@ -4,12 +4,11 @@ use kafkascope_index::packets::{DecodedPacket, PacketRow};
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node, PacketTree};
 
 use super::{MONOCHROME, TestUi, capture, with_ui};
-use crate::app::Request;
 use crate::message::dissection::packet::Packet;
 
-fn copied(ui: &mut TestUi<'_, '_>, form: &str) -> String {
+fn copied(ui: &mut TestUi, form: &str) -> String {
     ui.press(&format!("c {form}"));
-    let Some(Request::Copy(content)) = ui.app.request.take() else { panic!("{}", ui.notice()) };
+    let Some(content) = ui.clipboard.take() else { panic!("{}", ui.notice()) };
     String::from_utf8(content).unwrap()
 }
 
@@ -47,7 +46,7 @@ fn packet(number: u64) -> Packet {
     })
 }
 
-fn show_packet(ui: &mut TestUi<'_, '_>, number: u64) {
+fn show_packet(ui: &mut TestUi, number: u64) {
     let panes = &mut ui.app.message;
     panes.packet = Some(number);
     assert!(panes.is_loading() && panes.want_packet());
@@ -55,7 +54,7 @@ fn show_packet(ui: &mut TestUi<'_, '_>, number: u64) {
     ui.settle();
 }
 
-fn with_tour(size: (u16, u16), test: impl FnOnce(&mut TestUi<'_, '_>)) {
+fn with_tour(size: (u16, u16), test: impl FnOnce(&mut TestUi)) {
     with_ui(&capture("tour.pcapng"), size, MONOCHROME, test);
 }
 
@@ -109,7 +108,7 @@ fn fields_of_packets_are_selected_and_copied() {
         assert_eq!(copied(ui, "v"), "user");
         for keys in ["l c h", "esc c h", "c v"] {
             ui.press(keys);
-            assert!(ui.notice().contains("--show-secrets") && ui.app.request.is_none(), "{keys}: {}", ui.notice());
+            assert!(ui.notice().contains("--show-secrets") && ui.clipboard.is_none(), "{keys}: {}", ui.notice());
         }
     });
 }
@@ -158,7 +157,7 @@ fn attributes_unfold_into_bits() {
         ]);
         ui.press("j j j");
         ui.assert_shown(&["[0x0054, 2B]", "Whether the batch is part of a transaction"]);
-        ui.terminal.backend_mut().resize(80, 40);
+        ui.resize(80, 40);
         ui.settle();
         ui.assert_shown(&["… ...1 .... = transactional: true"]);
         ui.press("enter");

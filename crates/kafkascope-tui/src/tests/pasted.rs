@@ -4,8 +4,8 @@ use kafkascope_report::message::notation::Notation;
 use kafkascope_report::pasted::Hints;
 
 use super::*;
+use crate::Pasted;
 use crate::app::Mode;
-use crate::{Document, Pasted};
 
 /// The frames of some messages of a capture.
 fn frames(path: &Path, numbers: &[u64]) -> Vec<u8> {
@@ -15,22 +15,15 @@ fn frames(path: &Path, numbers: &[u64]) -> Vec<u8> {
     numbers.iter().flat_map(frame).collect()
 }
 
-fn with_pasted(input: impl Into<Vec<u8>>, size: (u16, u16), test: impl FnOnce(&mut TestUi<'_, '_>)) {
-    let catalog = Catalog::builtin();
-    let mut options = options(&catalog);
+fn with_pasted(input: impl Into<Vec<u8>>, size: (u16, u16), test: impl FnOnce(&mut TestUi)) {
+    let options = options();
     let pasted = Pasted::find("bytes", input.into(), &Hints::default(), options.decoding, &Arc::default());
-    options.pasted = Some(Arc::new(pasted.unwrap()));
-    let index = MessageIndex::new(&catalog);
-    options.input.index(&index, Captures::new(), &AtomicBool::new(false));
-    std::thread::scope(|scope| {
-        let (app, _) = App::new(&options, MONOCHROME, &index, scope);
-        let mut ui = TestUi { terminal: Terminal::new(TestBackend::new(size.0, size.1)).unwrap(), app };
-        ui.settle();
-        test(&mut ui);
-    });
+    let mut ui = TestUi::start(&options, FirstInput::Open(Document::bytes(pasted.unwrap())), size, MONOCHROME);
+    ui.settle();
+    test(&mut ui);
 }
 
-fn cursor(ui: &TestUi<'_, '_>) -> (u64, u32) {
+fn cursor(ui: &TestUi) -> (u64, u32) {
     (ui.app.list.selected().unwrap(), ui.app.message.shown().unwrap().hex.cursor)
 }
 
@@ -178,13 +171,15 @@ fn shows_the_notes_of_explain() {
 #[test]
 fn pasted_text_is_opened_above_the_capture() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
-        ui.app.paste("quit");
+        ui.paste("quit");
         ui.settle();
         assert!(ui.notice().starts_with("cannot open the pasted text: "), "{}", ui.notice());
-        assert!(ui.app.opening.above.is_none() && ui.app.request.is_none());
-        ui.app.paste("00000000: 0000 000e 0012 0000 0000 0007 0004 7368  ..............sh\r00000010: 6f70  op\r");
+        assert!(ui.covered.is_none() && ui.exit.is_none());
+        ui.paste("00000000: 0000 000e 0012 0000 0000 0007 0004 7368  ..............sh\r00000010: 6f70  op\r");
         ui.settle();
-        assert_eq!(ui.app.opening.above.as_ref().unwrap().get(1).unwrap().item.bytes.len(), 18);
+        assert_eq!(ui.app.message.view.as_ref().unwrap().message.frame.len(), 18);
+        ui.press("q");
+        ui.assert_shown(&[" 1/341 "]);
     });
 }
 
@@ -193,13 +188,11 @@ fn a_paste_cannot_be_saved_over_the_file_below_it() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("request.hex");
     fs::write(&path, REQUEST).unwrap();
-    with_pasted(REQUEST, (120, 35), |below| {
-        below.app.subject.inputs.push(path.clone());
-        with_pasted(REQUEST, (120, 35), |above| {
-            above.app.cover(&below.app);
-            above.press(&format!(r#"c M "{}" enter"#, path.display()));
-            assert!(above.notice().ends_with("is in use; choose another name"), "{}", above.notice());
-        });
+    with_pasted(REQUEST, (120, 35), |ui| {
+        ui.press(&format!(r#": "open {}" enter"#, path.display()));
+        ui.paste(REQUEST);
+        ui.press(&format!(r#"c M "{}" enter"#, path.display()));
+        assert!(ui.covered.is_some() && ui.notice().ends_with("is in use; choose another name"), "{}", ui.notice());
     });
 }
 
@@ -224,17 +217,16 @@ fn only_a_readable_file_replaces_the_capture() {
             (file("headless", &fs::read(capture("44-java-txn.pcap")).unwrap()[1000..]), "unknown format"),
             (file("cut", b"\xd4\xc3\xb2\xa1\x02\0"), "truncated file header"),
             (file("keys", format!("CLIENT_RANDOM {REQUEST}\n").as_bytes()), "a TLS key log"),
-            (format!(r#": "open {}" enter"#, folder.path().display()), "isn't a regular file"),
+            (format!(r#": "open {}" enter"#, folder.path().display()), "the folder has no captures"),
         ] {
             ui.press(&keys);
             assert!(ui.notice().contains(error), "{}", ui.notice());
-            assert_eq!(ui.app.request, None);
+            ui.assert_shown(&[" 1/341 "]);
         }
         ui.press(&file("request", REQUEST.as_bytes()));
-        assert_eq!(ui.app.request.take(), Some(Request::Quit));
-        assert!(matches!(ui.app.opening.next, Some(Document::Bytes(..))));
+        ui.assert_shown(&["1 message, no capture"]);
         ui.press("q");
-        assert!(ui.app.opening.next.is_none());
+        assert!(ui.exit.is_some());
     });
 }
 
@@ -248,13 +240,14 @@ fn random_keys_and_sizes_never_panic() {
         with_pasted(input, (80, 24), |ui| {
             for _ in 0..200 * kafkascope_testing::thoroughness() {
                 if random.u8(..) < 30 {
-                    ui.terminal.backend_mut().resize(random.u16(0..140), random.u16(0..50));
+                    ui.resize(random.u16(0..140), random.u16(0..50));
                 }
                 for key in keys[random.usize(..keys.len())].split(' ') {
-                    ui.app.key(Key::parse(key).unwrap());
+                    ui.key(Key::parse(key).unwrap());
                 }
                 ui.draw();
-                ui.app.request = None;
+                ui.step();
+                ui.step();
             }
         });
     }

@@ -14,7 +14,7 @@ use super::*;
 const WIDTH: u16 = 200;
 
 /// The role, partition and offset of each record that the command `records` prints.
-fn printed(ui: &TestUi<'_, '_>, path: &Path, filter: &str) -> Vec<String> {
+fn printed(ui: &TestUi, path: &Path, filter: &str) -> Vec<String> {
     let catalog = ui.app.index.catalog();
     let decoding = DecodeOptions::new(catalog);
     let filter = (!filter.is_empty()).then(|| {
@@ -42,7 +42,7 @@ fn printed(ui: &TestUi<'_, '_>, path: &Path, filter: &str) -> Vec<String> {
 }
 
 /// The cells of all rows.
-fn shown(ui: &mut TestUi<'_, '_>) -> Vec<Vec<String>> {
+fn shown(ui: &mut TestUi) -> Vec<Vec<String>> {
     ui.copied("c t").lines().skip(1).map(|line| line.split('\t').map(str::to_owned).collect()).collect()
 }
 
@@ -75,7 +75,7 @@ fn enter_leads_to_the_bytes_of_each_record() {
     with_ui(&capture("tour.pcapng"), (WIDTH, 320), MONOCHROME, |ui| {
         ui.press("8");
         let lines = shown(ui);
-        ui.terminal.backend_mut().resize(80, 24);
+        ui.resize(80, 24);
         ui.press("enter");
         ui.assert_shown(&["0x0071 (113), byte 1 of 249 in records[0]"]);
         ui.press("esc");
@@ -104,12 +104,11 @@ fn starts_at_the_selected_message_and_opens_values() {
 
 #[test]
 fn follows_live_records() {
-    let catalog = Catalog::builtin();
     let all = with_ui(&production(), (80, 24), MONOCHROME, |ui| {
         ui.press("8");
         ui.place().1
     });
-    with_live_ui(&Options { follow: true, ..options(&catalog) }, (&production(), 400), (80, 24), |ui, resume| {
+    with_live_ui(&options(), (&production(), 400), (80, 24), |ui, resume| {
         ui.press_with("8", TestUi::draw);
         ui.wait_for(|ui| ui.text().contains(" fetched "));
         assert!(ui.place().1 < all);
@@ -121,11 +120,11 @@ fn follows_live_records() {
 }
 
 /// The bytes that the viewer highlights for the first line with a text.
-fn highlighted(ui: &mut TestUi<'_, '_>, text: &str) -> Vec<u8> {
+fn highlighted(ui: &mut TestUi, text: &str) -> Vec<u8> {
     ui.press(&format!("g g / \"{text}\" enter"));
     assert!(ui.notice().starts_with("match 1 of"), "{text}: {}", ui.text());
     // The bytes are at the right: an offset, then 16 in hex.
-    let buffer = &mut Buffer::empty(ui.terminal.backend().buffer().area);
+    let buffer = &mut Buffer::empty(ui.screen.area);
     ui.app.draw(buffer);
     let buffer = &*buffer;
     let cells = (2..buffer.area.height - 1).flat_map(|y| (WIDTH - 65..WIDTH - 18).map(move |x| &buffer[(x, y)]));

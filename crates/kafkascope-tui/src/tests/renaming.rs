@@ -17,7 +17,7 @@ fn late_names_apply_to_earlier_rows_and_to_the_filter() {
     let packets = *whole.message(first, &mut MessageBuffer::default()).unwrap().packets.last().unwrap();
 
     for (text, is_listed_before) in [("records>0", true), ("records>0 topic=__transaction_state", false)] {
-        let options = Options { filter: Some(filter(text)), ..options(&catalog) };
+        let options = Options { filter: Some(filter(text)), ..options() };
         with_live_ui(&options, (&path, packets), (200, 80), |ui, resume| {
             ui.wait_for(|ui| ui.app.filter.progress > 0 && (!is_listed_before || ui.text().contains(ID)));
             assert!(!ui.text().contains("__transaction_state["));

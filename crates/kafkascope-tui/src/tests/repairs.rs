@@ -2,7 +2,7 @@
 
 use super::{MONOCHROME, TestUi, with_ui};
 
-fn with_message(name: &str, number: u64, test: impl FnOnce(&mut TestUi<'_, '_>)) {
+fn with_message(name: &str, number: u64, test: impl FnOnce(&mut TestUi)) {
     with_ui(&kafkascope_testing::capture_path(name), (160, 45), MONOCHROME, |ui| {
         ui.press(&format!(r#": "{number}" enter"#));
         test(ui);

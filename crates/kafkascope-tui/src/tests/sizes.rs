@@ -35,8 +35,8 @@ fn every_row_has_its_offset_at_every_width() {
         for number in [280, 83, 324] {
             ui.press(&format!(r#"esc : "{number}" enter enter g g *"#));
             for width in (80..=280).step_by(kafkascope_testing::step(23)) {
-                ui.terminal.backend_mut().resize(width, 70);
-                ui.draw();
+                ui.resize(width, 70);
+                ui.settle();
                 let (tree, text) = (ui.app.panes.areas.tree, ui.text());
                 let rows = text.lines().skip(tree.y.into()).take(20);
                 for row in rows.map(|line| line.chars().take(tree.width.into()).collect::<String>()) {
@@ -108,8 +108,8 @@ fn shortened_row_keeps_its_error_and_looks_shortened() {
     with_ui(&capture("tour.pcapng"), (80, 50), MONOCHROME, |ui| {
         ui.press(r#"f "produce response error" enter enter"#);
         for width in 80..110 {
-            ui.terminal.backend_mut().resize(width, 50);
-            ui.draw();
+            ui.resize(width, 50);
+            ui.settle();
             let text = ui.text();
             let row = text.lines().find(|line| line.contains("▾ Part") && line.contains("[0] ")).unwrap();
             assert!(row.contains(": INVALID_RECORD ") || row.contains("… INVALID_RECORD "), "{row}");

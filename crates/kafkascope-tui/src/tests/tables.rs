@@ -28,7 +28,7 @@ fn all_views_have_the_same_keys() {
 
             // The `q` is text in the prompt.
             ui.press(r#"g g / "no such dlq" enter"#);
-            assert_eq!((ui.notice().to_owned(), ui.app.request.take()), ("no such dlq not found".to_owned(), None));
+            assert_eq!((ui.notice().to_owned(), ui.exit.take()), ("no such dlq not found".to_owned(), None));
             ui.press(&format!("/ \"{text}\" enter"));
             let found = ui.copied("c r");
             assert!(found.contains(text) && ui.text().contains(text), "{found}{}", ui.text());
@@ -77,7 +77,7 @@ fn lists_of_messages_have_these_keys_too() {
 #[test]
 fn sorts_by_figures_and_names() {
     with_ui(&capture("tour.pcapng"), (120, 30), MONOCHROME, |ui| {
-        let column = |ui: &mut TestUi<'_, '_>, at: usize| -> Vec<String> {
+        let column = |ui: &mut TestUi, at: usize| -> Vec<String> {
             ui.copied("c t").lines().skip(1).map(|line| line.split('\t').nth(at).unwrap().to_owned()).collect()
         };
         ui.press("8 S S S");
@@ -131,11 +131,11 @@ fn other_questions_read_no_message_again() {
 /// A request only matches this filter once its response has come.
 #[test]
 fn views_follow_live_traffic_with_a_filter() {
-    let (catalog, path) = (Catalog::builtin(), capture("44-java-failover.pcap"));
+    let path = capture("44-java-failover.pcap");
     for view in ["3", "4", "5", "6", "7", "8", "9", "Z"] {
         // Records have no latency.
         let keys = format!(r#"{view} f "{}" enter g g"#, if view == "8" { "topic=orders" } else { "latency>1ms" });
-        let table = |ui: &mut TestUi<'_, '_>| {
+        let table = |ui: &mut TestUi| {
             ui.press("g g");
             (ui.place(), ui.copied("c t"))
         };
@@ -143,7 +143,7 @@ fn views_follow_live_traffic_with_a_filter() {
             ui.press(&keys);
             table(ui)
         });
-        with_live_ui(&options(&catalog), (&path, 60), (120, 40), |ui, resume| {
+        with_live_ui(&options(), (&path, 60), (120, 40), |ui, resume| {
             ui.wait_for(|ui| ui.app.list.len() > 0);
             ui.press_with(&keys, TestUi::draw);
             ui.wait_for(|ui| ui.app.typeahead.is_empty());
@@ -157,26 +157,16 @@ fn views_follow_live_traffic_with_a_filter() {
 
 #[test]
 fn views_are_updated_before_live_traffic_ends() {
-    let (catalog, path) = (Catalog::builtin(), capture("44-java-failover.pcap"));
-    let bytes = kafkascope_testing::read(&path);
-    let (before, after) = bytes.split_at(bytes.len() / 2);
-    let ((resume, pause), (end, last)) = (channel(), channel());
-    let feed = Cursor::new(before.to_vec()).chain(Pause(pause)).chain(Cursor::new(after.to_vec())).chain(Pause(last));
-    let (mut captures, index) = (Captures::new(), MessageIndex::new(&catalog));
-    captures.add_live("test", feed, Reread::Yes).unwrap();
-    std::thread::scope(|scope| {
-        scope.spawn(|| Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false)));
-        let (app, _) = App::new(&options(&catalog), MONOCHROME, &index, scope);
-        let (mut ui, _end) = (TestUi { terminal: Terminal::new(TestBackend::new(120, 40)).unwrap(), app }, end);
+    with_live_ui(&options(), (&capture("44-java-failover.pcap"), 100), (120, 40), |ui, mut traffic| {
         ui.press_with(r#"3 f "produce" enter"#, TestUi::draw);
         ui.wait_for(|ui| ui.text().contains("orders"));
         let early = ui.app.list.messages.len();
-        drop(resume);
+        traffic.send(usize::MAX);
         ui.wait_for(|ui| {
             let count = ui.app.list.messages.len();
             count > early && ui.text().contains(&format!("═ {count} messages examined"))
         });
-        assert!(!index.status().finished);
+        assert!(!ui.app.index.status().finished);
     });
 }
 

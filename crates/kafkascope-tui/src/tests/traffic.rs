@@ -9,7 +9,7 @@ use kafkascope_query::row::{Cell, RowBuilder};
 use super::*;
 
 /// The numbers of the visible rows that have any, without bars and padding.
-fn rows(ui: &TestUi<'_, '_>) -> Vec<String> {
+fn rows(ui: &TestUi) -> Vec<String> {
     let screen = ui.text();
     let lines = screen.lines().skip_while(|line| !line.contains("Max delay")).skip(1);
     let words =
@@ -25,8 +25,8 @@ fn is_bar(letter: char) -> bool {
 }
 
 /// The same from the decoded messages, for intervals of whole seconds.
-fn expected_rows(ui: &TestUi<'_, '_>, seconds: i64) -> Vec<String> {
-    let (index, mut buffer) = (ui.app.index, MessageBuffer::default());
+fn expected_rows(ui: &TestUi, seconds: i64) -> Vec<String> {
+    let (index, mut buffer) = (&ui.app.index, MessageBuffer::default());
     let (mut rows, mut intervals) =
         (RowBuilder::new(index.catalog()), BTreeMap::<i64, (u64, u64, Option<i64>, u64)>::new());
     for number in (1..=index.len()).filter(|number| ui.app.list.messages.contains(*number)) {
@@ -68,7 +68,7 @@ fn ranges_narrow_the_list() {
             ui.press(&format!("7 {keys} j V j"));
             ui.assert_shown(&["4 s selected, 12 requests"]);
             ui.press("enter");
-            let index = ui.app.index;
+            let index = &*std::sync::Arc::clone(&ui.app.index);
             let elapsed = |number| index.entry(number).unwrap().time.since(index.status().first.unwrap());
             let is_inside = |number: &u64| (2_000_000_000..6_000_000_000).contains(&elapsed(*number));
             let expected: Vec<u64> = (1..=index.len()).filter(is_inside).collect();
@@ -84,7 +84,7 @@ fn exchanges_that_only_span_a_range_are_left_out() {
     with_ui(&production(), (80, 24), MONOCHROME, |ui| {
         ui.press(r#"7 + + : "+5.3s" enter V enter"#);
         assert_eq!(ui.app.filter.text.as_deref(), Some("time >= +5.3s time < +5.4s"));
-        let index = ui.app.index;
+        let index = &*std::sync::Arc::clone(&ui.app.index);
         let elapsed = |number| index.entry(number).unwrap().time.since(index.status().first.unwrap()) / 100_000_000;
         let spans = |number| index.entry(number).unwrap().request.is_some_and(|request| elapsed(request) < 53);
         assert!((1..=index.len()).any(|number| elapsed(number) > 53 && spans(number)));
@@ -128,7 +128,7 @@ fn arrows_skip_empty_rows() {
         assert_eq!(ui.notice(), "no more traffic");
         assert!(!rows(ui).is_empty());
         let millisecond = |number| {
-            let index = ui.app.index;
+            let index = &*std::sync::Arc::clone(&ui.app.index);
             index.entry(number).unwrap().time.since(index.status().first.unwrap()) / 1_000_000
         };
         let mut busy: Vec<i64> = (1..=ui.app.index.len()).map(millisecond).collect();
@@ -142,9 +142,8 @@ fn arrows_skip_empty_rows() {
 
 #[test]
 fn follows_live_traffic() {
-    let catalog = Catalog::builtin();
     for filter in ["", r#"f "fetch" enter"#] {
-        let options = Options { follow: true, ..options(&catalog) };
+        let options = options();
         with_live_ui(&options, (&production(), 100), (120, 60), |ui, resume| {
             ui.press_with(&format!("{filter} 7"), TestUi::draw);
             ui.wait_for(|ui| !rows(ui).is_empty());
@@ -154,7 +153,7 @@ fn follows_live_traffic() {
             ui.settle();
             let (row, len) = ui.place();
             assert!(row == len && ui.app.views.traffic.selected_times().unwrap().0 > before.1);
-            ui.terminal.backend_mut().resize(120, 20);
+            ui.resize(120, 20);
             ui.settle();
             ui.assert_shown(&["1 s per row"]);
             assert_eq!(rows(ui), expected_rows(ui, 1));

@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 
 use super::*;
-use crate::jobs::worker::Threads;
 
 #[test]
 fn status_bar_counts_the_findings_of_the_whole_capture() {
@@ -22,7 +21,7 @@ fn status_bar_counts_the_findings_of_the_whole_capture() {
 }
 
 /// The cells of the list below a header that is aligned at the right.
-fn column(ui: &TestUi<'_, '_>, header: &str, width: usize) -> Vec<String> {
+fn column(ui: &TestUi, header: &str, width: usize) -> Vec<String> {
     let screen = ui.text();
     let mut lines = screen.lines().skip(2).take_while(|line| !line.starts_with('─'));
     let end = lines.next().unwrap().split_once(header).expect(&screen).0.chars().count() + header.chars().count();
@@ -72,7 +71,7 @@ fn border_stays_where_it_is() {
     }
 }
 
-/// No worker can be waited for between the keys, because nothing is drawn.
+/// No worker runs between the keys.
 #[test]
 fn keys_typed_ahead_do_the_same_as_slow_ones() {
     let scripts = [
@@ -89,7 +88,7 @@ fn keys_typed_ahead_do_the_same_as_slow_ones() {
         "P 8 j j enter",
         r#"3 : "0x8" enter"#,
     ];
-    for keys in scripts.into_iter().step_by(kafkascope_testing::step(2)) {
+    for keys in scripts {
         let screen = |after_each| {
             with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
                 ui.press_with(keys, if after_each { TestUi::settle } else { |_| {} });
@@ -107,53 +106,30 @@ fn keys_typed_ahead_do_the_same_as_slow_ones() {
 #[test]
 fn waiting_keys_are_announced_and_can_be_cancelled() {
     with_ui(&capture("tour.pcapng"), (80, 24), MONOCHROME, |ui| {
-        std::thread::scope(|scope| {
-            // A sort that lasts until it is cancelled.
-            let mut threads = Threads::new(scope, ui.app.index.notifier());
-            let endless = threads.spawn(move |_, context| {
-                while !context.is_cancelled() {
-                    std::thread::yield_now();
-                }
-            });
-            let sorter = std::mem::replace(&mut ui.app.sorting.worker, endless);
-            ui.press_with("S j j", TestUi::draw);
-            let waiting = ui.text();
-            ui.press_with("ctrl-c", TestUi::draw);
-            ui.app.sorting.worker = sorter;
-            assert!(waiting.contains("your keys are waiting for the sort; ctrl-c cancels"), "{waiting}");
-        });
-        assert_eq!((ui.app.request.take(), ui.app.list.selected()), (None, Some(1)));
+        ui.press_with("S j j", TestUi::draw);
+        ui.assert_shown(&["your keys are waiting for the sort; ctrl-c cancels"]);
+        ui.press("ctrl-c");
+        assert_eq!((ui.exit.take(), ui.app.list.selected()), (None, Some(1)));
         assert!(ui.app.typeahead.is_empty() && !ui.text().contains("by delay"));
         ui.press("3 ctrl-c");
-        assert_eq!(ui.app.request, Some(Request::Quit));
+        assert!(ui.exit.is_some());
     });
 }
 
 #[test]
 fn sorting_and_jumping_wait_for_the_rest_of_a_file() {
-    let catalog = Catalog::builtin();
     for (keys, expected) in [("S", 137), (r#": "300" enter j"#, 301), (r#": "+17" enter"#, 215)] {
-        let index = MessageIndex::new(&catalog);
-        let captures = Captures::open([capture("tour.pcapng")], Reread::Yes).unwrap();
-        let indexer = Indexer::new(&index, captures, conversation::Options::default());
-        std::thread::scope(|scope| {
-            let (app, _) = App::new(&options(&catalog), MONOCHROME, &index, scope);
-            let mut ui = TestUi { terminal: Terminal::new(TestBackend::new(80, 24)).unwrap(), app };
-            ui.draw();
-            ui.press_with(keys, TestUi::draw);
-            ui.assert_shown(&["your keys are waiting"]);
-            scope.spawn(|| indexer.run(&AtomicBool::new(false)));
-            ui.wait_for(|ui| ui.app.index.status().finished);
-            ui.settle();
-            assert_eq!(ui.app.list.selected(), Some(expected), "{keys}");
-        });
+        let mut ui = start_ui(&options(), &capture("tour.pcapng"), (80, 24));
+        ui.press_with(keys, TestUi::draw);
+        ui.assert_shown(&["your keys are waiting"]);
+        ui.settle();
+        assert_eq!(ui.app.list.selected(), Some(expected), "{keys}");
     }
 }
 
 #[test]
 fn sorted_list_says_that_newer_messages_are_missing() {
-    let catalog = Catalog::builtin();
-    with_live_ui(&options(&catalog), (&production(), 200), (120, 24), |ui, resume| {
+    with_live_ui(&options(), (&production(), 200), (120, 24), |ui, resume| {
         ui.wait_for(|ui| ui.app.list.len() > 0);
         ui.press_with("S", TestUi::draw);
         ui.wait_for(|ui| ui.app.list.messages.order.is_some());
@@ -194,8 +170,8 @@ fn empty_views_say_why() {
 fn ladder_folds_repeats_without_losing_messages() {
     with_ui(&root().join("tests/data/groups/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
         ui.press("4 enter 5 5");
-        let arrows = |ui: &TestUi<'_, '_>| ui.text().lines().filter(|line| line.contains(['├', '┤'])).count();
-        let folded = |ui: &TestUi<'_, '_>| -> Vec<usize> {
+        let arrows = |ui: &TestUi| ui.text().lines().filter(|line| line.contains(['├', '┤'])).count();
+        let folded = |ui: &TestUi| -> Vec<usize> {
             let count = |line: &str| line.split_once("┆  + ")?.1.split(' ').next()?.parse().ok();
             ui.text().lines().filter_map(count).collect()
         };

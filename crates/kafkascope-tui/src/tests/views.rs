@@ -94,7 +94,7 @@ fn exchanges_can_be_sorted() {
     with_ui(&capture("44-java-errors-part.pcap"), (80, 24), MONOCHROME, |ui| {
         ui.press("2 S");
         assert!(ui.text().contains("Delay ▼"), "{}", ui.text());
-        let index = ui.app.index;
+        let index = &*std::sync::Arc::clone(&ui.app.index);
         let rows = ui.app.list.exchanges.iter().flatten();
         let delays: Vec<i64> = rows.filter_map(|row| index.delay(&index.entry(row.response?)?)).collect();
         assert!(delays.len() > 20 && delays.iter().rev().is_sorted(), "{delays:?}");

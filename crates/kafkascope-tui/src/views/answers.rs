@@ -1,7 +1,7 @@
 //! The worker that keeps an analysis, and answers the questions of the views from it.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafkascope_findings::{Severity, Thresholds, check};
 use kafkascope_formats::time_format::TimeFormat;
@@ -49,8 +49,8 @@ pub(crate) struct Answer {
 
 /// What answers are made with.
 #[derive(Clone)]
-pub(super) struct Examiner<'b, 'p> {
-    pub(super) index: &'b MessageIndex<'p>,
+pub(super) struct Examiner<'p> {
+    pub(super) index: Arc<MessageIndex<'p>>,
     pub(super) decoding: DecodeOptions<'p>,
     pub(super) zone: Zone,
     pub(super) thresholds: Thresholds,
@@ -61,7 +61,7 @@ pub(super) struct Examiner<'b, 'p> {
 
 /// What a sheet is made from.
 pub(super) struct Facts<'a, 'p> {
-    pub(super) examiner: &'a Examiner<'a, 'p>,
+    pub(super) examiner: &'a Examiner<'p>,
     pub(super) examination: &'a Examination<'p>,
     pub(super) summary: Summary,
 }
@@ -69,19 +69,21 @@ pub(super) struct Facts<'a, 'p> {
 /// Between two incomplete answers, reading goes on for this many times as long as making one has taken.
 const READING_SHARE: u32 = 5;
 
-impl<'p> Examiner<'_, 'p> {
+impl<'p> Examiner<'p> {
     pub(super) fn run(&self, kept: &mut Option<Examination<'p>>, job: &Job, context: &JobContext<'_, Answer>) {
         let examination = kept.get_or_insert_with(|| Examination::new(&job.extent, self.decoding));
-        let (lost, mut next) = (examination.extend(&job.extent, self.decoding), Instant::now());
+        let (lost, mut next) = (examination.extend(&job.extent, self.decoding), context.now());
         while !context.is_cancelled() {
-            let is_whole = examination.advance(self.index, &job.extent);
+            let before = context.now();
+            let is_whole = examination.advance(&self.index, &job.extent);
+            examination.spent += context.now() - before;
             if self.index.forgotten() != job.extent.forgotten {
                 // Messages may be missing from the analysis. The UI asks again for those that are left.
                 return;
             }
-            let start = Instant::now();
+            let start = context.now();
             if is_whole || job.is_first && job.question.is_some() && start >= next {
-                let facts = Facts { examiner: self, examination, summary: examination.summary(self.index) };
+                let facts = Facts { examiner: self, examination, summary: examination.summary(&self.index) };
                 let is_counted = is_whole && job.extent.filter.is_none();
                 let checked = (is_counted || matches!(job.question, Some(Question::Findings)))
                     .then(|| check(&examination.analysis, &self.thresholds));
@@ -93,11 +95,11 @@ impl<'p> Examiner<'_, 'p> {
                     Question::Events(time) => Some(events::sheet(&facts, *time)),
                     Question::Connections => Some(connections::sheet(&facts)),
                 });
-                let (examined, cost) = (examination.examined(), start.elapsed());
+                let (examined, cost) = (examination.examined(), context.now() - start);
                 let has_only_connections =
                     self.index.is_empty() && !examination.analysis.models().selected_connections().is_empty();
                 context.reply(Answer { sheet, findings, examined, has_only_connections, is_whole, cost: cost + lost });
-                next = Instant::now() + cost * READING_SHARE;
+                next = context.now() + cost * READING_SHARE;
             }
             if is_whole {
                 return;

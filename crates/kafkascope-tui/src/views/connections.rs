@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_base::table::columns;
+use kafkascope_formats::capture_notes::contents;
 use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_query::document::{Block, Purpose};
 use kafkascope_report::stats::{ConnectionTable, connection_table};
@@ -30,7 +31,9 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>) ->
     } else if status.finished && examiner.index.is_empty() {
         notes.push("no Kafka messages found".to_owned());
     }
-    if !is_filtered {
+    if examiner.index.is_empty() && status.tls.undecrypted() == 0 {
+        notes.extend(contents(&status.summary(), examiner.has_keys));
+    } else if !is_filtered {
         notes.extend(tls_notes(&status.tls, examiner.has_keys));
     }
     notes.extend(summary.limits.contains(&"connections").then(|| "too many connections to keep all".to_owned()));

@@ -1,7 +1,7 @@
 //! The exchanges, folded into a few lines for each client, as `list --fold` prints them.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafkascope_base::table::Align;
 use kafkascope_base::time::Time;
@@ -21,7 +21,7 @@ use super::writer::{MAX_ROWS, note_limit};
 use super::{Context, Readiness, View};
 use crate::draw::theme::Theme;
 use crate::jobs::messages::pipeline_input;
-use crate::jobs::worker::{JobContext, Threads, Worker};
+use crate::jobs::worker::{JobContext, Worker, Workers};
 use crate::table::Table;
 use crate::table::sheet::{Cell, Column, Row, Sheet};
 
@@ -68,19 +68,16 @@ struct Progress {
 }
 
 impl FoldedView {
-    pub(super) fn new<'b, 'p>(
-        index: &'b MessageIndex<'p>,
-        decoding: DecodeOptions<'p>,
-        threads: &mut Threads<'b, '_>,
-    ) -> Self {
-        let worker = threads.spawn(move |job, context| fold_index(index, decoding, job, context));
+    pub(super) fn new(decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+        let worker =
+            workers.add("folding exchanges", move |index, job, context| fold_index(index, decoding, job, context));
         Self { worker, state: State::default(), table: Table::default() }
     }
 }
 
 /// Folds all messages again, because a new exchange can change what is usual for the earlier ones.
 fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Job, context: &JobContext<'_, Reply>) {
-    let start = Instant::now();
+    let start = context.now();
     let numbers = index.forgotten().messages + 1..=job.last;
     let mut input = pipeline_input(index, numbers, |_, _| !context.is_cancelled());
     let (events, lacks_events) = index.events(0, job.last);
@@ -100,7 +97,7 @@ fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Jo
     if (lacks_events || lacks_transports) && !summary.limits.contains(&"connections") {
         summary.limits.push("connections");
     }
-    context.reply(Reply { folded, notes: summary.exceeded().collect(), cost: start.elapsed() });
+    context.reply(Reply { folded, notes: summary.exceeded().collect(), cost: context.now() - start });
 }
 
 fn sheet(folded: &Folded, clock: &Clock<'_>, theme: Theme) -> Sheet {
@@ -156,18 +153,22 @@ fn row(line: &fold::Line, client: &str, clock: &Clock<'_>, theme: Theme) -> Row 
 }
 
 impl View for FoldedView {
-    fn table(&mut self) -> &mut Table {
+    fn table(&self) -> &Table {
+        &self.table
+    }
+
+    fn table_mut(&mut self) -> &mut Table {
         &mut self.table
     }
 
-    fn update(&mut self, context: &mut Context<'_, '_>) {
+    fn update(&mut self, context: &Context<'_, '_>) {
         if self.state.filter != context.filter.text {
             self.cancel();
             self.state.filter.clone_from(&context.filter.text);
         }
         let state = &mut self.state;
         for reply in self.worker.replies() {
-            state.pace.rest(reply.cost);
+            state.pace.rest(reply.cost, context.clock);
             state.result = Some(reply);
             state.filled = None;
         }
@@ -180,17 +181,17 @@ impl View for FoldedView {
         }
         let is_finished = context.status.finished;
         let progress = Progress { messages: list.messages.total, packets: context.status.packets.packets, is_finished };
-        if !self.worker.is_busy() && state.pace.is_due(progress, is_finished) {
+        if !self.worker.is_busy() && state.pace.is_due(progress, is_finished, context.clock) {
             let filter = context.filter.parsed.clone();
             self.worker.start(Job { filter, zone: list.zone.clone(), last: list.messages.total });
         }
     }
 
-    fn readiness(&mut self) -> Readiness {
+    fn readiness(&self) -> Readiness {
         Readiness::of(self.state.result.is_some(), &self.table)
     }
 
-    fn titles(&mut self, _: &Context<'_, '_>) -> Vec<String> {
+    fn titles(&self, _: &Context<'_, '_>) -> Vec<String> {
         let notes = self.state.result.iter().flat_map(|result| result.notes.iter().cloned());
         ["folded exchanges".to_owned()].into_iter().chain(notes).collect()
     }
@@ -215,14 +216,5 @@ impl View for FoldedView {
 
     fn is_chronological(&self) -> bool {
         false
-    }
-
-    fn next_update(&self) -> Option<Instant> {
-        if self.worker.is_busy() { None } else { self.state.pace.next_update() }
-    }
-
-    #[cfg(test)]
-    fn is_busy(&self) -> bool {
-        self.worker.is_busy()
     }
 }

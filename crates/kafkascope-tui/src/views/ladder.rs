@@ -2,16 +2,16 @@
 
 mod arrows;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafkascope_config::action::{Action, CLIENT_HINTS, GROUP_HINTS};
-use kafkascope_index::{Forgotten, MessageIndex};
+use kafkascope_index::Forgotten;
 use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::pace::Pace;
 use super::target::Target;
 use super::{Context, Readiness, View};
-use crate::jobs::worker::{Threads, Worker};
+use crate::jobs::worker::{Worker, Workers};
 use crate::ladder::{Ladder, LadderScope};
 use crate::table::Table;
 
@@ -39,15 +39,11 @@ struct State {
 }
 
 impl LadderView {
-    pub(super) fn new<'b, 'p>(
-        index: &'b MessageIndex<'p>,
-        decoding: DecodeOptions<'p>,
-        threads: &mut Threads<'b, '_>,
-    ) -> Self {
-        let worker = threads.spawn(move |(scope, listed): Job, context| {
-            let start = Instant::now();
+    pub(super) fn new(decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+        let worker = workers.add("drawing the ladder", move |index, (scope, listed): Job, context| {
+            let start = context.now();
             let ladder = Ladder::new(index, decoding, &scope, listed.as_deref(), &|| context.is_cancelled());
-            context.reply((ladder, start.elapsed()));
+            context.reply((ladder, context.now() - start));
         });
         Self { worker, scope: LadderScope::default(), state: State::default(), table: Table::default() }
     }
@@ -76,11 +72,15 @@ impl LadderView {
 }
 
 impl View for LadderView {
-    fn table(&mut self) -> &mut Table {
+    fn table(&self) -> &Table {
+        &self.table
+    }
+
+    fn table_mut(&mut self) -> &mut Table {
         &mut self.table
     }
 
-    fn update(&mut self, context: &mut Context<'_, '_>) {
+    fn update(&mut self, context: &Context<'_, '_>) {
         if self.state.filter != context.filter.text {
             self.cancel();
             self.state.filter.clone_from(&context.filter.text);
@@ -91,7 +91,7 @@ impl View for LadderView {
                 self.table.select_where(move |target| target.message() == Some(number));
             }
             (state.ladder, state.filled, state.has_caught_up) = (ladder, None, true);
-            state.pace.rest(cost);
+            state.pace.rest(cost, context.clock);
         }
         if let Some(ladder) = state.ladder.as_ref().filter(|_| state.filled.is_none_or(|(it, _)| it != context.size.0))
         {
@@ -101,21 +101,27 @@ impl View for LadderView {
         }
         let count = listed.subset.as_ref().map_or(listed.total, |subset| subset.len() as u64);
         let is_final = context.status.finished && !context.filter.worker.is_busy();
-        if !self.worker.is_busy() && !context.filter.is_filling && state.pace.is_due((count, is_final), is_final) {
+        if !self.worker.is_busy()
+            && !context.filter.is_filling
+            && state.pace.is_due((count, is_final), is_final, context.clock)
+        {
             // A ladder only has the messages near the first of its scope, so that has to move along.
-            let newest =
-                state.ladder.as_ref().filter(|it| it.is_limited && *context.follow).and_then(|it| it.arrows.last());
+            let newest = state
+                .ladder
+                .as_ref()
+                .filter(|it| it.is_limited && context.is_following)
+                .and_then(|it| it.arrows.last());
             state.anchor = newest.map(|arrow| arrow.row.index).or(state.anchor);
             let messages = state.anchor.into_iter().chain(self.scope.messages.iter().copied()).collect();
             self.worker.start((LadderScope { messages, ..self.scope }, listed.subset.clone()));
         }
     }
 
-    fn readiness(&mut self) -> Readiness {
+    fn readiness(&self) -> Readiness {
         Readiness::of(self.state.has_caught_up, &self.table)
     }
 
-    fn titles(&mut self, _: &Context<'_, '_>) -> Vec<String> {
+    fn titles(&self, _: &Context<'_, '_>) -> Vec<String> {
         let title = self.state.ladder.as_ref().map_or_else(|| "ladder".to_owned(), arrows::title);
         let hidden = self.state.filled.map(|(_, hidden)| hidden).filter(|hidden| *hidden > 0);
         [title].into_iter().chain(hidden.map(|hidden| format!("{hidden} columns don't fit"))).collect()
@@ -150,14 +156,5 @@ impl View for LadderView {
         let is_forgotten = anchors.all(|number| *number <= context.forgotten.messages);
         (is_forgotten && context.forgotten.messages > 0)
             .then(|| "the messages of this ladder are forgotten; select another one in the list".to_owned())
-    }
-
-    fn next_update(&self) -> Option<Instant> {
-        self.state.pace.next_update().filter(|_| !self.worker.is_busy())
-    }
-
-    #[cfg(test)]
-    fn is_busy(&self) -> bool {
-        self.worker.is_busy()
     }
 }

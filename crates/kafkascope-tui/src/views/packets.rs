@@ -4,18 +4,18 @@ mod rows;
 
 use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kafkascope_config::action::{Action, PACKETS_HINTS};
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::Forgotten;
 use kafkascope_index::packets::PacketSelection;
-use kafkascope_index::{Forgotten, MessageIndex};
 use kafkascope_query::filter::Filter;
 
 use self::rows::{PacketRows, number};
 use super::pace::Pace;
 use super::{Context, Readiness, View};
-use crate::jobs::worker::{Threads, Worker};
+use crate::jobs::worker::{Worker, Workers};
 use crate::table::Table;
 
 pub(crate) struct Packets {
@@ -53,16 +53,16 @@ enum Job {
 }
 
 impl Packets {
-    pub(super) fn new<'b>(table: Table, index: &'b MessageIndex<'_>, threads: &mut Threads<'b, '_>) -> Self {
-        let worker = threads.spawn(move |job: Job, context| {
-            let start = Instant::now();
+    pub(super) fn new(table: Table, workers: &Workers) -> Self {
+        let worker = workers.add("selecting packets", move |index, job: Job, context| {
+            let start = context.now();
             let numbers = match job {
                 Job::Connection(packet, within) => index.select_packets(PacketSelection::ConnectionOf(packet), within),
                 Job::Filter(filter, matches, within) => {
                     index.select_packets(PacketSelection::Filter { filter: &filter, matches: &matches }, within)
                 }
             };
-            context.reply((numbers, start.elapsed()));
+            context.reply((numbers, context.now() - start));
         });
         Self { worker, connection: None, wanted: None, forgotten: 0, state: State::default(), table }
     }
@@ -107,12 +107,16 @@ impl Packets {
 }
 
 impl View for Packets {
-    fn table(&mut self) -> &mut Table {
+    fn table(&self) -> &Table {
+        &self.table
+    }
+
+    fn table_mut(&mut self) -> &mut Table {
         &mut self.table
     }
 
-    fn update(&mut self, context: &mut Context<'_, '_>) {
-        let Context { index, list, filter, status, .. } = *context;
+    fn update(&mut self, context: &Context<'_, '_>) {
+        let Context { list, filter, status, .. } = *context;
         if self.state.time.is_some() && self.state.filter != filter.text {
             // A new filter asks for other packets than those of one connection.
             (self.wanted, self.connection) = (self.selected(), None);
@@ -126,12 +130,12 @@ impl View for Packets {
             self.table.replace(PacketRows::sheet(self.state.numbers.clone(), context));
         }
         let state = &mut self.state;
-        let count = if context.is_paused && state.has_caught_up { state.count } else { index.packet_count() };
+        let count = context.intake.packets();
         // Later packets complete the messages of earlier ones, and acknowledge them.
         if state.seen.replace((count, status.finished)) != Some((count, status.finished)) {
             self.table.reload();
         }
-        let has_all = status.finished || context.is_live();
+        let has_all = status.finished || context.intake.is_open_ended();
         let Some(shared) = state.numbers.clone() else {
             (state.count, state.has_caught_up) = (count, state.has_caught_up || has_all);
             self.table.grow(count.saturating_sub(self.forgotten));
@@ -149,12 +153,18 @@ impl View for Packets {
                 self.table.replace(PacketRows::sheet(Some(Arc::clone(&shared)), context));
             }
             self.table.grow(known.len() as u64);
-            self.state.has_caught_up |= has_all && (self.state.count == count || context.is_live());
-            self.state.pace.rest(cost);
+            self.state.has_caught_up |= has_all && (self.state.count == count || context.intake.is_open_ended());
+            self.state.pace.rest(cost, context.clock);
         }
         let matches = list.messages.subset.as_deref().filter(|_| self.connection.is_none()).unwrap_or_default();
         let is_waiting = self.worker.is_busy() || self.connection.is_none() && filter.is_filling;
-        if !is_waiting && self.state.pace.is_due((count + u64::from(has_all), matches.len() as u64), status.finished) {
+        if !is_waiting
+            && self.state.pace.is_due(
+                (count + u64::from(has_all), matches.len() as u64),
+                status.finished,
+                context.clock,
+            )
+        {
             self.state.count = count;
             match (self.connection, &filter.parsed) {
                 (Some(packet), _) => self.worker.start(Job::Connection(packet, 1..count + 1)),
@@ -167,11 +177,11 @@ impl View for Packets {
         self.select_wanted();
     }
 
-    fn readiness(&mut self) -> Readiness {
+    fn readiness(&self) -> Readiness {
         if self.wanted.is_some() { Readiness::Nothing } else { Readiness::of(self.state.has_caught_up, &self.table) }
     }
 
-    fn titles(&mut self, _: &Context<'_, '_>) -> Vec<String> {
+    fn titles(&self, _: &Context<'_, '_>) -> Vec<String> {
         let stream = self.table.selected().map(|row| row.target.filter());
         let scope = match (self.connection, &self.state.filter) {
             (Some(_), _) => stream.map(|it| it.unwrap_or_else(|| "no TCP segment; Z lists all packets".to_owned())),
@@ -206,14 +216,5 @@ impl View for Packets {
 
     fn why_empty(&self, _: &Context<'_, '_>) -> Option<String> {
         self.state.filter.is_none().then(|| "no packets".to_owned())
-    }
-
-    fn next_update(&self) -> Option<Instant> {
-        self.state.pace.next_update().filter(|_| !self.worker.is_busy())
-    }
-
-    #[cfg(test)]
-    fn is_busy(&self) -> bool {
-        self.worker.is_busy()
     }
 }

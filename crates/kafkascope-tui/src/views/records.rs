@@ -7,14 +7,16 @@ use std::sync::{Arc, PoisonError, RwLock};
 use kafkascope_base::units::{amount, counted};
 use kafkascope_config::action::{Action, RECORDS_HINTS};
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_index::Forgotten;
+use kafkascope_index::matching::Follower;
 use kafkascope_index::records::{self, MAX_RUNS, Update};
-use kafkascope_index::{Forgotten, MessageIndex};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Source};
 
 use self::rows::{RecordRows, Runs};
 use super::{Context, Readiness, View};
-use crate::jobs::worker::{Threads, Worker};
+use crate::following::Following;
+use crate::jobs::worker::{Worker, Workers};
 use crate::table::Table;
 
 pub(crate) struct Records {
@@ -52,19 +54,14 @@ struct Search {
 }
 
 impl Records {
-    pub(super) fn new<'b, 'p>(
-        table: Table,
-        index: &'b MessageIndex<'p>,
-        decoding: DecodeOptions<'p>,
-        threads: &mut Threads<'b, '_>,
-    ) -> Self {
-        let finder = threads.spawn(move |filter, context| {
+    pub(super) fn new(table: Table, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+        let finder = workers.add("finding records", move |index, filter, context| {
             records::follow(
                 index,
                 decoding,
                 filter,
                 kafkascope_models::historian::new,
-                &context.cancelled,
+                Follower { cancelled: &context.cancelled, wait: &|| context.wait_for_index() },
                 &|update| context.reply(update),
             );
         });
@@ -103,17 +100,21 @@ impl Records {
 }
 
 impl View for Records {
-    fn table(&mut self) -> &mut Table {
+    fn table(&self) -> &Table {
+        &self.table
+    }
+
+    fn table_mut(&mut self) -> &mut Table {
         &mut self.table
     }
 
-    fn update(&mut self, context: &mut Context<'_, '_>) {
+    fn update(&mut self, context: &Context<'_, '_>) {
         if self.search.as_ref().is_none_or(|search| search.filter != context.filter.text) {
             self.start(context.filter.parsed.as_ref());
         }
         let selected = self.selected_message();
         let Some(search) = &mut self.search else { return };
-        let is_frozen = context.is_paused && search.has_caught_up;
+        let is_frozen = context.intake.is_paused() && search.has_caught_up;
         let shared = Arc::clone(&search.runs);
         let mut runs = shared.write().unwrap_or_else(PoisonError::into_inner);
         for update in self.finder.replies() {
@@ -121,12 +122,13 @@ impl View for Records {
                 Update::Runs(found) => found.into_iter().for_each(|run| runs.push(run)),
                 Update::Progress { done, unreadable, is_current } => {
                     (search.done, search.unreadable) = (done, unreadable);
-                    search.has_caught_up |= is_current && context.is_live();
+                    search.has_caught_up |= is_current && context.intake.is_open_ended();
                 }
                 Update::Limited => search.is_limited = true,
             }
         }
-        search.has_caught_up |= !self.finder.is_busy() || context.is_live() && context.list.messages.total == 0;
+        search.has_caught_up |=
+            !self.finder.is_busy() || context.intake.is_open_ended() && context.list.messages.total == 0;
         // Nothing is gained by folding all there is.
         let has_replication = self.shows_replication || search.has_caught_up && runs.len(false) == 0;
         if std::mem::replace(&mut search.has_replication, has_replication) != has_replication {
@@ -140,21 +142,21 @@ impl View for Records {
             search.replicated = runs.len(true) - runs.len(false);
             self.table.grow(runs.len(has_replication));
         }
-        if let Some(wanted) = self.wanted.take().filter(|_| !*context.follow) {
+        if let Some(wanted) = self.wanted.take().filter(|_| !context.is_following) {
             let row = runs.first_row_from(wanted, has_replication);
             self.table.select(row.unwrap_or(self.table.len().saturating_sub(1)));
             self.wanted = Some(wanted).filter(|_| row.is_none() && !search.has_caught_up);
         }
     }
 
-    fn readiness(&mut self) -> Readiness {
+    fn readiness(&self) -> Readiness {
         match &self.search {
             Some(search) if self.wanted.is_none() => Readiness::of(search.has_caught_up, &self.table),
             _ => Readiness::Nothing,
         }
     }
 
-    fn titles(&mut self, context: &Context<'_, '_>) -> Vec<String> {
+    fn titles(&self, context: &Context<'_, '_>) -> Vec<String> {
         let Some(search) = &self.search else { return vec!["records".to_owned()] };
         let titles = [
             Some("records".to_owned()),
@@ -200,7 +202,7 @@ impl View for Records {
         self.rename();
     }
 
-    fn act(&mut self, action: Action, _: &mut Context<'_, '_>) -> Option<String> {
+    fn act(&mut self, action: Action, _: &Context<'_, '_>, _: &mut Following) -> Option<String> {
         (action == Action::Toggle).then(|| {
             self.shows_replication = !self.shows_replication;
             format!("replicated records are {}", if self.shows_replication { "shown" } else { "folded" })
@@ -219,10 +221,5 @@ impl View for Records {
             }
             (None, None) => format!("no message has records{yet}"),
         })
-    }
-
-    #[cfg(test)]
-    fn is_busy(&self) -> bool {
-        self.finder.is_busy()
     }
 }

@@ -16,8 +16,9 @@ use kafkascope_query::document::Link;
 use super::answers::{Answer, Examiner, Job, Question};
 use super::pace::Pace;
 use super::{Context, Readiness, View, ViewKind};
+use crate::clock::Clock;
 use crate::jobs::examination::Extent;
-use crate::jobs::worker::{Threads, Worker};
+use crate::jobs::worker::{Worker, Workers};
 use crate::table::Table;
 
 pub(crate) struct Reports {
@@ -74,10 +75,11 @@ struct Analyst {
 const DELAY: Duration = Duration::from_secs(1);
 
 impl Reports {
-    pub(super) fn new<'b>(examiner: &Examiner<'b, '_>, threads: &mut Threads<'b, '_>) -> Self {
+    pub(super) fn new(examiner: &Examiner<'static>, workers: &Workers) -> Self {
         let [whole, filtered] = [(); 2].map(|()| {
             let (examiner, mut kept) = (examiner.clone(), None);
-            let worker = threads.spawn(move |job, context| examiner.run(&mut kept, &job, context));
+            let worker =
+                workers.add("examining messages", move |_, job, context| examiner.run(&mut kept, &job, context));
             Analyst { worker, pace: Pace::default(), basis: (None, 0), edition: 0, asked: None, had_all: false }
         });
         Self {
@@ -130,7 +132,16 @@ impl Reports {
         self.descriptions.last().filter(|_| self.kind == ViewKind::Overview).map(|(subject, _)| &**subject)
     }
 
-    fn report(&mut self) -> &mut Report {
+    fn report(&self) -> &Report {
+        match self.kind {
+            ViewKind::Findings => &self.findings,
+            ViewKind::Connections => &self.connections,
+            ViewKind::Events => &self.events,
+            _ => self.descriptions.last().map_or(&self.overview, |(_, report)| report),
+        }
+    }
+
+    fn report_mut(&mut self) -> &mut Report {
         match self.kind {
             ViewKind::Findings => &mut self.findings,
             ViewKind::Connections => &mut self.connections,
@@ -155,14 +166,14 @@ impl Reports {
 
     /// Keeps the totals current while no report of the whole capture is shown. That waits until a file was read.
     pub(super) fn check(&mut self, context: &Context<'_, '_>) {
-        self.take_answers(false, None);
-        if (context.status.finished || context.status.may_wait) && !self.is_check_cancelled {
+        self.take_answers(context, false, None);
+        if (context.status.finished || context.intake.is_stream()) && !self.is_check_cancelled {
             self.ask(context, false, None);
         }
     }
 
     /// `asked` is what is shown, if it depends on this analysis.
-    fn take_answers(&mut self, is_filtered: bool, asked: Option<(u64, TimeFormat)>) {
+    fn take_answers(&mut self, context: &Context<'_, '_>, is_filtered: bool, asked: Option<(u64, TimeFormat)>) {
         let analyst = if is_filtered { &mut self.filtered } else { &mut self.whole };
         let (answers, had_all, is_shown) = (analyst.worker.replies(), analyst.had_all, analyst.asked == asked);
         let Some(Answer { sheet, findings, examined, has_only_connections, is_whole, cost }) =
@@ -170,11 +181,11 @@ impl Reports {
         else {
             return;
         };
-        analyst.pace.rest(cost);
+        analyst.pace.rest(cost, context.clock);
         self.has_only_connections = has_only_connections;
         self.totals = findings.filter(|_| had_all).or(self.totals);
         if let Some(sheet) = sheet.filter(|_| is_shown) {
-            let report = self.report();
+            let report = self.report_mut();
             report.table.replace(sheet);
             report.examined = examined;
             report.has_caught_up |= is_whole && had_all;
@@ -188,7 +199,7 @@ impl Reports {
         let mut last = if is_filtered { filter.progress } else { list.messages.total };
         let is_final = status.finished && !(is_filtered && filter.worker.is_busy());
         if is_filtered && !is_final {
-            last = self.settled(last, is_first);
+            last = self.settled(last, is_first, context.clock);
         }
         let question = asked.map(|(_, time)| self.question(time));
         let analyst = if is_filtered { &mut self.filtered } else { &mut self.whole };
@@ -201,45 +212,45 @@ impl Reports {
         }
         analyst.edition += u64::from(is_new_basis);
         analyst.basis = basis;
-        if !analyst.pace.is_due((analyst.edition, last, is_final, status.bytes), is_final || is_new) && !is_new {
+        if !analyst.pace.is_due((analyst.edition, last, is_final, status.bytes), is_final || is_new, context.clock)
+            && !is_new
+        {
             return;
         }
         let matches = || list.messages.subset.as_deref().unwrap_or_default().into();
         let filter = filter.parsed.clone().filter(|_| is_filtered).map(|filter| (filter, matches()));
-        (analyst.asked, analyst.had_all) = (asked, is_final || context.is_live());
+        (analyst.asked, analyst.had_all) = (asked, is_final || context.intake.is_open_ended());
         let extent = Extent { edition: analyst.edition, filter, forgotten: context.forgotten, last, is_final };
         analyst.worker.start(Job { extent, question, is_first });
     }
 
     /// The number of messages that the filter had checked [`DELAY`] ago.
-    fn settled(&mut self, checked: u64, is_first: bool) -> u64 {
-        let now = Instant::now();
+    fn settled(&mut self, checked: u64, is_first: bool, clock: &Clock) -> u64 {
         if is_first {
             self.checked.clear();
         }
         if self.checked.back().is_none_or(|(_, last)| *last != checked) {
-            self.checked.push_back((now, checked));
+            self.checked.push_back((clock.now(), checked));
         }
-        while self.checked.get(1).is_some_and(|(time, _)| now.duration_since(*time) >= DELAY) {
+        while self.checked.get(1).is_some_and(|(time, _)| clock.has_reached(*time + DELAY)) {
             self.checked.pop_front();
         }
         self.checked.front().map_or(checked, |(_, settled)| *settled)
     }
-
-    /// When there is something to do without new input.
-    pub(super) fn next_check(&self) -> Option<Instant> {
-        self.whole.pace.next_update().filter(|_| !self.whole.worker.is_busy() && !self.is_check_cancelled)
-    }
 }
 
 impl View for Reports {
-    fn table(&mut self) -> &mut Table {
-        &mut self.report().table
+    fn table(&self) -> &Table {
+        &self.report().table
     }
 
-    fn update(&mut self, context: &mut Context<'_, '_>) {
+    fn table_mut(&mut self) -> &mut Table {
+        &mut self.report_mut().table
+    }
+
+    fn update(&mut self, context: &Context<'_, '_>) {
         let (filter, asked) = (&context.filter.text, Some((self.showings, context.list.time)));
-        let report = self.report();
+        let report = self.report_mut();
         if report.filter != *filter {
             report.table.clear();
             (report.filter, report.examined, report.has_caught_up) = (filter.clone(), 0, false);
@@ -250,7 +261,7 @@ impl View for Reports {
             self.is_check_cancelled = false;
             self.filtered.worker.cancel();
         }
-        self.take_answers(filter.is_some(), asked);
+        self.take_answers(context, filter.is_some(), asked);
         if self.overview.has_caught_up
             && let Some(heading) = self.wanted_table.take()
             && !self.overview.table.go_to_section(heading)
@@ -263,12 +274,12 @@ impl View for Reports {
         }
     }
 
-    fn readiness(&mut self) -> Readiness {
+    fn readiness(&self) -> Readiness {
         let report = self.report();
         Readiness::of(report.has_caught_up, &report.table)
     }
 
-    fn titles(&mut self, context: &Context<'_, '_>) -> Vec<String> {
+    fn titles(&self, context: &Context<'_, '_>) -> Vec<String> {
         let name = self.described().map_or_else(|| self.kind.name().to_owned(), |subject| subject.name.clone());
         let (kind, total, report) = (self.kind, context.list.messages.len(), self.report());
         let progress = match report.examined {
@@ -317,16 +328,5 @@ impl View for Reports {
         for report in descriptions.chain(reports) {
             (report.examined, report.has_caught_up) = (0, false);
         }
-    }
-
-    fn next_update(&self) -> Option<Instant> {
-        let delayed = self.checked.get(1).and_then(|(time, _)| time.checked_add(DELAY));
-        let waits = self.filtered.pace.next_update().into_iter().chain(delayed);
-        waits.filter(|time| *time > Instant::now()).min()
-    }
-
-    #[cfg(test)]
-    fn is_busy(&self) -> bool {
-        self.whole.worker.is_busy() || self.filtered.worker.is_busy()
     }
 }

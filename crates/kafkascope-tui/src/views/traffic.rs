@@ -15,8 +15,9 @@ use kafkascope_models::stats::round_lengths;
 
 use super::target::Target;
 use super::{Context, Readiness, View};
+use crate::following::Following;
 use crate::input::place::message_at;
-use crate::jobs::worker::{JobContext, Threads, Worker};
+use crate::jobs::worker::{JobContext, Worker, Workers};
 use crate::table::Table;
 
 /// The histogram of the listed messages. Its table has the intervals around the cursor.
@@ -94,8 +95,8 @@ fn count(index: &MessageIndex<'_>, job: Job, context: &JobContext<'_, Counted>) 
 }
 
 impl Traffic {
-    pub(super) fn new<'b>(index: &'b MessageIndex<'_>, threads: &mut Threads<'b, '_>) -> Self {
-        let worker = threads.spawn(move |job, context| count(index, job, context));
+    pub(super) fn new(workers: &Workers) -> Self {
+        let worker = workers.add("counting traffic", move |index, job, context| count(index, job, context));
         Self { worker, filter: None, state: State::default(), table: Table::default(), height: 0 }
     }
 
@@ -201,7 +202,13 @@ impl Traffic {
     }
 
     /// Goes to the next interval with a listed message, or with one that has an error.
-    fn next_interval(&mut self, step: Step, with_error: bool, context: &mut Context<'_, '_>) -> String {
+    fn next_interval(
+        &mut self,
+        step: Step,
+        with_error: bool,
+        context: &Context<'_, '_>,
+        following: &mut Following,
+    ) -> String {
         let Some((start, end)) = self.selected_times() else { return String::new() };
         let (index, listed, is_forward) = (context.index, &context.list.messages, step == Step::Forward);
         let after = message_at(index, if is_forward { end } else { start }).unwrap_or(index.len() + 1);
@@ -219,7 +226,7 @@ impl Traffic {
             return format!("no {} {what}", if is_forward { "more" } else { "earlier" });
         };
         self.select(entry.time);
-        *context.follow = false;
+        following.stop();
         String::new()
     }
 
@@ -258,11 +265,15 @@ impl Traffic {
 }
 
 impl View for Traffic {
-    fn table(&mut self) -> &mut Table {
+    fn table(&self) -> &Table {
+        &self.table
+    }
+
+    fn table_mut(&mut self) -> &mut Table {
         &mut self.table
     }
 
-    fn update(&mut self, context: &mut Context<'_, '_>) {
+    fn update(&mut self, context: &Context<'_, '_>) {
         let Context { index, list, filter, .. } = *context;
         if self.filter != filter.text {
             self.filter.clone_from(&filter.text);
@@ -292,7 +303,7 @@ impl View for Traffic {
         let (start, end) = known.into_iter().flatten().fold((first, last), widen);
         state.times = Some((start, end));
         let cursor = state.cursor.or_else(|| time(list.selected()?)).unwrap_or(start);
-        state.cursor = Some(if *context.follow { end } else { cursor.clamp(start, end) });
+        state.cursor = Some(if context.is_following { end } else { cursor.clamp(start, end) });
 
         // Either way, the labels are round.
         let origin = context.status.first.filter(|_| list.time != TimeFormat::Absolute).unwrap_or_default();
@@ -302,11 +313,11 @@ impl View for Traffic {
         self.fill_table(has_new_counts, context);
     }
 
-    fn readiness(&mut self) -> Readiness {
+    fn readiness(&self) -> Readiness {
         if self.state.is_complete || self.state.times.is_none() { Readiness::Complete } else { Readiness::Nothing }
     }
 
-    fn titles(&mut self, context: &Context<'_, '_>) -> Vec<String> {
+    fn titles(&self, context: &Context<'_, '_>) -> Vec<String> {
         let mut titles = vec!["traffic".to_owned()];
         let Some(intervals) = self.intervals() else { return titles };
         titles.push(format!("{} per row", units::duration(intervals.length)));
@@ -342,28 +353,28 @@ impl View for Traffic {
         self.state = State { zoom, cursor, anchor, ..State::default() };
     }
 
-    fn act(&mut self, action: Action, context: &mut Context<'_, '_>) -> Option<String> {
+    fn act(&mut self, action: Action, context: &Context<'_, '_>, following: &mut Following) -> Option<String> {
         let (times, is_sorted) = (self.state.times?, self.table.sorted_by().is_some());
         match action {
-            Action::Move(Motion::Right) => return Some(self.next_interval(Step::Forward, false, context)),
-            Action::Move(Motion::Left) => return Some(self.next_interval(Step::Backward, false, context)),
-            Action::NextProblem => return Some(self.next_interval(Step::Forward, true, context)),
-            Action::PreviousProblem => return Some(self.next_interval(Step::Backward, true, context)),
+            Action::Move(Motion::Right) => return Some(self.next_interval(Step::Forward, false, context, following)),
+            Action::Move(Motion::Left) => return Some(self.next_interval(Step::Backward, false, context, following)),
+            Action::NextProblem => return Some(self.next_interval(Step::Forward, true, context, following)),
+            Action::PreviousProblem => return Some(self.next_interval(Step::Backward, true, context, following)),
             // The table may not have these rows.
             Action::Move(Motion::First | Motion::LineStart) if !is_sorted => {
                 self.select(times.0);
-                *context.follow = false;
+                following.stop();
             }
             Action::Move(Motion::Last | Motion::LineEnd) if !is_sorted => {
                 self.select(times.1);
-                *context.follow = !context.status.finished;
+                following.set(!context.status.finished);
             }
             Action::Taller | Action::Shorter => {
                 return Some(self.zoom(action == Action::Taller).err().unwrap_or_default().to_owned());
             }
             Action::SelectRange | Action::Toggle => {
                 self.set_range(self.state.anchor.is_none());
-                *context.follow = false;
+                following.stop();
             }
             Action::Escape if self.state.anchor.is_some() => _ = self.set_range(false),
             Action::Escape if !is_sorted => _ = self.state.zoom.take()?,
@@ -372,7 +383,7 @@ impl View for Traffic {
         Some(String::new())
     }
 
-    fn target(&mut self, Context { list, .. }: &Context<'_, '_>) -> Option<Target> {
+    fn target(&self, Context { list, .. }: &Context<'_, '_>) -> Option<Target> {
         let (origin, (start, end)) = (self.intervals()?.origin, self.selected_times()?);
         let text = |time: Time| match time.since(origin) {
             _ if list.time == TimeFormat::Absolute => with_milliseconds(time, &list.zone),
@@ -383,7 +394,7 @@ impl View for Traffic {
         Some(Target::Filter(format!("time >= {} time < {}", text(start), text(end))))
     }
 
-    fn place(&mut self) -> (u64, u64) {
+    fn place(&self) -> (u64, u64) {
         let (row, len) = self.table.place();
         match (&self.state.filled, self.numbers()) {
             (Some((_, numbers, ..)), Some(all)) if self.table.sorted_by().is_none() => {
@@ -391,11 +402,6 @@ impl View for Traffic {
             }
             _ => (row, len),
         }
-    }
-
-    #[cfg(test)]
-    fn is_busy(&self) -> bool {
-        self.worker.is_busy()
     }
 }
 

@@ -1,10 +1,13 @@
-//! Drawing the UI.
+//! Draws a document. Nothing here changes it.
+
+mod emptiness;
+mod hints;
+mod status_bar;
 
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
 use kafkascope_config::action::{Action, GENERAL_HINTS};
 use kafkascope_query::filter::find_field;
-use kafkascope_query::row::NO_RESPONSE;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::{Modifier, Style};
@@ -12,18 +15,19 @@ use ratatui::symbols::line::{HORIZONTAL_DOWN, VERTICAL};
 use ratatui::widgets::{Clear, Widget as _};
 use unicode_width::UnicodeWidthStr;
 
-use super::status_bar::needs_status_line;
+pub(super) use self::status_bar::needs_status_line;
 use super::{App, Mode};
-use crate::draw::layout::{Areas, Demands, Pane};
+use crate::draw::layout::{Areas, Pane};
 use crate::draw::text::{FOCUS_MARK, Pen, draw_title, draw_wrapped, keep_end};
 use crate::input::prompt::{Prompt, Question};
 use crate::message::condition::Condition;
 use crate::message::copy::copy_menu;
-use crate::panes::buttons::Hint;
+use crate::panes::buttons::{Buttons, Hint};
 use crate::panes::columns::Columns;
 use crate::panes::list::ListOptions;
 use crate::panes::menu::Menu;
 use crate::panes::{detail, inspector, palette};
+use crate::views::Readiness;
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
@@ -37,31 +41,29 @@ const SAVE_MENU: [(char, &str); 6] = [
     ('a', "all listed messages"),
 ];
 
-impl App<'_, '_> {
-    /// Draws the window. Returns the position of the text cursor if there is one.
-    pub(crate) fn draw(&mut self, buffer: &mut Buffer) -> Option<Position> {
-        self.resize(buffer.area);
-        self.refresh();
-        if self.replay() {
-            self.resize(buffer.area);
-            self.refresh();
-        }
-        // Updates can move the focus, and with it a pane.
-        self.resize(buffer.area);
+/// Where drawing has put the things that the terminal and the mouse need.
+pub(crate) struct Frame {
+    /// The position of the text cursor, if there is one.
+    pub(crate) cursor: Option<Position>,
+    buttons: Buttons,
+}
+
+impl App {
+    /// Draws the window as the last update has laid it out.
+    pub(crate) fn draw(&self, buffer: &mut Buffer) -> Frame {
         let areas = self.panes.areas;
-        self.buttons.clear();
+        let mut buttons = Buttons::default();
         if let Some(live) = self.live_line() {
-            live.draw(&mut self.buttons, &self.keymap, areas.live, buffer, self.theme);
+            live.draw(&mut buttons, &self.keymap, areas.live, buffer, self.theme);
         }
         if self.views.shown.is_list() {
             self.draw_list(buffer);
         } else {
             self.draw_view(buffer);
         }
-        // The position is known after the page was laid out.
         match self.source.pasted() {
             Some(pasted) => self.draw_pasted(pasted, buffer),
-            None => self.draw_status_bar(areas.status_bar, buffer),
+            None => self.draw_status_bar(&mut buttons, areas.status_bar, buffer),
         }
         let is_covered = self.is_covered() || self.shows_proxy();
         let areas = if is_covered { Areas { bottom: areas.bottom, ..Areas::default() } } else { areas };
@@ -72,41 +74,58 @@ impl App<'_, '_> {
             let line = if y == areas.divider.top() { HORIZONTAL_DOWN } else { VERTICAL };
             buffer.set_string(areas.divider.x, y, line, self.theme.faint());
         }
-        self.draw_reading(buffer);
-        let cursor = self.draw_bottom(areas.bottom, buffer);
-        self.draw_popup(buffer).or(cursor)
+        self.reading.draw(self.body_area(), buffer, self.theme, self.message.hex.offsets);
+        let cursor = self.draw_bottom(&mut buttons, areas.bottom, buffer);
+        Frame { cursor: self.draw_popup(buffer).or(cursor), buttons }
     }
 
-    pub(super) fn resize(&mut self, window: Rect) {
-        let list_height = self.source.pasted().map(|pasted| pasted.height(window));
-        let status_line = list_height.is_none() && needs_status_line(window);
-        self.panes.resize(
-            window,
-            Demands {
-                status_line,
-                live_line: self.live_line().is_some(),
-                list_height,
-                hex_width: self.message.hex.width,
-            },
-        );
-        self.lay_out_notes();
+    /// The action whose key is shown at a position. Only drawing knows where those are.
+    pub(super) fn button_at(&self, position: Position) -> Option<Action> {
+        self.draw(&mut Buffer::empty(self.window)).buttons.at(position)
     }
 
-    fn draw_list(&mut self, buffer: &mut Buffer) {
+    /// Draws the shown view, unless it is a list of messages.
+    fn draw_view(&self, buffer: &mut Buffer) {
+        let Some(view) = self.views.view() else { return };
+        let (all, theme) = (self.view_area(), self.theme);
+        let has_focus = self.panes.focus == Pane::List;
+        let context = self.view_context();
+        let title = Rect { height: all.height.min(1), ..all };
+        draw_title(&view.titles(&context), 0, title, buffer, theme, has_focus);
+        let below =
+            |above: Rect| Rect { y: above.bottom(), height: all.bottom().saturating_sub(above.bottom()), ..all };
+        if view.table().is_blank() {
+            let reason = match (self.readiness().1, view.why_empty(&context)) {
+                (Readiness::Complete, Some(reason)) if self.list.messages.total > 0 => reason,
+                (Readiness::Complete, _) => self.why_no_messages().join("; "),
+                _ if self.filter.is_filling => "filtering…".to_owned(),
+                _ => "examining messages…".to_owned(),
+            };
+            return draw_wrapped(&reason, theme.faint(), below(title), buffer);
+        }
+        view.table().draw(buffer, theme, has_focus);
+        let Some((title, lines)) = self.row_details() else { return };
+        let area = below(view.table().area());
+        draw_title(&[title], 0, Rect { height: area.height.min(1), ..area }, buffer, theme, false);
+        for (y, line) in (area.y + 1..area.bottom()).zip(lines) {
+            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+            for (text, style) in line {
+                pen.put(&text, style);
+            }
+        }
+    }
+
+    fn draw_list(&self, buffer: &mut Buffer) {
         if self.list.len() == 0 {
             self.draw_empty_list(buffer);
             return;
         }
-        let (index, resent) = (self.index, &self.resent.requests);
-        self.list.add_notes(self.panes.areas.list.height.into(), |request| {
-            [index.outcome(request).is_lost().then_some(NO_RESPONSE), resent.contains(&request).then_some("resent")]
-        });
         let options = ListOptions {
-            index,
+            index: &self.index,
             theme: self.theme,
             has_focus: self.panes.focus == Pane::List,
-            sorted_by: self.sorting.by.filter(|_| self.list.messages.order.is_some()),
-            start: self.capture.status.first,
+            sorted_by: self.sorted_by(),
+            start: self.intake.status().first,
             counterpart: self.list.counterpart,
             marks: &self.navigation.marks,
             rows: &self.sorting.rows,
@@ -120,14 +139,15 @@ impl App<'_, '_> {
     }
 
     fn draw_empty_list(&self, buffer: &mut Buffer) {
-        let text = self.why_no_messages();
+        let reasons = self.why_no_messages();
         // If only one pane is visible, it's shown there.
         let areas = self.panes.areas;
         let mut area =
             [areas.list, areas.tree, areas.hex].into_iter().find(|area| !area.is_empty()).unwrap_or_default();
         let has_focus = self.panes.focus == Pane::List && area == areas.list;
         let width = usize::from(area.width).saturating_sub(1);
-        let mut lines: Vec<_> = wrap(&text, width, 0).into_iter().map(|line| (line, self.theme.faint())).collect();
+        let mut lines: Vec<_> =
+            reasons.iter().flat_map(|text| wrap(text, width, 0)).map(|line| (line, self.theme.faint())).collect();
         if let Some(proxy) = &self.subject.proxy {
             lines.extend(proxy.lines(width, self.theme));
             area.height = areas.bottom.y.saturating_sub(area.y);
@@ -140,11 +160,11 @@ impl App<'_, '_> {
     }
 
     /// Draws the tree, the bytes and the details.
-    fn draw_message(&mut self, buffer: &mut Buffer) {
+    fn draw_message(&self, buffer: &mut Buffer) {
         let (areas, theme) = (self.panes.areas, self.theme);
         let has_focus = |pane| self.panes.focus == pane;
         let options = self.message.hex;
-        let Some(view) = self.message.shown_mut() else {
+        let Some(view) = self.message.shown() else {
             draw_title(&["tree".to_owned()], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
             draw_title(&["bytes".to_owned()], 0, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
             if let Some(error) = self.message.error() {
@@ -181,17 +201,17 @@ impl App<'_, '_> {
     }
 
     /// Draws a prompt, the last notice, or the most important keys. Returns the position of the text cursor.
-    fn draw_bottom(&mut self, area: Rect, buffer: &mut Buffer) -> Option<Position> {
+    fn draw_bottom(&self, buttons: &mut Buttons, area: Rect, buffer: &mut Buffer) -> Option<Position> {
         let theme = self.theme;
         let mut pen = Pen::new(buffer, area);
         pen.skip(1);
         match (&self.mode, &self.notice) {
-            _ if let Some(what) = self.typeahead.obstacle() => {
+            _ if let Some(wait) = self.wait_text() => {
                 let cancel = self.keymap.keys_of(Action::Cancel).into_iter().next();
                 let cancel = cancel.map(|key| format!("; {key} cancels")).unwrap_or_default();
-                pen.put(&format!("your keys are waiting for {what}{cancel}"), theme.heading());
+                pen.put(&format!("{wait}{cancel}"), theme.heading());
             }
-            (Mode::Prompt(prompt), _) => {
+            (Mode::Prompt(prompt) | Mode::FileName(prompt, _), _) => {
                 let (label, (before, after)) = (prompt.question.label(), prompt.parts());
                 if label.len() + MIN_INPUT <= usize::from(area.width) {
                     pen.put(label, theme.heading());
@@ -215,13 +235,14 @@ impl App<'_, '_> {
             (Mode::Mark { go: true }, _) => pen.put("go to mark: press its letter", theme.heading()),
             (Mode::Mark { go: false }, _) => pen.put("set mark: press a letter", theme.heading()),
             (Mode::Compare, _) => pen.put("compare with mark: press its letter", theme.heading()),
-            (Mode::Leave, _) => {
+            (Mode::Leave(departure), _) => {
                 let quit = self.keymap.keys_of(Action::Quit).into_iter().next().unwrap_or_else(|| "ctrl-c".to_owned());
-                let verb = if self.opening.next.is_some() { "open" } else { "quit" };
+                let verb = departure.verb();
                 let text = format!("the captured messages aren't saved: s save and {verb}, {quit} {verb}, esc stay");
-                pen.put(&text, theme.warning());
+                let short = format!("not saved: s save, {quit} {verb}, esc stay");
+                pen.put(if text.width() <= pen.room().into() { &text } else { &short }, theme.warning());
             }
-            (Mode::Replace(target), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
+            (Mode::Replace(target, _), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
             (_, Some(notice)) => pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() }),
             _ => {
                 // While something covers the capture, the key that quits only closes it.
@@ -230,10 +251,18 @@ impl App<'_, '_> {
                 let general: Vec<Hint> = general.copied().collect();
                 let mut wanted = self.hints();
                 wanted.retain(|(action, _)| general.iter().all(|(other, _)| other != action));
-                self.buttons.draw_hints(&wanted, &general, &self.keymap, &mut pen, theme);
+                buttons.draw_hints(&wanted, &general, &self.keymap, &mut pen, theme);
             }
         }
         None
+    }
+
+    /// Why keys have no effect at the moment.
+    fn wait_text(&self) -> Option<String> {
+        if let (Some(target), Some(departure)) = (self.saves.target(), self.saves.departure()) {
+            return Some(format!("will {} after saving to {target}", departure.verb()));
+        }
+        self.typeahead.obstacle().map(|what| format!("your keys are waiting for {what}"))
     }
 
     /// Marks the invalid part of the filter in `area`, and shows the error or suggestions in the line above.
@@ -281,9 +310,9 @@ impl App<'_, '_> {
     }
 
     /// Draws the help or a menu. Returns the position of the text cursor.
-    fn draw_popup(&mut self, buffer: &mut Buffer) -> Option<Position> {
-        let menu = match &mut self.mode {
-            Mode::Help(help) => return help.draw(&self.keymap, self.subject.proxy.as_ref(), buffer, self.theme),
+    fn draw_popup(&self, buffer: &mut Buffer) -> Option<Position> {
+        let menu = match &self.mode {
+            Mode::Help(help) => return help.draw(&self.keymap, buffer, self.theme),
             Mode::CopyMenu => {
                 let view = self.message.shown()?;
                 let source = self.copy_source(view);

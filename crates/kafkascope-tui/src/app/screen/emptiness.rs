@@ -1,18 +1,42 @@
 //! Why a view is empty.
 
 use kafkascope_base::text::sanitize;
+use kafkascope_formats::capture_notes::contents;
 use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_query::filter::Filter;
 
 use super::App;
 
-impl App<'_, '_> {
-    pub(super) fn why_no_messages(&self) -> String {
+impl App {
+    /// What is missing, what the input is, and what it has had instead: a paragraph for each.
+    pub(super) fn why_no_messages(&self) -> Vec<String> {
+        let mut paragraphs = vec![self.what_is_missing()];
+        let status = self.intake.status();
+        if let Some(listening) = self.subject.listening.as_ref().filter(|_| !status.finished) {
+            paragraphs.push(listening.text());
+        }
+        if self.intake.source().is_interface_down {
+            paragraphs.push("the interface is down".to_owned());
+        }
+        if self.list.messages.total > 0 {
+            paragraphs.extend(tls_notes(&status.tls, self.subject.has_keys));
+        } else if status.opened {
+            paragraphs.push(contents(&status.summary(), self.subject.has_keys).join("; "));
+        } else if !self.intake.lacks_copy() {
+            paragraphs.extend(status.errors.last().map(|error| sanitize(error)));
+        }
+        paragraphs
+    }
+
+    fn what_is_missing(&self) -> String {
         if self.source.pasted().is_some() {
             return "the text has no bytes to decode".to_owned();
         }
-        let (status, filter) = (&self.capture.status, self.filter.parsed.as_ref());
-        if let Some(error) = status.errors.last().filter(|_| self.lacks_copy() && self.list.messages.total == 0) {
+        let (status, filter) = (self.intake.status(), self.filter.parsed.as_ref());
+        if let Some(error) = status.errors.last()
+            && self.intake.lacks_copy()
+            && self.list.messages.total == 0
+        {
             return sanitize(error);
         }
         let has_no_match = filter.is_some() && (self.list.messages.total > 0 || !status.finished);
@@ -30,7 +54,6 @@ impl App<'_, '_> {
         if filter.is_some_and(Filter::searches_text) {
             parts.push("only :records searches the text of records".to_owned());
         }
-        parts.extend(tls_notes(&status.tls, self.subject.has_keys));
         let what = if parts.len() == 1 { "it" } else { "the filter" };
         parts.extend(has_no_match.then(|| format!("press Esc to clear {what}")));
         parts.join(if has_no_match { "; " } else { ", " })

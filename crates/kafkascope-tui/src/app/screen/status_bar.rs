@@ -1,9 +1,10 @@
 //! The top of the window: the views, the name of the capture, totals and problems, and the position in the list.
 
 use kafkascope_base::text::sanitize;
-use kafkascope_base::units::counted;
+use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::width::start;
-use kafkascope_live::{RelayState, Switch};
+use kafkascope_formats::capture_notes::snap_length;
+use kafkascope_live::RelayState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -11,8 +12,9 @@ use unicode_width::UnicodeWidthStr;
 
 use super::App;
 use crate::draw::text::{Pen, keep_end};
-use crate::panes::buttons::TABS_WIDTH;
+use crate::panes::buttons::{Buttons, TABS_WIDTH};
 use crate::panes::live_line::{Display, LiveLine, Source};
+use crate::saving::Progress;
 use crate::views::View;
 use crate::views::findings::severity_style;
 
@@ -30,16 +32,16 @@ const MIN_NAME: usize = 8;
 const SHORT_NAME: usize = 16;
 
 /// Whether the status has a line of its own. That depends on the window alone, so that the panes don't move.
-pub(super) fn needs_status_line(window: Rect) -> bool {
+pub(in crate::app) fn needs_status_line(window: Rect) -> bool {
     (60..160).contains(&window.width) && window.height >= 20
 }
 
-impl App<'_, '_> {
-    pub(super) fn draw_status_bar(&mut self, area: Rect, buffer: &mut Buffer) {
+impl App {
+    pub(super) fn draw_status_bar(&self, buttons: &mut Buttons, area: Rect, buffer: &mut Buffer) {
         buffer.set_style(area, self.theme.status_bar());
         let line = Rect { height: area.height.min(1), ..area };
         if area.height > 1 {
-            self.buttons.draw_tabs(self.views.shown, &self.keymap, line, buffer, self.theme);
+            buttons.draw_tabs(self.views.shown, &self.keymap, line, buffer, self.theme);
             return self.draw_status(Rect { y: line.y + 1, ..line }, buffer);
         }
         // The width of the tabs doesn't depend on the view, so that the status stays in its place.
@@ -48,7 +50,7 @@ impl App<'_, '_> {
             window if window >= TABS_WIDTH + STATUS => TABS_WIDTH,
             _ => ONE_TAB,
         };
-        self.buttons.draw_tabs(self.views.shown, &self.keymap, Rect { width, ..line }, buffer, self.theme);
+        buttons.draw_tabs(self.views.shown, &self.keymap, Rect { width, ..line }, buffer, self.theme);
         Pen::new(buffer, Rect { x: line.x + width, width: 1, ..line }).put("│", self.theme.faint());
         self.draw_status(Rect { x: line.x + width + 1, width: line.width - width - 1, ..line }, buffer);
     }
@@ -56,22 +58,27 @@ impl App<'_, '_> {
     /// The state of a live capture. `None` for a file.
     pub(crate) fn live_line(&self) -> Option<LiveLine> {
         let source = match &self.subject.switch {
-            None if !self.capture.piped.is_live => return None,
-            Some(switch) if switch.is_stopped() && (!self.capture.has_ended || self.is_recording()) => Source::Stopped,
-            _ if self.capture.has_ended && self.is_recording() => Source::OnlyRecording,
-            _ if self.capture.has_ended => Source::Ended,
+            None if !self.intake.is_stream() => return None,
+            Some(switch)
+                if switch.is_stopped() && (!self.intake.has_ended() || self.intake.source().is_recording()) =>
+            {
+                Source::Stopped
+            }
+            _ if self.intake.has_ended() && self.intake.source().is_recording() => Source::OnlyRecording,
+            _ if self.intake.has_ended() => Source::Ended,
+            Some(_) if self.intake.source().is_interface_down => Source::InterfaceDown,
             Some(_) => Source::Capturing,
             None => Source::Piped,
         };
-        let display = match (self.capture.paused, self.capture.follow) {
-            (true, _) => Display::Paused(self.index.len().saturating_sub(self.list.messages.total)),
-            (false, true) => Display::Following,
-            (false, false) => Display::NotFollowing,
+        let display = match self.following.arrived(self.list.messages.total) {
+            _ if self.intake.is_paused() => Display::Paused(self.intake.held_back()),
+            Some(arrived) => Display::NotFollowing(arrived),
+            None => Display::Following,
         };
         Some(LiveLine { source, display })
     }
 
-    fn draw_status(&mut self, area: Rect, buffer: &mut Buffer) {
+    fn draw_status(&self, area: Rect, buffer: &mut Buffer) {
         let (position, reserved) = self.position(area.width.into());
         let room = usize::from(area.width).saturating_sub(reserved);
         let mut items = self.status_items();
@@ -107,7 +114,7 @@ impl App<'_, '_> {
     }
 
     /// The position in the list, and what determines the list. Also returns its width in the last row.
-    fn position(&mut self, columns: usize) -> (String, usize) {
+    fn position(&self, columns: usize) -> (String, usize) {
         let (mut len, total) = (self.list.len(), self.list.messages.kept());
         let mut at = (self.list.scroll.cursor + 1).min(len);
         (at, len) = self.views.view().map_or((at, len), View::place);
@@ -133,10 +140,10 @@ impl App<'_, '_> {
                 position = format!("{position}, without {newer} newer");
             }
         }
-        position += match (self.capture.paused, self.capture.follow && !self.capture.has_ended) {
+        position += match (self.intake.is_paused(), self.following.is_on() && !self.intake.has_ended()) {
             // The last line has the state.
             _ if !self.panes.areas.live.is_empty() => " ",
-            _ if self.is_stopped() => "  stopped ",
+            _ if self.intake.is_stopped() => "  stopped ",
             (true, _) => "  paused ",
             (_, true) => "  following ",
             _ => " ",
@@ -146,7 +153,7 @@ impl App<'_, '_> {
     }
 
     fn status_items(&self) -> Vec<StatusItem> {
-        let (theme, status) = (self.theme, &self.capture.status);
+        let (theme, status) = (self.theme, self.intake.status());
         let mut items = Vec::new();
         let mut add = |priority, text, style| items.push(StatusItem { priority, text, style });
         let total = self.list.messages.total;
@@ -158,13 +165,15 @@ impl App<'_, '_> {
         let reading = || match status.total.filter(|total| *total > 0) {
             _ if status.finished => None,
             Some(total) => Some(progress(status.bytes, total)),
-            None if self.capture.has_ended || self.is_stopped() => None,
-            None => Some("live".to_owned()),
+            None if self.intake.has_ended() || self.intake.is_stopped() => None,
+            None if self.intake.is_stream() => Some("live".to_owned()),
+            None if status.opened => Some(format!("reading, {} so far", byte_count(status.bytes))),
+            None => None,
         };
-        let current = match self.export.progress.filter(|_| self.export.worker.is_busy()) {
-            Some((done, all)) => Some(format!("saving {}", progress(done, all))),
+        let current = match self.saves.progress() {
+            Some(Progress { done, all }) => Some(format!("saving {}", progress(done, all))),
             None if self.search.worker.is_busy() => Some(progress(self.search.progress, self.list.messages.len())),
-            None if self.is_filtering() => {
+            None if self.is_filling() => {
                 let done = self.filter.progress.saturating_sub(self.list.messages.forgotten);
                 Some(progress(done, self.list.messages.kept()))
             }
@@ -173,11 +182,14 @@ impl App<'_, '_> {
         if let Some(current) = current {
             add(30, current, theme.heading());
         }
-        if let Some(matches) = self.match_count().filter(|_| !self.is_in_table()) {
+        if let Some(matches) = self.search.match_count(&self.list.messages).filter(|_| !self.is_in_table()) {
             add(29, matches, Style::new());
         }
-        if let Some(rate) = &self.capture.rate {
-            add(21, rate.text(), Style::new());
+        if let Some(rate) = self.intake.rate() {
+            add(21, rate, Style::new());
+        }
+        if self.is_impaired {
+            add(31, "internal error".to_owned(), theme.error());
         }
         self.add_input_items(&mut add);
         match self.views.reports.totals {
@@ -218,12 +230,12 @@ impl App<'_, '_> {
     /// Adds what has become of the recording, and of the UI's own copy of the input.
     fn add_input_items(&self, add: &mut impl FnMut(u8, String, Style)) {
         let theme = self.theme;
-        match (&self.subject.recording, &self.recording.state) {
-            _ if self.has_recording_failed() => add(26, "recording failed".to_owned(), theme.error()),
-            (_, RelayState::Running) if self.capture.has_ended => {
+        match (&self.subject.recording, &self.intake.source().recording) {
+            _ if self.intake.source().has_recording_failed => add(26, "recording failed".to_owned(), theme.error()),
+            (_, RelayState::Running) if self.intake.has_ended() => {
                 add(30, "display stopped, still recording".to_owned(), theme.error());
             }
-            (Some(_), RelayState::Running) if self.is_stopped() => {
+            (Some(_), RelayState::Running) if self.intake.is_stopped() => {
                 add(12, "recording stopped".to_owned(), Style::new());
             }
             (Some(recording), RelayState::Running) => {
@@ -232,22 +244,35 @@ impl App<'_, '_> {
             (_, RelayState::Ended) => add(12, "recording ended".to_owned(), Style::new()),
             _ => {}
         }
-        if self.recording.skipped > 0 {
-            add(25, format!("{} not shown", counted(self.recording.skipped, "packet", "packets")), theme.warning());
+        if self.intake.source().skipped > 0 {
+            add(
+                25,
+                format!("{} not shown", counted(self.intake.source().skipped, "packet", "packets")),
+                theme.warning(),
+            );
         }
-        if let discarded @ 1.. = self.subject.switch.as_ref().map_or(0, Switch::discarded) {
-            add(25, format!("{} skipped while stopped", counted(discarded, "packet", "packets")), Style::new());
+        if let discarded @ 1.. = self.intake.source().discarded {
+            let priority = if self.intake.is_stopped() { 25 } else { 11 };
+            add(priority, format!("{} skipped while stopped", counted(discarded, "packet", "packets")), Style::new());
         }
         if self.list.messages.forgotten > 0 {
             add(24, format!("first {} forgotten", self.list.messages.forgotten), Style::new());
+        }
+        // A few truncated messages don't need their cause beside them.
+        let status = self.intake.status();
+        if status.conversation.truncated >= self.list.messages.total / 100
+            && let Some(bytes) = snap_length(&status.summary())
+        {
+            add(19, format!("snap length {bytes}"), theme.warning());
         }
         if self.index.is_out_of_space() {
             add(27, "TMPDIR full".to_owned(), theme.error());
         }
         // These end the input with an error, but aren't damage.
-        let has_failed = matches!(self.recording.state, RelayState::Failed(_));
-        if self.capture.status.errors.len() > usize::from(self.lacks_copy() || has_failed) {
-            add(23, "damaged".to_owned(), theme.warning());
+        let has_failed = matches!(self.intake.source().recording, RelayState::Failed(_));
+        if self.intake.status().errors.len() > usize::from(self.intake.lacks_copy() || has_failed) {
+            let has_source_failed = self.subject.switch.is_some() && self.intake.has_ended();
+            add(23, if has_source_failed { "capture failed" } else { "damaged" }.to_owned(), theme.warning());
         }
     }
 }

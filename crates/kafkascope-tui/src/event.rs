@@ -1,0 +1,55 @@
+//! All that passes between the UI and the world: events go in, and effects come out.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use crate::Index;
+use crate::jobs::task::{Report, Task};
+use crate::terminal::Incoming;
+use crate::terminal::clipboard::Delivery;
+
+/// Something that has happened.
+pub(crate) enum Event {
+    /// A key, a click, a paste, a new size or a signal.
+    Terminal(Incoming),
+    /// A task has results, has ended, or has panicked.
+    Task(Report),
+    /// An index of [`Effect::Watch`] has changed.
+    Indexed,
+    /// The time of [`Effect::SetTimer`] has come.
+    Timer,
+    /// The outcome of [`Effect::Copy`].
+    Copied { what: String, delivery: Delivery },
+}
+
+/// Something that the shell has to do.
+pub(crate) enum Effect {
+    /// Run this in the background.
+    Run(Task),
+    /// Send [`Event::Indexed`] now, and whenever the notifier of this index wakes.
+    Watch(Arc<Index>),
+    /// Send [`Event::Timer`] at this time, unless another event comes first.
+    SetTimer(Instant),
+    Draw,
+    /// Clear the terminal, because something else may have written to it.
+    Clear,
+    SetMouse(bool),
+    Suspend,
+    /// Put `content` on the clipboard. `what` describes it for the user.
+    Copy {
+        what: String,
+        content: Vec<u8>,
+    },
+    Quit(Exit),
+}
+
+/// How the UI has ended.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Exit {
+    /// `None` if the user has quit.
+    pub signal: Option<i32>,
+    /// The outcome of a last save, which the screen had no time to show.
+    pub saved: Option<String>,
+    /// The first panic of a worker.
+    pub internal_error: Option<String>,
+}

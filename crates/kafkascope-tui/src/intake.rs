@@ -1,0 +1,268 @@
+//! The input of a document: it fills the index, and knows how far that has got.
+
+mod rate;
+mod repaint;
+mod source_state;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use kafkascope_index::Status;
+use kafkascope_live::RelayState;
+use kafkascope_traffic::capture::{Captures, Flow, InputDescription};
+
+use self::rate::Rate;
+use self::repaint::Repaint;
+use self::source_state::{Change, SourceState};
+use crate::clock::Clock;
+use crate::document::{InputControl, InputOptions};
+use crate::jobs::task::INDEXING;
+use crate::jobs::worker::{Worker, Workers};
+use crate::{Index, Subject};
+
+pub(crate) struct Intake {
+    pub(crate) index: Arc<Index>,
+    subject: Subject,
+    workers: Workers,
+    indexer: Worker<Box<Captures>, ()>,
+    watcher: Worker<(), Change>,
+    control: Option<Arc<dyn InputControl>>,
+    latest: Snapshot,
+    /// What is shown instead while the display is paused.
+    paused: Option<Snapshot>,
+    /// When the index was last found changed.
+    last_change: Option<Instant>,
+    source: SourceState,
+    rate: Option<Rate>,
+    repaint: Repaint,
+}
+
+/// The index at one moment. Keys apply to this, so that they mean what is on the screen.
+#[derive(Debug, Clone, Default)]
+struct Snapshot {
+    /// The count of its notifier.
+    changes: u64,
+    status: Status,
+    messages: u64,
+    packets: u64,
+}
+
+/// What an update has found.
+#[derive(Debug, Default)]
+pub(crate) struct News {
+    pub(crate) error: Option<String>,
+    /// Another program may have written to the terminal.
+    pub(crate) needs_repaint: bool,
+}
+
+/// Minimum time between two snapshots while messages keep arriving.
+const INTERVAL: Duration = Duration::from_millis(50);
+/// The same while the user waits for the first message.
+const FIRST_INTERVAL: Duration = Duration::from_millis(10);
+
+impl Intake {
+    pub(crate) fn new(index: Arc<Index>, subject: &Subject, options: InputOptions, workers: &Workers) -> Self {
+        let indexer = workers.add(INDEXING, move |index, captures: Box<Captures>, context| {
+            options.index(index, *captures, &context.cancelled);
+        });
+        Self {
+            index,
+            subject: subject.clone(),
+            workers: workers.clone(),
+            indexer,
+            watcher: source_state::watch(subject, workers),
+            control: None,
+            latest: Snapshot::default(),
+            paused: None,
+            last_change: None,
+            source: SourceState::read(subject, false),
+            rate: None,
+            repaint: Repaint::default(),
+        }
+    }
+
+    /// Starts to fill the index, or records why that isn't possible.
+    pub(crate) fn start(&mut self, captures: Result<Box<Captures>, String>, control: Option<Arc<dyn InputControl>>) {
+        self.control = control;
+        match captures {
+            Ok(captures) => {
+                self.latest.status.input = captures.description();
+                self.indexer.start(captures);
+            }
+            Err(error) => self.index.fail(error),
+        }
+    }
+
+    /// Notes that there is nothing to read, as for pasted bytes.
+    pub(crate) fn start_empty(&mut self) {
+        self.latest.status.input = InputDescription { flow: Flow::Finite, can_be_read_again: true };
+        self.latest.status.finished = true;
+    }
+
+    pub(crate) fn update(&mut self, clock: &Clock) -> News {
+        let was_reading = self.indexer.is_busy();
+        self.indexer.replies();
+        let has_just_ended = was_reading && !self.indexer.is_busy();
+        if has_just_ended && !self.index.status().finished {
+            self.index.fail("the rest of the input wasn't read because of an internal error".to_owned());
+        }
+        let mut news = News::default();
+        let changes = self.watcher.replies();
+        let has_changed = has_just_ended || self.is_snapshot_due(clock);
+        if has_changed {
+            news.error = self.take_snapshot(clock.now());
+            // The next change has to wake the UI as well.
+            self.is_snapshot_due(clock);
+        }
+        // After the snapshot: an index that ends with its recording must not seem to have stopped before it.
+        if has_changed || !changes.is_empty() {
+            news.error = self.read_source(changes).or(news.error);
+        }
+        // While a stream is paused, filters and views stand still with it.
+        self.workers.announce(if self.is_stream() { self.shown().changes } else { self.latest.changes });
+        self.update_rate(clock);
+        news.needs_repaint = self.repaint.is_due(&self.latest.status, clock);
+        news
+    }
+
+    /// Whether to look at the index now. If not, the notifier or the timer will say when.
+    fn is_snapshot_due(&self, clock: &Clock) -> bool {
+        if self.index.notifier().start_waiting(self.latest.changes) {
+            return false;
+        }
+        let interval = if self.latest.messages == 0 && !self.is_stream() { FIRST_INTERVAL } else { INTERVAL };
+        self.last_change.is_none_or(|last| clock.has_reached(last + interval))
+    }
+
+    /// Returns the newest error, if there are new ones.
+    fn take_snapshot(&mut self, now: Instant) -> Option<String> {
+        // In this order, no change is missed, and a finished index has all of its messages.
+        let changes = self.index.notifier().count();
+        let status = self.index.status();
+        let error = status.errors.get(self.latest.status.errors.len()..).and_then(<[String]>::last).cloned();
+        self.latest = Snapshot { changes, status, messages: self.index.len(), packets: self.index.packet_count() };
+        self.last_change = Some(now);
+        error
+    }
+
+    /// Returns why the recording has failed if that is new, or else a new note of a proxy.
+    fn read_source(&mut self, changes: Vec<Change>) -> Option<String> {
+        let is_down = changes.last().map_or(self.source.is_interface_down, |change| change.is_interface_down);
+        let before = std::mem::replace(&mut self.source, SourceState::read(&self.subject, is_down));
+        match &self.source.recording {
+            RelayState::Failed(reason) if self.source.recording != before.recording => Some(reason.clone()),
+            _ => changes.into_iter().rev().find_map(|change| change.note),
+        }
+    }
+
+    fn update_rate(&mut self, clock: &Clock) {
+        if !self.is_stream() || self.has_ended() {
+            self.rate = None;
+            return;
+        }
+        let rate = self.rate.get_or_insert_default();
+        rate.update(clock.now(), self.latest.messages, self.latest.status.bytes);
+        if let Some(wait) = rate.next_update(clock.now()) {
+            clock.wake_at(clock.now() + wait);
+        }
+    }
+
+    /// Ends the input after the packets up to now.
+    pub(crate) fn drain(&self) {
+        if let Some(control) = self.control.clone() {
+            self.workers.start_detached("ending the input", move || control.drain());
+        }
+    }
+
+    /// Ends the input, because nothing needs it any more.
+    pub(crate) fn close(&self) {
+        if let Some(control) = self.control.clone() {
+            self.workers.start_detached("closing the input", move || control.close());
+        }
+    }
+
+    pub(crate) fn set_paused(&mut self, is_paused: bool) {
+        self.paused = is_paused.then(|| self.shown().clone());
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        self.paused.is_some()
+    }
+
+    fn shown(&self) -> &Snapshot {
+        self.paused.as_ref().unwrap_or(&self.latest)
+    }
+
+    /// The status that is shown. It doesn't change while the display is paused, nor do the next two.
+    pub(crate) fn status(&self) -> &Status {
+        &self.shown().status
+    }
+
+    pub(crate) fn messages(&self) -> u64 {
+        self.shown().messages
+    }
+
+    pub(crate) fn packets(&self) -> u64 {
+        self.shown().packets
+    }
+
+    /// The number of messages that have arrived during the pause.
+    pub(crate) fn held_back(&self) -> u64 {
+        self.latest.messages - self.messages()
+    }
+
+    pub(crate) fn last_change(&self) -> Option<Instant> {
+        self.last_change
+    }
+
+    pub(crate) fn source(&self) -> &SourceState {
+        &self.source
+    }
+
+    /// The throughput of a stream, as text.
+    pub(crate) fn rate(&self) -> Option<String> {
+        self.rate.as_ref().map(Rate::text)
+    }
+
+    pub(crate) fn description(&self) -> InputDescription {
+        self.latest.status.input
+    }
+
+    pub(crate) fn is_stream(&self) -> bool {
+        self.description().flow == Flow::Stream
+    }
+
+    /// Whether nothing more is read. Unlike the status, this is also current while the display is paused.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.latest.status.finished
+    }
+
+    /// Whether more messages depend on another program, so that nothing can wait for all of them.
+    pub(crate) fn is_open_ended(&self) -> bool {
+        self.description().flow != Flow::Finite && !self.status().finished
+    }
+
+    /// Whether more messages are about to be listed.
+    pub(crate) fn is_reading_file(&self) -> bool {
+        !self.status().finished && !self.is_open_ended() && !self.is_paused()
+    }
+
+    /// Whether the messages are gone when the document is closed, unless the user saves them.
+    pub(crate) fn is_only_copy(&self) -> bool {
+        // A snapshot could be too old for this question.
+        let is_recorded =
+            self.subject.recording.is_some() && !SourceState::read(&self.subject, false).has_recording_failed;
+        self.index.status().input.is_transient() && !is_recorded
+    }
+
+    /// Whether the UI's own copy of the input is incomplete or couldn't be created. A recording goes on without it.
+    pub(crate) fn lacks_copy(&self) -> bool {
+        let status = self.status();
+        self.index.is_out_of_space() || self.subject.recording.is_some() && status.finished && !status.opened
+    }
+
+    /// Whether the user has stopped the capture.
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.subject.switch.as_ref().is_some_and(kafkascope_live::Switch::is_stopped)
+    }
+}

@@ -1,0 +1,48 @@
+//! Finds the requests with batches that were sent before, which the list marks.
+
+use std::collections::HashSet;
+
+use kafkascope_index::matching::Matches;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::Filter;
+use kafkascope_query::zone::Zone;
+
+use super::filter;
+use super::worker::{Worker, Workers};
+use crate::intake::Intake;
+
+pub(crate) struct Resent {
+    worker: Worker<(), Matches>,
+    has_started: bool,
+    requests: HashSet<u64>,
+}
+
+impl Resent {
+    pub(crate) fn new(decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
+        let worker = workers.add("finding resent batches", move |index, (), context| {
+            if let Ok(resent) = Filter::parse("produce request resent", decoding.catalog, &Zone::utc()) {
+                filter::filter(index, decoding, resent, context);
+            }
+        });
+        Self { worker, has_started: false, requests: HashSet::new() }
+    }
+
+    /// Takes what was found. The search waits until a file was read.
+    pub(crate) fn update(&mut self, intake: &Intake) {
+        if !self.has_started && intake.messages() > 0 && (intake.has_ended() || intake.is_stream()) {
+            self.has_started = true;
+            self.worker.start(());
+        }
+        let changes = self.worker.replies().into_iter().flat_map(|reply| reply.changes);
+        self.requests.extend(changes.filter_map(|(request, is_resent)| is_resent.then_some(request)));
+    }
+
+    pub(crate) fn contains(&self, request: u64) -> bool {
+        self.requests.contains(&request)
+    }
+
+    /// Drops the messages up to a number.
+    pub(crate) fn forget(&mut self, last: u64) {
+        self.requests.retain(|number| *number > last);
+    }
+}

@@ -1,0 +1,202 @@
+//! The running save, and what was saved of the input.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use kafkascope_slice::Level;
+
+use crate::clock::Clock;
+use crate::departure::Departure;
+use crate::intake::Intake;
+use crate::jobs::messages::MessageList;
+use crate::jobs::save::{Content, SaveFormat, SaveJob, SaveReply, Selection};
+use crate::jobs::target::Target;
+use crate::jobs::worker::Worker;
+
+/// A save that lacks only its file. The dialog that asks for the name owns it.
+pub(crate) enum Save {
+    Content(Content),
+    /// The messages that are listed when the name is entered.
+    Listed(SaveFormat),
+    /// The whole capture up to its end, before the user leaves it.
+    Last(Level, Departure),
+}
+
+pub(crate) struct Saves {
+    worker: Worker<SaveJob, SaveReply>,
+    running: Option<Running>,
+    /// For each saved file, the number up to which it has all messages.
+    saved: HashMap<PathBuf, u64>,
+}
+
+struct Running {
+    target: Target,
+    stage: Stage,
+    /// The number of messages that it has, if those are all so far.
+    covers: u64,
+    progress: Progress,
+    then: Option<Departure>,
+}
+
+/// A last save writes the messages so far, ends the input, and writes again if more have arrived. In this order, the
+/// capture goes on if the file can't be written or the user cancels.
+enum Stage {
+    /// All other saves have one pass.
+    Only,
+    /// The input is ended after this pass.
+    FirstPass(Level),
+    /// The input is delivering its last packets.
+    Draining {
+        level: Level,
+        outcome: String,
+        since: Instant,
+    },
+    LastPass,
+}
+
+/// How many messages or rows of a save are written.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Progress {
+    pub(crate) done: u64,
+    pub(crate) all: u64,
+}
+
+/// How a save has ended, in a sentence.
+pub(crate) enum Finished {
+    Saved(String, Option<Departure>),
+    Failed(String),
+}
+
+/// An input that neither ends nor delivers anything for this long is blocked. A remote capture may take 13 s to end.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
+
+impl Save {
+    /// The format of the file, if it has messages.
+    pub(crate) fn format(&self) -> Option<SaveFormat> {
+        match self {
+            Self::Content(Content::Messages(_, format)) | Self::Listed(format) => Some(*format),
+            Self::Last(level, _) => Some(SaveFormat::Pcapng(*level)),
+            Self::Content(Content::Copied(_) | Content::Table(_)) => None,
+        }
+    }
+}
+
+impl Saves {
+    pub(crate) fn new(worker: Worker<SaveJob, SaveReply>) -> Self {
+        Self { worker, running: None, saved: HashMap::new() }
+    }
+
+    /// Starts a save. None may be running.
+    pub(crate) fn start(&mut self, save: Save, target: Target, listed: &MessageList, intake: &Intake) {
+        match save {
+            Save::Content(content) => self.write(content, target, Stage::Only, None),
+            Save::Listed(format) => {
+                let content = Content::Messages(Selection::Messages(listed.in_capture_order()), format);
+                self.write(content, target, Stage::Only, None);
+            }
+            Save::Last(level, then) => {
+                self.write(everything(level, intake), target, Stage::FirstPass(level), Some(then));
+            }
+        }
+    }
+
+    fn write(&mut self, content: Content, target: Target, stage: Stage, then: Option<Departure>) {
+        let covers = content.covers();
+        self.worker.start(SaveJob { content, target: target.clone() });
+        self.running = Some(Running { target, stage, covers, progress: Progress::default(), then });
+    }
+
+    /// Takes the replies of the worker, and goes on to the next stage.
+    pub(crate) fn update(&mut self, intake: &Intake, clock: &Clock) -> Option<Finished> {
+        let mut running = self.running.take()?;
+        for reply in self.worker.replies() {
+            match reply {
+                SaveReply::Progress(done, all) => running.progress = Progress { done, all },
+                SaveReply::Done(Err(error)) => return Some(Finished::Failed(error)),
+                SaveReply::Done(Ok(outcome)) => {
+                    self.saved.insert(running.target.real_path(), running.covers);
+                    let Stage::FirstPass(level) = running.stage else {
+                        return Some(running.finish(outcome, intake));
+                    };
+                    intake.drain();
+                    running.stage = Stage::Draining { level, outcome, since: clock.now() };
+                }
+            }
+        }
+        match running.stage {
+            Stage::Draining { level, ref outcome, since } if is_drained(intake, since, clock) => {
+                if self.has_all(intake) {
+                    let outcome = outcome.clone();
+                    return Some(running.finish(outcome, intake));
+                }
+                self.write(everything(level, intake), running.target.again(), Stage::LastPass, running.then);
+            }
+            Stage::Only | Stage::FirstPass(_) | Stage::LastPass if !self.worker.is_busy() => {
+                return Some(Finished::Failed(format!("not saved to {} because of an internal error", running.target)));
+            }
+            _ => self.running = Some(running),
+        }
+        None
+    }
+
+    /// Whether every message so far is in a file.
+    pub(crate) fn has_all(&self, intake: &Intake) -> bool {
+        let messages = intake.index.len();
+        messages == 0 || self.saved.iter().any(|(path, covers)| messages <= *covers && path.exists())
+    }
+
+    /// The file that is being written.
+    pub(crate) fn target(&self) -> Option<&Target> {
+        self.running.as_ref().map(|running| &running.target)
+    }
+
+    pub(crate) fn progress(&self) -> Option<Progress> {
+        self.running.as_ref().map(|running| running.progress)
+    }
+
+    /// What follows the running save.
+    pub(crate) fn departure(&self) -> Option<&Departure> {
+        self.running.as_ref()?.then.as_ref()
+    }
+
+    /// Lets a departure wait for the running save. Returns it if none is running.
+    pub(crate) fn delay(&mut self, departure: Departure) -> Option<Departure> {
+        let Some(running) = &mut self.running else { return Some(departure) };
+        running.then = Some(departure);
+        None
+    }
+
+    /// Drops only the departure of a last save that has ended the input already. Returns whether there was one.
+    pub(crate) fn withdraw_after_drain(&mut self) -> bool {
+        self.running.as_mut().is_some_and(|running| running.has_drained_input() && running.then.take().is_some())
+    }
+
+    /// Stops the running save together with what was to follow it. Returns its file.
+    pub(crate) fn cancel(&mut self) -> Option<Target> {
+        self.worker.cancel();
+        self.running.take().map(|running| running.target)
+    }
+}
+
+impl Running {
+    fn has_drained_input(&self) -> bool {
+        matches!(self.stage, Stage::Draining { .. } | Stage::LastPass)
+    }
+
+    fn finish(self, mut outcome: String, intake: &Intake) -> Finished {
+        if self.has_drained_input() && !intake.has_ended() {
+            outcome.push_str("; the input didn't end in time, so its last packets may be missing");
+        }
+        Finished::Saved(outcome, self.then)
+    }
+}
+
+fn everything(level: Level, intake: &Intake) -> Content {
+    Content::Messages(Selection::Messages(MessageList::all(&intake.index)), SaveFormat::Pcapng(level))
+}
+
+fn is_drained(intake: &Intake, since: Instant, clock: &Clock) -> bool {
+    let silent_since = intake.last_change().map_or(since, |change| change.max(since));
+    intake.has_ended() || clock.has_reached(silent_since + DRAIN_TIMEOUT)
+}

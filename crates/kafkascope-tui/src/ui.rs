@@ -1,0 +1,185 @@
+//! The update of the event loop: which document gets an event, and when the screen is drawn.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::{Position, Rect};
+
+use crate::app::App;
+use crate::clock::Clock;
+use crate::departure::{Departure, Next};
+use crate::document::{Document, FirstInput};
+use crate::draw::theme::Theme;
+use crate::event::{Effect, Event, Exit};
+use crate::terminal::Incoming;
+use crate::{Index, Options, Subject};
+
+/// The whole state of the UI.
+pub(crate) struct Ui {
+    /// The document on the screen.
+    pub(crate) app: App,
+    /// The document below pasted bytes. It goes on reading and saving.
+    pub(crate) covered: Option<App>,
+    options: Options,
+    theme: Theme,
+    window: Rect,
+    frames: Frames,
+    /// The first panic of a worker.
+    pub(crate) internal_error: Option<String>,
+}
+
+impl Ui {
+    /// Creates the UI over an empty index. Nothing runs before the first update.
+    pub(crate) fn new(
+        options: Options,
+        index: Arc<Index>,
+        first: FirstInput,
+        theme: Theme,
+        window: Rect,
+        now: Instant,
+    ) -> Self {
+        let app = App::new(&options, theme, index, first, window, now);
+        Self { app, covered: None, options, theme, window, frames: Frames::default(), internal_error: None }
+    }
+
+    /// Handles an event. This is the only way in which the UI changes.
+    pub(crate) fn update(&mut self, event: Event, now: Instant) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        self.apps().for_each(|app| app.set_time(now));
+        self.frames.is_awaited |= matches!(event, Event::Terminal(_));
+        self.dispatch(event, &mut effects);
+        loop {
+            let window = self.window;
+            effects.extend(self.apps().flat_map(|app| app.update(window)));
+            let Some(departure) = self.app.take_departure() else { break };
+            if matches!(departure.next, Next::Nothing) && self.covered.is_none() {
+                effects.extend(self.quit(None, departure.saved));
+                return effects;
+            }
+            self.change_document(departure, now, &mut effects);
+        }
+        let clock = Clock::at(now);
+        if self.frames.is_due(self.app.is_loading(), &clock) {
+            effects.push(Effect::Draw);
+        }
+        let timer = self.apps().filter_map(|app| app.timer()).chain(clock.timer()).min();
+        effects.extend(timer.map(Effect::SetTimer));
+        effects
+    }
+
+    /// The area that [`Ui::draw`] fills.
+    pub(crate) fn window(&self) -> Rect {
+        self.window
+    }
+
+    /// Draws the window. Returns the position of the text cursor if there is one.
+    pub(crate) fn draw(&self, buffer: &mut Buffer) -> Option<Position> {
+        self.app.draw(buffer).cursor
+    }
+
+    fn apps(&mut self) -> impl Iterator<Item = &mut App> {
+        self.covered.iter_mut().chain([&mut self.app])
+    }
+
+    fn dispatch(&mut self, event: Event, effects: &mut Vec<Effect>) {
+        match event {
+            Event::Terminal(Incoming::Key(key)) => self.app.key(key),
+            Event::Terminal(Incoming::Mouse(mouse)) => self.app.mouse(mouse),
+            Event::Terminal(Incoming::Paste(text)) => self.app.paste(text),
+            Event::Terminal(Incoming::Resize(window)) => self.window = window,
+            Event::Terminal(Incoming::Suspend) => effects.push(Effect::Suspend),
+            Event::Terminal(Incoming::End(signal)) => effects.extend(self.quit(Some(signal), None)),
+            Event::Task(report) => {
+                if let Err(panic) = report.deliver() {
+                    self.apps().for_each(|app| app.report_panic(&panic));
+                    self.internal_error.get_or_insert(panic);
+                }
+            }
+            Event::Copied { what, delivery } => self.app.report_copy(&what, delivery),
+            // Each update looks at the index and at the time.
+            Event::Indexed | Event::Timer => {}
+        }
+    }
+
+    fn quit(&mut self, signal: Option<i32>, saved: Option<String>) -> Vec<Effect> {
+        let exit = Exit { signal, saved, internal_error: self.internal_error.clone() };
+        self.apps().flat_map(App::close).chain([Effect::Quit(exit)]).collect()
+    }
+
+    /// Shows what follows a document that has nothing to lose.
+    fn change_document(&mut self, departure: Departure, now: Instant, effects: &mut Vec<Effect>) {
+        if let Some(mut below) = self.covered.take() {
+            below.has_mouse = self.app.has_mouse;
+            self.app = below;
+            match departure.next {
+                Next::Nothing => self.app.take_over(departure.typed, departure.saved),
+                // Only the document below knows whether something would be lost.
+                Next::Instead(_) | Next::Above(_) => self.app.leave(departure),
+            }
+            return;
+        }
+        let mut notes = Vec::from_iter(departure.saved);
+        match departure.next {
+            Next::Nothing => {}
+            Next::Above(document) => {
+                let mut above = self.open(*document, now);
+                above.cover(&self.app);
+                self.covered = Some(std::mem::replace(&mut self.app, above));
+            }
+            Next::Instead(document) => {
+                let next = self.open(*document, now);
+                let mut previous = std::mem::replace(&mut self.app, next);
+                notes.extend(previous.what_ends_with_it());
+                effects.extend(previous.close());
+            }
+        }
+        self.app.take_over(departure.typed, (!notes.is_empty()).then(|| notes.join("; ")));
+    }
+
+    fn open(&self, document: Document, now: Instant) -> App {
+        let first = &self.options.subject;
+        let subject = Subject {
+            name: document.name.clone(),
+            has_keys: first.has_keys,
+            searches: first.searches.clone(),
+            inputs: first.inputs.iter().chain(&document.files).cloned().collect(),
+            is_forced: first.is_forced,
+            ..Subject::default()
+        };
+        let mut options = Options { subject, filter: None, ..self.options.clone() };
+        options.config.mouse = self.app.has_mouse;
+        let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.index.jobs()));
+        App::new(&options, self.theme, Arc::new(index), FirstInput::Open(document), self.window, now)
+    }
+}
+
+/// Decides when to draw.
+#[derive(Debug, Default)]
+struct Frames {
+    last: Option<Instant>,
+    /// Since when something visible is being decoded.
+    loading_since: Option<Instant>,
+    /// The user has done something that the screen doesn't show yet.
+    is_awaited: bool,
+}
+
+/// How long a frame waits for rows and messages. Drawing it without them would flicker.
+const DECODE_TIMEOUT: Duration = Duration::from_millis(8);
+/// Minimum time between frames that nobody waits for.
+const FRAME_INTERVAL: Duration = Duration::from_millis(12);
+
+impl Frames {
+    fn is_due(&mut self, is_loading: bool, clock: &Clock) -> bool {
+        self.loading_since = is_loading.then(|| self.loading_since.unwrap_or(clock.now()));
+        if self.loading_since.is_some_and(|since| !clock.has_reached(since + DECODE_TIMEOUT)) {
+            return false;
+        }
+        if !self.is_awaited && self.last.is_some_and(|last| !clock.has_reached(last + FRAME_INTERVAL)) {
+            return false;
+        }
+        self.last = Some(clock.now());
+        self.is_awaited = false;
+        true
+    }
+}
