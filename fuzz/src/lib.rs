@@ -4,6 +4,8 @@ pub mod capture;
 pub mod encode;
 pub mod filter;
 pub mod frame;
+#[cfg(unix)]
+pub mod keys;
 pub mod packet;
 pub mod paste;
 pub mod proxy;

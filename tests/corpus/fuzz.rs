@@ -25,6 +25,8 @@ pub(crate) fn tests() -> Vec<Trial> {
         ("stream", targets::stream::run),
         ("topics", targets::topics::run),
         ("filter", targets::filter::run),
+        #[cfg(unix)]
+        ("keys", targets::keys::run),
         ("dns", targets::capture::dns),
         ("avro", targets::value::avro),
         ("protobuf", targets::value::protobuf),
