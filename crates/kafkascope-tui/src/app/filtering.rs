@@ -147,7 +147,9 @@ impl App {
             change(&mut self.list.messages);
             self.list.scroll.cursor = self.list.scroll.cursor.min(self.list.len().saturating_sub(1));
         } else {
-            let is_held = self.intake.is_stream() || self.panes.focus != Pane::List || self.reading.is_open();
+            let is_shown = self.views.shown.is_list() || self.views.opened.is_some();
+            let is_opened = self.panes.focus != Pane::List || self.reading.is_open();
+            let is_held = is_shown && (is_opened || self.intake.is_stream());
             if let Some(kept) = self.list.change_around_selection(change, is_held) {
                 self.notify(format!("#{kept} doesn't match the filter any more, but stays listed"));
             }

@@ -134,7 +134,7 @@ fn views_follow_live_traffic_with_a_filter() {
     let path = capture("44-java-failover.pcap");
     for view in ["3", "4", "5", "6", "7", "8", "9", "Z"] {
         // Records have no latency.
-        let keys = format!(r#"{view} f "{}" enter g g"#, if view == "8" { "topic=orders" } else { "latency>1ms" });
+        let keys = format!(r#"g g {view} f "{}" enter g g"#, if view == "8" { "topic=orders" } else { "latency>1ms" });
         let table = |ui: &mut TestUi| {
             ui.press("g g");
             (ui.place(), ui.copied("c t"))
