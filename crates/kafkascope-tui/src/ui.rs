@@ -166,13 +166,16 @@ struct Frames {
 
 /// How long a frame waits for rows and messages. Drawing it without them would flicker.
 const DECODE_TIMEOUT: Duration = Duration::from_millis(8);
+/// The same if no key waits for the frame. A slow terminal would fall behind if each new message took several frames.
+const BACKGROUND_DECODE_TIMEOUT: Duration = Duration::from_millis(40);
 /// Minimum time between frames that nobody waits for.
 const FRAME_INTERVAL: Duration = Duration::from_millis(12);
 
 impl Frames {
     fn is_due(&mut self, is_loading: bool, clock: &Clock) -> bool {
         self.loading_since = is_loading.then(|| self.loading_since.unwrap_or(clock.now()));
-        if self.loading_since.is_some_and(|since| !clock.has_reached(since + DECODE_TIMEOUT)) {
+        let timeout = if self.is_awaited { DECODE_TIMEOUT } else { BACKGROUND_DECODE_TIMEOUT };
+        if self.loading_since.is_some_and(|since| !clock.has_reached(since + timeout)) {
             return false;
         }
         if !self.is_awaited && self.last.is_some_and(|last| !clock.has_reached(last + FRAME_INTERVAL)) {
