@@ -29,7 +29,7 @@ pub fn run(options: Options, index: Arc<Index>, first: FirstInput, threads: &mut
     let terminal =
         Terminal::open(&options.config, options.colored, move |incoming| keys.send(Event::Terminal(incoming)))?;
     let ui = Ui::new(options, index, first, terminal.theme(), terminal.area(), Instant::now());
-    let mut shell = Shell { terminal, post, threads, timer: Some(Instant::now()), stale_since: None };
+    let mut shell = Shell { terminal, post, threads, timer: None, stale_since: None };
     let mut exit = Exit::default();
     let outcome = shell.run(ui, &events).map(|ended| {
         exit = ended;
@@ -50,21 +50,26 @@ struct Shell<'t> {
 
 impl Shell<'_> {
     fn run(&mut self, mut ui: Ui, events: &Receiver<Event>) -> io::Result<Exit> {
+        // The first frame precedes all keys, even those that were typed before the program had started.
+        let mut event = Event::Timer;
+        let mut max_delay = Duration::ZERO;
         loop {
-            let pending = events.try_recv().ok();
-            if self.stale_since.take_if(|since| pending.is_none() || since.elapsed() >= MAX_BATCH).is_some() {
-                self.terminal.draw(ui.window(), |buffer| ui.draw(buffer))?;
-            }
-            let event = match (pending, self.timer.take()) {
-                (Some(event), _) => Some(event),
-                (None, Some(timer)) => events.recv_timeout(timer.saturating_duration_since(Instant::now())).ok(),
-                (None, None) => events.recv().ok(),
-            };
-            for effect in ui.update(event.unwrap_or(Event::Timer), Instant::now()) {
+            for effect in ui.update(event, Instant::now()) {
                 if let Some(exit) = self.carry_out(effect)? {
                     return Ok(exit);
                 }
             }
+            let pending = events.try_recv().ok();
+            if self.stale_since.take_if(|since| pending.is_none() || since.elapsed() >= max_delay).is_some() {
+                self.terminal.draw(ui.window(), |buffer| ui.draw(buffer))?;
+            }
+            max_delay = MAX_BATCH;
+            let next = match (pending, self.timer.take()) {
+                (Some(event), _) => Some(event),
+                (None, Some(timer)) => events.recv_timeout(timer.saturating_duration_since(Instant::now())).ok(),
+                (None, None) => events.recv().ok(),
+            };
+            event = next.unwrap_or(Event::Timer);
         }
     }
 
