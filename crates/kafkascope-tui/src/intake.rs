@@ -57,7 +57,7 @@ pub(crate) struct News {
 
 /// Minimum time between two snapshots while messages keep arriving.
 const INTERVAL: Duration = Duration::from_millis(100);
-/// The same while the user waits for the first message.
+/// Minimum time between two snapshots while the user waits for the first message.
 const FIRST_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Intake {

@@ -166,7 +166,8 @@ struct Frames {
 
 /// How long a frame waits for rows and messages. Drawing it without them would flicker.
 const DECODE_TIMEOUT: Duration = Duration::from_millis(8);
-/// The same if no key waits for the frame. A slow terminal would fall behind if each new message took several frames.
+/// How long a frame waits for rows and messages if no key was pressed. A slow terminal would fall behind if
+/// each new message took several frames.
 const BACKGROUND_DECODE_TIMEOUT: Duration = Duration::from_millis(40);
 /// Minimum time between frames that nobody waits for.
 const FRAME_INTERVAL: Duration = Duration::from_millis(12);

@@ -58,7 +58,7 @@ impl Target {
         self.path.canonicalize().unwrap_or_else(|_| self.path.clone())
     }
 
-    /// The same file after a capture was saved to it, which is replaced.
+    /// Returns a target that may replace the capture which was just saved to this one.
     pub(crate) fn again(self) -> Self {
         Self { exists: true, replace: Replace::Captures, ..self }
     }
