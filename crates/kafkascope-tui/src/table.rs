@@ -85,8 +85,8 @@ impl Table {
             return self.forget_loaded();
         }
         // At the beginning, the most important rows are of interest.
-        let selected =
-            self.selected().filter(|_| self.scroll.cursor > 0 || self.is_row_opened).map(|row| row.target.clone());
+        let keeps_selection = self.scroll.cursor > 0 || self.is_row_opened;
+        let selected = if keeps_selection { self.selected().map(|row| row.target.clone()) } else { None };
         self.sort = self.sort.and_then(|(section, column)| {
             let section = self.sheet.sections.get(section)?;
             Some((sheet.sections.iter().position(|it| it.is_same(section))?, column))

@@ -157,7 +157,9 @@ impl App {
 
     fn wheel(&mut self, at: Position, down: bool) {
         let is_inside = self.view_area().contains(at);
-        if let Some(view) = self.views.view_mut().filter(|_| is_inside) {
+        if let Some(view) = self.views.view_mut()
+            && is_inside
+        {
             self.following.stop_if(view.is_chronological());
             return view.table_mut().scroll(down, WHEEL.into());
         }

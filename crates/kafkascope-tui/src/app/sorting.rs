@@ -30,7 +30,7 @@ impl App {
 
     /// The column that the list is sorted by, once the sort is done.
     pub(super) fn sorted_by(&self) -> Option<SortBy> {
-        self.sorting.by.filter(|_| self.list.messages.order.is_some())
+        if self.list.messages.order.is_some() { self.sorting.by } else { None }
     }
 
     pub(super) fn take_sorted(&mut self) {

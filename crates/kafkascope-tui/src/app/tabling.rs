@@ -218,7 +218,9 @@ impl App {
     /// Stops the work on the table, and returns whether there was any.
     pub(super) fn cancel_scan(&mut self) -> bool {
         let was_busy = self.scans.is_busy();
-        if let Some(table) = self.views.table_mut().filter(|_| self.scans.is_sorting()) {
+        if self.scans.is_sorting()
+            && let Some(table) = self.views.table_mut()
+        {
             table.sort(None);
         }
         self.scans.worker.cancel();

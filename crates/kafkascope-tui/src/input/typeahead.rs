@@ -79,7 +79,10 @@ impl Typeahead {
 
     /// What the keys are waiting for.
     pub(crate) fn obstacle(&self) -> Option<&'static str> {
-        self.obstacle.filter(|_| !self.is_empty()).map(|(what, _)| what)
+        if self.is_empty() {
+            return None;
+        }
+        self.obstacle.map(|(what, _)| what)
     }
 
     /// Whether the user has had time to see the wait.

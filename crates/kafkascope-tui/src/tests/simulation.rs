@@ -209,7 +209,10 @@ impl<'l> Session<'l> {
                     self.press("s");
                 }
             },
-            Mode::SaveMenu if let Some(held) = self.held.filter(|_| self.random.bool()) => {
+            Mode::SaveMenu
+                if let Some(held) = self.held
+                    && self.random.bool() =>
+            {
                 self.wish = Some(Wish::Message(held.number));
                 self.press("m");
             }
@@ -329,7 +332,9 @@ impl<'l> Session<'l> {
         let Some(held) = &mut self.held else { return };
         assert_eq!(app.list.selected(), Some(held.number), "the opened message was replaced");
         let view = app.message.view.as_ref().filter(|view| view.message.number == held.number);
-        if let Some(view) = view.filter(|_| app.typeahead.is_empty()) {
+        if let Some(view) = view
+            && app.typeahead.is_empty()
+        {
             let place = (view.tree.selected(), view.hex.cursor);
             assert_eq!(*held.place.get_or_insert(place), place, "the cursor has moved by itself");
         }

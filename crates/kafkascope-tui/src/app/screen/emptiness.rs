@@ -12,7 +12,9 @@ impl App {
     pub(super) fn why_no_messages(&self) -> Vec<String> {
         let mut paragraphs = vec![self.what_is_missing()];
         let status = self.intake.status();
-        if let Some(listening) = self.subject.listening.as_ref().filter(|_| !status.finished) {
+        if let Some(listening) = self.subject.listening.as_ref()
+            && !status.finished
+        {
             paragraphs.push(listening.text());
         }
         if self.intake.source().is_interface_down {

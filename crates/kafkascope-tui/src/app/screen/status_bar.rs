@@ -182,7 +182,9 @@ impl App {
         if let Some(current) = current {
             add(30, current, theme.heading());
         }
-        if let Some(matches) = self.search.match_count(&self.list.messages).filter(|_| !self.is_in_table()) {
+        if let Some(matches) = self.search.match_count(&self.list.messages)
+            && !self.is_in_table()
+        {
             add(29, matches, Style::new());
         }
         if let Some(rate) = self.intake.rate() {
