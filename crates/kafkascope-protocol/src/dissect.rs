@@ -25,10 +25,12 @@ mod payload;
 mod primitive;
 mod protobuf;
 mod records;
+mod reporting;
 mod schema_value;
 mod secrets;
 mod skip;
 mod state;
+mod tagged;
 mod token;
 mod topic_schemas;
 mod topics;
@@ -58,6 +60,7 @@ pub(crate) use protobuf::MessageTypes;
 pub use protobuf::WireType;
 pub(crate) use protobuf::raw_fields;
 pub use records::{BatchInfo, PlainRecord};
+pub(crate) use reporting::format_path;
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::garbled::{ClientId, Withheld, is_client_id};
 pub use secrets::lookalike::find_token;
@@ -70,7 +73,6 @@ pub use topics::{ClusterKey, Contradiction, Evidence, LookAhead, MAX_TOPICS, Top
 pub use topics::{topic_name, uuid_of, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use validate::{Carrier, Flaw, Gravity, RecordDigest, Validation, validate};
-pub(crate) use walk::format_path;
 pub use walk::{DecodeOutcome, MessageLayout};
 
 use crate::values::framing::Marker;

@@ -2,7 +2,8 @@
 //! <https://protobuf.dev/programming-guides/encoding/>.
 
 use super::primitive::primitive;
-use super::walk::{Halt, SeenTags, Walker};
+use super::tagged::SeenTags;
+use super::walk::{Halt, Walker};
 use super::{Decoders, FaultKind, Member, Part, Scope, Value, ValueFault, Visitor};
 use crate::protocol::{Element, Encoding, Field, Form, Plan, Primitive, Struct, Type};
 use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::reporting::format_path;
 use super::schema_value::exceeds_limit;
-use super::walk::format_path;
 use super::{
     DecodeOptions, Fault, FaultKind, Format, InflateError, Member, Part, Reading, SchemaValue, Scope, Span, Value,
     Visitor, value_of,

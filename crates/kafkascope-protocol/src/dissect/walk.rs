@@ -1,20 +1,18 @@
 //! The decoder: reads frames, payloads and records according to their plans.
 #![allow(clippy::inline_always, reason = "a call would take as long as decoding a value")]
 
-use std::fmt::Write;
-
 use arrayvec::ArrayVec;
-use nom::Err;
 
 use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
+use super::reporting::describe;
 use super::secrets::garbled::withhold_garbled;
 use super::skip::Skipper;
 use super::state::{DecodeState, SecretPolicy};
 use super::topic_schemas::TopicSchemas;
-use super::{Fault, FaultKind, Interest, Marks, Member, Part, Scope, Span, Value, ValueFault, Visitor};
-use crate::protocol::{Catalog, Element, Field, FieldRole, Plan, Prefix, SchemaKind, Side, Struct, Type};
-use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
+use super::{FaultKind, Interest, Marks, Member, Part, Scope, Span, Value, Visitor};
+use crate::protocol::{Catalog, Element, FieldRole, Plan, Prefix, SchemaKind, Side, Struct, Type};
+use crate::wire::{self, Bytes, Parsed, WireErrorKind};
 
 /// Layout of a frame.
 #[derive(Debug, Clone, Copy)]
@@ -69,28 +67,8 @@ impl DecodeOutcome {
 /// Decoding can't continue after a fault. The fault has already been reported.
 pub(super) struct Halt;
 
-/// Tags that have occurred in a struct.
-#[derive(Debug, Default)]
-pub(super) struct SeenTags {
-    last: Option<u32>,
-    /// Bit set of the tags below 64. Kafka's schemas have no higher ones, but user-defined schemas may.
-    seen: u64,
-}
-
-impl SeenTags {
-    /// Adds a tag and returns whether it is new. Tags above 63 only count as new in ascending order.
-    pub(super) fn insert(&mut self, tag: u32) -> bool {
-        let ascends = self.last.is_none_or(|last| tag > last);
-        let bit = 1u64.checked_shl(tag).unwrap_or(0);
-        let is_new = if bit == 0 { ascends } else { self.seen & bit == 0 };
-        self.seen |= bit;
-        self.last = self.last.max(Some(tag));
-        is_new
-    }
-}
-
 /// Maximum depth of nested fields and elements. Plans are limited to a lower depth.
-const MAX_DEPTH: usize = 64;
+pub(super) const MAX_DEPTH: usize = 64;
 
 #[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
 pub(super) struct Walker<'w, 'p, V: ?Sized> {
@@ -99,7 +77,7 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     pub(super) complete: bool,
     /// The bytes may end before the message does, so a count that exceeds them isn't a fault: the elements that are
     /// there are decoded.
-    may_end_early: bool,
+    pub(super) may_end_early: bool,
     /// Number of bytes missing from the end of the captured frame.
     pub(super) missing: u32,
     /// The message is a request, which never contains partial batches.
@@ -226,7 +204,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
 
     /// Reports the remaining input, which is no field of the message.
     #[inline]
-    fn emit_unexplained<'b>(&mut self, input: &mut Bytes<'b>, part: fn(&'b [u8]) -> Part<'b>) {
+    pub(super) fn emit_unexplained<'b>(&mut self, input: &mut Bytes<'b>, part: fn(&'b [u8]) -> Part<'b>) {
         if !input.is_empty() {
             self.with_unexplained(input.len(), |walker| walker.emit_rest(input, part));
         }
@@ -513,93 +491,9 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         !self.complete || self.may_end_early || u64::from(count) * u64::from(element.min_size) <= input.len() as u64
     }
 
-    #[inline(never)]
-    fn tagged_fields(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, structure: &'p Struct) -> Result<(), Halt> {
-        let start = input.offset();
-        let count = self.read_part(input, wire::uvarint, "tagged_fields", "uvarint")?;
-        self.visitor.part(Part::TaggedCount { count, header: self.in_header }, self.span(start, *input));
-        // Tag and size take at least one byte each.
-        if self.complete && !self.may_end_early && u64::from(count) * 2 > input.len() as u64 {
-            let kind = FaultKind::TooManyTags { count, available: input.len() as u32 };
-            self.fault("tagged_fields", "uvarint", self.span(start, *input), kind);
-            return Err(Halt);
-        }
-        let mut tags = SeenTags::default();
-        for decoded in 0..count {
-            if self.is_full() {
-                let at = self.rest_span(*input);
-                self.fault(
-                    "tagged_fields",
-                    "uvarint",
-                    at,
-                    FaultKind::ItemLimit { item: "tagged field", decoded, remaining: Some(count - decoded) },
-                );
-                return Err(Halt);
-            }
-            self.tagged_field(input, plan, structure, &mut tags)?;
-        }
-        Ok(())
-    }
-
-    fn tagged_field(
-        &mut self,
-        input: &mut Bytes<'_>,
-        plan: &'p Plan,
-        structure: &'p Struct,
-        tags: &mut SeenTags,
-    ) -> Result<(), Halt> {
-        let start = input.offset();
-        let tag = self.read_part(input, wire::uvarint, "tag", "uvarint")?;
-        self.visitor.part(Part::Tag(tag), self.span(start, *input));
-        if let Some(last) = tags.last.filter(|last| tag <= *last) {
-            self.fault("tag", "uvarint", self.span(start, *input), FaultKind::TagOrder { tag, last });
-        }
-        // Duplicates are treated as unknown fields.
-        let field = if tags.insert(tag) { plan.tagged_field(structure, tag) } else { None };
-
-        let start = input.offset();
-        let before = *input;
-        let size = self.read_part(input, wire::uvarint, "size", "uvarint")?;
-        if size as usize > input.len() {
-            let kind = WireErrorKind::LengthTooLarge { length: i64::from(size), available: input.len() as u32 };
-            *input = before;
-            self.wire_fault("size", "uvarint", before, &Err::Error(WireError { offset: start, kind }));
-            return Err(Halt);
-        }
-        self.visitor.part(Part::TagSize(size), self.span(start, *input));
-
-        let (mut inside, rest) = input.split(size as usize);
-        *input = rest;
-        let start = inside.offset();
-        let Some(field) = field else {
-            let (part, span) = (Part::UnknownTag(tag, inside.as_slice()), self.span(start, *input));
-            self.with_unexplained(inside.len(), |walker| walker.emit_undecoded(part, span));
-            return Ok(());
-        };
-        self.known_tagged_field(&mut inside, plan, field, size);
-        Ok(())
-    }
-
-    /// Decodes a tagged field within its size. Faults don't affect the fields after it.
-    fn known_tagged_field(&mut self, inside: &mut Bytes<'_>, plan: &'p Plan, field: &'p Field, size: u32) {
-        let start = inside.offset();
-        let complete = std::mem::replace(&mut self.complete, true);
-        let result = self.value(inside, plan, Member::Field(field), field.nullable);
-        self.complete = complete;
-        if result.is_ok() && !inside.is_empty() {
-            let used = inside.offset() - start;
-            self.member_fault(
-                Member::Field(field),
-                Span { buffer: self.buffer, start, len: size },
-                FaultKind::TagSize { size, used },
-            );
-        }
-        self.emit_unexplained(inside, Part::Undecoded);
-    }
-
     /// Whether to stop decoding elements and fields.
     #[inline]
-    fn is_full(&self) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.visitor.is_full() || (self.outcome.faults > 0 && self.visitor.checks_only())
     }
 
@@ -690,104 +584,4 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         self.emit_undecoded(part, self.span(all.offset(), end));
         *input = end;
     }
-
-    #[cold]
-    fn wire_fault(&mut self, name: &str, ty: &str, input: Bytes<'_>, error: &Err<WireError>) {
-        let (Err::Error(error) | Err::Failure(error)) = error else { return };
-        // In a group, the error is somewhere after the start of the input.
-        let len = (input.offset() + input.len() as u32).saturating_sub(error.offset);
-        let at = Span { buffer: self.buffer, start: error.offset, len };
-        let ran_out = matches!(error.kind, WireErrorKind::UnexpectedEnd { .. } | WireErrorKind::LengthTooLarge { .. });
-        if ran_out && !self.complete && self.buffer > 0 {
-            // The decompression error has already been reported.
-            return;
-        }
-        let shortfall = match error.kind {
-            WireErrorKind::LengthTooLarge { length, available } => length - i64::from(available),
-            WireErrorKind::UnexpectedEnd { needed, available } => i64::from(needed) - i64::from(available),
-            _ => i64::MAX,
-        };
-        self.is_cut_off = !self.complete && self.outcome.faults == 0 && shortfall <= i64::from(self.missing);
-        let kind = if ran_out && !self.complete {
-            FaultKind::Truncated { missing: self.missing }
-        } else {
-            FaultKind::Wire(error.kind)
-        };
-        self.fault(name, ty, at, kind);
-    }
-
-    /// Reports that the visitor doesn't accept further items.
-    #[cold]
-    pub(super) fn limit_reached(
-        &mut self,
-        member: Member<'p>,
-        item: &'static str,
-        decoded: u32,
-        remaining: Option<u32>,
-        input: Bytes<'_>,
-    ) -> Halt {
-        self.member_fault(member, self.rest_span(input), FaultKind::ItemLimit { item, decoded, remaining });
-        Halt
-    }
-
-    #[cold]
-    pub(super) fn member_fault(&mut self, member: Member<'p>, at: Span, kind: FaultKind) {
-        if self.visitor.checks_only() {
-            self.outcome.faults += 1;
-            return;
-        }
-        let (name, ty) = describe(member);
-        let is_pushed = self.path.try_push(member).is_ok();
-        self.fault(&name, &ty, at, kind);
-        if is_pushed {
-            self.path.pop();
-        }
-    }
-
-    #[cold]
-    pub(super) fn fault(&mut self, name: &str, ty: &str, span: Span, kind: FaultKind) {
-        /// Data that isn't a Kafka message may cause a fault at nearly every byte.
-        const MAX_REPORTED: u32 = 1000;
-        self.outcome.faults += 1;
-        if self.visitor.checks_only() || self.outcome.faults > MAX_REPORTED {
-            return;
-        }
-        let kind = match kind {
-            FaultKind::Wire(
-                WireErrorKind::LengthTooLarge { length, .. } | WireErrorKind::LengthNegative { length },
-            ) if self.withholds_number(length) => FaultKind::Wire(WireErrorKind::Other),
-            _ if self.values.is_none() => kind,
-            FaultKind::Wire(kind) => FaultKind::Value(ValueFault::Wire(kind)),
-            FaultKind::FieldKey { key } => FaultKind::Value(ValueFault::FieldKey(key)),
-            FaultKind::TooDeep => FaultKind::Value(ValueFault::Limit(MAX_DEPTH as u32, "levels of nesting")),
-            _ => kind,
-        };
-        let path = format_path(self.path.iter().copied());
-        self.visitor.fault(&Fault { span, path, name: name.to_owned(), ty: ty.to_owned(), kind });
-    }
-}
-
-#[cold]
-fn describe(member: Member<'_>) -> (String, String) {
-    match member {
-        Member::Field(field) => (field.name.to_string(), field.type_name.to_string()),
-        Member::Element(element, index) => (format!("{}[{index}]", element.name), element.name.to_string()),
-    }
-}
-
-#[cold]
-pub(crate) fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {
-    let mut text = String::new();
-    for member in path {
-        match member {
-            Member::Field(field) => {
-                let dot = if text.is_empty() || field.is_bare() { "" } else { "." };
-                text.push_str(dot);
-                text.push_str(field.key());
-            }
-            // Writing to a string can't fail.
-            Member::Element(_, index) => drop(write!(text, "[{index}]")),
-        }
-    }
-    text
 }

@@ -1,0 +1,111 @@
+//! How the decoder reports faults.
+
+use std::fmt::Write;
+
+use nom::Err;
+
+use super::walk::{Halt, MAX_DEPTH, Walker};
+use super::{Fault, FaultKind, Member, Span, ValueFault, Visitor};
+use crate::wire::{Bytes, WireError, WireErrorKind};
+
+impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
+    #[cold]
+    pub(super) fn wire_fault(&mut self, name: &str, ty: &str, input: Bytes<'_>, error: &Err<WireError>) {
+        let (Err::Error(error) | Err::Failure(error)) = error else { return };
+        // In a group, the error is somewhere after the start of the input.
+        let len = (input.offset() + input.len() as u32).saturating_sub(error.offset);
+        let at = Span { buffer: self.buffer, start: error.offset, len };
+        let ran_out = matches!(error.kind, WireErrorKind::UnexpectedEnd { .. } | WireErrorKind::LengthTooLarge { .. });
+        if ran_out && !self.complete && self.buffer > 0 {
+            // The decompression error has already been reported.
+            return;
+        }
+        let shortfall = match error.kind {
+            WireErrorKind::LengthTooLarge { length, available } => length - i64::from(available),
+            WireErrorKind::UnexpectedEnd { needed, available } => i64::from(needed) - i64::from(available),
+            _ => i64::MAX,
+        };
+        self.is_cut_off = !self.complete && self.outcome.faults == 0 && shortfall <= i64::from(self.missing);
+        let kind = if ran_out && !self.complete {
+            FaultKind::Truncated { missing: self.missing }
+        } else {
+            FaultKind::Wire(error.kind)
+        };
+        self.fault(name, ty, at, kind);
+    }
+
+    /// Reports that the visitor doesn't accept further items.
+    #[cold]
+    pub(super) fn limit_reached(
+        &mut self,
+        member: Member<'p>,
+        item: &'static str,
+        decoded: u32,
+        remaining: Option<u32>,
+        input: Bytes<'_>,
+    ) -> Halt {
+        self.member_fault(member, self.rest_span(input), FaultKind::ItemLimit { item, decoded, remaining });
+        Halt
+    }
+
+    #[cold]
+    pub(super) fn member_fault(&mut self, member: Member<'p>, at: Span, kind: FaultKind) {
+        if self.visitor.checks_only() {
+            self.outcome.faults += 1;
+            return;
+        }
+        let (name, ty) = describe(member);
+        let is_pushed = self.path.try_push(member).is_ok();
+        self.fault(&name, &ty, at, kind);
+        if is_pushed {
+            self.path.pop();
+        }
+    }
+
+    #[cold]
+    pub(super) fn fault(&mut self, name: &str, ty: &str, span: Span, kind: FaultKind) {
+        /// Data that isn't a Kafka message may cause a fault at nearly every byte.
+        const MAX_REPORTED: u32 = 1000;
+        self.outcome.faults += 1;
+        if self.visitor.checks_only() || self.outcome.faults > MAX_REPORTED {
+            return;
+        }
+        let kind = match kind {
+            FaultKind::Wire(
+                WireErrorKind::LengthTooLarge { length, .. } | WireErrorKind::LengthNegative { length },
+            ) if self.withholds_number(length) => FaultKind::Wire(WireErrorKind::Other),
+            _ if self.values.is_none() => kind,
+            FaultKind::Wire(kind) => FaultKind::Value(ValueFault::Wire(kind)),
+            FaultKind::FieldKey { key } => FaultKind::Value(ValueFault::FieldKey(key)),
+            FaultKind::TooDeep => FaultKind::Value(ValueFault::Limit(MAX_DEPTH as u32, "levels of nesting")),
+            _ => kind,
+        };
+        let path = format_path(self.path.iter().copied());
+        self.visitor.fault(&Fault { span, path, name: name.to_owned(), ty: ty.to_owned(), kind });
+    }
+}
+
+#[cold]
+pub(super) fn describe(member: Member<'_>) -> (String, String) {
+    match member {
+        Member::Field(field) => (field.name.to_string(), field.type_name.to_string()),
+        Member::Element(element, index) => (format!("{}[{index}]", element.name), element.name.to_string()),
+    }
+}
+
+#[cold]
+pub(crate) fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {
+    let mut text = String::new();
+    for member in path {
+        match member {
+            Member::Field(field) => {
+                let dot = if text.is_empty() || field.is_bare() { "" } else { "." };
+                text.push_str(dot);
+                text.push_str(field.key());
+            }
+            // Writing to a string can't fail.
+            Member::Element(_, index) => drop(write!(text, "[{index}]")),
+        }
+    }
+    text
+}
