@@ -11,6 +11,7 @@ use kafkascope_protocol::render::json::{
     JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
 };
 use kafkascope_protocol::render::tree_formatter::WITHHELD_NOTE;
+use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_query::names::{interface_name, message_interfaces};
 use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
 use kafkascope_traffic::stream::Tls;
@@ -27,6 +28,8 @@ pub static FORMAT: Format = Format {
 
 impl<'p> Renderer<'p> for NdjsonWriter<'p> {
     type Part = Vec<u8>;
+
+    const SEARCHES_REPAIRS: bool = true;
 
     fn message(
         &mut self,
@@ -45,12 +48,18 @@ impl<'p> Renderer<'p> for NdjsonWriter<'p> {
 pub struct NdjsonWriter<'p> {
     decoding: DecodeOptions<'p>,
     scratch: JsonScratch,
+    repairer: Option<Repairer>,
 }
 
 impl<'p> NdjsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding, scratch: JsonScratch::default() }
+        Self { decoding, scratch: JsonScratch::default(), repairer: Some(Repairer::default()) }
+    }
+
+    /// Doesn't search for the place from which a malformed message is misread.
+    pub(crate) fn without_repairs(self) -> Self {
+        Self { repairer: None, ..self }
     }
 
     /// Appends a message as a line.
@@ -71,10 +80,16 @@ impl<'p> NdjsonWriter<'p> {
         writer.note_withheld_bytes(WITHHELD_NOTE);
         writer.note_precision();
         let faults = writer.finish(&mut self.scratch);
+        let summary = FaultSummary::of(&faults);
+        if summary.faulty
+            && let Some(repairer) = &mut self.repairer
+        {
+            write_unreadable(out, repairer.diagnose(decoding, &message.layout, message.frame).as_ref());
+        }
         write_faults(out, &faults);
         close_bracket(out, b'}');
         out.push(b'\n');
-        FaultSummary::of(&faults)
+        summary
     }
 }
 
@@ -235,6 +250,13 @@ fn write_tls(out: &mut Vec<u8>, Tls { version, suite }: Tls, chunks: &[Chunk]) {
 
 fn api_name(catalog: &Catalog, key: ApiKey) -> &str {
     catalog.api(key).map_or("unknown", |api| &api.name)
+}
+
+/// Appends `"_unreadableFrom":…,` if a mistake has shifted the values from that offset on.
+pub fn write_unreadable(out: &mut Vec<u8>, diagnosis: Option<&Diagnosis>) {
+    if let Some(offset) = diagnosis.and_then(Diagnosis::unreadable_from) {
+        number(out, b"\"_unreadableFrom\":", offset.into());
+    }
 }
 
 /// Appends `"faults":[…],`, and `"leftOut":[…],` if a limit was reached.

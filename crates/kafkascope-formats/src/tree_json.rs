@@ -1,5 +1,7 @@
 //! Trees as JSON: nested nodes with byte ranges.
 
+use std::sync::Mutex;
+
 use kafkascope_pipeline::{LARGE, Renderer};
 use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Scope, Tree, Value, dissect, uuid_text,
@@ -9,10 +11,11 @@ use kafkascope_protocol::render::json::{
 };
 use kafkascope_protocol::render::token_text::{TokenText, is_token_text, token_text};
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
+use kafkascope_protocol::repair::Repairer;
 use kafkascope_traffic::conversation::Message;
 
 use super::format::{Format, write_text};
-use super::ndjson::{write_envelope, write_faults};
+use super::ndjson::{write_envelope, write_faults, write_unreadable};
 
 /// One line of JSON per message, as nested nodes with byte ranges.
 pub static FORMAT: Format = Format {
@@ -24,6 +27,8 @@ pub static FORMAT: Format = Format {
 
 impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
     type Part = Vec<u8>;
+
+    const SEARCHES_REPAIRS: bool = true;
 
     fn message(
         &mut self,
@@ -47,12 +52,13 @@ impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
 #[derive(Debug)]
 pub struct TreeJsonWriter<'p> {
     decoding: DecodeOptions<'p>,
+    repairer: Mutex<Repairer>,
 }
 
 impl<'p> TreeJsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding }
+        Self { decoding, repairer: Mutex::default() }
     }
 
     /// Appends a message as a line. `after_node` is as in [`write_subtree_with`].
@@ -72,6 +78,11 @@ impl<'p> TreeJsonWriter<'p> {
         out.extend_from_slice(b"\"tree\":");
         write_subtree_with(out, &formatter, 0, after_node);
         out.push(b',');
+        if tree.verdict().is_malformed()
+            && let Ok(mut repairer) = self.repairer.lock()
+        {
+            write_unreadable(out, repairer.diagnose_tree(&tree, &message.layout, message.frame).as_ref());
+        }
         write_faults(out, tree.faults());
         close_bracket(out, b'}');
         out.push(b'\n');

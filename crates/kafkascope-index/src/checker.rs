@@ -1,7 +1,9 @@
 //! The part of indexing that runs on any thread: checking messages for errors and compressing pages.
 
-use kafkascope_protocol::dissect::{DecodeOptions, Interest, Member, MessageLayout, Span, Value, Visitor, dissect};
-use kafkascope_protocol::protocol::Side;
+use kafkascope_protocol::dissect::{
+    DecodeOptions, Interest, Member, MessageLayout, Span, Value, Verdict, Visitor, dissect,
+};
+use kafkascope_protocol::protocol::{Plan, Side};
 use kafkascope_traffic::conversation::Message;
 
 use super::entry::{MessageType, Problems, Record};
@@ -101,40 +103,40 @@ impl<'i, 'p> Checker<'i, 'p> {
         }
         let Some(message_type) = self.types.get(number) else { return Problems::default() };
         let layout = MessageLayout { truncated: record.truncated(), ..message_type.layout };
-        let has_token = !layout.context.mechanism.is_empty();
         let may_have_errors = layout.side == Side::Response && layout.body.is_some_and(|plan| plan.top().has_errors);
         let mut visitor = CheckingVisitor {
-            token: has_token.then(|| DecodeOptions::new(self.index.catalog())),
             interest: if may_have_errors { Interest::Errors } else { Interest::None },
             has_errors: false,
         };
         let entry = &mut record.entry;
-        entry.has_faults = dissect(&layout, frame, &mut visitor).faults > 0;
+        let is_exact = dissect(&layout, frame, &mut visitor).is_exact();
+        let verdict = if is_exact && !layout.body.is_some_and(Plan::has_payloads) {
+            Verdict::Sound
+        } else {
+            // The list decodes as much.
+            let options = DecodeOptions { internal_only: true, ..DecodeOptions::new(self.index.catalog()) };
+            Verdict::of_message(options, &layout, frame)
+        };
+        entry.has_faults = matches!(verdict, Verdict::Malformed(_) | Verdict::Incomplete);
         entry.has_errors = may_have_errors && visitor.has_errors;
-        Problems { faulty: (entry.has_faults && entry.missing == 0).into(), failed: entry.has_errors.into() }
+        Problems { faulty: verdict.is_malformed().into(), failed: entry.has_errors.into() }
     }
 }
 
 /// Only finds out whether there are faults and error codes.
-struct CheckingVisitor<'p> {
-    /// For decoding SASL tokens as the summary does.
-    token: Option<DecodeOptions<'p>>,
+struct CheckingVisitor {
     interest: Interest,
     has_errors: bool,
 }
 
-impl<'p> Visitor<'p> for CheckingVisitor<'p> {
+impl<'p> Visitor<'p> for CheckingVisitor {
     #[inline]
     fn checks_only(&self) -> bool {
         true
     }
 
     fn interest(&self) -> Interest {
-        if self.token.is_some() { Interest::All } else { self.interest }
-    }
-
-    fn options(&self) -> Option<DecodeOptions<'p>> {
-        self.token
+        self.interest
     }
 
     #[inline]

@@ -10,6 +10,7 @@
 mod array;
 mod avro;
 mod context;
+pub(crate) mod cost;
 mod decode;
 mod decoders;
 mod fault;
@@ -30,12 +31,14 @@ mod schema_value;
 mod secrets;
 mod skip;
 mod state;
+mod surplus;
 mod tagged;
 mod token;
 mod topic_schemas;
 mod topics;
 mod tree;
 mod validate;
+mod verdict;
 mod walk;
 
 pub use context::{DecodeContext, ShortName, short_name};
@@ -73,6 +76,7 @@ pub use topics::{ClusterKey, Contradiction, Evidence, LookAhead, MAX_TOPICS, Top
 pub use topics::{topic_name, uuid_of, uuid_text};
 pub use tree::{Children, Node, NodeKind, Tree};
 pub use validate::{Carrier, Flaw, Gravity, RecordDigest, Validation, validate};
+pub use verdict::Verdict;
 pub use walk::{DecodeOutcome, MessageLayout};
 
 use crate::values::framing::Marker;
@@ -489,6 +493,12 @@ pub trait Visitor<'p> {
     #[inline]
     fn inflated(&mut self, bytes: &[u8]) {
         let _ = bytes;
+    }
+
+    /// Whether [`Visitor::fault`] also gets the faults that may only follow from an earlier one.
+    #[inline]
+    fn takes_follow_up_faults(&self) -> bool {
+        false
     }
 
     /// Bytes that don't match the layout.

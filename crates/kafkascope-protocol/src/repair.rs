@@ -8,7 +8,6 @@
 
 mod budget;
 mod choice;
-mod cost;
 mod diagnosis;
 mod excerpt;
 mod framing;
@@ -30,7 +29,6 @@ use std::ptr;
 use std::sync::Arc;
 
 use foldhash::HashMap;
-use kafkascope_base::text::escaped;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::work;
 
@@ -45,8 +43,7 @@ pub use self::reception::Reception;
 use self::targets::{in_message, in_payload};
 use self::walk::Target;
 use crate::dissect::{
-    DecodeOptions, Fault, FaultKind, Marks, MessageLayout, Node, NodeKind, NullVisitor, Part, Span, Tree, Visitor,
-    dissect,
+    DecodeOptions, Fault, FaultKind, Marks, MessageLayout, NullVisitor, Span, Tree, Verdict, Visitor, dissect,
 };
 use crate::protocol::{Catalog, Field, Plan, SchemaKind, Side};
 
@@ -184,7 +181,8 @@ impl Repairer {
         layout: &MessageLayout<'p>,
         frame: &[u8],
     ) -> Option<Diagnosis> {
-        let Inspection { problem, withheld, records, body_start, .. } = Inspection::new(options, layout, frame);
+        let Inspection { verdict, problem, withheld, records, body_start, .. } =
+            Inspection::new(options, layout, frame);
         let problem = problem?;
         let kind = problem.fault.as_ref().map(|fault| fault.kind);
         let has_sealed_fault = problem.fault.as_ref().is_some_and(Fault::is_sealed);
@@ -229,6 +227,7 @@ impl Repairer {
         let more = repairs.len().saturating_sub(MAX_REPAIRS);
         repairs.truncate(MAX_REPAIRS);
         (!matches!(kind, Some(FaultKind::Truncated { .. })) || !repairs.is_empty()).then(|| Diagnosis {
+            verdict,
             symptom,
             fault: problem.fault,
             repairs,
@@ -253,9 +252,10 @@ impl Repairer {
         layout: &MessageLayout<'p>,
         frame: &[u8],
     ) -> Option<Diagnosis> {
-        let is_surplus = |node: &Node<'_>| matches!(node.kind, NodeKind::Part(Part::Trailing(_)));
-        let is_suspect = tree.faults().iter().any(is_suspect) || tree.nodes().iter().any(is_surplus);
-        self.diagnose(tree.decode_options().filter(|_| is_suspect)?, layout, frame)
+        if tree.verdict() == Verdict::Sound {
+            return None;
+        }
+        self.diagnose(tree.decode_options()?, layout, frame)
     }
 
     /// Searches a message, or a payload in it. `None` if that takes too many steps.
@@ -344,8 +344,7 @@ fn fits(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
 fn symptom(problem: &Problem<'_>, body: Option<(u32, &Plan)>) -> Mistake {
     let payload = problem.payload.as_ref().map(|payload| payload.path.clone());
     let (path, mut text) = if let Some(fault) = &problem.fault {
-        let field = escaped(if fault.path.is_empty() { &fault.name } else { &fault.path });
-        (fault.path.clone(), format!("expected {} at {field}, found {}", fault.expected(), fault.found()))
+        (fault.path.clone(), fault.text())
     } else {
         let left = counted(problem.span.len.into(), "byte is", "bytes are");
         let text = format!("{left} left after the last field of {}", payload.as_deref().unwrap_or("the body"));

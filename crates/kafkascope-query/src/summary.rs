@@ -63,7 +63,7 @@ pub struct Summary<'s> {
     pub text: &'s str,
     /// Problems with the message's bytes or their interpretation: `fault at 0x3fa2: length 412 of 12 left`.
     pub notes: &'s str,
-    /// Whether it has faults that aren't due to missing bytes.
+    /// Whether it is malformed.
     pub is_faulty: bool,
 }
 
@@ -109,7 +109,7 @@ impl<'p> Summarizer<'p> {
         let anomalies = &self.collected.anomalies;
         notes(&mut self.notes, message, anomalies);
         let is_faulty = anomalies.faults > 0;
-        if is_faulty || anomalies.trailing > 0 {
+        if is_faulty {
             self.leave_out_misread(message);
         }
         truncate(&mut self.text, MAX_SUMMARY);
@@ -319,6 +319,8 @@ fn describe(out: &mut String, fault: &Fault) {
             write!(out, "length {length} of {available} left")
         }
         FaultKind::Wire(WireErrorKind::LengthNegative { length }) => write!(out, "length {length}"),
+        FaultKind::Surplus => write!(out, "{} B too many", fault.span.len),
+        FaultKind::TagVersion { tag, nearest, .. } => write!(out, "tag {tag} needs version {nearest}"),
         FaultKind::Null => write!(out, "unexpected null"),
         FaultKind::TooManyElements { count, available, .. } => write!(out, "{count} elements in {available} bytes"),
         FaultKind::TooManyTags { count, available } => write!(out, "{count} tagged fields in {available} bytes"),

@@ -5,6 +5,7 @@ pub mod bits;
 pub mod contents;
 pub mod decoded;
 pub mod dump;
+pub mod mistake;
 pub mod node_path;
 pub mod notation;
 pub(crate) mod privacy;

@@ -510,6 +510,10 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
         self.buffers.push(Buffer { bytes: bytes.to_vec(), source: self.compressed, is_changed: false });
     }
 
+    fn takes_follow_up_faults(&self) -> bool {
+        true
+    }
+
     fn fault(&mut self, fault: &Fault) {
         let is_misaligned = !matches!(
             fault.kind,

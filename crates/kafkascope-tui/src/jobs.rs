@@ -8,6 +8,7 @@ pub(crate) mod filter;
 pub(crate) mod messages;
 pub(crate) mod opening;
 pub(crate) mod pasted;
+pub(crate) mod problem;
 pub(crate) mod resent;
 pub(crate) mod rows;
 pub(crate) mod save;

@@ -1,6 +1,7 @@
 //! The parts of the screen that show messages, and popups.
 
 pub(crate) mod buttons;
+pub(crate) mod cause;
 pub(crate) mod columns;
 pub(crate) mod comparison;
 pub(crate) mod detail;

@@ -9,9 +9,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::{self, counted};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, Tree};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, Tree, Verdict};
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_protocol::repair::Diagnosis;
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_report::pasted::{self, FindError, Found, Hints, Item};
 use kafkascope_traffic::capture::{Names, OpenError};
@@ -235,14 +234,14 @@ impl<'a, 'p> Collector<'a, 'p> {
 
     /// The likeliest mistake, or else the decoder's first fault.
     fn flaw(&self, item: &Item<'p>) -> Option<Flaw> {
-        let diagnosis = item.diagnosis();
+        let diagnosis = item.diagnosis().filter(|diagnosis| diagnosis.verdict != Verdict::HarmlessFlaw);
         let has_repair = diagnosis.is_some_and(|diagnosis| !diagnosis.repairs.is_empty());
         if !has_repair && item.is_shorter_than_its_size() {
             return Some(Flaw::Truncated);
         }
         let (span, text) = if let Some(diagnosis) = diagnosis {
             let label = if diagnosis.sure_repair().is_some() { "mistake" } else { "fault" };
-            (diagnosis.first().span, format!("{label}: {}{}", diagnosis.text(), correction(diagnosis)))
+            (diagnosis.first().span, format!("{label}: {}", diagnosis.text_with_correction()))
         } else {
             let mut tree = Tree::with_options(self.decoding.impatient()).with_cancel(Arc::clone(self.cancelled));
             item.dissect(&mut tree);
@@ -250,8 +249,7 @@ impl<'a, 'p> Collector<'a, 'p> {
             if matches!(fault.kind, FaultKind::Truncated { .. }) {
                 return Some(Flaw::Truncated);
             }
-            let field = if fault.path.is_empty() { &fault.name } else { &fault.path };
-            (fault.span, format!("fault: expected {} at {field}, found {}", fault.expected(), fault.found()))
+            (fault.span, format!("fault: {}", fault.text()))
         };
         // Bytes that are missing at the end have no place of their own.
         let last = (item.bytes.len() as u32).saturating_sub(1);
@@ -300,22 +298,5 @@ impl<'a, 'p> Collector<'a, 'p> {
             None => {}
         }
         row
-    }
-}
-
-/// What the first wrong bytes should be, or how to see them. It continues the text of a mistake.
-fn correction(diagnosis: &Diagnosis) -> String {
-    const MAX_BYTES: usize = 8;
-    if diagnosis.has_withheld {
-        return "; ** marks bytes that may contain a secret, and --show-secrets shows them".to_owned();
-    }
-    let mistake = diagnosis.first();
-    let replaces_bytes = mistake.span.buffer == 0 && mistake.span.len > 0;
-    match &mistake.expected {
-        Some(expected) if replaces_bytes && (1..=MAX_BYTES).contains(&expected.len()) => {
-            let pairs: Vec<String> = expected.iter().map(|byte| format!("{byte:02x}")).collect();
-            format!("; expected {} at 0x{:04x}", pairs.join(" "), mistake.span.start)
-        }
-        _ => String::new(),
     }
 }

@@ -40,7 +40,7 @@ impl<'p> RowReader<'p> {
             layout,
             decoding,
             references: ReferenceReader::new(decoding.catalog),
-            json: NdjsonWriter::new(decoding),
+            json: NdjsonWriter::new(decoding).without_repairs(),
             line: Vec::new(),
             connections: HashMap::new(),
         }

@@ -3,6 +3,7 @@
 mod value;
 
 use arrayvec::ArrayString;
+use kafkascope_base::text::escaped;
 
 pub use self::value::ValueFault;
 use super::{Codec, InflateError, Span};
@@ -153,12 +154,23 @@ pub enum FaultKind {
     },
     /// A record's key or value doesn't fit its schema. Only trees have these faults.
     Value(ValueFault),
+    /// A tag belongs to a field that only other versions have. Decoding continues; the field is treated as unknown.
+    TagVersion {
+        /// The tag.
+        tag: u32,
+        /// The version of the message.
+        version: i16,
+        /// The nearest version that has the tag.
+        nearest: i16,
+    },
+    /// Bytes follow the last field, and they hold data or the values before them look shifted.
+    Surplus,
 }
 
 /// Summary of a message's faults, for counting.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct FaultSummary {
-    /// The message itself has faults, not just gaps in the capture.
+    /// The message is [malformed](super::Verdict::Malformed).
     pub faulty: bool,
     /// Parts of the message were not decoded because of a limit.
     pub limited: bool,
@@ -167,10 +179,8 @@ pub struct FaultSummary {
 impl FaultSummary {
     /// Summarizes faults.
     pub fn of(faults: &[Fault]) -> Self {
-        let is_own =
-            |kind: FaultKind| !matches!(kind, FaultKind::Truncated { .. } | FaultKind::Value(_)) && !kind.is_limit();
         Self {
-            faulty: faults.iter().any(|fault| is_own(fault.kind)),
+            faulty: faults.iter().any(|fault| fault.kind.is_mistake()),
             limited: faults.iter().any(|fault| fault.kind.is_limit()),
         }
     }
@@ -192,6 +202,12 @@ impl Fault {
         self.kind == FaultKind::Wire(WireErrorKind::Other) && self.ty == Self::SEALED
     }
 
+    /// A clause that says what is wrong, and where. Safe to print.
+    pub fn text(&self) -> String {
+        let field = escaped(if self.path.is_empty() { &self.name } else { &self.path });
+        format!("expected {} at {field}, found {}", self.expected(), self.found())
+    }
+
     /// What the layout requires.
     pub fn expected(&self) -> String {
         match self.kind {
@@ -209,6 +225,8 @@ impl Fault {
             }
             FaultKind::TooManyTags { available, .. } => at_most(available / 2, "tagged field", available),
             FaultKind::TagOrder { last, .. } => format!("a tag greater than {last}"),
+            FaultKind::TagVersion { version, .. } => format!("a tag of version {version}"),
+            FaultKind::Surplus => "no more bytes".to_owned(),
             FaultKind::TagSize { size, .. } => format!("a value of {}", count(size.into(), "byte")),
             FaultKind::FrameSize { size, .. } => format!("{} after the size", count(size.into(), "byte")),
             FaultKind::Truncated { missing } => count(missing.into(), "more byte"),
@@ -266,6 +284,8 @@ impl Fault {
             FaultKind::TooManyElements { count, .. } => count.to_string(),
             FaultKind::TooManyTags { count, .. } => count.to_string(),
             FaultKind::TagOrder { tag, .. } => tag.to_string(),
+            FaultKind::TagVersion { tag, nearest, .. } => format!("tag {tag} ({}) of version {nearest}", self.name),
+            FaultKind::Surplus => count(self.span.len.into(), "byte"),
             FaultKind::TagSize { used, .. } => count(used.into(), "byte"),
             FaultKind::FrameSize { available, .. } => available.to_string(),
             FaultKind::Truncated { .. } => "a gap in the capture".to_owned(),
@@ -312,6 +332,8 @@ impl Fault {
             FaultKind::TagOrder { .. } => {
                 "tags must be unique and in ascending order (KIP-482); the data may be misaligned"
             }
+            FaultKind::TagVersion { .. } => "Kafka refuses a tag that only other versions have",
+            FaultKind::Surplus => "a count is too low or a field is surplus, so earlier values may be misread",
             FaultKind::TagSize { .. } => "the size is wrong, or the sender has a different schema for the tagged field",
             FaultKind::FrameSize { .. } => "the size is wrong, or bytes were lost or added in transit",
             FaultKind::Truncated { .. } => "the capture dropped packets or truncated them to its snap length",

@@ -141,6 +141,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         let mut inside = Bytes::at(bytes, start);
         let complete = std::mem::replace(&mut self.complete, true);
+        let alignment = self.enter_sized();
         let outer = self.state;
         let in_envelope = outer.in_envelope || matches!(content, Content::Message(..));
         let is_request = self.is_request;
@@ -169,6 +170,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             self.path.pop();
         }
         self.emit_rest(&mut inside, Part::Undecoded);
+        self.leave_sized(alignment);
         self.state = outer;
         self.is_request = is_request;
         self.complete = complete;
@@ -178,7 +180,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     fn payload_members(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) -> Result<(), Halt> {
         self.prefix(input, plan)?;
-        self.contents(input, plan)
+        let body = *input;
+        self.contents(input, plan)?;
+        if !input.is_empty() {
+            self.judge_surplus(plan, body, *input);
+        }
+        Ok(())
     }
 
     /// Decodes the key of a record if its schema is known. Returns the schema of the value.

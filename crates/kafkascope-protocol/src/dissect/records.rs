@@ -9,6 +9,7 @@ mod plain;
 use std::cell::RefCell;
 
 use super::inflate::{Codec, InflateError, inflate};
+use super::reporting::Alignment;
 use super::walk::{Halt, Walker};
 use super::{DecodeOptions, FaultKind, Inflated, Member, Part, Scope, Value, Visitor};
 use crate::protocol::{Element, Field, Plan, Struct, Type};
@@ -96,7 +97,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             // Part of a snapshot file, which may start and end within a batch (KIP-630).
             let is_aligned = member.field().is_none_or(|field| &*field.name != "UnalignedRecords");
             if is_aligned || BatchInfo::read(inside.as_slice()).is_some_and(|info| info.starts_whole(inside)) {
+                let alignment = self.enter_sized();
                 self.batches(&mut inside, options);
+                self.leave_sized(alignment);
             } else {
                 self.emit_rest(&mut inside, Part::Partial);
             }
@@ -147,6 +150,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             let (mut batch, rest) = input.split(total);
             *input = rest;
             let complete = std::mem::replace(&mut self.complete, true);
+            // Finding a whole batch shows that the decoder is in step, whatever came before.
+            let alignment = std::mem::replace(&mut self.alignment, Alignment::InStep);
             let member = Member::Element(layout.batch, index);
             if self.push_path(member, batch.offset()).is_ok() {
                 if magic == 2 {
@@ -156,6 +161,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 }
                 self.path.pop();
             }
+            self.leave_sized(alignment);
             self.complete = complete;
             self.emit_rest(&mut batch, Part::Undecoded);
         }

@@ -1,14 +1,55 @@
 //! How the decoder reports faults.
+//!
+//! After a mistake, the decoder is out of step, and whatever it finds next may follow from that. So it reports one fault,
+//! and another one only in a part that has a length of its own: a batch, a record, a payload or a tagged field.
 
 use std::fmt::Write;
 
 use nom::Err;
 
 use super::walk::{Halt, MAX_DEPTH, Walker};
-use super::{Fault, FaultKind, Member, Span, ValueFault, Visitor};
+use super::{Fault, FaultKind, Member, Span, ValueFault, Visitor, surplus};
+use crate::protocol::Plan;
 use crate::wire::{Bytes, WireError, WireErrorKind};
 
+/// Whether the decoder can trust its position in the current part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Alignment {
+    /// No fault has occurred.
+    InStep,
+    /// An inner part had a fault, so its length may have been wrong.
+    Doubtful,
+    /// This part had a fault.
+    Lost,
+}
+
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
+    /// Starts a part that has a length of its own. Returns what [`Self::leave_sized`] needs.
+    #[inline]
+    pub(super) fn enter_sized(&mut self) -> Alignment {
+        let outer = self.alignment;
+        if outer == Alignment::Doubtful {
+            self.alignment = Alignment::InStep;
+        }
+        outer
+    }
+
+    /// Ends a part that has a length of its own.
+    #[inline]
+    pub(super) fn leave_sized(&mut self, outer: Alignment) {
+        self.alignment = outer.max(self.alignment.min(Alignment::Doubtful));
+    }
+
+    /// Reports a fault for the `rest` after the last field of a `body`, unless it is harmless.
+    #[cold]
+    pub(super) fn judge_surplus(&mut self, plan: &Plan, body: Bytes<'_>, rest: Bytes<'_>) {
+        let is_open_question = self.complete && self.alignment == Alignment::InStep && !self.visitor.checks_only();
+        if is_open_question && surplus::has_known_end(plan) && !surplus::is_harmless(plan, body.as_slice(), rest.len())
+        {
+            self.report("trailing", "bytes", self.rest_span(rest), FaultKind::Surplus);
+        }
+    }
+
     #[cold]
     pub(super) fn wire_fault(&mut self, name: &str, ty: &str, input: Bytes<'_>, error: &Err<WireError>) {
         let (Err::Error(error) | Err::Failure(error)) = error else { return };
@@ -80,7 +121,25 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             FaultKind::TooDeep => FaultKind::Value(ValueFault::Limit(MAX_DEPTH as u32, "levels of nesting")),
             _ => kind,
         };
-        let path = format_path(self.path.iter().copied());
+        self.report(name, ty, span, kind);
+    }
+
+    /// Passes a fault to the visitor, unless it may follow from an earlier one.
+    fn report(&mut self, name: &str, ty: &str, span: Span, kind: FaultKind) {
+        if kind.is_mistake() {
+            let is_follow_up = self.alignment != Alignment::InStep;
+            // A checksum doesn't say where the damage is, which the next fault may do.
+            if !matches!(kind, FaultKind::Crc { .. }) {
+                self.alignment = Alignment::Lost;
+            }
+            if is_follow_up && !self.visitor.takes_follow_up_faults() {
+                return;
+            }
+        }
+        let mut path = format_path(self.path.iter().copied());
+        if kind == FaultKind::Surplus {
+            path.push_str(if path.is_empty() { "_trailing" } else { "._trailing" });
+        }
         self.visitor.fault(&Fault { span, path, name: name.to_owned(), ty: ty.to_owned(), kind });
     }
 }

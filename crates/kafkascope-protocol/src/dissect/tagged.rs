@@ -76,6 +76,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         // Duplicates are treated as unknown fields.
         let field = if tags.insert(tag) { plan.tagged_field(structure, tag) } else { None };
+        if field.is_none()
+            && let Some(other) = structure.tag_of_other_version(tag)
+        {
+            let kind = FaultKind::TagVersion { tag, version: plan.version, nearest: other.nearest_version };
+            self.fault(&other.name, "tag", self.span(start, *input), kind);
+        }
 
         let start = input.offset();
         let before = *input;
@@ -104,6 +110,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     fn known_tagged_field(&mut self, inside: &mut Bytes<'_>, plan: &'p Plan, field: &'p Field, size: u32) {
         let start = inside.offset();
         let complete = std::mem::replace(&mut self.complete, true);
+        let alignment = self.enter_sized();
         let result = self.value(inside, plan, Member::Field(field), field.nullable);
         self.complete = complete;
         if result.is_ok() && !inside.is_empty() {
@@ -114,6 +121,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 FaultKind::TagSize { size, used },
             );
         }
+        self.leave_sized(alignment);
         self.emit_unexplained(inside, Part::Undecoded);
     }
 }

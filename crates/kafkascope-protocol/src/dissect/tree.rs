@@ -7,7 +7,7 @@ use super::reporting::format_path;
 use super::schema_value::exceeds_limit;
 use super::{
     DecodeOptions, Fault, FaultKind, Format, InflateError, Member, Part, Reading, SchemaValue, Scope, Span, Value,
-    Visitor, value_of,
+    Verdict, Visitor, value_of,
 };
 use crate::protocol::{Plan, Type};
 use crate::values::framing::likely_id;
@@ -18,6 +18,7 @@ use crate::values::{Failure, FailureKind};
 pub struct Tree<'p> {
     nodes: Vec<Node<'p>>,
     faults: Vec<Fault>,
+    verdict: Verdict,
     open_scopes: Vec<u32>,
     options: Option<DecodeOptions<'p>>,
     /// Decompressed buffers, starting with number 1.
@@ -246,6 +247,11 @@ impl<'p> Tree<'p> {
         &self.faults
     }
 
+    /// Whether the message is malformed.
+    pub fn verdict(&self) -> Verdict {
+        self.verdict
+    }
+
     /// Indices of a node's children.
     pub fn children(&self, index: usize) -> Children<'_, 'p> {
         let end = self.nodes.get(index).map_or(index, |node| index + node.descendants as usize);
@@ -313,6 +319,7 @@ impl Default for Tree<'_> {
         Self {
             nodes: Vec::new(),
             faults: Vec::new(),
+            verdict: Verdict::Sound,
             open_scopes: Vec::new(),
             options: None,
             buffers: Vec::new(),
@@ -411,14 +418,17 @@ impl<'p> Visitor<'p> for Tree<'p> {
     }
 
     fn part(&mut self, part: Part<'_>, span: Span) {
+        self.verdict.add_part(part);
         self.push(NodeKind::Part(part.without_bytes()), span);
     }
 
     fn withheld(&mut self, part: Part<'static>, span: Span) {
+        self.verdict.add_part(part);
         self.push_withheld(NodeKind::Part(part), span);
     }
 
     fn fault(&mut self, fault: &Fault) {
+        self.verdict.add_fault(fault);
         self.push(NodeKind::Fault(self.faults.len() as u32), fault.span);
         let mut fault = fault.clone();
         // The path starts in the key or value.

@@ -5,7 +5,7 @@ use arrayvec::ArrayVec;
 
 use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
-use super::reporting::describe;
+use super::reporting::{Alignment, describe};
 use super::secrets::garbled::withhold_garbled;
 use super::skip::Skipper;
 use super::state::{DecodeState, SecretPolicy};
@@ -49,7 +49,8 @@ impl<'p> MessageLayout<'p> {
 /// Result of decoding a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct DecodeOutcome {
-    /// Number of faults. At most 1000 are reported to the visitor.
+    /// Number of faults, including those that follow from an earlier one. At most 1000 are reported to the visitor.
+    /// Surplus bytes only count in `trailing`.
     pub faults: u32,
     /// Number of bytes after the end of the message.
     pub trailing: u32,
@@ -101,6 +102,7 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     /// What to withhold from the visitor.
     pub(super) secret_policy: SecretPolicy,
     pub(super) outcome: DecodeOutcome,
+    pub(super) alignment: Alignment,
     /// Set if the keys or values of the current topic may have schemas.
     pub(super) schemas: Option<TopicSchemas<'p>>,
     /// Set while a key or value is decoded with its schema.
@@ -134,6 +136,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             state: DecodeState::new(&context),
             secret_policy: SecretPolicy::ShowAll,
             outcome: DecodeOutcome::default(),
+            alignment: Alignment::InStep,
             schemas: None,
             values: None,
             in_header: false,
@@ -246,6 +249,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
     }
 
     pub(super) fn body(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) {
+        let body = *input;
         self.visitor.enter(Scope::Body(plan), input.offset());
         let is_skipped = plan.kind != SchemaKind::Token
             && self.skip(input, plan, |skipper, input| skipper.structure(input, plan.top()));
@@ -253,6 +257,9 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             self.emit_unexplained(input, Part::Undecoded);
         }
         self.visitor.leave(Scope::Body(plan), input.offset());
+        if !input.is_empty() {
+            self.judge_surplus(plan, body, *input);
+        }
     }
 
     pub(super) fn prefix(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) -> Result<(), Halt> {

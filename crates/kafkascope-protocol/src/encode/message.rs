@@ -20,7 +20,7 @@ const SASL_TOKEN: &str = "SaslToken";
 #[rustfmt::skip]
 const KEYS: &[&str] = &[
     "type", "api", "apiKey", "apiVersion", "assumedVersion", "correlationId", "clientId", "_clientIdBase64", "header",
-    "body", "_trailing", "faults", "_precision",
+    "body", "_trailing", "_unreadableFrom", "faults", "_precision",
     // These describe the capture, and have no effect on the message's bytes.
     "index", "time", "connection", "client", "broker", "clientName", "brokerName", "mechanism", "size", "packets",
     "interfaces", "streamOffset", "request", "latencyMs", "outOfOrder", "proxyTimeMs", "forwarded",
@@ -105,7 +105,8 @@ fn check_complete(message: &Object) -> Converted<()> {
     }
     objects(message, "faults", |fault| {
         let path = fault.get("path").and_then(Value::as_str).unwrap_or_default();
-        if message.get("body").is_some_and(|body| leads_into_payload(body, path)) {
+        // The JSON has surplus bytes as they were, and appending them gets a warning.
+        if path == "_trailing" || message.get("body").is_some_and(|body| leads_into_payload(body, path)) {
             return Ok(());
         }
         Err(invalid("the message was malformed, so its values may be wrong; check them, and delete `faults`"))

@@ -223,8 +223,14 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
         }
     }
 
+    fn takes_follow_up_faults(&self) -> bool {
+        true
+    }
+
     fn fault(&mut self, fault: &Fault) {
         match fault.kind {
+            // Surplus bytes are scored by their number.
+            FaultKind::Surplus => {}
             FaultKind::Wire(WireErrorKind::UnexpectedEnd { needed, available })
                 if self.may_be_missing(i64::from(needed) - i64::from(available)) =>
             {

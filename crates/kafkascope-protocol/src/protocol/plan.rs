@@ -35,6 +35,7 @@ pub struct Plan {
     elements: Vec<Element>,
     has_topic_ids: bool,
     has_records: bool,
+    has_payloads: bool,
     has_secrets: bool,
     /// Only in plans of record keys and values.
     value_types: Option<Box<value::ValueTypes>>,
@@ -72,9 +73,33 @@ pub struct Struct {
     /// The oneof of each field, by its declared index.
     oneofs: Box<[Option<u32>]>,
     semantic: Option<Semantic>,
+    other_tags: Box<[OtherTag]>,
     first: u32,
     untagged: u32,
     tagged: u32,
+}
+
+/// A tagged field that only other versions of a struct have.
+#[derive(Debug)]
+pub(crate) struct OtherTag {
+    tag: u32,
+    pub(crate) name: Box<str>,
+    pub(crate) nearest_version: i16,
+}
+
+impl OtherTag {
+    fn of(field: &SchemaField, version: i16) -> Option<Self> {
+        let tag = field.tag?;
+        let nearest_version = version.max(field.tagged.first).min(field.tagged.last);
+        (nearest_version != version).then(|| Self { tag, name: field.name.clone(), nearest_version })
+    }
+}
+
+impl Struct {
+    /// Looks up a tag that Kafka refuses in this version, although it passes over tags that no version has.
+    pub(crate) fn tag_of_other_version(&self, tag: u32) -> Option<&OtherTag> {
+        self.other_tags.iter().find(|other| other.tag == tag)
+    }
 }
 
 /// A struct field in a [`Plan`].
@@ -316,6 +341,12 @@ impl Plan {
         self.has_records
     }
 
+    /// Whether a field may hold data with a schema of its own.
+    #[inline]
+    pub fn has_payloads(&self) -> bool {
+        self.has_payloads
+    }
+
     /// Whether it has secret fields.
     #[inline]
     pub fn has_secrets(&self) -> bool {
@@ -382,6 +413,7 @@ impl Plan {
                 elements: Vec::new(),
                 has_topic_ids: false,
                 has_records: false,
+                has_payloads: false,
                 has_secrets: false,
                 value_types: None,
             },
@@ -390,6 +422,7 @@ impl Plan {
         builder.plan.has_topic_ids = builder.plan.structs.iter().any(|of| of.has_topic_id);
         builder.plan.has_records =
             builder.plan.fields.iter().any(|field| matches!(field.ty, Type::Records | Type::CompactRecords));
+        builder.plan.has_payloads = builder.plan.fields.iter().any(|field| field.role == FieldRole::Payload);
         // A token is a secret as a whole until it is decoded.
         let is_secret = |field: &Field| field.secret != Secret::No;
         builder.plan.has_secrets = schema.kind == SchemaKind::Token || builder.plan.fields.iter().any(is_secret);
@@ -438,6 +471,7 @@ impl<T: FieldTraits> Builder<'_, T> {
             structure.min_size = fixed.saturating_add(u32::from(self.flexible));
             structure.has_topic_id = has_topic_id;
             structure.reordered = !structure.unordered && !own.is_sorted_by_key(|field| field.declared_index);
+            structure.other_tags = fields.iter().filter_map(|field| OtherTag::of(field, version)).collect();
             structure.first = self.plan.fields.len() as u32;
             structure.untagged = untagged as u32;
             structure.tagged = (own.len() - untagged) as u32;

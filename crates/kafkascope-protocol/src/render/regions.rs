@@ -115,6 +115,11 @@ pub fn region_runs(tree: &Tree<'_>) -> Vec<RegionRun> {
     runs
 }
 
+fn body_node(tree: &Tree<'_>) -> Option<usize> {
+    let kind = |index: usize| tree.nodes().get(index).map(|node| node.kind);
+    tree.children(0).find(|child| matches!(kind(*child), Some(NodeKind::Scope(Scope::Body(_)))))
+}
+
 /// Returns the region of a node. `None` in a body that is neither a request nor a response, such as a SASL token.
 pub fn region_of(tree: &Tree<'_>, index: usize) -> Option<Region> {
     if tree.value_plan(index).is_some() {
@@ -123,6 +128,13 @@ pub fn region_of(tree: &Tree<'_>, index: usize) -> Option<Region> {
     for node in tree.ancestors(index) {
         let field = node.kind.member().and_then(Member::field);
         return Some(match node.kind {
+            // Surplus bytes continue the body, although they aren't in its scope.
+            NodeKind::Part(Part::Trailing(_))
+                if node.depth == 1
+                    && let Some(body) = body_node(tree) =>
+            {
+                return region_of(tree, body);
+            }
             NodeKind::Scope(Scope::Message | Scope::Frame) => Region::Frame,
             NodeKind::Scope(Scope::Header(..)) => Region::Header,
             NodeKind::Scope(Scope::Body(plan)) => match plan.kind {

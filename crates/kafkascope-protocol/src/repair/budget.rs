@@ -20,7 +20,7 @@ const SEARCHES_PER_SERIES: u32 = 16;
 const TOTAL_STEPS: u64 = 1 << 26;
 /// A live capture gets a new budget after this much capture time.
 const PERIOD: i64 = 3600 * Time::SECOND;
-/// Most captures have no malformed message. Until the first is found, only the first bytes are checked, and then a sample.
+/// Most messages are sound. Until one of an API isn't, only the first bytes of a run are checked, and then a sample.
 const ALWAYS_CHECKED: u64 = 16 << 10;
 const SAMPLE_RATE: u64 = 64;
 
@@ -30,7 +30,8 @@ pub struct RepairBudget<'p> {
     catalog: &'p Catalog,
     /// The size of all messages so far.
     bytes: u64,
-    has_seen_misfit: bool,
+    /// The APIs that have had a malformed message. All their messages are checked.
+    suspects: HashSet<Option<i16>>,
     /// The period of capture time that `spent` is for.
     period: i64,
     spent: Spent,
@@ -66,7 +67,7 @@ struct Series {
 impl<'p> RepairBudget<'p> {
     /// Creates the budget of a run.
     pub fn new(catalog: &'p Catalog) -> Self {
-        Self { catalog, bytes: 0, has_seen_misfit: false, period: 0, spent: Spent::default(), skipped: 0 }
+        Self { catalog, bytes: 0, suspects: HashSet::default(), period: 0, spent: Spent::default(), skipped: 0 }
     }
 
     /// The number of malformed messages that got no search.
@@ -86,11 +87,12 @@ impl<'p> RepairBudget<'p> {
         self.bytes += frame.len() as u64;
         // Traffic is periodic, so the sample mustn't be.
         let is_sampled = || FixedState::default().hash_one(self.bytes).is_multiple_of(SAMPLE_RATE);
-        if !(self.has_seen_misfit || self.bytes <= ALWAYS_CHECKED || is_sampled()) {
+        let api = layout.body?.api_key;
+        if !(self.suspects.contains(&api) || self.bytes <= ALWAYS_CHECKED || is_sampled()) {
             return None;
         }
         let outcome = self.misfit(layout, frame)?;
-        self.has_seen_misfit = true;
+        self.suspects.insert(api);
         if time.period(PERIOD) > self.period {
             self.period = time.period(PERIOD);
             self.spent = Spent::default();

@@ -3,9 +3,9 @@
 //!
 //! Costs are in bits, so a margin of 10 means about a thousand times as likely. `tests/rates.rs` measures the margins.
 
-use super::cost::is_padding;
 use super::slip::UNUSUAL;
 use super::{Kind, Mistake, Repair};
+use crate::dissect::cost::is_padding;
 
 /// Repairs whose costs differ by at most this much can't be told apart.
 pub(super) const CLOSE: u32 = 6;

@@ -5,12 +5,14 @@ use std::ops::Range;
 use serde_json::{Value, json};
 
 use super::{Kind, Mistake, Reception, Region, Repair, excerpt};
-use crate::dissect::{Fault, MessageLayout, Span};
+use crate::dissect::{Fault, MessageLayout, Span, Verdict};
 
 /// What is wrong with the bytes of a message.
 #[derive(Debug, Clone)]
 #[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Diagnosis {
+    /// The decoder's verdict. A diagnosis explains it, and never changes it.
+    pub verdict: Verdict,
     /// The decoder's first fault. Without one, the message has surplus bytes.
     pub fault: Option<Fault>,
     /// The repairs that fit about equally well, the likeliest first. It may be empty.
@@ -43,9 +45,19 @@ impl Diagnosis {
         if self.is_sure { self.repairs.first() } else { None }
     }
 
+    /// The bytes that the sure repair changes first.
+    pub fn sure_place(&self) -> Option<Span> {
+        Some(self.sure_repair()?.mistakes.first()?.span)
+    }
+
     /// The mistake if it is sure, or else the place of the fault.
     pub fn first(&self) -> &Mistake {
         self.sure_repair().and_then(|repair| repair.mistakes.first()).unwrap_or(&self.symptom)
+    }
+
+    /// The offset from which the values of a malformed message can't be trusted, if the mistake has shifted any.
+    pub fn unreadable_from(&self) -> Option<u32> {
+        if self.verdict.is_malformed() { self.misread_from } else { None }
     }
 
     /// Drops the repairs that other messages contradict, by their positions. That doesn't make the rest any surer.
@@ -83,6 +95,22 @@ impl Diagnosis {
         let texts: Vec<String> = self.repairs.iter().map(Repair::text).collect();
         let more = if self.more == 0 { String::new() } else { format!(", or {} more", self.more) };
         format!("{}; possibly {}{more}", self.symptom.text, texts.join(", or "))
+    }
+
+    /// Like [`Diagnosis::text`], followed by what the wrong bytes should be, or how to see them.
+    pub fn text_with_correction(&self) -> String {
+        const MAX_BYTES: usize = 8;
+        let text = self.text();
+        if self.has_withheld && !text.contains("--show-secrets") {
+            return format!("{text}; ** marks bytes that may contain a secret, and --show-secrets shows them");
+        }
+        let Mistake { span, expected, .. } = self.first();
+        match expected {
+            Some(expected) if span.buffer == 0 && span.len > 0 && (1..=MAX_BYTES).contains(&expected.len()) => {
+                format!("{text}; expected {} at 0x{:04x}", excerpt::hex(expected), span.start)
+            }
+            _ => text,
+        }
     }
 
     /// The bytes around each mistake of a repair, or around the fault, and what was expected there. Unless

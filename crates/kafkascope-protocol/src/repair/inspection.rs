@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use crate::dissect::{
-    DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect, format_path,
+    DecodeOptions, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Verdict, Visitor, dissect,
+    format_path,
 };
 use crate::protocol::Plan;
 
@@ -31,6 +32,7 @@ pub(super) struct Problem<'p> {
 #[derive(Debug)]
 pub(super) struct Inspection<'p> {
     options: DecodeOptions<'p>,
+    pub(super) verdict: Verdict,
     pub(super) problem: Option<Problem<'p>>,
     pub(super) withheld: Vec<Range<u32>>,
     /// The contents of records fields.
@@ -45,6 +47,7 @@ impl<'p> Inspection<'p> {
     pub(super) fn new(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
         let mut inspection = Self {
             options: DecodeOptions { internal_only: true, decoders: None, ..options },
+            verdict: Verdict::Sound,
             problem: None,
             withheld: Vec::new(),
             records: Vec::new(),
@@ -112,6 +115,7 @@ impl<'p> Visitor<'p> for Inspection<'p> {
     }
 
     fn part(&mut self, part: Part<'_>, span: Span) {
+        self.verdict.add_part(part);
         match (part, self.payloads.last_mut()) {
             (Part::Trailing(_), _) => self.note(None, span),
             (Part::ByteLength { length, compact }, Some(payload)) if payload.prefix.start == span.start => {
@@ -127,7 +131,13 @@ impl<'p> Visitor<'p> for Inspection<'p> {
     }
 
     fn fault(&mut self, fault: &Fault) {
-        if super::is_suspect(fault) && !matches!(fault.kind, FaultKind::Value(_)) {
+        // A mistake matters more than a harmless flaw before it.
+        if fault.kind.is_mistake() && !self.verdict.is_malformed() {
+            self.problem = None;
+        }
+        self.verdict.add_fault(fault);
+        // Surplus bytes are noted with their part.
+        if super::is_suspect(fault) && !matches!(fault.kind, FaultKind::Value(_) | FaultKind::Surplus) {
             self.note(Some(fault), fault.span);
         }
     }

@@ -4,7 +4,7 @@
 //!
 //! - It ignores bytes after the last field, the order of tags, and the size of a tagged field that it knows.
 //! - It takes any negative length for null.
-//! - It refuses a tag that only other versions have, and has limits for strings, arrays and tagged fields.
+//! - It has limits for strings, arrays and tagged fields.
 //!
 //! `tests/oracle.rs` compares this module with Kafka itself.
 
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use super::slip::{Content, Shape};
 use crate::dissect::{MessageLayout, Value, primitive};
-use crate::protocol::{Catalog, Field, Plan, Struct, Type};
+use crate::protocol::{Field, Plan, Struct, Type};
 use crate::wire::{self, Bytes, Parsed};
 
 const MAX_STRING_LENGTH: usize = 0x7fff;
@@ -64,23 +64,18 @@ pub(super) struct Read<'b, 'p> {
 }
 
 /// Reads the header and the body of a complete frame.
-pub(super) fn parse<'b, 'p>(
-    catalog: &'p Catalog,
-    layout: &MessageLayout<'p>,
-    frame: &'b [u8],
-) -> Result<Read<'b, 'p>, Stop> {
+pub(super) fn parse<'b, 'p>(layout: &MessageLayout<'p>, frame: &'b [u8]) -> Result<Read<'b, 'p>, Stop> {
     let body = layout.body.ok_or(Stop::NotExamined)?;
     let (_, input) = Bytes::new(frame).split(if layout.has_size { 4 } else { 0 });
-    let mut parser = Parser { catalog, plan: body, input, columns: Columns::new(), values: 0 };
+    let mut parser = Parser { plan: body, input, columns: Columns::new(), values: 0 };
     for plan in layout.header.into_iter().chain([body]) {
         parser.plan = plan;
-        parser.members(plan.top(), &plan.name)?;
+        parser.members(plan.top())?;
     }
     Ok(Read { columns: parser.columns, ignored: parser.input.as_slice() })
 }
 
 struct Parser<'b, 'p> {
-    catalog: &'p Catalog,
     plan: &'p Plan,
     input: Bytes<'b>,
     columns: Columns<'b, 'p>,
@@ -88,18 +83,17 @@ struct Parser<'b, 'p> {
 }
 
 impl<'b, 'p> Parser<'b, 'p> {
-    /// `path` is that of the field that holds the struct, or the name of the message.
-    fn members(&mut self, structure: &'p Struct, path: &str) -> Result<(), Stop> {
+    fn members(&mut self, structure: &'p Struct) -> Result<(), Stop> {
         if structure.too_deep || structure.unordered {
             return Err(Stop::NotExamined);
         }
         for field in self.plan.untagged(structure) {
             self.value(field, field.ty, field.nullable)?;
         }
-        if structure.flexible { self.tagged_fields(structure, path) } else { Ok(()) }
+        if structure.flexible { self.tagged_fields(structure) } else { Ok(()) }
     }
 
-    fn tagged_fields(&mut self, structure: &'p Struct, path: &str) -> Result<(), Stop> {
+    fn tagged_fields(&mut self, structure: &'p Struct) -> Result<(), Stop> {
         let count = self.read(wire::uvarint)?.cast_signed();
         if !(0..=MAX_TAGGED_FIELDS).contains(&count) {
             return Err(Stop::Refused);
@@ -109,7 +103,7 @@ impl<'b, 'p> Parser<'b, 'p> {
             let size = self.read(wire::uvarint)?;
             if let Some(field) = self.plan.tagged_field(structure, tag) {
                 self.value(field, field.ty, field.nullable)?;
-            } else if self.is_tag_of_newest_version(tag, path) {
+            } else if structure.tag_of_other_version(tag).is_some() {
                 return Err(Stop::Refused);
             } else {
                 self.count_value()?;
@@ -119,20 +113,13 @@ impl<'b, 'p> Parser<'b, 'p> {
         Ok(())
     }
 
-    fn is_tag_of_newest_version(&self, tag: u32, path: &str) -> bool {
-        let name = &self.plan.name;
-        let Some(newest) = self.catalog.plan(name, self.catalog.versions(name).last) else { return false };
-        let is_member = |field: &Field| field.path.rsplit_once('.').is_some_and(|(parent, _)| parent == path);
-        newest.fields().iter().any(|field| field.tag == Some(tag) && is_member(field))
-    }
-
     /// Reads a field, or one of its elements.
     fn value(&mut self, field: &'p Field, ty: Type, is_nullable: bool) -> Result<(), Stop> {
         self.count_value()?;
         match (ty, Shape::of(ty).ok_or(Stop::NotExamined)?) {
             (Type::Struct(id), _) => {
                 if !is_nullable || self.is_present(field)? {
-                    self.members(self.plan.structure(id), &field.path)?;
+                    self.members(self.plan.structure(id))?;
                 }
             }
             (Type::Array(id) | Type::CompactArray(id), Shape::Sized { content, is_compact }) => {

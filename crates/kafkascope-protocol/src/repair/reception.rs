@@ -101,7 +101,7 @@ impl Received<'_, '_> {
         if self.may_be_read_in_other_version() {
             return None;
         }
-        let Read { columns: read, ignored } = match parse(self.catalog, self.layout, self.frame) {
+        let Read { columns: read, ignored } = match parse(self.layout, self.frame) {
             Ok(read) => read,
             Err(Stop::Refused) => return Some(Reception::Refused),
             Err(Stop::NotExamined) => return None,
@@ -142,7 +142,7 @@ impl Received<'_, '_> {
         }
         let oldest =
             MessageLayout { body: self.catalog.api_plan(ApiKey::API_VERSIONS, Side::Response, 0), ..*self.layout };
-        let can_parse = |layout| parse(self.catalog, layout, self.frame).is_ok();
+        let can_parse = |layout| parse(layout, self.frame).is_ok();
         is_version_refusal(self.layout, self.frame) || !can_parse(self.layout) && can_parse(&oldest)
     }
 
@@ -150,7 +150,7 @@ impl Received<'_, '_> {
         let Some((layout, repaired)) = repair.apply(self.catalog, self.layout, self.frame) else {
             return Comparison::Unknown;
         };
-        let Ok(Read { columns: meant, .. }) = parse(self.catalog, &layout, &repaired) else {
+        let Ok(Read { columns: meant, .. }) = parse(&layout, &repaired) else {
             return Comparison::Unknown;
         };
         let mut found = differences(read, &meant, self.layout);

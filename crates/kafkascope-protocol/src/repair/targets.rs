@@ -1,15 +1,16 @@
 //! What is searched: a message or a payload in it, with its other versions. The decoder confirms each repair.
 
 use arrayvec::ArrayVec;
+use kafkascope_base::sort::ColdSort;
 
 use super::choice::Candidates;
 use super::inspection::Payload;
-use super::naming::Naming;
+use super::naming::{Naming, span};
 use super::search::{Attempt, search};
 use super::slip::{Content, UNUSUAL};
 use super::walk::{Step, Target, walk, write_length};
-use super::{cost, fits};
-use crate::dissect::{MessageLayout, NullVisitor, Visitor, dissect_payload};
+use super::{Kind, Mistake, Repair, excerpt, fits};
+use crate::dissect::{MessageLayout, NullVisitor, Visitor, cost, dissect_payload, payload_plan};
 use crate::protocol::{ApiKey, Catalog, Plan, Prefix, SchemaKind, Side};
 
 /// The repairs of the message itself.
@@ -57,6 +58,10 @@ pub(super) fn in_payload<'p>(
     let target = Target { bytes, start: first, header: None, body: plan, is_request: true };
     let others = other_versions(catalog, plan).filter(|_| has_version).map(|body| Target { body, ..target });
     let mut found = repairs(Naming { target, path: &payload.path, ..naming }, &others.collect::<Vec<_>>(), fuel)?;
+    if has_version {
+        found.repairs.extend(missing_version(catalog, payload, Target { start, ..target }, fuel));
+        found.repairs.cold_sort_by_key(|repair| repair.cost);
+    }
     found.repairs.retain_mut(|repair| {
         let version = repair.versions.take().map(|(_, version)| version);
         repair.edits.splice(..0, version.map(|version| (start..first, version.to_be_bytes().to_vec())));
@@ -64,10 +69,36 @@ pub(super) fn in_payload<'p>(
         let mut own = Vec::new();
         write_length(&mut own, Content::Bytes.form(is_compact), Some(repaired.len()));
         repair.edits.insert(0, (prefix.start as usize..start, own));
-        let plan = version.map_or(Some(plan), |version| catalog.plan(&plan.name, version));
+        let plan = if has_version { payload_plan(catalog, &plan.name, &repaired) } else { Some(plan) };
         plan.is_some_and(|plan| dissect_payload::<dyn Visitor>(plan, &repaired, &mut NullVisitor).is_exact())
     });
     Some(found)
+}
+
+/// The repair of a payload that starts with its first field. Kafka's schema files don't list the version before that.
+fn missing_version<'p>(
+    catalog: &'p Catalog,
+    payload: &Payload<'p>,
+    target: Target<'_, 'p>,
+    fuel: &mut u64,
+) -> Option<Repair> {
+    const PRIOR: u32 = 7;
+    let mut plans = [payload.plan].into_iter().chain(other_versions(catalog, payload.plan));
+    let (version, cost) = plans.find_map(|body| {
+        let outcome = walk(&Target { body, ..target }, &[], (u32::MAX, fuel), None);
+        outcome.fits.then_some((body.version, outcome.cost.saturating_add(PRIOR)))
+    })?;
+    let expected = version.to_be_bytes().to_vec();
+    let place = target.start..target.start;
+    let mistake = Mistake {
+        kind: Kind::MissingField,
+        path: payload.path.clone(),
+        span: span(&place),
+        text: format!("the version at the start of {} is missing", payload.path),
+        label: format!("expected {} here", excerpt::hex(&expected)),
+        expected: Some(expected.clone()),
+    };
+    Some(Repair { mistakes: vec![mistake], edits: vec![(place, expected)], versions: None, cost, prior: PRIOR })
 }
 
 /// `None` if the search couldn't be completed.

@@ -6,9 +6,8 @@
 use std::ops::Range;
 use std::ptr;
 
-use super::cost;
 use super::slip::{Content, Form, Habit, Notation, Place, Shape, Slip};
-use crate::dissect::{Member, format_path};
+use crate::dissect::{Member, cost, format_path};
 use crate::encode::uvarint;
 use crate::protocol::{Field, Plan, Struct, Type};
 use crate::wire::{self, Bytes};

@@ -1,7 +1,7 @@
 //! Evaluates conditions on everything that a message contains, including records and payloads.
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodedValue, Fault, FaultKind, Format, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor,
+    DecodeOptions, DecodedValue, Fault, Format, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor,
 };
 use kafkascope_protocol::protocol::{self, Plan};
 use kafkascope_protocol::render::datum::{self, Scalar, Sink};
@@ -343,7 +343,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn fault(&mut self, fault: &Fault) {
-        if !matches!(fault.kind, FaultKind::Truncated { .. }) && !fault.kind.is_limit() {
+        if fault.kind.is_mistake() {
             self.each(|evaluation, _, number, condition| {
                 evaluation.note(number, matches!(condition.field.getter(), Getter::Faults), |_| true);
             });

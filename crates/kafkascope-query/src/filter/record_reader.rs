@@ -464,6 +464,11 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         Some(self.options)
     }
 
+    // Each damaged record is marked.
+    fn takes_follow_up_faults(&self) -> bool {
+        true
+    }
+
     fn fault(&mut self, fault: &Fault) {
         let found = FaultSummary::of(std::slice::from_ref(fault));
         self.faults.faulty |= found.faulty;

@@ -4,7 +4,7 @@
 
 pub(super) mod payload;
 
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Member, Part, Span, TopicNames, Value};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, Member, Part, Span, TopicNames, Value};
 use kafkascope_protocol::protocol::{Catalog, Field, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldValue, ScopeId};
 
@@ -74,7 +74,7 @@ impl Anomalies {
     pub(super) fn add_fault(&mut self, fault: &Fault) {
         self.is_incomplete = true;
         // Missing bytes are reported by the message itself.
-        if matches!(fault.kind, FaultKind::Truncated { .. }) {
+        if !fault.kind.is_mistake() {
             return;
         }
         if self.faults == 0 {
@@ -87,7 +87,8 @@ impl Anomalies {
     pub(super) fn add_part(&mut self, part: Part<'_>, span: Span) {
         match part {
             Part::Undecoded(_) => self.undecoded += u64::from(span.len),
-            Part::Trailing(_) => self.trailing += u64::from(span.len),
+            // After a fault, it says nothing that bytes are left.
+            Part::Trailing(_) if self.faults == 0 => self.trailing += u64::from(span.len),
             _ => {}
         }
     }

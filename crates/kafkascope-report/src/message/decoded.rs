@@ -15,6 +15,7 @@ use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
 
+use super::mistake::Mistake;
 use crate::pasted::Item;
 
 /// A message with its tree, and the mapping between nodes and bytes.
@@ -39,6 +40,8 @@ pub struct DecodedMessage<'p> {
     pub comments: Vec<String>,
     /// What is wrong with its bytes.
     pub diagnosis: Option<Diagnosis>,
+    /// Where it goes wrong, if it is malformed.
+    pub mistake: Option<Mistake>,
     /// The message after each repair, unless it has withheld bytes.
     pub repaired: Vec<Arc<Self>>,
     /// It is one of those.
@@ -85,6 +88,7 @@ impl<'p> DecodedMessage<'p> {
             comments: index.comments_before(message.index).unwrap_or_default(),
             ..decoded
         }
+        .with_mistake()
     }
 
     /// It has no comments, and no offsets in files.
@@ -152,6 +156,16 @@ impl<'p> DecodedMessage<'p> {
             repaired,
             ..with_tree(tree, item.bytes.clone())
         }
+        .with_mistake()
+    }
+
+    fn with_mistake(self) -> Self {
+        Self { mistake: Mistake::of(&self), ..self }
+    }
+
+    /// Whether a node follows a mistake that may have shifted it.
+    pub fn is_doubtful(&self, node: u32) -> bool {
+        self.mistake.as_ref().is_some_and(|mistake| mistake.doubtful.contains(&node))
     }
 
     /// Maps the nodes of a tree to its bytes. Nothing else is known about them.
@@ -186,6 +200,7 @@ impl<'p> DecodedMessage<'p> {
             names: Names::default(),
             comments: Vec::new(),
             diagnosis: None,
+            mistake: None,
             repaired: Vec::new(),
             is_repaired: false,
             is_pasted: true,
@@ -348,12 +363,14 @@ impl<'p> DecodedMessage<'p> {
     }
 
     /// The next fault or error code after a node, or the last one before it. The same code as at the node doesn't
-    /// count.
+    /// count, and a known mistake stands for its fault.
     pub fn next_problem(&self, node: u32, forward: bool) -> Option<u32> {
         let count = self.tree.nodes().len() as u32;
         let known = self.error_code(node);
         let is_problem = |node: &u32| match self.kind(*node) {
-            Some(NodeKind::Fault(_)) => true,
+            _ if self.mistake.as_ref().is_some_and(|mistake| mistake.node == *node) => true,
+            Some(NodeKind::Fault(_)) => self.mistake.as_ref().is_none_or(|mistake| mistake.fault != *node),
+            _ if self.is_doubtful(*node) => false,
             Some(NodeKind::Value(_)) => self.is_failure(*node) && self.error_code(*node) != known,
             _ => false,
         };

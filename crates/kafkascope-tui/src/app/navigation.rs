@@ -7,6 +7,7 @@ use kafkascope_index::{Step, Wanted};
 use super::App;
 use crate::draw::layout::Pane;
 use crate::input::place::{Offset, Place, message_at};
+use crate::jobs::problem::ProblemJob;
 use crate::message::pattern::Pattern;
 use crate::panes::view::{AnyView, Destination};
 use crate::views::ViewKind;
@@ -103,7 +104,16 @@ impl App {
             && let Some(problem) = view.message.next_problem(view.tree.selected(), step == Step::Forward)
         {
             AnyView::select(view, problem, height);
-        } else if let Some(other) = self.next(number, step, Wanted::Problem) {
+            return;
+        }
+        let known = self.next(number, step, Wanted::Problem);
+        let messages = self.list.messages.in_capture_order();
+        self.search.find_problem(ProblemJob { from: number, step, known, messages });
+    }
+
+    /// Shows what the search for a fault or error code has found.
+    pub(super) fn go_to_problem(&mut self, message: Option<u64>, step: Step) {
+        if let Some(other) = message {
             self.message.destination = Some((other, Destination::Problem(step)));
             self.jump(other);
         } else {

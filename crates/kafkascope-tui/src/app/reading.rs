@@ -18,6 +18,7 @@ use crate::draw::theme::Theme;
 use crate::input::prompt::Question;
 use crate::jobs::source::Source;
 use crate::jobs::worker::{Worker, Workers};
+use crate::panes::cause::Cause;
 use crate::panes::comparison::Comparison;
 use crate::panes::hex::Offsets;
 use crate::panes::view::AnyView;
@@ -237,23 +238,16 @@ impl App {
         }
     }
 
-    /// Says what is wrong with the message that was just shown, unless there is something else to say.
-    pub(super) fn name_mistake(&mut self) {
-        // Pasted bytes have the mistake in their notes, if there is room for those.
-        if self.notice.is_some() || self.message.packet.is_some() || !self.pasted.notes.is_empty() {
-            return;
+    /// What is wrong with the shown message.
+    pub(super) fn cause(&self) -> Option<Cause> {
+        let message = &self.message.view.as_ref()?.message;
+        // Pasted bytes have their flaw in their notes, if there is room for those.
+        let entry = self.source.pasted().and_then(|pasted| pasted.get(message.number));
+        let is_in_notes = entry.is_some_and(|entry| entry.flaw.is_some()) && !self.pasted.notes.is_empty();
+        if is_in_notes || self.message.packet.is_some() {
+            return None;
         }
-        let Some(message) = &self.message.original else { return };
-        let Some(diagnosis) = &message.diagnosis else { return };
-        if diagnosis.repairs.is_empty() {
-            return;
-        }
-        let start = match self.keymap.keys_of(Action::Repair).into_iter().next() {
-            Some(key) if !message.repaired.is_empty() => format!("{key} repairs"),
-            _ if diagnosis.sure_repair().is_some() => "mistake".to_owned(),
-            _ => "fault".to_owned(),
-        };
-        self.fail(format!("{start}: {}", diagnosis.text()));
+        Cause::of(message, self.keymap.keys_of(Action::Repair).into_iter().next())
     }
 
     pub(super) fn next_repair(&mut self) {

@@ -185,6 +185,9 @@ impl App {
         view.hex.draw_ruler(message, areas.ruler, buffer, options, style);
         let mut legend = view.hex.draw(message, view.tree.selected(), areas.hex, buffer, options, style);
         view.tree.draw(message, areas.tree, buffer, options.offsets, &mut legend, (theme, has_focus(Pane::Tree)));
+        if let Some(cause) = self.cause() {
+            cause.draw(areas.cause, buffer, theme);
+        }
         legend.draw(message, areas.legend, buffer, theme);
         draw_title(&[view.tree_title(room)], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
         Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());

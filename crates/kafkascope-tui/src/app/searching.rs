@@ -60,6 +60,7 @@ impl App {
                         self.panes.focus(Pane::Tree);
                     }
                 }
+                SearchReply::Problem { message, step } => self.go_to_problem(message, step),
                 SearchReply::NotFound { unreadable, partial } => {
                     let text = self.search.pattern.as_ref().map(|(text, _)| text.as_str()).unwrap_or_default();
                     let mut notice = format!("{text} not found");

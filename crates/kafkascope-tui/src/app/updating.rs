@@ -106,6 +106,7 @@ impl App {
             status_line: list_height.is_none() && needs_status_line(self.window),
             live_line: self.live_line().is_some(),
             list_height,
+            cause_lines: self.cause().map_or(0, |cause| cause.height(self.window.width)),
             hex_width: self.message.hex.width,
         };
         self.panes.resize(self.window, demands);
@@ -176,7 +177,7 @@ impl App {
                         self.fail(failure.reason.to_string());
                     }
                     self.message.show(*message, self.panes.areas.tree.height);
-                    self.name_mistake();
+                    self.divide_window();
                 }
                 Err(error) => {
                     self.message.clear();

@@ -146,6 +146,8 @@ pub(crate) struct Demands {
     pub(crate) live_line: bool,
     /// All that the list needs, if it can't grow.
     pub(crate) list_height: Option<u16>,
+    /// The lines that say what is wrong with the shown message.
+    pub(crate) cause_lines: u16,
     pub(crate) hex_width: HexWidth,
 }
 
@@ -160,6 +162,8 @@ pub(crate) struct Areas {
     /// The column numbers above the bytes. Empty in a low pane.
     pub(crate) ruler: Rect,
     pub(crate) hex: Rect,
+    /// What is wrong with the message, below the tree and the bytes.
+    pub(crate) cause: Rect,
     /// The names of the colors, below the tree and the bytes. Empty in a low window.
     pub(crate) legend: Rect,
     pub(crate) detail: Rect,
@@ -240,6 +244,7 @@ impl Layout {
         let (panes, legend) = split(panes, panes.height - u16::from(has_legend));
         areas.legend = legend;
         if arrangement == Arrangement::Alone {
+            let panes = if shows_message { areas.place_cause(panes, self.demands.cause_lines) } else { panes };
             areas.place(panes, focus);
             return areas;
         }
@@ -257,6 +262,7 @@ impl Layout {
         };
         let (list, below) = split(panes, list.clamp(MIN_HEIGHT.min(max_list), max_list));
         areas.list = list;
+        let below = areas.place_cause(below, self.demands.cause_lines);
         match arrangement {
             Arrangement::Alone | Arrangement::Shared => areas.place(below, lower),
             Arrangement::Stacked => {
@@ -307,6 +313,13 @@ impl Areas {
 
     pub(crate) fn window(&self) -> Rect {
         self.status_bar.union(self.bottom).union(self.live)
+    }
+
+    /// Gives the cause up to a quarter of an area, and returns the rest.
+    fn place_cause(&mut self, area: Rect, lines: u16) -> Rect {
+        let (rest, cause) = split(area, area.height - lines.min(area.height / 4));
+        self.cause = cause;
+        rest
     }
 
     fn place(&mut self, area: Rect, pane: Pane) {

@@ -200,6 +200,11 @@ impl Theme {
         self.error().add_modifier(Modifier::BOLD)
     }
 
+    /// The bytes at which a message goes wrong.
+    pub(crate) fn wrong_bytes(self) -> Style {
+        self.warning().add_modifier(Modifier::REVERSED)
+    }
+
     /// Fields that differ between two messages.
     pub(crate) fn different(self) -> Style {
         self.region(Region::RecordBatch).add_modifier(Modifier::BOLD)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use kafkascope_index::scan::scan;
-use kafkascope_index::{MessageBuffer, MessageIndex};
+use kafkascope_index::{MessageBuffer, MessageIndex, Step};
 use kafkascope_pipeline::{Part, Renderer, Report};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::row::{Row, RowBuilder};
@@ -14,13 +14,14 @@ use kafkascope_traffic::conversation::Message;
 
 use super::messages::MessageList;
 use super::pasted;
+use super::problem::{ProblemJob, find_in_records};
 use super::source::Source;
 use super::worker::{JobContext, Worker, Workers};
 use crate::message::pattern::{Match, Pattern, Spot};
 
 /// The last search.
 pub(crate) struct Search {
-    pub(crate) worker: Worker<SearchJob, SearchReply>,
+    pub(crate) worker: Worker<Sought, SearchReply>,
     /// The pattern as typed and parsed.
     pub(crate) pattern: Option<(String, Pattern)>,
     /// Number of messages searched.
@@ -31,9 +32,16 @@ pub(crate) struct Search {
 
 impl Search {
     pub(crate) fn new(source: &Source, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
-        let worker = source.worker(workers, "searching", move |source, job, context| match source {
-            Source::Capture(index) => search(index, decoding, &job, context),
-            Source::Pasted(bytes) => pasted::search(bytes, decoding, &job, context),
+        let worker = source.worker(workers, "searching", move |source, job, context| match (job, source) {
+            (Sought::Match(job), Source::Capture(index)) => search(index, decoding, &job, context),
+            (Sought::Match(job), Source::Pasted(bytes)) => pasted::search(bytes, decoding, &job, context),
+            (Sought::Problem(job), source) => {
+                let in_records = match source {
+                    Source::Capture(index) => find_in_records(index, decoding, &job, context),
+                    Source::Pasted(_) => None,
+                };
+                context.reply(SearchReply::Problem { message: in_records.or(job.known), step: job.step });
+            }
         });
         let counter = source.worker(workers, "counting matches", move |source, job, context| match source {
             Source::Capture(index) => count(index, decoding, &job, context),
@@ -63,9 +71,15 @@ impl Search {
             }
             _ => listed.in_capture_order(),
         };
-        self.worker.start(SearchJob { pattern, start, in_start, forward, messages });
+        self.worker.start(Sought::Match(SearchJob { pattern, start, in_start, forward, messages }));
         self.progress = 0;
         Some(text)
+    }
+
+    /// Searches for the next fault or error code. The pattern stays for the next match.
+    pub(crate) fn find_problem(&mut self, job: ProblemJob) {
+        self.worker.start(Sought::Problem(job));
+        self.progress = 0;
     }
 
     /// Counts all matches of a new search, once its first match is shown.
@@ -129,6 +143,13 @@ pub(crate) struct CountReply {
     pub(crate) all: Option<Vec<u64>>,
 }
 
+/// What a search looks for.
+#[derive(Debug)]
+pub(crate) enum Sought {
+    Match(SearchJob),
+    Problem(ProblemJob),
+}
+
 /// The next match to find.
 #[derive(Debug)]
 pub(crate) struct SearchJob {
@@ -157,6 +178,8 @@ pub(crate) enum SearchReply {
     Found { message: u64, found: Match, wrapped: bool },
     /// No match. Some messages couldn't be read, and some were only decoded in part because of a limit.
     NotFound { unreadable: u64, partial: u64 },
+    /// The next message with a fault or error code in a direction, if there is one.
+    Problem { message: Option<u64>, step: Step },
 }
 
 /// Finds the next match, continuing at the other end of the list until the whole start message was searched again.

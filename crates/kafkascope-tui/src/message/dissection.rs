@@ -10,6 +10,7 @@ use kafkascope_protocol::render::regions::Region;
 use kafkascope_protocol::render::tree_formatter::NodeLine;
 use kafkascope_report::message::bits::Bits;
 use kafkascope_report::message::contents::Piece;
+use kafkascope_report::message::mistake::Mistake;
 
 use super::node_info::Info;
 
@@ -33,6 +34,8 @@ pub(crate) enum Look {
     /// An error code.
     Failure,
     Fault,
+    /// The field that has the wrong bytes of a malformed message.
+    Wrong,
     /// With a summary instead of type and value.
     Contents(Vec<Piece>),
 }
@@ -90,6 +93,11 @@ pub(crate) trait Dissection {
     fn look(&self, node: u32, is_unfolded: bool) -> Look;
 
     fn is_fault(&self, node: u32) -> bool;
+
+    /// Where a malformed message goes wrong.
+    fn mistake(&self) -> Option<&Mistake> {
+        None
+    }
 
     /// Determines the color.
     fn region(&self, node: u32) -> Region;
@@ -173,6 +181,11 @@ impl dyn Dissection + '_ {
         let contains = |span: Span| span.buffer == range.buffer && span.end() >= range.end();
         successors(self.node_at(range.buffer, range.start), |node| self.parent(*node))
             .find(|node| self.span(*node).is_some_and(contains))
+    }
+
+    /// Whether a node follows a mistake that may have shifted it.
+    pub(crate) fn is_doubtful(&self, node: u32) -> bool {
+        self.mistake().is_some_and(|mistake| mistake.doubtful.contains(&node))
     }
 
     /// The first fault after a node, or the last one before it.

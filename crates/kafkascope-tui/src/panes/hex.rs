@@ -303,8 +303,8 @@ impl HexPane {
         self.reveal_cursor(self.grid(message, area, options), message.buffer(self.buffer).len() as u32, area);
     }
 
-    /// Draws the visible rows, with a line before the first byte of each field. Secrets are masked. Returns the legend
-    /// of their colors.
+    /// Draws the visible rows, with a line before the first byte of each field, and `!` before a wrong one. Secrets are
+    /// masked. Returns the legend of their colors.
     pub(crate) fn draw(
         &self,
         message: &dyn Dissection,
@@ -317,9 +317,14 @@ impl HexPane {
         let bytes = message.buffer(self.buffer);
         let grid = self.grid(message, area, options);
         let highlighted = self.highlighted(message, selected).map_or(0..0, |span| span.start..span.end());
-        let boundary = |at: u32| {
+        let wrong = message.mistake().map(|mistake| mistake.bytes).filter(|span| span.buffer == self.buffer);
+        let wrong = wrong.map_or(0..0, |span| span.start..span.end());
+        let boundary = |at: u32, style: Style| {
+            if wrong.start == at && !wrong.is_empty() {
+                return ("!", theme.warning());
+            }
             let field = message.node_at(self.buffer, at).and_then(|leaf| message.span(leaf));
-            if field.is_some_and(|field| field.start == at) { VERTICAL } else { " " }
+            (if field.is_some_and(|field| field.start == at) { VERTICAL } else { " " }, style)
         };
         let mut legend = Legend::default();
         let mut style_of = |at: u32| {
@@ -328,8 +333,12 @@ impl HexPane {
             legend.add(region);
             if has_focus && at == self.cursor {
                 theme.byte_cursor()
+            } else if wrong.contains(&at) {
+                theme.wrong_bytes()
             } else if highlighted.contains(&at) {
                 theme.inverted(theme.region(region))
+            } else if message.is_doubtful(leaf) {
+                theme.faint()
             } else {
                 theme.region_bytes(region)
             }
@@ -345,7 +354,8 @@ impl HexPane {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
             pen.put(&options.offsets.digits(message, self.buffer, start, grid.digits), theme.faint());
             pen.skip(grid.gap as u16 - 1);
-            pen.put(boundary(start), theme.faint());
+            let (mark, mark_style) = boundary(start, theme.faint());
+            pen.put(mark, mark_style);
             for (at, (byte, style)) in cells.iter().enumerate() {
                 pen.put(&byte.map_or("**".to_owned(), |byte| format!("{byte:02x}")), *style);
                 // The gap is highlighted if the bytes on both sides are.
@@ -353,7 +363,8 @@ impl HexPane {
                 let Some(next) = cells.get(at + 1) else { break };
                 let gap = if is_same(next) { Style { fg: None, ..*style } } else { Style::new() };
                 pen.put(if (at + 1) % 8 == 0 { " " } else { "" }, gap);
-                pen.put(boundary(start + at as u32 + 1), theme.faint().patch(gap));
+                let (mark, mark_style) = boundary(start + at as u32 + 1, theme.faint().patch(gap));
+                pen.put(mark, mark_style);
             }
             if !grid.has_text {
                 continue;

@@ -59,7 +59,7 @@ impl TreePane {
             pane.unfold(message, node);
         }
         let faults = std::iter::successors(message.next_fault(0, true), |fault| message.next_fault(*fault, true));
-        for fault in faults.take(INITIAL_FAULTS) {
+        for fault in faults.take(INITIAL_FAULTS).chain(message.mistake().map(|mistake| mistake.node)) {
             pane.reveal(message, fault);
         }
         pane

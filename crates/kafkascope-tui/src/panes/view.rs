@@ -305,9 +305,11 @@ impl AnyView<'_> {
         }
     }
 
-    /// Moves the hex cursor to the selected node.
+    /// Moves the hex cursor to the selected node, or to the wrong bytes in it.
     pub(crate) fn sync_hex(&mut self) {
-        if let Some(span) = self.message.span(self.tree.selected()) {
+        let node = self.tree.selected();
+        let mistake = self.message.mistake().filter(|mistake| mistake.node == node);
+        if let Some(span) = mistake.map(|mistake| mistake.bytes).or(self.message.span(node)) {
             self.hex.show(span);
         }
     }

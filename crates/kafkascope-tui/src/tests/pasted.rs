@@ -53,7 +53,7 @@ fn starts_at_the_wrong_byte_and_repairs_it() {
 
 #[test]
 fn a_window_without_room_for_notes_names_the_mistake() {
-    with_pasted(MALFORMED, (100, 12), |ui| ui.assert_shown(&["R repairs: the compact length of apiKeys"]));
+    with_pasted(MALFORMED, (100, 12), |ui| ui.assert_shown(&["mistake (R repairs it): the compact length of apiKeys"]));
 }
 
 #[test]

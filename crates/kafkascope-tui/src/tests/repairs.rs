@@ -1,6 +1,9 @@
 //! Malformed messages and their repairs.
 
-use super::{MONOCHROME, TestUi, with_ui};
+use kafkascope_index::MessageBuffer;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+
+use super::{MONOCHROME, TestUi, read, with_ui};
 
 fn with_message(name: &str, number: u64, test: impl FnOnce(&mut TestUi)) {
     with_ui(&kafkascope_testing::capture_path(name), (160, 45), MONOCHROME, |ui| {
@@ -13,7 +16,7 @@ fn with_message(name: &str, number: u64, test: impl FnOnce(&mut TestUi)) {
 fn switches_to_the_repaired_tree_and_back() {
     with_message("wrong-compact-length", 2, |ui| {
         let mistake = "the compact length of apiKeys is N instead of N + 1, and 3 elements follow";
-        assert_eq!(ui.notice(), format!("R repairs: {mistake}"));
+        ui.assert_shown(&[&format!("mistake (R repairs it): {mistake}; expected 04 at 0x000a")]);
         ui.assert_shown(&["2 elements", "4915200"]);
         ui.press("R");
         assert_eq!(ui.notice(), format!("repair 1 of 1: {mistake}"));
@@ -22,6 +25,47 @@ fn switches_to_the_repaired_tree_and_back() {
         ui.assert_shown(&["the message as it was sent", "2 elements"]);
         ui.press("K R");
         assert_eq!(ui.notice(), "there is no repair for this message");
+    });
+}
+
+#[test]
+fn goes_to_the_wrong_byte_and_marks_what_follows() {
+    for size in [(80, 24), (120, 35)] {
+        with_ui(&kafkascope_testing::capture_path("wrong-compact-length"), size, MONOCHROME, |ui| {
+            ui.press("e");
+            assert_eq!((ui.app.list.selected(), ui.app.message.shown().unwrap().hex.cursor), (Some(2), 0x0a));
+            ui.assert_shown(&["! length", "00!03", "? ApiKey", "R repairs it", "1 fault"]);
+            assert!(!ui.text().contains("? ErrorCode"), "{}", ui.text());
+            ui.press("e");
+            assert_eq!(ui.notice(), "no more faults or errors");
+            ui.press("enter j j");
+            ui.assert_shown(&["N instead of N + 1"]);
+        });
+    }
+}
+
+#[test]
+fn finds_faults_in_records() {
+    let original = kafkascope_testing::capture_path("44-java-none");
+    let catalog = Catalog::builtin();
+    let index = read(&catalog, &original);
+    let is_produce = |number: &u64| {
+        index.message(*number, &mut MessageBuffer::default()).unwrap().key() == Some(ApiKey::PRODUCE)
+    };
+    let number = (1..).find(is_produce).unwrap();
+    let frame = index.message(number, &mut MessageBuffer::default()).unwrap().frame.to_vec();
+    let mut bytes = std::fs::read(original).unwrap();
+    // This byte is in the last record, so the CRC of its batch is wrong.
+    let start = bytes.windows(frame.len()).position(|window| window == frame).unwrap();
+    bytes[start + frame.len() - 5] ^= 1;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, bytes).unwrap();
+    with_ui(file.path(), (160, 45), MONOCHROME, |ui| {
+        for (from, key) in [(number - 1, "e"), (number + 1, "E")] {
+            ui.press(&format!(r#": "{from}" enter {key}"#));
+            assert_eq!(ui.app.list.selected(), Some(number));
+            ui.assert_shown(&["fault: expected checksum"]);
+        }
     });
 }
 

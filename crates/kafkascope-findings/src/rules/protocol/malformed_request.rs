@@ -3,7 +3,6 @@
 use kafkascope_models::figure::{Figures, Filled};
 use kafkascope_models::model::Harm;
 use kafkascope_models::observation::Misfit;
-use kafkascope_protocol::dissect::FaultKind;
 use kafkascope_protocol::repair::{Kind, Reception, Region};
 
 use super::violation::{self, Broken};
@@ -82,8 +81,7 @@ pub(super) fn add<'c>(
         case.is_prominent = reception.is_some();
         case.is_tolerated &= misfit.diagnosis.first().kind != Kind::Size;
     }
-    // The filter `fault` doesn't match messages that are only too long or too short.
-    if misfit.diagnosis.fault.as_ref().is_some_and(|fault| !matches!(fault.kind, FaultKind::Truncated { .. })) {
+    if misfit.diagnosis.verdict.is_malformed() {
         case.conditions.push_str(" fault");
     }
     case.misfit = Some(misfit.clone());

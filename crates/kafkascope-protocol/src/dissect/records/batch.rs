@@ -6,6 +6,7 @@ use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
 use crate::dissect::decoders::Formats;
 use crate::dissect::header_formats::known_format;
+use crate::dissect::reporting::Alignment;
 use crate::dissect::state::{SecretPolicy, ValueSchema};
 use crate::dissect::topic_schemas::schema_headers;
 use crate::dissect::walk::{Halt, Walker};
@@ -93,6 +94,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let mut result = self.push_path(Member::Field(field), start);
         if result.is_ok() {
             let (mut found, mut invalid) = (0, 0);
+            let mut last_faulty = None;
             let are_plain = self.visitor.takes_plain_records() && self.are_plain(&list);
             while result.is_ok() && found < expected && !input.is_empty() && invalid < MAX_INVALID {
                 if self.visitor.is_full() {
@@ -105,9 +107,20 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 {
                     *input = input.split(size).1;
                 } else {
+                    // A sound record shows that the decoder is in step again. So a run of faulty ones has one fault.
+                    if last_faulty.is_some_and(|faulty| found > faulty + 1) {
+                        self.alignment = Alignment::InStep;
+                    }
+                    let faults = self.outcome.faults;
                     result = self.record(input, found, list).map(|is_valid| invalid += u32::from(!is_valid));
+                    if self.outcome.faults > faults {
+                        last_faulty = Some(found);
+                    }
                 }
                 found += 1;
+            }
+            if last_faulty.is_some() {
+                self.alignment = Alignment::Lost;
             }
             self.path.pop();
             if result.is_ok() && found < expected && !input.is_empty() && self.visitor.is_full() {

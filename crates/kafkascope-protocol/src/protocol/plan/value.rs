@@ -342,6 +342,7 @@ impl ValuePlanBuilder {
             elements: Vec::new(),
             has_topic_ids: false,
             has_records: false,
+            has_payloads: false,
             has_secrets: false,
             value_types: None,
         };

@@ -64,8 +64,8 @@ fn with_the_intended_message_all_verdicts_are_kafkas() {
     let catalog = Catalog::builtin();
     let mut problems = Vec::new();
     for case in recorded(&catalog) {
-        let meant = parse(&catalog, &case.meant_layout, &case.meant).unwrap();
-        let ours = match parse(&catalog, &case.layout, &case.frame) {
+        let meant = parse(&case.meant_layout, &case.meant).unwrap();
+        let ours = match parse(&case.layout, &case.frame) {
             Err(Stop::Refused) => "refused",
             Err(Stop::NotExamined) => "not examined",
             Ok(read) if differences(&read.columns, &meant.columns, &case.layout).is_empty() => "same",
@@ -130,7 +130,7 @@ fn seeded_mistakes_can_be_given_to_kafka() {
         for mutant in mutants(&catalog, kind, if output.is_some() { 4 } else { 1 }, &mut dice) {
             let plan = mutant.layout.body.unwrap();
             let meant_layout = MessageLayout { body: catalog.plan(&plan.name, mutant.version), ..mutant.layout };
-            assert!(parse(&catalog, &meant_layout, &mutant.original).is_ok(), "{} v{}", plan.name, mutant.version);
+            assert!(parse(&meant_layout, &mutant.original).is_ok(), "{} v{}", plan.name, mutant.version);
             let [frame, meant] = [&mutant.frame, &mutant.original].map(|bytes| excerpt::hex(bytes).replace(' ', ""));
             let line = json!({
                 "kind": kind.name(), "type": mutant.layout.side.as_str(), "apiKey": plan.api_key,

@@ -19,7 +19,6 @@ const MIN_TAGGED_SIZE: u32 = 2;
 #[derive(Debug)]
 pub(super) struct MessageRoute<'p, T> {
     plan: &'p Plan,
-    has_payloads: bool,
     body: Route<'p, T>,
 }
 
@@ -71,8 +70,7 @@ struct Trip<'t, 'p, C> {
 impl<'p, T: Clone> MessageRoute<'p, T> {
     pub(super) fn new(selection: &Selection<'p, T>) -> Self {
         let plan = selection.plan;
-        let has_payloads = plan.fields().iter().any(|field| field.role == FieldRole::Payload);
-        Self { plan, has_payloads, body: Route::new(selection, plan.top(), Some(ScopeId::TOP), 0) }
+        Self { plan, body: Route::new(selection, plan.top(), Some(ScopeId::TOP), 0) }
     }
 
     /// Passes on the selected fields. If the message needs the decoder, returns false and leaves the consumer ready for it.
@@ -101,7 +99,7 @@ impl<'p, T: Clone> MessageRoute<'p, T> {
     #[inline]
     fn needs_decoder(&self, layout: &MessageLayout<'p>, options: DecodeOptions<'p>) -> bool {
         layout.context.may_hold_secrets
-            || self.has_payloads
+            || self.plan.has_payloads()
             || self.plan.has_secrets()
             || self.plan.has_records() && !options.internal_only
             || self.plan.top().has_topics && options.topics.is_some()

@@ -11,6 +11,7 @@ use kafkascope_protocol::render::tree_formatter::NodeLine;
 use kafkascope_report::message::bits::{Bits, bits};
 use kafkascope_report::message::contents::contents;
 use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_report::message::mistake::Mistake;
 use kafkascope_report::message::node_path;
 
 use super::{Dissection, Look, Outline};
@@ -115,6 +116,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         let contents = if has_children { contents(self, node, is_unfolded) } else { Vec::new() };
         match self.kind(node) {
             Some(NodeKind::Fault(_)) => Look::Fault,
+            _ if self.mistake.as_ref().is_some_and(|mistake| mistake.node == node) => Look::Wrong,
             _ if !contents.is_empty() => Look::Contents(contents),
             _ if self.is_failure(node) => Look::Failure,
             _ => Look::Field,
@@ -123,6 +125,10 @@ impl Dissection for Arc<DecodedMessage<'_>> {
 
     fn is_fault(&self, node: u32) -> bool {
         matches!(self.kind(node), Some(NodeKind::Fault(_)))
+    }
+
+    fn mistake(&self) -> Option<&Mistake> {
+        self.mistake.as_ref()
     }
 
     fn region(&self, node: u32) -> Region {

@@ -64,11 +64,30 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, pen: &m
     }
     match message.look(node, fold == Fold::Unfolded) {
         Look::Fault => return draw_fault(&line, pen, theme),
+        Look::Wrong => {
+            pen.put("! ", theme.warning());
+            Field::fitting(&line, pen.room().into()).draw(theme.warning(), theme.warning(), pen, theme);
+        }
+        look if message.is_doubtful(node) => draw_doubtful(&line, &look, pen, theme),
         Look::Contents(contents) => draw_contents(&line.name, name_style, &contents, pen, theme),
         Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
         Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
     }
     draw_explanation(&line.note, pen, theme);
+}
+
+/// Draws a node that a mistake may have shifted, without colors. The question mark shows that in any terminal.
+fn draw_doubtful(line: &NodeLine, look: &Look, pen: &mut Pen<'_>, theme: Theme) {
+    let faint = theme.faint();
+    pen.put("? ", faint);
+    let Look::Contents(contents) = look else {
+        return Field::fitting(line, pen.room().into()).draw(faint, faint, pen, theme);
+    };
+    pen.put(&line.name, faint);
+    pen.skip(1);
+    for Piece::Name(text) | Piece::Value(text) | Piece::Error(text) in contents {
+        pen.put(text, faint);
+    }
 }
 
 /// As much of a field as fits into its row.
