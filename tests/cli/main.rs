@@ -106,6 +106,7 @@ mod tui;
 mod value_contents;
 mod values;
 #[cfg(unix)]
+mod verdicts;
 mod viewers;
 #[cfg(windows)]
 mod windows;

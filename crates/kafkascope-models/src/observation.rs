@@ -98,6 +98,8 @@ pub struct Observation<'p> {
     pub(crate) repaired: Vec<Self>,
     /// Its bytes may not fit.
     is_suspect: bool,
+    /// A mistake makes the request read as `acks=0`. That value is left out, but no response is awaited.
+    has_misread_acks_0: bool,
     /// It matches the filter. Models also learn from others, but don't count them.
     pub is_match: bool,
     rows: Vec<RowData>,
@@ -384,7 +386,7 @@ impl<'p> Observation<'p> {
 
     /// Brokers don't answer Produce requests with `acks=0`.
     pub fn expects_response(&self) -> bool {
-        self.key != Some(ApiKey::PRODUCE) || self.top().int(Field::Acks) != Some(0)
+        self.key != Some(ApiKey::PRODUCE) || !self.has_misread_acks_0 && self.top().int(Field::Acks) != Some(0)
     }
 
     pub fn has(&self, field: Field) -> bool {

@@ -207,9 +207,12 @@ impl Repairer {
             }
             _ => Some(Arc::default()),
         };
-        let misread_from = found.as_ref().map_or(Some(body_start), |found| {
-            found.candidates.likeliest().filter_map(|repair| repair.misread_from(frame)).min()
-        });
+        let misread_from = match &found {
+            // A tagged field has its size, so it shifts nothing.
+            _ if matches!(kind, Some(FaultKind::TagVersion { .. })) && ends_in_step(layout, frame) => None,
+            Some(found) => found.candidates.likeliest().filter_map(|repair| repair.misread_from(frame)).min(),
+            None => Some(body_start),
+        };
         let is_searched = is_misfit && is_complete && found.is_some() && !is_sealed && !is_over_budget;
         let found = found.unwrap_or_default();
         let region = match &problem.payload {
@@ -338,6 +341,12 @@ fn without_correlation_id(frame: &[u8], start: usize, is_request: bool) -> Vec<u
 /// Whether a frame fits, apart from the contents of its batches and payloads.
 fn fits(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
     dissect::<dyn Visitor>(layout, frame, &mut NullVisitor).is_exact()
+}
+
+/// Whether the last field of a message ends with its last byte.
+fn ends_in_step(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
+    let outcome = dissect::<dyn Visitor>(layout, frame, &mut NullVisitor);
+    outcome.trailing == 0 && outcome.undecoded == 0
 }
 
 /// Describes a problem as the decoder sees it. `body` has the size of a complete body, and its layout.

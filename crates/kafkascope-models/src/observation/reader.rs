@@ -163,9 +163,11 @@ impl<'p> ObservationReader<'p> {
         if let Some((layout, frame)) = diagnosis.trusted(&message.layout, message.frame) {
             let trusted = Message { envelope: Envelope { layout, ..message.envelope }, frame, ..*message };
             let fault = observation.fault.take();
+            let has_acks_0 = !observation.expects_response();
             *observation = self.start(&trusted, names, Some(observation));
             self.read_as_captured(&trusted, names, observation);
             (observation.fault, observation.is_incomplete) = (fault, true);
+            observation.has_misread_acks_0 = has_acks_0;
         } else if diagnosis.is_unexplained() {
             // The mistake may be anywhere, so what is missing or odd in it proves nothing else.
             (observation.is_incomplete, observation.has_corrupt_batch) = (true, false);
@@ -238,6 +240,7 @@ impl<'p> ObservationReader<'p> {
             misfit: None,
             repaired: Vec::new(),
             is_suspect: false,
+            has_misread_acks_0: false,
             is_match: true,
             rows,
             facts,

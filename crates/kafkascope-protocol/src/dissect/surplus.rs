@@ -4,9 +4,10 @@
 //! a count that is too low or a field too many, the decoder reads shifted values and finishes early. So surplus bytes are
 //! harmless only if they are blank, and the values before them don't look shifted.
 //!
-//! The decision depends on the bytes alone, so that all commands make the same one. It takes a fixed number of passes.
+//! The decision depends on the bytes alone, so that all commands make the same one. It takes a limited number of passes.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
 use super::walk::Walker;
 use super::{DecodeContext, Member, Part, Scope, Span, Value, Visitor, cost};
@@ -15,7 +16,8 @@ use crate::wire::Bytes;
 
 /// The decoder rarely survives a shift for long, so the mistake is looked for only in the last values and arrays.
 const MAX_PLACES: usize = 24;
-const MAX_COUNTS: usize = 8;
+const MAX_ARRAYS: usize = 6;
+const MAX_ELEMENT_SIZE: usize = 40;
 /// Values count as shifted if another reading is more plausible by this many bits.
 const MARGIN: u32 = 5;
 
@@ -45,29 +47,48 @@ fn is_blank(bytes: &[u8]) -> bool {
     bytes.iter().all(|byte| matches!(byte, 0 | 0xff))
 }
 
-/// Whether the values are more plausible if the surplus bytes are elsewhere, or belong to one more element.
+/// Whether the values are more plausible if the surplus bytes are elsewhere.
 fn look_shifted(plan: &Plan, body: &[u8], surplus: usize) -> bool {
     let as_sent = Survey::of(plan, body);
     let Some(cost_as_sent) = as_sent.cost else { return true };
-    let without_bytes = as_sent.places.iter().filter_map(|place| cost_without_bytes(plan, body, *place, surplus));
-    let with_element = as_sent.counts.iter().filter_map(|count| cost_with_another_element(plan, body, *count));
+    let at_one_place = as_sent.places.iter().map(|start| Removal { start: *start, len: surplus, count: 1, between: 0 });
+    let in_each_element = as_sent.arrays.iter().flat_map(|array| array.removals(surplus));
+    let without_bytes = at_one_place.chain(in_each_element).filter_map(|removal| removal.cost(plan, body));
+    let with_element = as_sent.arrays.iter().filter_map(|array| array.cost_with_another_element(plan, body));
     without_bytes.chain(with_element).any(|cost| cost.saturating_add(MARGIN) <= cost_as_sent)
 }
 
-/// The cost of a body if the surplus bytes are at `place`. `None` if it doesn't fit then.
-fn cost_without_bytes(plan: &Plan, body: &[u8], place: usize, surplus: usize) -> Option<u32> {
-    let (before, rest) = body.split_at_checked(place)?;
-    if cost::is_padding(rest) {
-        return None;
+/// Where the surplus bytes may really be: in `count` pieces of `len` bytes, with `between` other bytes after each.
+struct Removal {
+    start: usize,
+    len: usize,
+    count: usize,
+    between: usize,
+}
+
+impl Removal {
+    /// The cost of a body without these bytes. `None` if it doesn't fit then, or has the same values.
+    fn cost(&self, plan: &Plan, body: &[u8]) -> Option<u32> {
+        if cost::is_padding(body.get(self.start..)?) {
+            return None;
+        }
+        let mut kept = Vec::with_capacity(body.len());
+        let mut cost = 0_u32;
+        let mut end = 0;
+        for piece in 0..self.count {
+            let start = self.start + piece * (self.len + self.between);
+            kept.extend_from_slice(body.get(end..start)?);
+            end = start + self.len;
+            cost = cost.saturating_add(cost_of_removed(body.get(start..end)?));
+        }
+        kept.extend_from_slice(body.get(end..)?);
+        Some(Survey::of(plan, &kept).cost_if_exact()?.saturating_add(cost))
     }
-    let (removed, after) = rest.split_at_checked(surplus)?;
-    let values = Survey::of(plan, &[before, after].concat()).cost_if_exact()?;
-    Some(values.saturating_add(cost_of_removed(removed)))
 }
 
 /// Removed bytes cost as much as a number. Otherwise, dropping any large value would make a message more plausible.
 fn cost_of_removed(bytes: &[u8]) -> u32 {
-    if is_blank(bytes) {
+    if cost::is_padding(bytes) || bytes.iter().all(|byte| *byte == 0xff) {
         return 0;
     }
     let append = |number: i64, byte: &u8| Some(number.checked_mul(0x100)? | i64::from(*byte));
@@ -75,12 +96,34 @@ fn cost_of_removed(bytes: &[u8]) -> u32 {
     as_number.unwrap_or((bytes.len() as u32).saturating_mul(u8::BITS))
 }
 
-/// The cost of a body if the count whose lowest byte is at `count` is one too low. `None` if it doesn't fit then.
-fn cost_with_another_element(plan: &Plan, body: &[u8], count: usize) -> Option<u32> {
-    let mut changed = body.to_vec();
-    let byte = changed.get_mut(count)?;
-    *byte = byte.checked_add(1)?;
-    Survey::of(plan, &changed).cost_if_exact()
+/// An array as the decoder has read it.
+#[derive(Debug)]
+struct Array {
+    count: usize,
+    /// The offset of the count's lowest byte.
+    count_offset: usize,
+    elements: Range<usize>,
+}
+
+impl Array {
+    /// The ways in which each element can have its share of the surplus bytes, if all have the same size.
+    fn removals(&self, surplus: usize) -> Vec<Removal> {
+        let Self { count, ref elements, .. } = *self;
+        if count < 2 || !surplus.is_multiple_of(count) || !elements.len().is_multiple_of(count) {
+            return Vec::new();
+        }
+        let between = elements.len() / count;
+        let removal = |offset| Removal { start: elements.start + offset, len: surplus / count, count, between };
+        (0..=between.min(MAX_ELEMENT_SIZE)).map(removal).collect()
+    }
+
+    /// The cost of a body if this count is one too low. `None` if it doesn't fit then.
+    fn cost_with_another_element(&self, plan: &Plan, body: &[u8]) -> Option<u32> {
+        let mut changed = body.to_vec();
+        let byte = changed.get_mut(self.count_offset)?;
+        *byte = byte.checked_add(1)?;
+        Survey::of(plan, &changed).cost_if_exact()
+    }
 }
 
 /// How plausible the values of a body are, and where a shift may have begun.
@@ -91,9 +134,9 @@ struct Survey {
     is_exact: bool,
     /// The offsets of the last values.
     places: VecDeque<usize>,
-    /// The offsets of the lowest bytes of counts: of the arrays that have ended last, and of those that are still open.
-    counts: VecDeque<usize>,
-    open_counts: Vec<usize>,
+    /// The arrays that have ended last.
+    arrays: VecDeque<Array>,
+    open_arrays: Vec<Array>,
 }
 
 impl Survey {
@@ -133,32 +176,34 @@ impl<'p> Visitor<'p> for Survey {
         // The decoder was still in step where it has found text or records.
         if let Value::String(Some([_, ..])) | Value::Records(Some([_, ..])) = value {
             self.places.clear();
-            self.counts.clear();
+            self.arrays.clear();
         }
     }
 
     fn part(&mut self, part: Part<'_>, span: Span) {
         /// Shifted bytes pass for an unknown tag far more often than anyone sends one.
         const UNKNOWN_TAG: u32 = 16;
-        if let Part::ArrayLength { compact, .. } = part {
-            let lowest_byte = if compact { span.start } else { span.end() - 1 };
-            self.open_counts.push(lowest_byte as usize);
+        if let Part::ArrayLength { count, compact } = part {
+            let start = span.end() as usize;
+            let count_offset = if compact { span.start as usize } else { start - 1 };
+            self.open_arrays.push(Array { count: count.unwrap_or(0) as usize, count_offset, elements: start..start });
         }
         self.add(Some(if matches!(part, Part::UnknownTag(..)) { UNKNOWN_TAG } else { 0 }), span);
     }
 
-    fn leave(&mut self, scope: Scope<'p>, _: u32) {
+    fn leave(&mut self, scope: Scope<'p>, end: u32) {
         if let Scope::Array(..) = scope
-            && let Some(count) = self.open_counts.pop()
+            && let Some(mut array) = self.open_arrays.pop()
         {
-            keep_last(&mut self.counts, count, MAX_COUNTS);
+            array.elements.end = end as usize;
+            keep_last(&mut self.arrays, array, MAX_ARRAYS);
         }
     }
 }
 
-fn keep_last(offsets: &mut VecDeque<usize>, offset: usize, limit: usize) {
-    if offsets.len() == limit {
-        offsets.pop_front();
+fn keep_last<T>(items: &mut VecDeque<T>, item: T, limit: usize) {
+    if items.len() == limit {
+        items.pop_front();
     }
-    offsets.push_back(offset);
+    items.push_back(item);
 }

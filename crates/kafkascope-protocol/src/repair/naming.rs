@@ -7,7 +7,7 @@ use kafkascope_base::units::{byte_count, counted};
 use super::choice::CLOSE;
 use super::excerpt::hex;
 use super::search::Attempt;
-use super::slip::{Reach, Slip};
+use super::slip::{Reach, Shape, Slip};
 use super::walk::{Edit, Step, Target, Trace};
 use super::{Kind, Mistake, Repair, wording};
 use crate::dissect::Span;
@@ -87,7 +87,10 @@ impl<'p> Naming<'_, '_, 'p> {
             let own = pairs.find(|(own, other)| key(own) != key(other));
             let own =
                 own.map(|(own, other)| (own.offset.min(other.offset), if own.name.is_empty() { other } else { own }));
-            let (offset, step) = own.or(self.steps.last().map(|last| (last.offset, last))).unzip();
+            // If all steps agree up to the tagged fields of a struct, only the other version has the next one.
+            let at_tags = self.steps.last().filter(|last| last.place.shape == Shape::End { has_tags: true });
+            let tagged = at_tags.zip(steps.get(self.steps.len())).map(|(last, field)| (last.offset, field));
+            let (offset, step) = own.or(tagged).or(self.steps.last().map(|last| (last.offset, last))).unzip();
             let steps = steps.iter().map(|step| (step.name, step.offset)).collect();
             (steps, offset.unwrap_or(self.target.start), step.map_or("", |step| step.name))
         });

@@ -49,9 +49,8 @@ fn finds_faults_in_records() {
     let original = kafkascope_testing::capture_path("44-java-none");
     let catalog = Catalog::builtin();
     let index = read(&catalog, &original);
-    let is_produce = |number: &u64| {
-        index.message(*number, &mut MessageBuffer::default()).unwrap().key() == Some(ApiKey::PRODUCE)
-    };
+    let is_produce =
+        |number: &u64| index.message(*number, &mut MessageBuffer::default()).unwrap().key() == Some(ApiKey::PRODUCE);
     let number = (1..).find(is_produce).unwrap();
     let frame = index.message(number, &mut MessageBuffer::default()).unwrap().frame.to_vec();
     let mut bytes = std::fs::read(original).unwrap();
