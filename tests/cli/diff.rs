@@ -190,6 +190,18 @@ fn each_message_gets_its_own_variable() {
 }
 
 #[test]
+fn does_not_reveal_whether_secrets_are_equal() {
+    let login = b"\0\0\0\x0a\0u\0hunter2";
+    let [equal, different] = [login, b"\0\0\0\x0a\0u\0hunter3"].map(|second| {
+        let (_file, path) = saved(&requests(&[(36, login), (36, second)]));
+        let comparison: serde_json::Value =
+            serde_json::from_str(&stdout(&["diff", "-m1,2", "--format", "json", &path])).unwrap();
+        ["differs", "is_complete", "fields"].map(|key| comparison[key].clone())
+    });
+    assert_eq!(equal, different);
+}
+
+#[test]
 fn secrets_are_withheld() {
     let (_file, path) = saved(&requests(&[(36, b"\0\0\0\x0a\0u\0hunter2"), (36, b"\0\0\0\x0a\0u\0hunter3")]));
     for format in ["text", "json", "markdown", "html"] {

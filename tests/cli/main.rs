@@ -90,6 +90,7 @@ mod schema_codes;
 mod schema_history;
 mod schemas;
 mod scopes;
+mod secret_evidence;
 mod secret_twins;
 mod secrets;
 mod slice;

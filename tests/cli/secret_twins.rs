@@ -298,6 +298,20 @@ fn twins_have_the_same_messages() {
 }
 
 #[test]
+fn withholding_changes_neither_messages_nor_whether_they_have_faults() {
+    let folder = TempDir::new().unwrap();
+    fs::write(folder.path().join("twin.pcapng"), capture(&mistakes(&Catalog::builtin()), 0)).unwrap();
+    let [withheld, shown] = ["export -q", "export -q --show-secrets"].map(|command| {
+        let text = String::from_utf8(output(command, folder.path())).unwrap();
+        let messages = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        let outline =
+            |message: Value| json!([message["index"], message["api"], message["size"], message["faults"] == json!([])]);
+        messages.map(|message| outline(message).to_string()).collect::<Vec<_>>().join("\n")
+    });
+    assert!(withheld == shown, "{:#?}", differences(withheld.as_bytes(), shown.as_bytes()));
+}
+
+#[test]
 fn twins_have_the_same_packets() {
     assert_same_output(&["packets", "show --packet 1-"]);
 }

@@ -377,7 +377,7 @@ fn does_not_take_any_string_for_a_sasl_token() {
 fn shows_what_the_snap_length_left_of_a_valid_request() {
     let catalog = Catalog::builtin();
     // FindCoordinator v0, whose key ends in the missing bytes or after them, and SaslAuthenticate v0.
-    for (key, length, is_shown) in [(10, &[0, 16][..], true), (10, &[0, 17], false), (36, &[0, 0, 0, 16], false)] {
+    for (key, length, is_shown) in [(10, &[0, 16][..], true), (10, &[0, 17], true), (36, &[0, 0, 0, 16], false)] {
         let frame = crate::frame(&[&[0, key, 0, 0], b"\0\0\0\x02\0\x01c", length, PASSWORD.as_bytes()]);
         let frame = &frame[..frame.len() - 6];
         let layout = dissect::fit_request(&catalog, ApiKey(key.into()), 0, frame, true, 6).layout;
@@ -388,17 +388,21 @@ fn shows_what_the_snap_length_left_of_a_valid_request() {
 }
 
 #[test]
-fn withholds_unexplained_bytes_of_requests_and_says_how_to_see_them() {
+fn withholds_undecoded_bytes_on_evidence_and_says_how_to_see_them() {
     let request =
         |key_and_version: &[u8], body: &[&[u8]]| crate::frame(&[key_and_version, b"\0\0\0\x02\0\x01c", &body.concat()]);
-    let (password, tag) = (PASSWORD.as_bytes(), &[1, 99, PASSWORD.len() as u8]);
+    let password = PASSWORD.as_bytes();
+    let token = &[b"\0alice\0", password].concat();
+    let tag = &[1, 99, token.len() as u8];
     for (what, frame) in [
         ("unknown API", request(b"\x03\xe7\0\0", &[password])),
         ("unknown version", request(b"\0\x03\0\x63", &[password])),
-        ("damage", request(b"\0\x03\0\x01", &[b"\0\0\0\x01\x04\0", password])),
-        ("trailing bytes", request(b"\0\x03\0\x01", &[b"\0\0\0\0", password])),
-        ("tag in the header", request(b"\0\x10\0\x03", &[tag, password, b"\0"])),
-        ("tag in the body", request(b"\0\x10\0\x03", &[b"\0", tag, password])),
+        ("damage", request(b"\0\x03\0\x01", &[b"\0\0\0\x01\x04\0", token])),
+        ("trailing bytes", request(b"\0\x03\0\x01", &[b"\0\0\0\0", token])),
+        ("next request", request(b"\0\x03\0\x01", &[b"\0\0\0\0", &alter_password(1)])),
+        ("next token", request(b"\0\x11\0\0", &[b"\0\x03KEY", &crate::frame(&[password])])),
+        ("tag in the header", request(b"\0\x10\0\x03", &[tag, token, b"\0"])),
+        ("tag in the body", request(b"\0\x10\0\x03", &[b"\0", tag, token])),
     ] {
         let folder = TempDir::new().unwrap();
         let path = folder.path().join("faulty.pcapng");

@@ -255,6 +255,10 @@ impl Tally {
         let text = self.requests.request_text(action.is_fetch());
         match action {
             Action::UnknownApi => text,
+            // Only a response with a request has a latency. With acks=0, that request has a line of its own.
+            _ if self.requests.is_empty() && self.latencies.percentile(100).is_some() => {
+                "response not awaited".to_owned()
+            }
             _ if self.requests.is_empty() => "request not captured".to_owned(),
             // In a fetch session, requests leave out the partitions whose offsets are the same as before.
             _ if text.is_empty() && action.is_fetch() => "no changes".to_owned(),

@@ -109,6 +109,12 @@ impl<T> Exchange<T> {
         self.request.as_deref().into_iter().chain(self.response.as_deref())
     }
 
+    /// The text in place of a request. One that wasn't waited for, as with `acks=0`, is an exchange of its own.
+    pub fn instead_of_request(&self) -> &'static str {
+        let has_request = self.halves().any(|half| half.link.request.is_some());
+        if has_request { "response not awaited" } else { "request not captured" }
+    }
+
     /// Whether it is on the second leg of a proxy.
     pub fn is_forwarded(&self) -> bool {
         self.halves().next().is_some_and(|half| half.link.is_forwarded)

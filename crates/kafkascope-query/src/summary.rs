@@ -293,7 +293,11 @@ fn notes(out: &mut String, message: &Message<'_, '_>, anomalies: &Anomalies) {
         note(format_args!("unknown API or version"));
     }
     if anomalies.undecoded > 0 && anomalies.faults == 0 && message.missing == 0 && !is_earlier {
-        note(format_args!("{} undecoded", size(anomalies.undecoded)));
+        if message.layout.marks.has(Marks::SEALED) && message.layout.body.is_some() {
+            note(format_args!("body withheld, may hold a secret"));
+        } else {
+            note(format_args!("{} undecoded", size(anomalies.undecoded)));
+        }
     }
     if anomalies.trailing > 0 {
         note(format_args!("{} too many", size(anomalies.trailing)));

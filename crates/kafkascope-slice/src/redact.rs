@@ -10,9 +10,9 @@ use clap::ValueEnum;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, Fault, FaultKind, Marks, Member, MessageLayout, Part, Scope, Span, Value, Visitor,
-    dissect,
+    dissect, fits_exactly, is_client_id,
 };
-use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret};
+use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret, Side};
 use kafkascope_traffic::conversation::Message;
 use regex::bytes::Regex;
 
@@ -38,7 +38,7 @@ pub enum Level {
 pub struct Withheld {
     /// Passwords, tokens and sensitive configurations.
     pub secrets: u64,
-    /// Parts of messages that can't be decoded, and may therefore contain secrets.
+    /// Parts of messages that can't be decoded, and may contain secrets or records.
     pub undecoded: u64,
     /// Occurrences of secrets in other places, such as a password in a topic name.
     pub repeated: u64,
@@ -235,6 +235,8 @@ struct Editor<'e, 'r, 'm> {
     /// Everything from here on can't be redacted.
     end: Option<u32>,
     may_have_records: bool,
+    /// Records are withheld, and the message is a request in which a wrong length may have put them into a string.
+    checks_strings: bool,
 }
 
 struct Buffer {
@@ -258,6 +260,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
             body: 0,
             end: None,
             may_have_records: true,
+            checks_strings: false,
         }
     }
 
@@ -266,6 +269,8 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
         /// Further faults aren't reported.
         const MAX_FAULTS: u32 = 1000;
         self.may_have_records = layout.body.is_none_or(|body| body.has_records() || &*body.name == "EnvelopeRequest");
+        self.checks_strings =
+            self.level() >= Level::Records && layout.side == Side::Request && !fits_exactly(layout, frame);
         self.buffers.push(Buffer { bytes: frame.to_vec(), source: self.compressed, is_changed: false });
         let outcome = dissect::<dyn Visitor<'m>>(layout, frame, &mut self);
         if outcome.faults >= MAX_FAULTS {
@@ -303,6 +308,11 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
     /// Overwrites the last bytes of a span with asterisks.
     fn mask(&mut self, span: Span, length: u32) -> bool {
         self.write(span.end().saturating_sub(length), std::iter::repeat_n(MASK, length as usize))
+    }
+
+    fn mask_undecoded(&mut self, span: Span, length: u32) {
+        let is_masked = self.mask(span, length);
+        self.redactor.withheld.undecoded += u64::from(is_masked);
     }
 
     /// Withholds a batch that was truncated by the size limit of a response. Its length and format are kept, so that it
@@ -465,6 +475,9 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
                 let is_masked = self.mask(span, bytes.len() as u32);
                 self.redactor.withheld.contents += u64::from(is_masked);
             }
+            Value::String(Some(text)) if self.checks_strings && !is_client_id(text) => {
+                self.mask_undecoded(span, text.len() as u32);
+            }
             Value::String(Some(name)) if level == Level::All && !is_public(member, name) => {
                 let names = &mut self.redactor.names;
                 if !(self.redactor.is_checking && names.is_replacement(name)) {
@@ -490,7 +503,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             _ if self.level() < Level::Records && (self.redactor.secrets.is_empty() || !self.may_have_records) => {}
             Part::UnknownTag(..) if self.level() < Level::Records => {}
             Part::Partial(_) => self.mask_partial_batch(span),
-            Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_) => _ = self.mask(span, span.len),
+            Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_) => self.mask_undecoded(span, span.len),
             _ => {}
         }
     }
@@ -499,10 +512,7 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
         match part {
             Part::Compressed(_) => self.compressed = span,
             Part::Partial(_) => self.mask_partial_batch(span),
-            _ => {
-                let is_masked = self.mask(span, span.len);
-                self.redactor.withheld.undecoded += u64::from(is_masked);
-            }
+            _ => self.mask_undecoded(span, span.len),
         }
     }
 

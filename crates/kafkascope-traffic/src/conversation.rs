@@ -27,7 +27,7 @@
 //!   a group's protocol type. After a gap among the requests this is forgotten.
 //! - **Bare SASL tokens** follow a SaslHandshake of version 0, up to the first frame that decodes as a request. So
 //!   do frames without a request header that look like a token, or come where one is due.
-//! - **Secrets**: a request that may have one in an unknown place is sealed (see `connection::secrets`).
+//! - **Secrets**: a request with evidence of one in an unknown place is sealed (see `connection::secrets`).
 
 mod assembler;
 mod buffers;
@@ -51,6 +51,7 @@ mod shared;
 mod stream;
 mod timing;
 mod topics;
+mod unawaited;
 mod undecided;
 
 pub use assembler::MessageAssembler;

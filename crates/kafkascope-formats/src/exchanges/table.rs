@@ -45,7 +45,7 @@ fn cells<'e>(exchange: &'e Exchange<Summarized>, layout: &'e TableLayout) -> imp
             return own;
         }
         let of_exchange = match columns.get(column).map(|column| column.name) {
-            Some("outcome") if exchange.request.is_none() => CellRef::Text("request not captured".into()),
+            Some("outcome") if exchange.request.is_none() => CellRef::Text(exchange.instead_of_request().into()),
             Some("outcome") => CellRef::Text(exchange.outcome.name().into()),
             Some("resends") => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
             _ => return response.map_or(own, |response| response.get(column)),

@@ -4,8 +4,10 @@
 
 use std::ops::Range;
 
-use kafkascope_protocol::dissect::{DecodeOptions, Node, NodeKind, Part, Scope, Tree, dissect};
-use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::dissect::{
+    DecodeOptions, Node, NodeKind, Part, Scope, Tree, Value, dissect, fits_exactly, is_client_id,
+};
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_traffic::conversation::Message;
 
@@ -26,7 +28,11 @@ impl<'p> Fields<'p> {
         let mut tree = Tree::with_options(DecodeOptions { decoders: None, ..decoding });
         dissect(&message.layout, message.frame, &mut tree);
         let nodes = tree.nodes();
-        let secret = nodes.iter().find(|node| node.is_withheld);
+        let is_unfitting_request =
+            message.side() == Side::Request && !decoding.show_secrets && !fits_exactly(&message.layout, message.frame);
+        let may_be_secret =
+            |node: &Node<'p>| node.is_withheld || is_unfitting_request && is_misread(&tree, message, node);
+        let secret = nodes.iter().find(|node| may_be_secret(node));
         let header = nodes.iter().find(|node| matches!(node.kind, NodeKind::Scope(Scope::Header(..))));
         let header_end = header.map_or(0, |header| header.span.end());
         // If lengths may be wrong, even the numbers around a secret may be parts of it.
@@ -35,11 +41,11 @@ impl<'p> Fields<'p> {
             Some(_) if !tree.faults().is_empty() => header_end,
             _ => u32::MAX,
         };
-        let is_visible = |node: &Node<'_>| match node.kind {
+        let is_visible = |node: &Node<'p>| match node.kind {
             NodeKind::Part(Part::Undecoded(_) | Part::Trailing(_) | Part::Partial(_) | Part::UnknownTag(..)) => false,
             // Compressed bytes often have a secret literally.
             NodeKind::Part(Part::Compressed(_)) if secret.is_some() => false,
-            _ => !node.is_withheld && node.span.end() <= end,
+            _ => !may_be_secret(node) && node.span.end() <= end,
         };
         let leaves = nodes.iter().enumerate().filter(|(_, it)| it.is_leaf() && it.span.buffer == 0 && it.span.len > 0);
         let leaves = leaves.map(|(index, node)| (node.span.start..node.span.end(), index, is_visible(node))).collect();
@@ -69,5 +75,13 @@ impl<'p> Fields<'p> {
             [first, .., last] => Some(format!("from {} to {}", name(first), name(last))),
             [] => None,
         }
+    }
+}
+
+/// Whether a node shows that the decoder has lost its way in a request, which could then be any other one.
+fn is_misread<'p>(tree: &Tree<'p>, message: &Message<'_, 'p>, node: &Node<'p>) -> bool {
+    match node.kind {
+        NodeKind::Part(Part::Undecoded(_) | Part::Trailing(_)) => message.layout.truncated == 0,
+        _ => matches!(tree.value(message.frame, node), Some(Value::String(Some(text))) if !is_client_id(text)),
     }
 }

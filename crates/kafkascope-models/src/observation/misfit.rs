@@ -13,7 +13,7 @@ pub struct Misfit {
 
 impl Misfit {
     pub(super) fn new(diagnosis: Diagnosis, layout: &MessageLayout<'_>, frame: &[u8]) -> Self {
-        let has_records = layout.body.is_none_or(Plan::has_records);
+        let has_records = layout.body.is_none_or(Plan::has_records) || contains_batch(frame);
         let excerpt = |repair| diagnosis.excerpt(repair, (frame, has_records), false);
         Self { around_fault: excerpt(None), around_mistake: excerpt(diagnosis.sure_repair()), diagnosis }
     }
@@ -22,4 +22,17 @@ impl Misfit {
     pub fn excerpt(&self) -> &[String] {
         if self.diagnosis.sure_repair().is_some() { &self.around_mistake } else { &self.around_fault }
     }
+}
+
+/// Whether a record batch starts anywhere in a frame, as in a Produce request with a wrong API key.
+fn contains_batch(frame: &[u8]) -> bool {
+    /// The length of a batch without records.
+    const MIN_LENGTH: usize = 49;
+    // A producer's base offset 0, the length, the leader epoch and the magic byte.
+    frame.windows(17).any(|start| match *start {
+        [0, 0, 0, 0, 0, 0, 0, 0, a, b, c, d, _, _, _, _, 2] => {
+            (MIN_LENGTH..frame.len()).contains(&(u32::from_be_bytes([a, b, c, d]) as usize))
+        }
+        _ => false,
+    })
 }

@@ -20,12 +20,6 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             // The decompression error has already been reported.
             return;
         }
-        let shortfall = match error.kind {
-            WireErrorKind::LengthTooLarge { length, available } => length - i64::from(available),
-            WireErrorKind::UnexpectedEnd { needed, available } => i64::from(needed) - i64::from(available),
-            _ => i64::MAX,
-        };
-        self.is_cut_off = !self.complete && self.outcome.faults == 0 && shortfall <= i64::from(self.missing);
         let kind = if ran_out && !self.complete {
             FaultKind::Truncated { missing: self.missing }
         } else {

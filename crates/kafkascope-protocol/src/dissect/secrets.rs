@@ -3,36 +3,27 @@
 //! Unless [`DecodeOptions::show_secrets`] is set, a visitor that returns [`DecodeOptions`] receives [`Value::Withheld`]
 //! instead of secret values and [`Visitor::withheld`] instead of [`Visitor::part`], so outputs can't leak them.
 //!
-//! A value is secret if its field is (`schemas/secrets.tsv`), or if the message marks it with `IsSensitive`. In a
-//! damaged message, secrets may be anywhere. Requests that are known to be in that danger are [sealed](seal). In other
-//! messages that may hold secrets,
+//! Bytes are withheld if there is evidence of a secret:
 //!
-//! - undecoded bytes are withheld;
-//! - if the bytes don't match the layout, lengths may be wrong and a name may include the password after it, so
-//!   everything except small numbers is withheld, also in lengths and faults. Bytes missing from the capture don't
-//!   count as a mismatch.
+//! 1. Their field is defined as one, by `schemas/secrets.tsv` or by the message's `IsSensitive`.
+//! 2. They are text or bytes of a malformed message whose API carries secrets, or the body of an unknown API or version.
+//! 3. They are a request that isn't valid or may be a token, while the connection's login expects a token.
+//! 4. They don't fit their API but parse as a SASL token or as a request with a secret, or they follow a secret whose size
+//!    was too small.
 //!
-//! A message may hold secrets if
-//!
-//! - its layout has secret fields or, if its version is unknown, other versions of the API do;
-//! - its API is unknown: its header is damaged, or it's a response whose request was not seen;
-//! - it may be a SASL token ([`DecodeContext::may_hold_secrets`](super::DecodeContext::may_hold_secrets)).
-//!
-//! Any request may hold secrets, because its API key or version may be wrong, and new fields are unknown. So the bytes
-//! of a request that belong to no known field are withheld, unless the capture merely cut them off. If it doesn't match
-//! its own layout, so are strings with control characters, and its whole body if that matches a request with secrets.
-//!
-//! Bytes after the end of a message are withheld if they are long enough to be another message. So are undecoded
-//! records of the metadata log.
+//! All else is shown. [`SecretPolicy`] follows from a message's layout, and withholds single values. [`Evidence`] is found in
+//! its bytes and its connection, and withholds undecoded bytes or [seals](seal) a request. Neither changes whether the
+//! message has a fault.
 
-pub(super) mod garbled;
+pub(super) mod client_id;
+pub(super) mod evidence;
 pub(super) mod lookalike;
-pub(super) mod seal;
+mod seal;
+pub(super) mod shapes;
 
-use self::lookalike::find_token;
-use super::decode::{Skipping, dissect};
+use self::evidence::Evidence;
+use self::shapes::{MAX_STRAY_BYTES, after_client_id, may_have_secret, without_size};
 use super::primitive::primitive;
-use super::skip::after_outline;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
 use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Span, Value, Visitor};
@@ -41,85 +32,51 @@ use crate::wire::Bytes;
 
 impl SecretPolicy {
     /// Selects the policy for a frame.
+    #[inline]
     pub(super) fn for_frame<'p>(options: Option<DecodeOptions<'p>>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
-        let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_some_and(Plan::has_secrets);
-        Self::probe(options.filter(|_| may_hold_secrets), |probe| {
+        let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_none_or(Plan::has_secrets);
+        match options {
+            Some(options) if may_hold_secrets && !options.show_secrets => Self::examine(options, layout, frame),
+            _ => Self::ShowAll,
+        }
+    }
+
+    /// Selects the policy for a frame whose API carries secrets or is unknown.
+    #[cold]
+    fn examine<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
+        let policy = Self::probe(options, |probe| {
             Walker::new(probe, layout.truncated, layout.context).frame(layout, frame);
-        })
+        });
+        let message = without_size(layout, frame);
+        let is_harmless = match (layout.side, layout.body) {
+            _ if layout.context.may_hold_secrets => false,
+            (Side::Request, Some(plan)) => policy == Self::HideAll && !may_have_secret(options.catalog, plan, message),
+            (Side::Request, None) => after_client_id(message).is_some_and(|body| body.len() <= MAX_STRAY_BYTES),
+            (Side::Response, body) => body.is_none(),
+        };
+        if is_harmless { Self::ShowAll } else { policy }
     }
 
     /// Selects the policy for a payload.
     pub(super) fn for_payload<'p>(options: Option<DecodeOptions<'p>>, plan: &'p Plan, payload: &[u8]) -> Self {
-        Self::probe(options.filter(|_| plan.has_secrets()), |probe| {
-            Walker::new(probe, 0, DecodeContext::default()).standalone_payload(plan, payload);
-        })
+        match options {
+            Some(options) if plan.has_secrets() && !options.show_secrets => Self::probe(options, |probe| {
+                Walker::new(probe, 0, DecodeContext::default()).standalone_payload(plan, payload);
+            }),
+            _ => Self::ShowAll,
+        }
     }
 
     /// Decodes data that may hold secrets in advance, since a fault can cast doubt on earlier values.
-    fn probe<'p>(options: Option<DecodeOptions<'p>>, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> Self {
-        let Some(options) = options.filter(|options| !options.show_secrets) else { return Self::ShowAll };
-        let mut probe = Probe::new(options);
+    fn probe<'p>(options: DecodeOptions<'p>, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> Self {
+        let mut probe = Probe::new(Some(options));
         decode(&mut probe);
-        if probe.is_mismatch { Self::HideAll } else { Self::HideSecrets }
+        if probe.is_out_of_step { Self::HideAll } else { Self::HideSecrets }
     }
-}
-
-/// Whether a message and its payloads match their layouts, as far as they were captured.
-fn matches_layout<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
-    let mut probe = Probe::new(options);
-    dissect::<dyn Visitor<'p>>(layout, frame, &mut probe);
-    !probe.is_mismatch
 }
 
 /// Size in bytes from which a number may reveal part of a secret.
 const MIN_SECRET_NUMBER: u32 = 8;
-
-/// Unexplained bytes of a request are shown up to this size. A stray int32 or tag buffer is a common fault of clients.
-const MAX_STRAY_BYTES: usize = 4;
-
-/// Whether a request matches the layout of one with secrets, and has a secret then.
-fn matches_request_with_secrets<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
-    let catalog = options.catalog;
-    let message = frame.get(if layout.has_size { 4 } else { 0 }..).unwrap_or_default();
-    let [classic, flexible] = [1, 2].map(|version| after_outline(catalog.header(Side::Request, version)?, message));
-    catalog.requests_with_secrets().any(|plan| {
-        let Some(body) = (if plan.flexible { flexible } else { classic }) else { return false };
-        if plan.api_key == Some(ApiKey::SASL_AUTHENTICATE.0) {
-            // Any single string matches this layout, so the token decides. Then the end may be wrong too.
-            let token = plan.untagged(plan.top()).first().and_then(|field| primitive(field.ty, Bytes::new(body)).ok());
-            return matches!(token, Some((rest, Value::Bytes(Some(token))))
-                if rest.len() <= MAX_STRAY_BYTES + usize::from(plan.flexible) && find_token(token).is_some());
-        }
-        if !after_outline(plan, body).is_some_and(<[u8]>::is_empty) {
-            return false;
-        }
-        // With a wrong size, this request would be doubted in turn, without end.
-        let (header, body) = (catalog.header_for(plan, Side::Request), Some(plan));
-        let other = MessageLayout { header, body, has_size: false, ..*layout };
-        let mut search = SecretSearch { options, is_found: false };
-        dissect::<dyn Visitor<'p>>(&other, message, &mut search).is_exact() && search.is_found
-    })
-}
-
-/// Checks whether a message has a secret value. A few zeros match most layouts, but hold none.
-struct SecretSearch<'p> {
-    options: DecodeOptions<'p>,
-    is_found: bool,
-}
-
-impl<'p> Visitor<'p> for SecretSearch<'p> {
-    fn options(&self) -> Option<DecodeOptions<'p>> {
-        Some(self.options)
-    }
-
-    fn value(&mut self, _: Member<'p>, value: Value<'_>, _: Span) {
-        self.is_found |= matches!(value, Value::Withheld(_));
-    }
-
-    fn payload(&mut self, _: Member<'p>, plain: Value<'_>) {
-        self.is_found |= matches!(plain, Value::Withheld(_));
-    }
-}
 
 /// Reads ahead to the `IsSensitive` of a struct, which follows the value. If it can't be read, it may be set.
 fn is_marked_sensitive(plan: &Plan, structure: &Struct, input: Bytes<'_>) -> bool {
@@ -129,29 +86,30 @@ fn is_marked_sensitive(plan: &Plan, structure: &Struct, input: Bytes<'_>) -> boo
     input.is_none_or(|input| input.as_slice().first() != Some(&0))
 }
 
-/// Checks whether data matches its layout.
+/// Checks whether lengths may be wrong, so that a name could include the password after it.
 struct Probe<'p> {
-    options: DecodeOptions<'p>,
-    is_mismatch: bool,
+    options: Option<DecodeOptions<'p>>,
+    is_out_of_step: bool,
 }
 
 impl<'p> Probe<'p> {
-    fn new(options: DecodeOptions<'p>) -> Self {
-        Self { options: DecodeOptions { show_secrets: true, ..options }, is_mismatch: false }
+    fn new(options: Option<DecodeOptions<'p>>) -> Self {
+        Self { options: options.map(|options| DecodeOptions { show_secrets: true, ..options }), is_out_of_step: false }
     }
 }
 
 impl<'p> Visitor<'p> for Probe<'p> {
     fn options(&self) -> Option<DecodeOptions<'p>> {
-        Some(self.options)
+        self.options
     }
 
     fn part(&mut self, part: Part<'_>, _: Span) {
-        self.is_mismatch |= matches!(part, Part::Trailing(_));
+        self.is_out_of_step |= matches!(part, Part::Trailing(_));
     }
 
     fn fault(&mut self, fault: &Fault) {
-        self.is_mismatch |= !matches!(fault.kind, FaultKind::Truncated { .. }) && !fault.kind.is_limit();
+        self.is_out_of_step |=
+            !matches!(fault.kind, FaultKind::Truncated { .. } | FaultKind::Null) && !fault.kind.is_limit();
     }
 }
 
@@ -224,41 +182,46 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
     }
 
-    /// Compares a request with its layout, and returns whether it is really one with secrets. `input` is its body.
-    #[inline]
-    pub(super) fn doubt_api(
-        &mut self,
-        layout: &MessageLayout<'p>,
-        frame: &[u8],
-        plan: &Plan,
-        input: Bytes<'_>,
-    ) -> bool {
-        // With this policy, the request is known to match.
-        if self.secret_policy == SecretPolicy::HideSecrets {
-            return false;
-        }
-        let Some(options) = self.visitor.options().filter(|options| !options.show_secrets) else { return false };
-        if layout.truncated > 0 {
-            self.is_doubtful = true;
-            return false;
-        }
-        self.is_doubtful = match after_outline(plan, input.as_slice()) {
-            Some(rest) => !rest.is_empty(),
-            // The few layouts with nullable structs have no outline.
-            None => !dissect::<dyn Visitor>(layout, frame, &mut Skipping).is_exact(),
-        };
-        self.is_doubtful && matches_request_with_secrets(options, layout, frame)
+    /// Whether bytes that belong to no known field have to be withheld for what they contain.
+    fn contains_secret(&self, bytes: &[u8]) -> bool {
+        let options = self.visitor.options().filter(|options| self.is_request && !options.show_secrets);
+        options.is_some_and(|options| Evidence::in_undecoded(options.catalog, bytes).is_some())
     }
 
-    /// Runs `emit` for `length` bytes that belong to no known field. Those of a request may hold secrets.
-    #[cold]
-    pub(super) fn with_unexplained(&mut self, length: usize, emit: impl FnOnce(&mut Self)) {
-        let policy = self.secret_policy;
-        if self.is_request && length > MAX_STRAY_BYTES && !self.is_cut_off {
+    /// Reports the remaining input, which is no field of the message.
+    #[inline]
+    pub(super) fn emit_unexplained<'b>(&mut self, input: &mut Bytes<'b>, part: fn(&'b [u8]) -> Part<'b>) {
+        if input.is_empty() {
+            return;
+        }
+        if self.contains_secret(input.as_slice()) {
             self.hide_secrets();
         }
-        emit(self);
-        self.secret_policy = policy;
+        self.emit_rest(input, part);
+    }
+
+    /// Reports bytes after the end of the message.
+    #[inline]
+    pub(super) fn emit_trailing(&mut self, input: &mut Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) {
+        if !input.is_empty() && Evidence::in_surplus(layout, frame, input.as_slice()).is_some() {
+            self.hide_secrets();
+        }
+        self.emit_unexplained(input, Part::Trailing);
+    }
+
+    /// Reports a tagged field that isn't in the schema.
+    #[cold]
+    pub(super) fn emit_unknown_tag(&mut self, tag: u32, bytes: &[u8], span: Span) {
+        let is_withheld = match self.secret_policy {
+            SecretPolicy::HideAll => true,
+            SecretPolicy::HideSecrets if !self.is_request || !self.complete => true,
+            _ => self.contains_secret(bytes),
+        };
+        if is_withheld {
+            self.visitor.withheld(Part::UnknownTag(tag, &[]), span);
+        } else {
+            self.visitor.part(Part::UnknownTag(tag, bytes), span);
+        }
     }
 
     /// Decodes a struct whose `IsSensitive`, if it has one, applies to all configuration values in it.

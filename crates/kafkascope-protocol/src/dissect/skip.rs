@@ -94,7 +94,7 @@ impl<const OUTLINE: bool> Skipper<'_, OUTLINE> {
 
 /// Passes over tagged fields by their sizes. Their tags must ascend.
 #[inline(never)]
-fn after_tagged_fields(input: &[u8]) -> Option<&[u8]> {
+pub(super) fn after_tagged_fields(input: &[u8]) -> Option<&[u8]> {
     let (mut input, count) = wire::uvarint(Bytes::new(input)).ok()?;
     let mut last = None;
     for _ in 0..count {

@@ -92,8 +92,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         *input = rest;
         let start = inside.offset();
         let Some(field) = field else {
-            let (part, span) = (Part::UnknownTag(tag, inside.as_slice()), self.span(start, *input));
-            self.with_unexplained(inside.len(), |walker| walker.emit_undecoded(part, span));
+            self.emit_unknown_tag(tag, inside.as_slice(), self.span(start, *input));
             return Ok(());
         };
         self.known_tagged_field(&mut inside, plan, field, size);

@@ -6,7 +6,6 @@ use arrayvec::ArrayVec;
 use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
 use super::reporting::describe;
-use super::secrets::garbled::withhold_garbled;
 use super::skip::Skipper;
 use super::state::{DecodeState, SecretPolicy};
 use super::topic_schemas::TopicSchemas;
@@ -82,10 +81,6 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     pub(super) missing: u32,
     /// The message is a request, which never contains partial batches.
     pub(super) is_request: bool,
-    /// The message is a request that doesn't match its layout, or can't be checked, so its API key may be wrong.
-    pub(super) is_doubtful: bool,
-    /// The first fault is a value that ends in the bytes that are missing from the capture.
-    pub(super) is_cut_off: bool,
     /// Path to the current field or element, for faults.
     pub(super) path: ArrayVec<Member<'p>, MAX_DEPTH>,
     /// Current buffer.
@@ -123,8 +118,6 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             may_end_early: false,
             missing,
             is_request: false,
-            is_doubtful: false,
-            is_cut_off: false,
             path: ArrayVec::new(),
             buffer: 0,
             buffers: 0,
@@ -152,12 +145,12 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             result = self.size(&mut input, &mut beyond, layout.truncated);
         }
         match result {
-            Ok(()) if self.is_sealed(layout) => self.sealed_request(&mut input, layout),
+            Ok(()) if self.is_sealed(layout, frame) => self.sealed_request(&mut input, layout, frame),
             Ok(()) => self.header_and_body(&mut input, layout, frame),
             Err(Halt) => {}
         }
         self.emit_unexplained(&mut input, Part::Undecoded);
-        self.emit_trailing(&mut beyond);
+        self.emit_trailing(&mut beyond, layout, frame);
         if layout.truncated > 0 && self.outcome.faults == 0 {
             let kind = FaultKind::Truncated { missing: layout.truncated };
             self.fault("message", "bytes", Span { buffer: self.buffer, start: beyond.offset(), len: 0 }, kind);
@@ -166,17 +159,13 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
     }
 
     #[inline(always)]
-    fn header_and_body(&mut self, input: &mut Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) {
+    pub(super) fn header_and_body(&mut self, input: &mut Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) {
         if layout.header.is_some_and(|header| self.header(input, layout.side, header).is_err()) {
             return;
         }
         let Some(body) = layout.body else { return };
-        if self.is_request && self.doubt_api(layout, frame, body, *input) {
-            self.withhold_body(input, body);
-        } else {
-            self.body(input, body);
-        }
-        self.emit_trailing(input);
+        self.body(input, body);
+        self.emit_trailing(input, layout, frame);
     }
 
     /// Decodes a payload that isn't part of a frame, including its prefix.
@@ -190,24 +179,6 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         }
         self.emit_rest(&mut input, Part::Undecoded);
         self.visitor.leave(Scope::Message, input.offset());
-    }
-
-    /// Reports bytes after the end of the message. They may be another message, which may hold secrets.
-    fn emit_trailing(&mut self, input: &mut Bytes<'_>) {
-        /// Size and correlation id.
-        const SHORTEST_FRAME: usize = 8;
-        if input.len() >= SHORTEST_FRAME {
-            self.hide_secrets();
-        }
-        self.emit_unexplained(input, Part::Trailing);
-    }
-
-    /// Reports the remaining input, which is no field of the message.
-    #[inline]
-    pub(super) fn emit_unexplained<'b>(&mut self, input: &mut Bytes<'b>, part: fn(&'b [u8]) -> Part<'b>) {
-        if !input.is_empty() {
-            self.with_unexplained(input.len(), |walker| walker.emit_rest(input, part));
-        }
     }
 
     /// Reads the frame size and splits the input there; bytes after the frame go to `beyond`.
@@ -237,8 +208,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         let is_skipped = self.skip(input, plan, |skipper, input| skipper.structure(input, plan.top()));
         let result = if is_skipped { Ok(()) } else { self.members(input, plan, plan.top()) };
         if result.is_err() {
-            self.hide_secrets();
-            self.emit_rest(input, Part::Undecoded);
+            self.emit_unexplained(input, Part::Undecoded);
         }
         self.in_header = false;
         self.visitor.leave(Scope::Header(side, plan), input.offset());
@@ -352,7 +322,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             _ => false,
         };
         if !is_handled {
-            self.emit(member, if self.is_doubtful { withhold_garbled(member, value) } else { value }, at);
+            self.emit(member, value, at);
         }
         if !nullable && matches!(value, Value::String(None) | Value::Bytes(None) | Value::Records(None)) {
             self.member_fault(member, at, FaultKind::Null);

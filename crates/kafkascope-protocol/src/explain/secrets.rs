@@ -3,7 +3,7 @@
 
 use super::readings::{Form, Framing, Reading, requests};
 use super::{Explained, Finding, Hint, conclude, rank};
-use crate::dissect::{MessageLayout, RequestHead, Screening, find_token, is_bare_token, screen_request};
+use crate::dissect::{Circumstances, Evidence, MessageLayout, RequestHead, is_bare_token, is_token};
 use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::protocol::Catalog;
 use crate::wire::frame::frame_size;
@@ -24,10 +24,8 @@ pub(super) fn explain_secret<'p>(
     };
     let (frame, truncated) = (bytes.get(reading.start..)?, reading.missing().unwrap_or(0));
     let Finding::Message { fit, .. } = &mut reading.finding else { return None };
-    match screen_request(catalog, &MessageLayout { truncated, ..fit.layout }, frame, false) {
-        Screening::Harmless => return None,
-        screening => screening.apply(&mut fit.layout),
-    }
+    let captured = MessageLayout { truncated, ..fit.layout };
+    Evidence::in_request(catalog, &captured, frame, Circumstances::default())?.seal(&mut fit.layout);
     let stated = Some(fit.layout).filter(|layout| layout.body.is_some());
     Some(Explained { stated, ..conclude(catalog, bytes, hint, &rank(catalog, bytes, [reading])) })
 }
@@ -49,7 +47,7 @@ fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>
         "this looks like a SASL token; to decode it, use --as sasl-plain, sasl-scram or sasl-oauthbearer"
     } else if matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
         return None;
-    } else if (0..MAX_HEADER).any(|start| bytes.get(start..).and_then(find_token).is_some()) {
+    } else if (0..MAX_HEADER).any(|start| bytes.get(start..).is_some_and(is_token)) {
         "this looks like a SASL token after a damaged request header; to see the bytes, use --show-secrets"
     } else {
         return None;

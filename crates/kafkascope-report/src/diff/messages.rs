@@ -36,12 +36,16 @@ pub fn messages<'p>(
     // A field that wasn't captured may be the same.
     fields.retain(|field| field.iter().zip(are_cut).all(|(side, is_cut)| side.is_some() || !is_cut));
     let is_cut = are_cut.contains(&true);
-    let is_complete = !is_cut && pairs.len() < MAX_PAIRS && !before.is_partial() && !after.is_partial();
+    let has_withheld = [before, after].iter().any(|message| message.tree.nodes().iter().any(|node| node.is_withheld));
+    let has_all_fields = !is_cut && pairs.len() < MAX_PAIRS && !before.is_partial() && !after.is_partial();
+    let is_complete = has_all_fields && !has_withheld;
     let sources = [(&options.names[0], before, captured[0]), (&options.names[1], after, captured[1])];
     let page = || {
         let rows: Vec<Row> = fields.iter().take(options.limit(MAX_FIELDS)).map(row).collect();
         let mut closing = vec![match fields.len() {
-            0 if before.frame == after.frame => "No difference: the captured bytes are the same".to_owned(),
+            0 if !has_withheld && before.frame == after.frame => {
+                "No difference: the captured bytes are the same".to_owned()
+            }
             0 if is_complete => "No difference in values, only in their order or encoding".to_owned(),
             count if count > rows.len() => {
                 format!("The first {} of {} (use --all)", rows.len(), amount(count as u64, "difference"))
@@ -53,7 +57,10 @@ pub fn messages<'p>(
         } else {
             "the messages are too large to compare all fields"
         };
-        closing.extend((!is_complete).then(|| format!("Incomplete: {reason}")));
+        closing.extend((!has_all_fields).then(|| format!("Incomplete: {reason}")));
+        if has_withheld {
+            closing.push("Incomplete: withheld values are only compared by length (use --show-secrets)".to_owned());
+        }
         let sources = sources.map(|(name, message, captured)| {
             joined([format!("{name}: {}", message.label()), message.heading.clone(), captured.notes.clone()].map(Some))
         });
@@ -69,6 +76,7 @@ pub fn messages<'p>(
             "after": after,
             "differs": !fields.is_empty(),
             "is_complete": is_complete,
+            "has_withheld": has_withheld,
             "fields": fields.iter().map(field_json).collect::<Value>(),
         }))
     })

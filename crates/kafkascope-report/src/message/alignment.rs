@@ -70,9 +70,11 @@ impl Alignment<'_, '_> {
             (None, None) if matches!(self.left.kind(left), Some(NodeKind::Scope(_))) => {
                 is_null(self.left, left) == is_null(self.right, right)
             }
-            (None, None) | (Some(Value::Withheld(_)), Some(Value::Withheld(_))) => {
-                bytes(self.left, left) == bytes(self.right, right)
+            // Comparing more than their lengths would tell whether two secrets are equal.
+            _ if is_withheld(self.left, left) || is_withheld(self.right, right) => {
+                length(self.left, left) == length(self.right, right)
             }
+            (None, None) => bytes(self.left, left) == bytes(self.right, right),
             (left, right) => left == right,
         }
     }
@@ -114,6 +116,19 @@ impl Alignment<'_, '_> {
         }
         pairs.extend(others.into_iter().map(|node| (None, Some(node))));
         pairs
+    }
+}
+
+fn is_withheld(message: &DecodedMessage<'_>, node: u32) -> bool {
+    message.tree.nodes().get(node as usize).is_some_and(|node| node.is_withheld)
+}
+
+/// The length of a value without its prefix, which depends on the version.
+fn length(message: &DecodedMessage<'_>, node: u32) -> usize {
+    match message.value(node) {
+        Some(Value::Withheld(length)) => length as usize,
+        Some(Value::String(text) | Value::Bytes(text)) => text.map_or(0, <[u8]>::len),
+        _ => bytes(message, node).len(),
     }
 }
 

@@ -18,6 +18,7 @@ use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 use self::holding::Holding;
 use self::misframed::may_follow;
 use self::responses::{EarlyResponse, LastResponse};
+use self::secrets::Preceding;
 use self::stray::has_second_size;
 use super::buffers::{MIN_SHARED, SharedBuffer};
 use super::client_id::{ClientIds, StoredId};
@@ -30,6 +31,7 @@ use super::search::{Found, Search, Searcher, is_close};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::timing::Backlogs;
+use super::unawaited::UnawaitedRequests;
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
 /// A connection that was identified as Kafka.
@@ -41,12 +43,12 @@ pub(super) struct KafkaConnection {
     requests: FrameStream,
     responses: FrameStream,
     in_flight: InFlightRequests,
+    unawaited: UnawaitedRequests,
     /// Responses whose request was not seen yet, in order.
     early: VecDeque<EarlyResponse>,
     /// Whether bare SASL tokens may follow.
     expects_tokens: bool,
-    /// The last request was sealed, or too short for a header. If its size was wrong, the next bytes may be its secret.
-    follows_sealed: bool,
+    preceding: Preceding,
     context: ConnectionContext,
     client_ids: ClientIds,
     attachment: Attachment,
@@ -190,20 +192,17 @@ impl KafkaConnection {
         shared.counters.connections += 1;
         let position = if has_start { Position::FrameStart } else { Position::Unknown };
         let stream = || FrameStream { position, ..FrameStream::default() };
-        let mut context = ConnectionContext::default();
-        if !has_start {
-            context.miss_requests();
-        }
         Self {
             connection,
             client,
             requests: stream(),
             responses: stream(),
             in_flight: InFlightRequests::default(),
+            unawaited: UnawaitedRequests::default(),
             early: VecDeque::new(),
             expects_tokens: false,
-            follows_sealed: false,
-            context,
+            preceding: Preceding::Harmless,
+            context: ConnectionContext::default(),
             client_ids: ClientIds::default(),
             attachment: Attachment::default(),
             is_replica: false,
@@ -377,8 +376,8 @@ impl KafkaConnection {
     /// too, as brokers may have a raised `socket.request.max.bytes`.
     fn next_length<S: ?Sized>(&mut self, shared: &Shared<'_, S>, side: Side, bytes: &[u8]) -> Result<usize, Detection> {
         let Some(length) = frame_size(bytes) else { return Err(Detection::NeedMore(4)) };
-        if side == Side::Request {
-            self.rule_out_secret(bytes, length)?;
+        if side == Side::Request && self.is_next_to_secret() {
+            self.expect_frame(bytes, length)?;
         }
         let min = if self.expects_tokens { 0 } else { 4 };
         if (min..=shared.options.max_frame).contains(&length) {

@@ -4,8 +4,8 @@
 use std::collections::VecDeque;
 
 use kafkascope_protocol::dissect::{
-    DecodeContext, Marks, Member, MessageLayout, NullVisitor, RequestHead, Scope, ShortName, Span, Value, Visitor,
-    dissect, leading_ints, short_name,
+    DecodeContext, Marks, Member, MessageLayout, RequestHead, Scope, ShortName, Span, Value, Visitor, dissect,
+    leading_ints, short_name,
 };
 use kafkascope_protocol::protocol::ApiKey;
 
@@ -22,11 +22,6 @@ pub(super) struct ConnectionContext {
     fetch_session: Option<FetchSession>,
     /// As in the last Fetch request.
     pub(super) is_read_committed: bool,
-    /// The client may be authenticating, so any request may be a SASL token: from a handshake, or from a gap that may
-    /// have contained one, to the first request that can't precede the end of authentication.
-    may_authenticate: bool,
-    /// The connection uses SASL, or may have started to in a gap.
-    may_use_sasl: bool,
     /// The tokens that the client still has to send after its handshake, at least.
     tokens_due: u8,
     /// The latest request that was sealed.
@@ -80,13 +75,7 @@ impl ConnectionContext {
                 return (DecodeContext { may_hold_secrets: true, ..DecodeContext::default() }, None);
             }
         }
-        self.may_authenticate = match key {
-            ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE => true,
-            ApiKey::API_VERSIONS => self.may_authenticate,
-            _ => self.may_authenticate && !dissect::<dyn Visitor>(layout, frame, &mut NullVisitor).is_exact(),
-        };
-        self.may_use_sasl |= self.may_authenticate;
-        let mut known = DecodeContext { may_hold_secrets: self.may_authenticate, ..DecodeContext::default() };
+        let mut known = DecodeContext::default();
         let mut wait = None;
         match key {
             ApiKey::SASL_HANDSHAKE => {
@@ -170,30 +159,18 @@ impl ConnectionContext {
 
     /// Notes that the client sends a SASL token, and returns the facts for decoding it.
     pub(super) fn send_token(&mut self) -> DecodeContext {
-        (self.may_authenticate, self.may_use_sasl) = (true, true);
         self.tokens_due = self.tokens_due.saturating_sub(1);
         self.token()
     }
 
     /// Whether the client is in the middle of a SASL login, so that its next request should be a token.
+    #[inline]
     pub(super) fn is_token_due(&self) -> bool {
         self.tokens_due > 0
     }
 
-    /// Whether the last or the next request may be a SASL token.
-    #[inline]
-    pub(super) fn may_authenticate(&self) -> bool {
-        self.may_authenticate || self.is_token_due()
-    }
-
-    /// Whether a request of an unknown API may be a damaged SASL token.
-    pub(super) fn may_use_sasl(&self) -> bool {
-        self.may_use_sasl
-    }
-
-    /// Notes that complete requests were missed, which may have started a SASL authentication.
+    /// Notes that complete requests were missed.
     pub(super) fn miss_requests(&mut self) {
-        (self.may_authenticate, self.may_use_sasl) = (true, true);
         // The tokens may have been among them.
         self.tokens_due = 0;
     }
@@ -205,8 +182,8 @@ impl ConnectionContext {
     /// Forgets what lost requests may have changed. Fetch sessions are recognized by their id, so they stay. So do the
     /// tokens that are due, because the request that the gap cuts off may be one.
     pub(super) fn requests_lost(&mut self) {
-        let Self { fetch_session, may_authenticate, may_use_sasl, tokens_due, .. } = *self;
-        *self = Self { fetch_session, may_authenticate, may_use_sasl, tokens_due, ..Self::default() };
+        let Self { fetch_session, tokens_due, .. } = *self;
+        *self = Self { fetch_session, tokens_due, ..Self::default() };
     }
 
     pub(super) fn learn_fetch_session(&mut self, version: i16, id: Option<i64>) {

@@ -1,9 +1,13 @@
 //! Recognizes the SASL tokens of clients by their bytes, wherever a mistake has put them.
 //!
-//! The result must not depend on the secret in a token, or it would tell something about it. So these functions only
-//! compare what comes before the secret, and otherwise only need it to be text.
+//! The result shouldn't depend on the secret in a token, or it would tell something about it. So [`find_token`] only
+//! compares what comes before the secret, and otherwise only needs it to be text.
+
+use std::ops::Range;
 
 use memchr::memmem;
+
+use super::shapes::is_one_value;
 
 /// A token is looked for after this many bytes at most: enough for a header's tagged fields and a length in any form.
 const MAX_PREFIX: usize = 6;
@@ -17,8 +21,32 @@ const KERBEROS: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
 /// Finds a token near the start of some bytes. Returns an offset in it that comes before any secret.
 pub fn find_token(bytes: &[u8]) -> Option<usize> {
     let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);
-    let is_start = |offset: &usize| bytes.get(*offset..).is_some_and(starts_with_marker);
-    (0..=MAX_PREFIX).find(is_start).or_else(|| find_plain(bytes))
+    find_marker(bytes).or_else(|| Some(find_plain(bytes)?.separator))
+}
+
+/// Like [`find_token`], for bytes that claim to be something harmless. Names and numbers next to a mistake can resemble a
+/// token of PLAIN, which is no evidence unless the token has its own length before it.
+pub(crate) fn is_token(bytes: &[u8]) -> bool {
+    let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);
+    if find_marker(bytes).is_some() {
+        return true;
+    }
+    let password = find_plain(bytes).and_then(|token| bytes.get(token.password));
+    password.is_some_and(|password| is_one_value(bytes, 0) || !is_ordinary_field(password))
+}
+
+/// Whether the bytes in the place of a password are rather a number, an id, or a string with its length.
+fn is_ordinary_field(word: &[u8]) -> bool {
+    word.len() <= size_of::<i32>() || str::from_utf8(word).is_err() || starts_with_own_length(word)
+}
+
+/// Whether a word is a string that is so long that its length, fixed or compact, is a character.
+fn starts_with_own_length(word: &[u8]) -> bool {
+    word.first().is_some_and(|first| matches!(word.len().checked_sub(usize::from(*first)), Some(0 | 1)))
+}
+
+fn find_marker(bytes: &[u8]) -> Option<usize> {
+    (0..=MAX_PREFIX).find(|offset| bytes.get(*offset..).is_some_and(starts_with_marker))
 }
 
 /// Whether a token that is text throughout starts anywhere in a string.
@@ -52,9 +80,15 @@ fn starts_with_scram_or_bearer(bytes: &[u8]) -> bool {
     }
 }
 
-/// Finds a token of PLAIN (RFC 4616) that the bytes end with: a user and a password, each after a NUL. Returns the
-/// offset of the NUL before the user.
-fn find_plain(bytes: &[u8]) -> Option<usize> {
+/// Where the parts of a token of PLAIN are.
+struct Plain {
+    /// The NUL before the user.
+    separator: usize,
+    password: Range<usize>,
+}
+
+/// Finds a token of PLAIN (RFC 4616) that the bytes end with: a user and a password, each after a NUL.
+fn find_plain(bytes: &[u8]) -> Option<Plain> {
     /// A length that reads as a character, the authorization id, the user and the password.
     const MAX_WORDS: usize = 4;
     let is_text = |byte: &&u8| (b' '..0xff).contains(*byte);
@@ -78,10 +112,8 @@ fn find_plain(bytes: &[u8]) -> Option<usize> {
     let (user, password) = (user?, password?);
 
     let separator = user.start.checked_sub(1).filter(|offset| bytes.get(*offset) == Some(&0))?;
-    // Two strings look the same if they are so long that their lengths, fixed or compact, are characters.
-    let first = usize::from(*bytes.get(user.start)?);
-    let starts_with_own_length = first + 1 == user.len() || first == user.len();
-    (!starts_with_own_length && bytes.len() - password.end <= MAX_SUFFIX).then_some(separator)
+    let is_at_end = bytes.len() - password.end <= MAX_SUFFIX;
+    (is_at_end && !starts_with_own_length(bytes.get(user)?)).then_some(Plain { separator, password })
 }
 
 #[cfg(test)]

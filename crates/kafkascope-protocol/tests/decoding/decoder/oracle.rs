@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope_protocol::dissect::{Member, Part, Scope, Screening, Span, Visitor, fit_request, screen_request};
+use kafkascope_protocol::dissect::{Circumstances, Evidence, Member, Part, Scope, Span, Visitor, fit_request};
 use kafkascope_protocol::encode::{self, Collector, Datum};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Prefix, Side};
 use kafkascope_testing::{data, hex};
@@ -83,7 +83,7 @@ fn valid_requests_are_not_taken_for_secrets() {
     let screen = |line: &Line<'_>, frame: &[u8], missing: usize| {
         let captured = &frame[..frame.len() - missing];
         let fit = fit_request(&catalog, line.key, line.version, captured, true, missing as u32);
-        screen_request(&catalog, &fit.layout, captured, false)
+        Evidence::in_request(&catalog, &fit.layout, captured, Circumstances::default())
     };
     let all = ["minimal", "messages"].map(|name| Line::all(&catalog, &format!("oracle/{name}.jsonl.gz")));
     // Only ControlledShutdown v0 has no client id.
@@ -92,16 +92,16 @@ fn valid_requests_are_not_taken_for_secrets() {
     let client_id = b"connector-consumer-orders-sink-0";
     for line in all.iter().flatten().filter(has_client_id) {
         let name = line.subject.name();
-        assert_eq!(screen(line, &line.frame, 0), Screening::Harmless, "{name}");
+        assert_eq!(screen(line, &line.frame, 0), None, "{name}");
 
         let old_length = line.value["client_id"].as_str().map_or(0, str::len);
         for correlation_id in [b"\0\0\0 ", b"\0\0ab", b"\0abc"] {
             let message = [&line.frame[4..8], correlation_id, b"\0\x20", client_id, &line.frame[14 + old_length..]];
             let message = message.concat();
             let frame = [&(message.len() as u32).to_be_bytes()[..], &message].concat();
-            assert_eq!(screen(line, &frame, 0), Screening::Harmless, "{name}");
+            assert_eq!(screen(line, &frame, 0), None, "{name}");
             let cut_in_client_id = screen(line, &frame, frame.len() - 30);
-            assert!(matches!(cut_in_client_id, Screening::Harmless | Screening::Sealed), "{name}");
+            assert!(cut_in_client_id.is_none_or(Evidence::spares_header), "{name}");
         }
     }
 }
@@ -112,7 +112,7 @@ fn valid_request_that_also_fits_an_api_with_secrets_is_shown() {
     let frame = b"\0\0\0\x17\0\x4b\0\0\0\0\0\x05\0\x01a\0\x02\x03t1\0\0\0\x07\xd0\xff\0";
     let catalog = Catalog::builtin();
     let fit = fit_request(&catalog, ApiKey(75), 0, frame, true, 0);
-    assert_eq!(screen_request(&catalog, &fit.layout, frame, false), Screening::Harmless);
+    assert_eq!(Evidence::in_request(&catalog, &fit.layout, frame, Circumstances::default()), None);
 }
 
 impl Line<'_> {

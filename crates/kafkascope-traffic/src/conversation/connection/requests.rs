@@ -1,10 +1,13 @@
 //! Decodes requests, and remembers them for their responses.
 
 use kafkascope_protocol::answer::{Depth, Outline};
-use kafkascope_protocol::dissect::{LayoutMatch, Marks, MessageLayout, RequestHead, Screening, fit_request};
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::dissect::{
+    Evidence, LayoutMatch, Marks, MessageLayout, RequestHead, fit_request, fits_exactly,
+};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire::frame::request_start;
 
+use super::secrets::Preceding;
 use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, header_only};
 use crate::conversation::client_id::StoredId;
 use crate::conversation::context::{has_replica_id, leading_int};
@@ -15,14 +18,18 @@ use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::timing::Wait;
 use crate::conversation::topics::names_metadata_log;
+use crate::conversation::unawaited::UnawaitedRequest;
 
 impl KafkaConnection {
     pub(super) fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
         let (catalog, missing) = (shared.catalog, frame.missing());
-        self.follows_sealed = false;
         if self.expects_tokens {
             let budget = &mut self.requests.buffered.budget;
-            self.expects_tokens = shared.detector.request(frame.bytes, frame.gap > 0, budget) != Detection::Message;
+            self.expects_tokens = match shared.detector.request(frame.bytes, frame.gap > 0, budget) {
+                Detection::Message => false,
+                Detection::HeaderOnly => self.context.is_token_due(),
+                Detection::No | Detection::NeedMore(_) => true,
+            };
             if self.expects_tokens {
                 self.token_request(shared, frame);
                 return;
@@ -37,8 +44,8 @@ impl KafkaConnection {
             None => header_only(catalog, Side::Request, &frame),
         };
         fit.layout.marks = frame.marks;
-        let screening = self.screen(catalog, &fit.layout, frame.bytes);
-        if screening == Screening::BareToken {
+        let evidence = self.evidence(catalog, &fit.layout, frame.bytes);
+        if evidence == Some(Evidence::BareToken) {
             self.expects_tokens = true;
             self.token_request(shared, frame);
             return;
@@ -46,9 +53,16 @@ impl KafkaConnection {
         if fit.layout.body.is_none() {
             self.check_header(shared, &frame, head.as_ref());
         }
-        screening.apply(&mut fit.layout);
-        self.follows_sealed = screening != Screening::Harmless || head.is_none() && missing == 0;
-        let Some(head) = head.filter(|_| screening != Screening::Headless) else {
+        self.preceding = match head {
+            None if missing == 0 => Preceding::CutSecret,
+            _ if evidence.is_none() && !fit.layout.body.is_some_and(Plan::has_secrets) => Preceding::Harmless,
+            _ if missing == 0 && !fits_exactly(&fit.layout, frame.bytes) => Preceding::CutSecret,
+            _ => Preceding::Secret,
+        };
+        if let Some(evidence) = evidence {
+            evidence.seal(&mut fit.layout);
+        }
+        let (Some(head), Some(_)) = (head, fit.layout.header) else {
             // The header is truncated or invalid: decoding it shows where.
             let kind = MessageKind::Api { key: None, version: None, correlation: None };
             fit.layout.flag_possible_secrets(catalog, None);
@@ -104,20 +118,31 @@ impl KafkaConnection {
         };
         self.backlogs.is_read_committed = self.context.is_read_committed;
         let wait = wait.map(|wait| Wait { is_caught_up: self.backlogs.is_caught_up && wait.min_bytes > 0, ..wait });
-        let is_certain = !self.context.may_use_sasl() || catalog.api(key).is_some();
-        fit.layout.flag_possible_secrets(catalog, Some(key).filter(|_| is_certain));
+        fit.layout.flag_possible_secrets(catalog, Some(key));
         let kind = MessageKind::Api { key: Some(key), version: Some(version), correlation: Some(correlation) };
         let index = self.message(shared, frame, &Identity { kind, fit, client_id: IdSource::Header(client_id) }, None);
         if frame.resynced {
             self.complete_from = index;
         }
-        // With acks=0 there is no response.
+        let tag = shared.await_response(self.connection.id, index);
         let acks = (key == ApiKey::PRODUCE).then(|| leading_int(&fit.layout, frame.bytes, "Acks"));
         if acks == Some(Some(0)) {
+            let request = UnawaitedRequest {
+                index,
+                time: frame.time,
+                transfer: shared.origins.transfer(frame.time),
+                capture: shared.origins.capture(),
+                version,
+                correlation,
+                client_id: stored_id,
+                tag,
+            };
+            if let Some(forgotten) = self.unawaited.push(request) {
+                shared.forget_request(self.connection.id, forgotten);
+            }
             return;
         }
-        self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0 && !self.follows_sealed;
-        let tag = shared.await_response(self.connection.id, index);
+        self.expects_tokens = key == ApiKey::SASL_HANDSHAKE && version == 0 && self.preceding != Preceding::CutSecret;
         let is_compared = !matches!(key, ApiKey::PRODUCE | ApiKey::FETCH)
             && !frame.resynced
             && fit.assumed_version.is_none()
@@ -184,6 +209,7 @@ impl KafkaConnection {
     }
 
     fn token_request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
+        self.preceding = Preceding::Secret;
         let known = self.context.send_token();
         let index = self.token(shared, frame, Side::Request, known, None);
         let request = InFlightRequest {

@@ -93,7 +93,11 @@ impl KafkaConnection {
             let start = [&[0; 4], bytes.get(..4)?].concat();
             return self.in_flight.take(&start, frame.time, &mut shared.spare.in_flight);
         }
-        self.in_flight.take(bytes, frame.time, &mut shared.spare.in_flight)
+        let mut request = self.in_flight.take(bytes, frame.time, &mut shared.spare.in_flight);
+        if request.is_none() {
+            request = self.unawaited.take(correlation_id(bytes)?, self.last_answered);
+        }
+        request
     }
 
     /// Emits early responses whose request has arrived or timed out; without a time, all of them.

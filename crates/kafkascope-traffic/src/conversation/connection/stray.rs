@@ -103,7 +103,7 @@ impl KafkaConnection {
         let is_header_captured =
             frame.missing() == 0 || frame.bytes.len() >= FIXED_PART + usual_id.len() && frame.is_cut;
         let has_id = head.and_then(|head| head.client_id).as_ref().is_some_and(is_name);
-        if has_id || !is_header_captured || frame.resynced || self.context.may_authenticate() {
+        if has_id || !is_header_captured || frame.resynced || self.context.is_token_due() {
             return;
         }
         if let Some(&chunk) = shared.origins.chunks.first() {

@@ -233,13 +233,21 @@ impl<'p, S: MessageSink<'p> + ?Sized> Shared<'p, S> {
         self.sink.buffer(buffer);
     }
 
-    /// Notes that the last message awaits a response. Returns its tag, unless it is held back.
+    /// Notes that the last message may get a response. Returns its tag, unless it is held back.
     #[inline]
     pub(in crate::conversation) fn await_response(&mut self, connection: ConnectionId, number: u64) -> u64 {
         let Some(position) = self.order.last else { return self.sink.request_tag() };
         let requests = &mut self.order.connections.entry(connection).or_default().requests;
         requests.insert(number, MovedRequest { position, number, tag: 0 });
         0
+    }
+
+    /// Notes that no response will refer to a request that didn't ask for one.
+    #[inline]
+    pub(in crate::conversation) fn forget_request(&mut self, connection: ConnectionId, number: u64) {
+        if let Some(moved) = self.order.connections.get_mut(&connection) {
+            moved.requests.remove(&number);
+        }
     }
 
     pub(in crate::conversation) fn unanswered(

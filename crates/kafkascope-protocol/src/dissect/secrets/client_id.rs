@@ -1,11 +1,9 @@
-//! Strings that may include other parts of their message, because their length is wrong.
+//! Client ids that may include other parts of their message, because their length is wrong.
 
 use std::borrow::Cow;
 use std::fmt;
 
 use super::lookalike::contains_text_token;
-use crate::dissect::{Member, Value};
-use crate::protocol::Type;
 
 /// Whether a client id is plausible. With a wrong length, it may include parts of the message and thus a secret, but
 /// also lengths or counts, which contain control characters, or the start of a SASL token. Ids that are read from files
@@ -66,16 +64,5 @@ impl fmt::Debug for ClientId<'_> {
 impl fmt::Display for Withheld {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "<withheld: {} bytes>", self.0)
-    }
-}
-
-/// Withholds a string of a doubtful request unless it is plausible, for the same reason as a [client id](is_client_id).
-#[cold]
-pub(in crate::dissect) fn withhold_garbled<'b>(member: Member<'_>, value: Value<'b>) -> Value<'b> {
-    match (member.ty(), value) {
-        (Type::String | Type::CompactString, Value::String(Some(text))) if !is_client_id(text) => {
-            Value::Withheld(value.len())
-        }
-        _ => value,
     }
 }
