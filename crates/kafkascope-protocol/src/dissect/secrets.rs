@@ -90,11 +90,16 @@ fn is_marked_sensitive(plan: &Plan, structure: &Struct, input: Bytes<'_>) -> boo
 struct Probe<'p> {
     options: Option<DecodeOptions<'p>>,
     is_out_of_step: bool,
+    has_fault: bool,
 }
 
 impl<'p> Probe<'p> {
     fn new(options: Option<DecodeOptions<'p>>) -> Self {
-        Self { options: options.map(|options| DecodeOptions { show_secrets: true, ..options }), is_out_of_step: false }
+        Self {
+            options: options.map(|options| DecodeOptions { show_secrets: true, ..options }),
+            is_out_of_step: false,
+            has_fault: false,
+        }
     }
 }
 
@@ -107,7 +112,12 @@ impl<'p> Visitor<'p> for Probe<'p> {
         self.is_out_of_step |= matches!(part, Part::Trailing(_));
     }
 
+    fn takes_follow_up_faults(&self) -> bool {
+        true
+    }
+
     fn fault(&mut self, fault: &Fault) {
+        self.has_fault = true;
         self.is_out_of_step |=
             !matches!(fault.kind, FaultKind::Truncated { .. } | FaultKind::Null) && !fault.kind.is_limit();
     }

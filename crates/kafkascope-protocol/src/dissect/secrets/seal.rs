@@ -10,7 +10,7 @@ use super::evidence::{Circumstances, Evidence};
 use super::shapes::fits_exactly;
 use crate::dissect::primitive::primitive;
 use crate::dissect::state::SecretPolicy;
-use crate::dissect::walk::{DecodeOutcome, MessageLayout, Walker};
+use crate::dissect::walk::{MessageLayout, Walker};
 use crate::dissect::{Fault, FaultKind, Marks, Member, Part, Scope, Value, Visitor};
 use crate::protocol::{Catalog, Plan, Side};
 use crate::wire::{Bytes, WireErrorKind};
@@ -55,19 +55,20 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         if !header.is_some_and(|header| self.sealed_header(input, header)) {
             self.sealed_fault(*input, "request");
         } else if let Some(body) = layout.body {
-            let outcome = self.unsealed_outcome(start, layout, frame);
-            self.sealed_body(input, body, outcome);
+            let surplus = self.harmless_surplus(start, layout, frame);
+            self.sealed_body(input, body, surplus);
         }
         self.emit_rest(input, Part::Undecoded);
     }
 
-    /// What decoding the header and body would result in.
-    fn unsealed_outcome(&self, mut input: Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) -> DecodeOutcome {
+    /// The number of bytes after the last field of a request. `None` if decoding it would result in a fault.
+    fn harmless_surplus(&self, mut input: Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) -> Option<usize> {
         let mut probe = Probe::new(self.visitor.options());
         let mut walker = Walker::<dyn Visitor<'p>>::new(&mut probe, layout.truncated, layout.context);
         walker.is_request = true;
         walker.header_and_body(&mut input, layout, frame);
-        walker.outcome
+        let surplus = walker.outcome.trailing as usize;
+        (self.complete && !probe.has_fault).then_some(surplus)
     }
 
     /// Reports the fields of a header that can't be parts of a secret. Returns whether the client id could be read.
@@ -98,13 +99,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         is_complete
     }
 
-    fn sealed_body(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, unsealed: DecodeOutcome) {
-        let has_fault = unsealed.faults > 0 || !self.complete;
-        let surplus = if has_fault { 0 } else { unsealed.trailing as usize };
-        let (mut body, rest) = input.split(input.len().saturating_sub(surplus));
+    fn sealed_body(&mut self, input: &mut Bytes<'_>, plan: &'p Plan, harmless_surplus: Option<usize>) {
+        let (mut body, rest) = input.split(input.len().saturating_sub(harmless_surplus.unwrap_or(0)));
         *input = rest;
         self.visitor.enter(Scope::Body(plan), body.offset());
-        if has_fault {
+        if harmless_surplus.is_none() {
             self.sealed_fault(body, &plan.name);
         }
         self.emit_rest(&mut body, Part::Undecoded);
