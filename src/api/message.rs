@@ -3,8 +3,8 @@
 use std::fmt;
 
 use kafkascope_protocol::dissect::{
-    Circumstances, ClientId, DecodeOptions, Evidence, LayoutMatch, Marks, MessageLayout, RequestHead, TopicNames, Tree,
-    dissect, fit_request, fit_response,
+    Circumstances, ClientId, DecodeOptions, LayoutMatch, Marks, MessageLayout, RequestHead, SecretEvidence, TopicNames,
+    Tree, dissect, fit_request, fit_response,
 };
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
@@ -58,7 +58,7 @@ pub fn decode_request(frame: &[u8]) -> Result<Message, Error> {
     let head = frame.get(4..).and_then(RequestHead::read).ok_or(Error::InvalidHeader)?;
     let found = fit_request(&SCHEMAS, head.key, head.version, frame, true, 0);
     let mut message = message(frame, head.key, head.version, found)?;
-    let is_sealed = Evidence::in_request(&SCHEMAS, &message.layout, frame, Circumstances::default()).is_some();
+    let is_sealed = SecretEvidence::in_request(&SCHEMAS, &message.layout, frame, Circumstances::default()).is_some();
     message.layout.marks = Marks::NONE.with(Marks::SEALED, is_sealed);
     message.layout.context = request_context((head.key, head.version), &message.layout, frame);
     message.correlation_id = Some(head.correlation);

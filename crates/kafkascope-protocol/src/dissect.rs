@@ -66,7 +66,7 @@ pub use records::{BatchInfo, PlainRecord};
 pub(crate) use reporting::format_path;
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::client_id::{ClientId, Withheld, is_client_id};
-pub use secrets::evidence::{Circumstances, Evidence};
+pub use secrets::evidence::{Circumstances, SecretEvidence};
 pub(crate) use secrets::lookalike::{find_token, is_token};
 pub(crate) use secrets::shapes::after_client_id;
 pub use secrets::shapes::{fits_exactly, is_bare_token, starts_with_header};

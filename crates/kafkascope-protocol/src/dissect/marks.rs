@@ -33,7 +33,7 @@ impl Marks {
     pub const MISFRAMED: Self = Self::of(1 << 9);
     /// It has none, so its header starts at its first byte.
     pub const UNSIZED: Self = Self::of(1 << 10);
-    /// A request with [`Evidence`](super::Evidence) of a secret in an unknown place. Its body is only decoded
+    /// A request with [`SecretEvidence`](super::SecretEvidence) of a secret in an unknown place. Its body is only decoded
     /// for visitors that show secrets.
     pub const SEALED: Self = Self::of(1 << 11);
     /// A malformed message for which the [`RepairBudget`](crate::repair::RepairBudget) has no search left.

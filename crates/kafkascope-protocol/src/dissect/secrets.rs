@@ -11,7 +11,7 @@
 //! 4. They don't fit their API but parse as a SASL token or as a request with a secret, or they follow a secret whose size
 //!    was too small.
 //!
-//! All else is shown. [`SecretPolicy`] follows from a message's layout, and withholds single values. [`Evidence`] is found in
+//! All else is shown. [`SecretPolicy`] follows from a message's layout, and withholds single values. [`SecretEvidence`] is found in
 //! its bytes and its connection, and withholds undecoded bytes or [seals](seal) a request. Neither changes whether the
 //! message has a fault.
 
@@ -21,7 +21,7 @@ pub(super) mod lookalike;
 mod seal;
 pub(super) mod shapes;
 
-use self::evidence::Evidence;
+use self::evidence::SecretEvidence;
 use self::shapes::{MAX_STRAY_BYTES, after_client_id, may_have_secret, without_size};
 use super::primitive::primitive;
 use super::state::SecretPolicy;
@@ -195,7 +195,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Whether bytes that belong to no known field have to be withheld for what they contain.
     fn contains_secret(&self, bytes: &[u8]) -> bool {
         let options = self.visitor.options().filter(|options| self.is_request && !options.show_secrets);
-        options.is_some_and(|options| Evidence::in_undecoded(options.catalog, bytes).is_some())
+        options.is_some_and(|options| SecretEvidence::in_undecoded(options.catalog, bytes).is_some())
     }
 
     /// Reports the remaining input, which is no field of the message.
@@ -213,7 +213,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Reports bytes after the end of the message.
     #[inline]
     pub(super) fn emit_trailing(&mut self, input: &mut Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) {
-        if !input.is_empty() && Evidence::in_surplus(layout, frame, input.as_slice()).is_some() {
+        if !input.is_empty() && SecretEvidence::in_surplus(layout, frame, input.as_slice()).is_some() {
             self.hide_secrets();
         }
         self.emit_unexplained(input, Part::Trailing);

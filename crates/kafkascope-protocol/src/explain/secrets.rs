@@ -3,7 +3,7 @@
 
 use super::readings::{Form, Framing, Reading, requests};
 use super::{Explained, Finding, Hint, conclude, rank};
-use crate::dissect::{Circumstances, Evidence, MessageLayout, RequestHead, is_bare_token, is_token};
+use crate::dissect::{Circumstances, MessageLayout, RequestHead, SecretEvidence, is_bare_token, is_token};
 use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::protocol::Catalog;
 use crate::wire::frame::frame_size;
@@ -25,7 +25,7 @@ pub(super) fn explain_secret<'p>(
     let (frame, truncated) = (bytes.get(reading.start..)?, reading.missing().unwrap_or(0));
     let Finding::Message { fit, .. } = &mut reading.finding else { return None };
     let captured = MessageLayout { truncated, ..fit.layout };
-    Evidence::in_request(catalog, &captured, frame, Circumstances::default())?.seal(&mut fit.layout);
+    SecretEvidence::in_request(catalog, &captured, frame, Circumstances::default())?.seal(&mut fit.layout);
     let stated = Some(fit.layout).filter(|layout| layout.body.is_some());
     Some(Explained { stated, ..conclude(catalog, bytes, hint, &rank(catalog, bytes, [reading])) })
 }

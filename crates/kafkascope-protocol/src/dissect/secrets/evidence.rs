@@ -14,7 +14,7 @@ use crate::wire;
 
 /// Why bytes may be a secret, although they aren't in a field for one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Evidence {
+pub enum SecretEvidence {
     /// The request is malformed, and its API carries secrets.
     ApiWithSecrets,
     /// They are a message of an unknown API, which may carry secrets.
@@ -42,7 +42,7 @@ pub struct Circumstances<'a> {
     pub client_id: Option<&'a [u8]>,
 }
 
-impl Evidence {
+impl SecretEvidence {
     /// Looks for evidence that a request has a secret in an unknown place.
     pub fn in_request(
         catalog: &Catalog,
@@ -109,37 +109,37 @@ struct Request<'a> {
 
 impl Request<'_> {
     /// All lengths are right. But a token also fits the few other APIs whose body is a single value.
-    fn in_fitting_body(&self) -> Option<Evidence> {
+    fn in_fitting_body(&self) -> Option<SecretEvidence> {
         let body = self.body();
         match self.key()? {
             ApiKey::SASL_AUTHENTICATE => None,
             ApiKey::SASL_HANDSHAKE if names_mechanism(body) => None,
-            ApiKey::ENVELOPE if !self.is_in_step() => Some(Evidence::ApiWithSecrets),
+            ApiKey::ENVELOPE if !self.is_in_step() => Some(SecretEvidence::ApiWithSecrets),
             _ if self.circumstances.is_token_due => {
                 let may_be_token = is_one_value(body, 0) || find_token(body).is_some() || !self.is_in_step();
-                may_be_token.then_some(Evidence::TokenExpected)
+                may_be_token.then_some(SecretEvidence::TokenExpected)
             }
-            _ => (is_one_value(body, 0) && find_token(body).is_some()).then_some(Evidence::Token),
+            _ => (is_one_value(body, 0) && find_token(body).is_some()).then_some(SecretEvidence::Token),
         }
     }
 
     /// The request is malformed, incomplete, or of an unknown API or version.
-    fn in_unfitting_body(&self) -> Option<Evidence> {
+    fn in_unfitting_body(&self) -> Option<SecretEvidence> {
         let missing = self.layout.truncated;
         if self.key() == Some(ApiKey::SASL_AUTHENTICATE) {
             let is_in_own_field = self.is_in_step() && (missing == 0 || is_one_value(self.body(), missing));
-            return (!is_in_own_field).then_some(Evidence::ApiWithSecrets);
+            return (!is_in_own_field).then_some(SecretEvidence::ApiWithSecrets);
         }
         if self.circumstances.is_token_due {
-            return Some(Evidence::TokenExpected);
+            return Some(SecretEvidence::TokenExpected);
         }
         if possible_bodies(self.message).any(is_token) {
-            return Some(Evidence::Token);
+            return Some(SecretEvidence::Token);
         }
         if missing == 0 && possible_bodies(self.message).any(|body| is_body_with_secret(self.catalog, body)) {
-            return Some(Evidence::OtherRequest);
+            return Some(SecretEvidence::OtherRequest);
         }
-        (self.carries_secrets() && !self.is_in_step()).then_some(Evidence::ApiWithSecrets)
+        (self.carries_secrets() && !self.is_in_step()).then_some(SecretEvidence::ApiWithSecrets)
     }
 
     fn is_bare_token(&self) -> bool {

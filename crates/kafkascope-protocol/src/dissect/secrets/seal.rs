@@ -1,4 +1,4 @@
-//! Requests whose body is withheld as a whole, because there is [`Evidence`] of a secret somewhere in it.
+//! Requests whose body is withheld as a whole, because there is [`SecretEvidence`] of a secret somewhere in it.
 //!
 //! In a request with a wrong API key or length, the decoder reads a password as names, numbers and lengths. Even the
 //! place at which it fails would tell something about the password. So a visitor that doesn't ask for secrets receives only
@@ -6,7 +6,7 @@
 
 use super::Probe;
 use super::client_id::is_client_id;
-use super::evidence::{Circumstances, Evidence};
+use super::evidence::{Circumstances, SecretEvidence};
 use super::shapes::fits_exactly;
 use crate::dissect::primitive::primitive;
 use crate::dissect::state::SecretPolicy;
@@ -128,6 +128,6 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 #[cold]
 fn has_foreign_secret(catalog: &Catalog, layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
     layout.header.is_some()
-        && Evidence::in_request(catalog, layout, frame, Circumstances::default())
-            .is_some_and(|evidence| evidence != Evidence::ApiWithSecrets)
+        && SecretEvidence::in_request(catalog, layout, frame, Circumstances::default())
+            .is_some_and(|evidence| evidence != SecretEvidence::ApiWithSecrets)
 }

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope_protocol::dissect::{Circumstances, Evidence, Member, Part, Scope, Span, Visitor, fit_request};
+use kafkascope_protocol::dissect::{Circumstances, Member, Part, Scope, SecretEvidence, Span, Visitor, fit_request};
 use kafkascope_protocol::encode::{self, Collector, Datum};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Prefix, Side};
 use kafkascope_testing::{data, hex};
@@ -83,7 +83,7 @@ fn valid_requests_are_not_taken_for_secrets() {
     let screen = |line: &Line<'_>, frame: &[u8], missing: usize| {
         let captured = &frame[..frame.len() - missing];
         let fit = fit_request(&catalog, line.key, line.version, captured, true, missing as u32);
-        Evidence::in_request(&catalog, &fit.layout, captured, Circumstances::default())
+        SecretEvidence::in_request(&catalog, &fit.layout, captured, Circumstances::default())
     };
     let all = ["minimal", "messages"].map(|name| Line::all(&catalog, &format!("oracle/{name}.jsonl.gz")));
     // Only ControlledShutdown v0 has no client id.
@@ -101,7 +101,7 @@ fn valid_requests_are_not_taken_for_secrets() {
             let frame = [&(message.len() as u32).to_be_bytes()[..], &message].concat();
             assert_eq!(screen(line, &frame, 0), None, "{name}");
             let cut_in_client_id = screen(line, &frame, frame.len() - 30);
-            assert!(cut_in_client_id.is_none_or(Evidence::spares_header), "{name}");
+            assert!(cut_in_client_id.is_none_or(SecretEvidence::spares_header), "{name}");
         }
     }
 }
@@ -112,7 +112,7 @@ fn valid_request_that_also_fits_an_api_with_secrets_is_shown() {
     let frame = b"\0\0\0\x17\0\x4b\0\0\0\0\0\x05\0\x01a\0\x02\x03t1\0\0\0\x07\xd0\xff\0";
     let catalog = Catalog::builtin();
     let fit = fit_request(&catalog, ApiKey(75), 0, frame, true, 0);
-    assert_eq!(Evidence::in_request(&catalog, &fit.layout, frame, Circumstances::default()), None);
+    assert_eq!(SecretEvidence::in_request(&catalog, &fit.layout, frame, Circumstances::default()), None);
 }
 
 impl Line<'_> {

@@ -2,7 +2,7 @@
 
 use kafkascope_protocol::answer::{Depth, Outline};
 use kafkascope_protocol::dissect::{
-    Evidence, LayoutMatch, Marks, MessageLayout, RequestHead, fit_request, fits_exactly,
+    LayoutMatch, Marks, MessageLayout, RequestHead, SecretEvidence, fit_request, fits_exactly,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire::frame::request_start;
@@ -45,7 +45,7 @@ impl KafkaConnection {
         };
         fit.layout.marks = frame.marks;
         let evidence = self.evidence(catalog, &fit.layout, frame.bytes);
-        if evidence == Some(Evidence::BareToken) {
+        if evidence == Some(SecretEvidence::BareToken) {
             self.expects_tokens = true;
             self.token_request(shared, frame);
             return;

@@ -1,7 +1,7 @@
 //! What a connection contributes to the policy for secrets: its login, and its previous request.
 
 use kafkascope_protocol::dissect::{
-    Circumstances, Evidence, MAX_TOKEN, MessageLayout, is_bare_token, starts_with_header,
+    Circumstances, MAX_TOKEN, MessageLayout, SecretEvidence, is_bare_token, starts_with_header,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
@@ -22,7 +22,12 @@ pub(super) enum Preceding {
 impl KafkaConnection {
     /// Looks for evidence that a request has a secret in an unknown place.
     #[inline]
-    pub(super) fn evidence(&self, catalog: &Catalog, layout: &MessageLayout<'_>, frame: &[u8]) -> Option<Evidence> {
+    pub(super) fn evidence(
+        &self,
+        catalog: &Catalog,
+        layout: &MessageLayout<'_>,
+        frame: &[u8],
+    ) -> Option<SecretEvidence> {
         // These are most requests. No token fits their layouts, and the decoder examines those that don't fit.
         let key = layout.body.and_then(|body| body.api_key).map(ApiKey);
         if matches!(key, Some(ApiKey::PRODUCE | ApiKey::FETCH)) && !self.is_next_to_secret() {
@@ -33,7 +38,7 @@ impl KafkaConnection {
             follows_cut_secret: self.preceding == Preceding::CutSecret,
             client_id: self.client_ids.get(&StoredId::First),
         };
-        Evidence::in_request(catalog, layout, frame, circumstances)
+        SecretEvidence::in_request(catalog, layout, frame, circumstances)
     }
 
     /// Whether the client has just sent a secret, or is about to.
