@@ -178,7 +178,8 @@ fn all_outputs_have_the_same_verdict() {
     );
     for command in ["list", "export", "stats"] {
         let output = kafkascope(&[command, "--summary=json", "-"]).write_stdin(capture.clone()).output().unwrap();
-        assert_eq!(serde_json::from_slice::<Value>(&output.stderr).unwrap()["faulty"], expected.len(), "{command}");
+        let summary = str::from_utf8(&output.stderr).unwrap().lines().last().unwrap();
+        assert_eq!(serde_json::from_str::<Value>(summary).unwrap()["faulty"], expected.len(), "{command}");
     }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, &capture).unwrap();

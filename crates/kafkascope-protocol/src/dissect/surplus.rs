@@ -18,6 +18,8 @@ use crate::wire::Bytes;
 const MAX_PLACES: usize = 24;
 const MAX_ARRAYS: usize = 6;
 const MAX_ELEMENT_SIZE: usize = 40;
+/// If more surplus bytes than this are exactly one more element of an array, that is no coincidence.
+const MAX_CHANCE_ELEMENT: usize = 4;
 /// Values count as shifted if another reading is more plausible by this many bits.
 const MARGIN: u32 = 5;
 
@@ -42,9 +44,9 @@ fn is_request_for_all_topics(plan: &Plan, body: &[u8], surplus: usize) -> bool {
     &*plan.name == "MetadataRequest" && plan.flexible && surplus == 3 && body.starts_with(&[0; 4])
 }
 
-/// Whether bytes can only stand for zeros, nulls and -1.
+/// Whether bytes are zeros, or one number or length that is -1.
 fn is_blank(bytes: &[u8]) -> bool {
-    bytes.iter().all(|byte| matches!(byte, 0 | 0xff))
+    cost::is_padding(bytes) || [0xff; 8].starts_with(bytes)
 }
 
 /// Whether the values are more plausible if the surplus bytes are elsewhere.
@@ -54,7 +56,10 @@ fn look_shifted(plan: &Plan, body: &[u8], surplus: usize) -> bool {
     let at_one_place = as_sent.places.iter().map(|start| Removal { start: *start, len: surplus, count: 1, between: 0 });
     let in_each_element = as_sent.arrays.iter().flat_map(|array| array.removals(surplus));
     let without_bytes = at_one_place.chain(in_each_element).filter_map(|removal| removal.cost(plan, body));
-    let with_element = as_sent.arrays.iter().filter_map(|array| array.cost_with_another_element(plan, body));
+    let mut with_element = as_sent.arrays.iter().filter_map(|array| array.cost_with_another_element(plan, body));
+    if surplus > MAX_CHANCE_ELEMENT && with_element.next().is_some() {
+        return true;
+    }
     without_bytes.chain(with_element).any(|cost| cost.saturating_add(MARGIN) <= cost_as_sent)
 }
 
@@ -88,7 +93,7 @@ impl Removal {
 
 /// Removed bytes cost as much as a number. Otherwise, dropping any large value would make a message more plausible.
 fn cost_of_removed(bytes: &[u8]) -> u32 {
-    if cost::is_padding(bytes) || bytes.iter().all(|byte| *byte == 0xff) {
+    if is_blank(bytes) {
         return 0;
     }
     let append = |number: i64, byte: &u8| Some(number.checked_mul(0x100)? | i64::from(*byte));
