@@ -155,6 +155,24 @@ fn ignores_invalid_lines_in_key_logs() {
     assert_eq!(counters.decrypted, 4);
 }
 
+/// eCapture writes such lines, and no secrets of the handshake, if it doesn't recognize the cipher.
+#[test]
+fn decrypts_with_secrets_of_64_bytes() {
+    let catalog = Catalog::builtin();
+    for (path, pcap, log) in captures() {
+        let (expected, ..) = decode(&catalog, &pcap, &log);
+        for padding in ["0", "a"] {
+            let pad = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+                [label, _, secret] if label.ends_with("_0") => line.to_owned() + &padding.repeat(128 - secret.len()),
+                _ => line.to_owned(),
+            };
+            let lines = str::from_utf8(&log).unwrap().lines().filter(|line| !line.contains("HANDSHAKE"));
+            let padded = lines.map(pad).collect::<Vec<_>>().join("\n");
+            assert!(decode(&catalog, &pcap, padded.as_bytes()).0 == expected, "{} {padding}", path.display());
+        }
+    }
+}
+
 /// Splits a little-endian pcapng file into blocks with their types.
 fn blocks(bytes: &[u8]) -> Vec<(u32, Vec<u8>)> {
     let (mut blocks, mut rest) = (Vec::new(), bytes);

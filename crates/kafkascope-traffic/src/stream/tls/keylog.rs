@@ -59,6 +59,8 @@ type Secrets = [Secret; LABELS.len()];
 /// Number of connections whose secrets are kept; the oldest are dropped first.
 pub(super) const MAX_CONNECTIONS: usize = if cfg!(test) { 1 << 12 } else { 1 << 19 };
 pub(super) const MAX_TRAFFIC_SECRETS: usize = 2 * MAX_CONNECTIONS;
+/// The room that OpenSSL has for a secret: `EVP_MAX_MD_SIZE`.
+const OPENSSL_BUFFER: usize = 64;
 /// Longer than any valid line.
 const MAX_LINE: usize = 1024;
 /// Bytes that are read at once. An even number, for UTF-16.
@@ -265,7 +267,7 @@ impl KeyLog {
             log.last.drain(..log.last.len().saturating_sub(MAX_LINE));
             buffer.drain(..length);
         }
-        self.add_secret(encoding.decode_lossy(&buffer).as_bytes());
+        self.add_secret(encoding.decode_lossy(&buffer).as_bytes(), false);
         Ok(())
     }
 
@@ -283,43 +285,58 @@ impl KeyLog {
                 self.hellos.clear();
             }
             self.hellos.insert([hellos.client, hellos.server], hellos);
-        } else if !is_ignored && !self.add_secret(line) {
+        } else if !is_ignored && !self.add_secret(line, true) {
             self.invalid_lines += 1;
         }
     }
 
-    /// Learns a secret. Returns false if the line isn't valid.
-    fn add_secret(&mut self, line: &[u8]) -> bool {
-        let Some((label, random, secret)) = parse(line) else { return false };
-        let fits = if label == Label::Master { secret.len() == 48 } else { matches!(secret.len(), 32 | 48) };
-        if fits {
-            if !self.knows(&random) {
-                if self.order.len() >= MAX_CONNECTIONS
-                    && let Some(oldest) = self.order.pop_front()
-                {
-                    self.secrets.remove(&oldest);
-                    self.dropped += 1;
-                }
-                self.order.push_back(random);
-            }
-            let secrets = self.secrets.entry(random).or_default();
-            if let Some(place) = secrets.get_mut(label as usize)
-                && *place != secret
+    /// Learns a secret. Returns false if the line isn't valid. Unless it `is_complete`, more of it may follow.
+    fn add_secret(&mut self, line: &[u8], is_complete: bool) -> bool {
+        let Some((label, random, logged)) = parse(line) else { return false };
+        let Some(length) = secret_length(label, &logged, is_complete) else { return false };
+        let secret: Secret = logged.into_iter().chain(std::iter::repeat(0)).take(length).collect();
+        if !self.knows(&random) {
+            if self.order.len() >= MAX_CONNECTIONS
+                && let Some(oldest) = self.order.pop_front()
             {
-                *place = secret;
-                self.learned += 1;
-                if matches!(label, Label::Client | Label::Server) {
-                    self.traffic.drain(..usize::from(self.traffic.len() >= MAX_TRAFFIC_SECRETS));
-                    self.traffic.push_back((random, label));
-                    self.traffic_count += 1;
-                }
+                self.secrets.remove(&oldest);
+                self.dropped += 1;
+            }
+            self.order.push_back(random);
+        }
+        let secrets = self.secrets.entry(random).or_default();
+        if let Some(place) = secrets.get_mut(label as usize)
+            && *place != secret
+        {
+            *place = secret;
+            self.learned += 1;
+            if matches!(label, Label::Client | Label::Server) {
+                self.traffic.drain(..usize::from(self.traffic.len() >= MAX_TRAFFIC_SECRETS));
+                self.traffic.push_back((random, label));
+                self.traffic_count += 1;
             }
         }
-        fits
+        true
     }
 }
 
-fn parse(line: &[u8]) -> Option<(Label, Random, Secret)> {
+/// The length of the secret that was logged as these bytes, or `None` if they can't be one.
+///
+/// If eCapture doesn't recognize the cipher, it logs OpenSSL's whole buffer. Some of its versions remove the zeros at the
+/// end, including those that belong to the secret.
+fn secret_length(label: Label, logged: &[u8], is_complete: bool) -> Option<usize> {
+    match logged.len() {
+        48 | OPENSSL_BUFFER if label == Label::Master => Some(48),
+        _ if label == Label::Master => None,
+        OPENSSL_BUFFER if logged.ends_with(&[0; 32]) => Some(32),
+        48 | OPENSSL_BUFFER => Some(48),
+        32 => Some(32),
+        31 | 47 if is_complete => Some(logged.len() + 1),
+        _ => None,
+    }
+}
+
+fn parse(line: &[u8]) -> Option<(Label, Random, ArrayVec<u8, OPENSSL_BUFFER>)> {
     let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
     let (name, id, secret, None) = (words.next()?, words.next()?, words.next()?, words.next()) else { return None };
     if name == b"RSA" {

@@ -89,12 +89,15 @@ impl Decryptor {
     /// The same for TLS 1.3, whose keys don't depend on the hello messages.
     pub(super) fn of_1_3(log: &KeyLog, random: &Random, suite: Suite) -> [Option<Self>; 2] {
         [(Label::ClientHandshake, Label::Client), (Label::ServerHandshake, Label::Server)].map(|(early, label)| {
-            let (protection, handshake) = (suite.protection()?, log.secret(random, early));
-            let application = log.secret(random, label).filter(|it| it.len() == protection.hash.length())?;
+            let protection = suite.protection()?;
+            // A secret that was read from memory may be followed by the rest of its buffer.
+            let secret = |label| Secret::try_from(log.secret(random, label)?.get(..protection.hash.length())?).ok();
+            let handshake = secret(early);
+            let application = &secret(label)?;
             let next = if handshake.is_some() { application.clone() } else { updated(protection.hash, application)? };
             Some(Self {
                 protection,
-                current: cipher_1_3(protection, handshake.unwrap_or(application))?,
+                current: cipher_1_3(protection, handshake.as_ref().unwrap_or(application))?,
                 next: Some(next),
                 sequence: 0,
                 is_handshake_key: handshake.is_some(),

@@ -132,3 +132,16 @@ fn reads_growing_files_in_any_encoding() {
         }
     }
 }
+
+#[test]
+fn restores_the_length_of_ecaptures_secrets() {
+    for length in [32, 48] {
+        for zeros in [0, 65 - length] {
+            let logged = "5a".repeat(length - 1) + &"00".repeat(zeros);
+            let mut keys = KeyLog::default();
+            keys.add(format!("CLIENT_TRAFFIC_SECRET_0 {:064} {logged}", 0).as_bytes());
+            let secret = keys.secret(&random(0), keylog::Label::Client).unwrap();
+            assert_eq!(secret[..], [vec![0x5a; length - 1], vec![0]].concat());
+        }
+    }
+}
