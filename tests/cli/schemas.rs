@@ -446,6 +446,37 @@ fn unknown_tagged_fields_are_compatible() {
     assert_eq!(compare(&schema(field), &schema(&other)).wire[1].wire, Compatibility::Different);
 }
 
+#[test]
+fn other_types_can_have_the_same_bytes() {
+    use Compatibility::{Different, Same};
+
+    let schema = |ty: &str| {
+        let inner = r#", "fields": [{ "name": "B", "type": "string", "versions": "0+" }]"#;
+        let fields = if ty.ends_with("Wrapper") { inner } else { "" };
+        let text = format!(
+            r#"{{ "name": "M", "type": "data", "validVersions": "0-1", "flexibleVersions": "1+", "fields": [
+            {{ "name": "A", "type": "{ty}", "versions": "0+" {fields} }} ] }}"#
+        );
+        parse_schema("m.json", &text).unwrap()
+    };
+    for (one, other, classic, flexible) in [
+        ("bytes", "records", Same, Same),
+        ("bytes", "[]int8", Same, Same),
+        ("bytes", "string", Different, Same),
+        ("bool", "int8", Same, Same),
+        ("uint16", "int16", Same, Same),
+        ("string", "Wrapper", Same, Different),
+        ("[]string", "[]Wrapper", Same, Different),
+        ("bytes", "[]int16", Different, Different),
+        ("int64", "float64", Different, Different),
+    ] {
+        for (old, new) in [(one, other), (other, one)] {
+            let ranges = compare(&schema(old), &schema(new)).wire;
+            assert_eq!([ranges[0].wire, ranges.last().unwrap().wire], [classic, flexible], "{old} and {new}");
+        }
+    }
+}
+
 /// Schemas of a release are in a folder.
 #[test]
 fn compares_folders() {

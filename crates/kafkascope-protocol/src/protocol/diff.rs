@@ -606,12 +606,12 @@ pub fn compare_plans(old: &Plan, new: &Plan) -> Compatibility {
 }
 
 fn compare_structs((old_plan, old): (&Plan, &Struct), (new_plan, new): (&Plan, &Struct)) -> Compatibility {
-    let (old_fields, new_fields) = (old_plan.untagged(old), new_plan.untagged(new));
+    let (old_fields, new_fields) = (wire_fields(old_plan, old), wire_fields(new_plan, new));
     if old_fields.len() != new_fields.len() || old.flexible != new.flexible {
         return Compatibility::Different;
     }
     let mut worst = Compatibility::Same;
-    for (old, new) in old_fields.iter().zip(new_fields) {
+    for (old, new) in old_fields.into_iter().zip(new_fields) {
         worst = worst.max(compare_fields((old_plan, old), (new_plan, new)));
     }
     let tags =
@@ -628,15 +628,28 @@ fn compare_structs((old_plan, old): (&Plan, &Struct), (new_plan, new): (&Plan, &
     worst
 }
 
+/// The untagged fields in wire order. A struct without tags or a presence byte is nothing but its fields.
+fn wire_fields<'p>(plan: &'p Plan, parent: &'p Struct) -> Vec<&'p Field> {
+    let mut fields = Vec::new();
+    for field in plan.untagged(parent) {
+        match field.ty {
+            Type::Struct(id) if !field.nullable && !plan.structure(id).flexible => {
+                fields.extend(wire_fields(plan, plan.structure(id)));
+            }
+            _ => fields.push(field),
+        }
+    }
+    fields
+}
+
 fn compare_fields((old_plan, old): (&Plan, &Field), (new_plan, new): (&Plan, &Field)) -> Compatibility {
     let types = compare_types((old_plan, old.ty), (new_plan, new.ty));
     // Nullable structs are preceded by a presence byte.
-    let is_struct = matches!(old.ty, Type::Struct(_));
-    match (old.nullable == new.nullable, is_struct) {
-        (true, _) => types,
-        (false, true) => Compatibility::Different,
-        (false, false) => types.max(Compatibility::Nulls),
+    let has_presence_byte = |field: &Field| field.nullable && matches!(field.ty, Type::Struct(_));
+    if has_presence_byte(old) != has_presence_byte(new) {
+        return Compatibility::Different;
     }
+    if old.nullable == new.nullable { types } else { types.max(Compatibility::Nulls) }
 }
 
 /// Whether two tagged fields have the same default. Writers omit tagged fields with their default value, so a different
@@ -658,9 +671,36 @@ fn compare_types((old_plan, old): (&Plan, Type), (new_plan, new): (&Plan, Type))
         (Type::Array(old), Type::Array(new)) | (Type::CompactArray(old), Type::CompactArray(new)) => {
             compare_types((old_plan, old_plan.element(old).ty), (new_plan, new_plan.element(new).ty))
         }
-        (Type::Array(_) | Type::CompactArray(_) | Type::Struct(_), _) => Compatibility::Different,
-        _ if old == new => Compatibility::Same,
+        (Type::Struct(old), _) => compare_wrapped((old_plan, old_plan.structure(old)), (new_plan, new)),
+        (_, Type::Struct(new)) => compare_wrapped((new_plan, new_plan.structure(new)), (old_plan, old)),
+        _ if wire_type(old_plan, old) == wire_type(new_plan, new) => Compatibility::Same,
         _ => Compatibility::Different,
+    }
+}
+
+/// Compares a struct with a plain value. Schemas write a list of names both as `[]string` and as structs with one field.
+fn compare_wrapped((plan, wrapper): (&Plan, &Struct), plain: (&Plan, Type)) -> Compatibility {
+    let [field] = wire_fields(plan, wrapper)[..] else { return Compatibility::Different };
+    if wrapper.flexible || matches!(field.ty, Type::Struct(_)) {
+        return Compatibility::Different;
+    }
+    let nulls = if field.nullable { Compatibility::Nulls } else { Compatibility::Same };
+    compare_types((plan, field.ty), plain).max(nulls)
+}
+
+/// One type for all those that have the same bytes for each value that they share.
+fn wire_type(plan: &Plan, ty: Type) -> Type {
+    let is_byte = |element| matches!(plan.element(element).ty, Type::Int8 | Type::Bool);
+    match ty {
+        Type::Bool => Type::Int8,
+        Type::Uint16 => Type::Int16,
+        Type::Uint32 => Type::Int32,
+        // A string that isn't compact has a shorter length than bytes.
+        Type::Records => Type::Bytes,
+        Type::CompactRecords | Type::CompactString => Type::CompactBytes,
+        Type::Array(element) if is_byte(element) => Type::Bytes,
+        Type::CompactArray(element) if is_byte(element) => Type::CompactBytes,
+        _ => ty,
     }
 }
 
