@@ -33,11 +33,13 @@ pub fn run(data: &[u8]) {
     // Without any secret, connections whose handshake wasn't captured would be rejected immediately.
     session.learn(format!("CLIENT_TRAFFIC_SECRET_0 {} {}", "00".repeat(32), "5a".repeat(48)).as_bytes());
     let (mut packets, mut errors) = (0, 0);
+    let mut last_number = 0;
     loop {
         match reader.next() {
             Ok(Some(packet)) => {
                 packets += 1;
-                assert_eq!(packet.number, packets);
+                assert!(packet.number > last_number);
+                last_number = packet.number;
                 session.packet(&packet);
             }
             Ok(None) => break,
@@ -50,7 +52,7 @@ pub fn run(data: &[u8]) {
         assert!(reader.offset() <= data.len() as u64);
     }
     session.finish();
-    session.transports(|_, transport| assert!(transport.opened.packet <= packets));
+    session.transports(|_, transport| assert!(transport.opened.packet <= last_number));
     assert_eq!(session.packets().packets, packets);
     let messages = session.counters().messages;
     assert_eq!(session.sink().messages, messages);

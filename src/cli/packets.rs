@@ -147,9 +147,25 @@ fn run(
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&status.summary()));
     }
-    if let Some(missing) = numbers.iter().find(|range| range.first() > count) {
-        bail!("there is no packet {missing}: the capture has {}", counted(count, "packet", "packets"));
+    for range in numbers {
+        require_packet(&index, *range)?;
     }
     output.publish()?;
     Ok(if status.errors.is_empty() { End::Done } else { End::Damaged })
+}
+
+/// Fails unless a packet has one of these numbers.
+fn require_packet(index: &MessageIndex<'_>, range: Numbers) -> anyhow::Result<()> {
+    let last = index.packet_count();
+    let is_packet = |number| !index.select_packets(PacketSelection::All, number..number + 1).is_empty();
+    if (range.first()..=last).take_while(|number| range.contains(*number)).any(is_packet) {
+        return Ok(());
+    }
+    if range.first() <= last {
+        bail!("there is no packet {range}: as in Wireshark, journal entries and custom blocks take numbers too");
+    }
+    if index.status().packets.packets < last {
+        bail!("there is no packet {range}: the last one is {last}");
+    }
+    bail!("there is no packet {range}: the capture has {}", counted(last, "packet", "packets"))
 }

@@ -80,28 +80,29 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     }
     slice::add_required(&index, &mut numbers).map_err(anyhow::Error::msg)?;
     let written = slice::write(&index, &numbers.iter().copied(), decoding, arguments.redact, &mut |_| true);
-    let (mut file, withheld) = written.map_err(anyhow::Error::msg)?;
+    let (mut file, omissions) = written.map_err(anyhow::Error::msg)?;
     std::io::copy(&mut file, &mut output)?;
     drop(progress);
     let _complete = signals::defer();
     output.publish()?;
     topics::report(&topics, false, common);
     let saved = counted(numbers.len() as u64, "message", "messages");
-    let report = format!("saved {saved}; {}", withheld.describe(arguments.redact));
+    let report = format!("saved {saved}; {}", omissions.describe(arguments.redact));
     if options.summary == SummaryFormat::Json {
-        let Withheld { secrets, undecoded, repeated, contents, names, truncated, unrecognized } = withheld;
+        let Withheld { secrets, undecoded, repeated, contents, names, truncated, unrecognized } = omissions.withheld;
         let summary = serde_json::json!({
             "messages": index.len(),
             "saved": numbers.len(),
             "withheld": {
                 "secrets": secrets, "undecoded": undecoded, "copies": repeated, "contents": contents, "names": names,
             },
+            "left_out": omissions.left_out,
             "truncated": truncated.len(),
             "unrecognized": unrecognized,
         });
         // Nothing can be done about a closed standard error.
         let _ = writeln!(std::io::stderr(), "{summary}");
-    } else if withheld.truncated.is_empty() {
+    } else if omissions.withheld.truncated.is_empty() {
         common::note(&report, common);
     } else {
         common::log(&report);

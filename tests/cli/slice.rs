@@ -1,5 +1,7 @@
 //! `slice`: captures that can be shared.
 
+mod extras;
+
 use std::fs;
 use std::io::{Read, Write};
 use std::path::Path;
@@ -41,13 +43,16 @@ fn withholds_secrets_everywhere() {
     let contains = |text: &str| fs::read(&result).unwrap().windows(text.len()).any(|part| part == text.as_bytes());
 
     let report = slice(&[], &path, &result);
-    assert_eq!(report, "kafkascope: saved 2 messages; withheld: 1 secret, 1 secret in another place\n");
+    assert_eq!(
+        report,
+        "kafkascope: saved 2 messages; withheld: 1 secret, 1 secret in another place; left out: packet comments\n"
+    );
     assert!(!contains("open-s") && !contains("sesame"));
-    assert!(contains("86400000") && contains("x-***********") && contains("harmless"));
+    assert!(contains("86400000") && contains("x-***********") && !contains("harmless"));
 
     let report = slice(&["--redact", "none"], &path, &result);
     assert_eq!(report, "kafkascope: saved 2 messages; nothing is withheld, not even passwords\n");
-    assert!(contains(password));
+    assert!(contains(password) && contains("harmless"));
 }
 
 /// A password is withheld even if the login isn't saved, and in the encodings in which it is often found.

@@ -10,7 +10,7 @@ use kafkascope_protocol::dissect::{MessageLayout, leading_ints};
 use kafkascope_protocol::encode::{EncodeError, EncodedMessage, message_from_json};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_traffic::capture::LinkType;
-use kafkascope_traffic::pcapng::{GeneratedTcp, Resolution, interface, section_header};
+use kafkascope_traffic::pcapng::{GeneratedTcp, PLACEHOLDER_COMMENT, Resolution, interface, section_header};
 use serde_json::{Value, json};
 
 // These addresses are reserved for documentation (RFC 5737).
@@ -26,7 +26,6 @@ const START: Time = Time::from_nanoseconds(946_684_800 * Time::SECOND);
 const MAX_TRACKED: usize = 1_000_000;
 
 const FILE_COMMENT: &str = "Synthetic packets generated from JSON by `kafkascope encode`.";
-const REQUEST_COMMENT: &str = "Placeholder request that gives the next response its API and version.";
 
 /// A capture that is being written.
 #[derive(Debug)]
@@ -83,7 +82,7 @@ impl<'c> EncodedCapture<'c> {
             tcp
         });
         if let Some(request) = placeholder {
-            tcp.commented_data(out, Side::Request, &request, time, &[REQUEST_COMMENT.to_owned()]);
+            tcp.commented_data(out, Side::Request, &request, time, &[PLACEHOLDER_COMMENT.to_owned()]);
             message.warnings.insert("adding a placeholder request before each response that has none".to_owned());
         }
         tcp.data(out, message.side, &message.frame, time);

@@ -11,7 +11,7 @@ pub enum IndexError {
         /// The message number.
         index: u64,
     },
-    /// The number is 0 or greater than the number of packets so far.
+    /// The number is 0, is beyond the packets so far, or belongs to another block of pcapng.
     #[error("there is no packet {number}")]
     NoPacket {
         /// The packet number.

@@ -215,6 +215,7 @@ struct Writer<'i, 'p> {
     marked: HashSet<(ConnectionId, Side)>,
     /// Packets whose comments wait for earlier messages.
     comments: VecDeque<(u64, CommentsAt)>,
+    has_packets: bool,
 }
 
 impl<'i, 'p> Writer<'i, 'p> {
@@ -232,6 +233,7 @@ impl<'i, 'p> Writer<'i, 'p> {
             connections,
             marked: HashSet::new(),
             comments: VecDeque::new(),
+            has_packets: false,
         }
     }
 
@@ -327,7 +329,8 @@ impl<'i, 'p> Writer<'i, 'p> {
 
 impl<'p> PacketSink<'p> for Writer<'_, 'p> {
     fn packet(&mut self, packet: &Packet<'_>) {
-        if packet.number == 1 {
+        if !self.has_packets {
+            self.has_packets = true;
             self.index.state_mut().status.first = Some(packet.time);
         }
         self.comments.extend(packet.comments_at().map(|place| (packet.number, place)));

@@ -18,6 +18,7 @@ use std::ops::Range;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
+use kafkascope_traffic::capture::Extras;
 use kafkascope_traffic::packet_tree::PacketTree;
 
 pub use self::dissector::PacketDissector;
@@ -97,7 +98,13 @@ pub enum PacketSelection<'a> {
 }
 
 impl<'p> MessageIndex<'p> {
-    /// Number of packets so far. They are numbered from 1, through all captures in the order of time.
+    /// What the captures have had besides packets so far.
+    pub fn extras(&self) -> Extras {
+        self.state().names.extras()
+    }
+
+    /// The number of the last packet so far. They are numbered from 1, through all captures in the order of time. As in
+    /// Wireshark, some other blocks of pcapng take a number too; these have a row, but are never selected.
     pub fn packet_count(&self) -> u64 {
         self.packets().visible
     }

@@ -6,6 +6,9 @@
 //! 3. The file is read again. Redacting it once more must not change anything, and none of the secrets may be in it.
 //!    Messages that do change are left out. Only when nothing is left to withhold is the file copied to the output.
 //!
+//! No block or option of the original file is copied, because any of them can have a password: ptcpdump, for example, puts
+//! command lines into comments. Only [`Level::None`] keeps the comments of packets.
+//!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
@@ -13,6 +16,7 @@
 mod compress;
 mod echoes;
 mod names;
+mod omissions;
 mod redact;
 mod secrets;
 mod select;
@@ -32,9 +36,10 @@ use kafkascope_index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{Event, Message};
-use kafkascope_traffic::pcapng::PacketBuilder;
+use kafkascope_traffic::pcapng::{PLACEHOLDER_COMMENT, PacketBuilder};
 use kafkascope_traffic::stream::ConnectionId;
 use kafkascope_traffic::topic_sources;
+pub use omissions::Omissions;
 pub use redact::{Level, Redactor, Withheld};
 pub use select::{add_exchanges, add_required, whole_connections};
 use verify::verify;
@@ -55,7 +60,7 @@ pub fn write<'p>(
     decoding: DecodeOptions<'p>,
     level: Level,
     go_on: &mut dyn FnMut(u64) -> bool,
-) -> Result<(File, Withheld), String> {
+) -> Result<(File, Omissions), String> {
     let cancelled = || Err("cancelled".to_owned());
     let mut redactor = Redactor::new(decoding, level);
     let mut buffer = MessageBuffer::sequential();
@@ -113,7 +118,8 @@ pub fn write<'p>(
         withheld.unrecognized = written.saturating_sub(found);
         if unsafe_messages.is_empty() {
             file.rewind().map_err(failed)?;
-            return Ok((file, withheld));
+            let left_out = if level > Level::None { index.extras().names() } else { Vec::new() };
+            return Ok((file, Omissions { withheld, left_out }));
         }
         removed.extend(unsafe_messages);
     }
@@ -186,9 +192,7 @@ impl Packets<'_> {
                 after_gap.clear();
                 redactor.withheld.add_truncated(number);
             }
-            // Comments can say anything.
-            let level = redactor.level;
-            comments.retain(|text| level <= Level::Secrets && redactor.secrets.find(text.as_bytes(), 0).is_none());
+            comments.retain(|comment| may_keep(comment, redactor));
             if unfinished.get(&message.connection) == Some(&number) {
                 unfinished.remove(&message.connection);
             }
@@ -204,6 +208,12 @@ impl Packets<'_> {
         self.file.write_all(&packets).map_err(failed)?;
         Ok(true)
     }
+}
+
+/// Whether the comment of a packet is written. Even our own text isn't if a password happens to be a part of it.
+fn may_keep(comment: &str, redactor: &Redactor<'_>) -> bool {
+    let is_allowed = redactor.level == Level::None || comment == PLACEHOLDER_COMMENT;
+    is_allowed && redactor.secrets.find(comment.as_bytes(), 0).is_none()
 }
 
 fn unreadable(number: u64, error: &IndexError) -> String {

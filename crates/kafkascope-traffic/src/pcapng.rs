@@ -7,10 +7,20 @@ use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
 
-use crate::capture::{ByteOrder, HELLOS, LinkType};
+use crate::capture::{ByteOrder, HELLOS, InterfaceId, LinkType};
+use crate::conversation::Chunk;
 
 pub use generated_tcp::GeneratedTcp;
 pub use packet_builder::PacketBuilder;
+
+/// The comment on the packet of a request that `encode` has made up.
+pub const PLACEHOLDER_COMMENT: &str = "Placeholder request that gives the next response its API and version.";
+
+/// Whether these are the chunks of a request that `encode` has made up. Only its header says anything about the real one.
+#[inline]
+pub fn is_placeholder(chunks: &[Chunk]) -> bool {
+    chunks.first().is_some_and(|chunk| chunk.place.interface == InterfaceId::PLACEHOLDER)
+}
 
 /// The resolution of timestamps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -38,6 +38,9 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
     /// As [`MessageIndex::packet`].
     pub fn packet(&mut self, number: u64) -> Result<DecodedPacket, IndexError> {
         let read = self.index.read_row(number, &mut self.buffer)?;
+        if !read.packet.is_packet() {
+            return Err(IndexError::NoPacket { number });
+        }
         let mut tree = read.tree(self.index, &mut self.buffer)?;
         let mut bytes = std::mem::take(&mut self.buffer.bytes);
         let mut hidden = vec![false; bytes.len()];

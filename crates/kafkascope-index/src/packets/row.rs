@@ -61,6 +61,10 @@ impl MessageIndex<'_> {
         let packet = buffer.stored(self, number).ok_or(IndexError::NoPacket { number })?;
         let row = PacketRow { number, time: packet.time, size: packet.original_length, ..PacketRow::default() };
         let mut read = ReadRow { row, packet, cargo: Cargo::default() };
+        if !packet.is_packet() {
+            "a pcapng block without a packet".clone_into(&mut read.row.contents);
+            return Ok(read);
+        }
         let mut is_generated = self.packets().are_generated.get(usize::from(packet.place.capture)) == Some(&true);
         if let Some((tcp, placed)) = buffer.tcp(self, &packet)?.zip(packet.segment) {
             is_generated |= tcp.is_generated;

@@ -42,9 +42,9 @@ impl MessageIndex<'_> {
     pub fn select_packets(&self, selection: PacketSelection<'_>, within: Range<u64>) -> Vec<u64> {
         let within = within.start.max(self.forgotten().packets + 1)..within.end.min(self.packet_count() + 1);
         let mut buffer = PacketBuffer::default();
-        let packets = within.clone().filter_map(|number| buffer.stored(self, number));
+        let packets = within.clone().filter_map(|number| buffer.stored(self, number)).filter(Stored::is_packet);
         match selection {
-            PacketSelection::All => within.collect(),
+            PacketSelection::All => packets.map(|packet| packet.number).collect(),
             PacketSelection::ConnectionOf(number) => {
                 let stream = self.packets().get(number).and_then(|packet| packet.stream);
                 let Some(stream) = stream.map(|stream| self.packets().original(stream)) else {

@@ -91,6 +91,16 @@ impl Header {
 }
 
 impl Stored {
+    /// Fills a number before this packet that another block has taken. No packet starts at offset 0 of its file.
+    fn other_block(&self, number: u64) -> Self {
+        let place = Location { offset: 0, ..self.place };
+        Self { number, place, length: 0, original_length: 0, stream: None, segment: None, ..*self }
+    }
+
+    pub(super) fn is_packet(&self) -> bool {
+        self.place.offset > 0
+    }
+
     /// The columns that change most come first.
     fn columns(&self) -> [u64; 12] {
         let (time, segment) = (self.time.nanoseconds(), self.segment);
@@ -168,7 +178,11 @@ impl PacketStore {
     fn push(&mut self, packet: &Packet<'_>, stream: Option<u32>, segment: Option<Placed>) {
         let Packet { number, time, place, link, original_length, .. } = *packet;
         let length = packet.data.len() as u32;
-        self.packets.push(Stored { number, time, place, link, length, original_length, stream, segment }.columns());
+        let stored = Stored { number, time, place, link, length, original_length, stream, segment };
+        for skipped in self.packets.len() + 1..number {
+            self.packets.push(stored.other_block(skipped).columns());
+        }
+        self.packets.push(stored.columns());
     }
 
     /// Notes the first message of a stream in a page.

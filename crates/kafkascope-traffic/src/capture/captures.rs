@@ -34,7 +34,7 @@ const PREVIEW_BYTES: usize = 64 << 20;
 /// [`Location::source`] also has to number reassembled datagrams and decrypted data.
 const MAX_CAPTURES: usize = u16::MAX as usize - 2;
 
-/// Several captures read as one: packets are sorted by time and numbered consecutively. If captures have packets in
+/// Several captures read as one: packets are sorted by time and numbered in that order. If captures have packets in
 /// common, their clocks are aligned first, see [`Captures::overlap`].
 ///
 /// The source of a packet's [`Location`] is the index of its capture.
@@ -57,6 +57,8 @@ pub struct Captures {
     /// They repeat an earlier pass, whose numbers of packets and messages they must keep.
     is_repetition: bool,
     packets: u64,
+    /// This exceeds `packets` if other blocks have taken numbers.
+    last_number: u64,
     /// Total length of all captures; None if one isn't a regular file or is compressed.
     length: Option<u64>,
     /// If set, files are followed as they grow until this is true.
@@ -163,6 +165,7 @@ impl Captures {
             is_repetition: false,
             meter: Arc::default(),
             packets: 0,
+            last_number: 0,
             length: Some(0),
             stop_following: None,
             names: Names::default(),
@@ -449,10 +452,11 @@ impl Captures {
         let capture = if is_direct { Some(0) } else { self.take_first()? };
         let Some(capture) = capture else { return Ok(None) };
         let Some(input) = self.inputs.get_mut(usize::from(capture)) else { return Ok(None) };
-        let Some(packet) = input.next()? else { return Ok(None) };
+        let Some(packet) = input.next(self.last_number)? else { return Ok(None) };
         self.packets += 1;
+        self.last_number = packet.number;
         let place = Location { source: capture, capture, ..packet.place };
-        Ok(Some(Packet { number: self.packets, place, ..packet }))
+        Ok(Some(Packet { place, ..packet }))
     }
 
     /// Returns the time of the next packet, or None at the end.

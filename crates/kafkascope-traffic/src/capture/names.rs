@@ -3,12 +3,12 @@
 //! Reference: draft-ietf-opsawg-pcapng, sections 4.2 (interfaces) and 4.5 (name resolution).
 
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use foldhash::HashMap;
 
-use super::StreamNumbers;
+use super::{Extras, StreamNumbers};
 
 /// Maximum number of hosts, and of interfaces.
 const MAX_NAMES: usize = 65_536;
@@ -37,6 +37,7 @@ struct Shared {
     captures: AtomicUsize,
     hosts: AtomicUsize,
     interfaces: AtomicUsize,
+    extras: AtomicU8,
     names: RwLock<Tables>,
     streams: Arc<StreamNumbers>,
 }
@@ -58,6 +59,8 @@ pub struct InterfaceId(pub u32);
 impl InterfaceId {
     /// Unknown interface.
     pub const NONE: Self = Self(0);
+    /// The packet was on no interface: it carries a [placeholder](crate::pcapng::is_placeholder).
+    pub(crate) const PLACEHOLDER: Self = Self(u32::MAX);
 }
 
 /// Name and description of an interface. Either may be empty, and may contain any characters.
@@ -123,6 +126,15 @@ impl Names {
         }
         let index = (id.0 as usize).checked_sub(1)?;
         self.shared.names.read().unwrap_or_else(PoisonError::into_inner).interfaces.get(index).cloned()
+    }
+
+    /// What the captures have had besides packets so far.
+    pub fn extras(&self) -> Extras {
+        Extras(self.shared.extras.load(Ordering::Relaxed))
+    }
+
+    pub(super) fn add_extras(&self, extras: Extras) {
+        self.shared.extras.fetch_or(extras.0, Ordering::Relaxed);
     }
 
     /// Counts a capture whose names will be added.

@@ -12,9 +12,12 @@ use std::sync::Arc;
 use kafkascope_base::time::Time;
 
 use super::bytes::{ByteOrder, padded};
+use super::extras::{Extra, Extras};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
 use super::{CaptureError, Comments, InterfaceId, LinkType, Names};
+use crate::pcapng::{PLACEHOLDER_COMMENT, PacketBuilder};
+use crate::topic_sources::is_list_of_topics;
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;
@@ -28,6 +31,11 @@ const DECRYPTION_SECRETS: u32 = 10;
 /// The lines of [`OpenHellos`](crate::stream::OpenHellos). Its type is one for local use, which other programs skip.
 pub(crate) const HELLOS: u32 = 0x8000_4b53;
 const CUSTOM: [u32; 2] = [0x0000_0bad, 0x4000_0bad];
+/// The three layouts of a system call that Sysdig has recorded.
+const SYSDIG_EVENTS: [u32; 3] = [0x204, 0x216, 0x221];
+
+/// The option for comments, in all blocks.
+const COMMENT: u16 = 1;
 
 /// Type and length of a block.
 const BLOCK_HEADER: usize = 8;
@@ -62,6 +70,7 @@ pub(super) struct PcapNg {
     names: Option<(Names, Arc<str>)>,
     /// Those of the first section.
     pub(super) comments: Vec<String>,
+    extras: Extras,
 }
 
 #[derive(Debug)]
@@ -107,10 +116,11 @@ impl PcapNg {
             has_skipped: false,
             names: None,
             comments: Vec::new(),
+            extras: Extras::default(),
         };
         let block = pcapng.block_header(window, 1)?.ok_or(CaptureError::Empty)?;
-        // Options follow the byte-order magic, the version and the length of the section.
-        let options = pcapng.block_body(window, &block, 1)?.get(16..).unwrap_or_default();
+        let options = section_options(pcapng.block_body(window, &block, 1)?);
+        pcapng.note_section(options);
         pcapng.comments = Comments::new(options, pcapng.order, 0).map(Cow::into_owned).collect();
         window.consume(block.length as usize);
         Ok(Some(pcapng))
@@ -118,6 +128,7 @@ impl PcapNg {
 
     /// Stores host and interface names in `names`. `capture` is the name of the file itself.
     pub(super) fn use_names(&mut self, names: Names, capture: &str) {
+        names.add_extras(self.extras);
         self.names = Some((names, capture.into()));
     }
 
@@ -134,18 +145,22 @@ impl PcapNg {
     }
 
     /// Finds the next packet at the start of the window, and appends the key logs before it to `secrets`. Returns None
-    /// at the end of the file.
+    /// at the end of the file. `last_number` is that of the previous packet; other blocks that take a number raise it.
     pub(super) fn next<R: Read>(
         &mut self,
         window: &mut Window<R>,
-        packet: u64,
+        last_number: &mut u64,
         secrets: &mut Vec<u8>,
     ) -> Result<Option<PacketRange>, CaptureError> {
-        while let Some(block) = self.block_header(window, packet)? {
+        while let Some(block) = self.block_header(window, *last_number + 1)? {
+            let packet = *last_number + 1;
             let body = self.block_body(window, &block, packet)?;
             match block.kind {
                 ENHANCED_PACKET | PACKET | SIMPLE_PACKET => {
-                    let range = self.packet(&block, body, packet)?;
+                    let mut range = self.packet(&block, body, packet)?;
+                    if !range.options.is_empty() {
+                        self.read_packet_options(body, &mut range);
+                    }
                     self.last_time = range.time;
                     return Ok(Some(range));
                 }
@@ -162,9 +177,61 @@ impl PcapNg {
                 HELLOS if secrets.len() < SECRETS_LIMIT => secrets.extend(body.iter().chain(b"\n")),
                 _ => {}
             }
+            self.note_block(block.kind, body);
+            *last_number += u64::from(block.takes_number());
             window.consume(block.length as usize);
         }
         Ok(None)
+    }
+
+    fn read_packet_options(&mut self, body: &[u8], range: &mut PacketRange) {
+        let options = body.get(range.options.start - BLOCK_HEADER..).unwrap_or_default();
+        for (code, value) in (Options { options, order: self.order }) {
+            match code {
+                COMMENT if value == PLACEHOLDER_COMMENT.as_bytes() => range.interface_id = InterfaceId::PLACEHOLDER,
+                COMMENT => self.note(Extra::PacketComments),
+                _ => self.note(Extra::PacketOptions),
+            }
+        }
+    }
+
+    /// Notes the extras of a block that has no packet.
+    #[cold]
+    fn note_block(&mut self, kind: u32, body: &[u8]) {
+        match kind {
+            SECTION_HEADER => self.note_section(section_options(body)),
+            // Its options are noted while they are read.
+            INTERFACE_DESCRIPTION => {}
+            INTERFACE_STATISTICS => self.note(Extra::Statistics),
+            NAME_RESOLUTION => self.note(Extra::HostNames),
+            DECRYPTION_SECRETS => self.note(Extra::Keys),
+            _ => self.note(Extra::OtherBlocks),
+        }
+    }
+
+    fn note_section(&mut self, options: &[u8]) {
+        const APPLICATION: u16 = 4;
+
+        let is_of_slice = |comment: &str| comment == PacketBuilder::COMMENT || is_list_of_topics(comment);
+        for (code, value) in (Options { options, order: self.order }) {
+            match code {
+                // A slice writes these anew.
+                APPLICATION if value.starts_with(b"kafkascope ") => {}
+                COMMENT if str::from_utf8(value).is_ok_and(is_of_slice) => {}
+                COMMENT => self.note(Extra::FileComments),
+                _ => self.note(Extra::HostDetails),
+            }
+        }
+    }
+
+    fn note(&mut self, extra: Extra) {
+        if self.extras.has(extra) {
+            return;
+        }
+        self.extras.add(extra);
+        if let Some((names, _)) = &self.names {
+            names.add_extras(self.extras);
+        }
     }
 
     /// Notes that the reader continues after damage.
@@ -276,6 +343,9 @@ impl PcapNg {
         let mut clock = Clock { resolution: 6, offset_seconds: 0 };
         let (mut name, mut description) = (&[][..], &[][..]);
         for (code, value) in (Options { options: body.get(8..).unwrap_or_default(), order: self.order }) {
+            if !matches!(code, TIME_RESOLUTION | TIME_OFFSET) {
+                self.note(Extra::HostDetails);
+            }
             match (code, value) {
                 (NAME, value) => name = value,
                 (DESCRIPTION, value) => description = value,
@@ -397,7 +467,17 @@ fn section_order(header: &[u8]) -> Option<ByteOrder> {
     }
 }
 
+/// Options follow the byte-order magic, the version and the length of the section.
+fn section_options(body: &[u8]) -> &[u8] {
+    body.get(16..).unwrap_or_default()
+}
+
 impl Block {
+    /// Whether Wireshark numbers the block like a packet, although it has none. This was compared with tshark 4.0.
+    fn takes_number(&self) -> bool {
+        self.kind == JOURNAL_ENTRY || CUSTOM.contains(&self.kind) || SYSDIG_EVENTS.contains(&self.kind)
+    }
+
     /// Custom blocks may exceed the limit, but a damaged length is more likely.
     fn is_length_possible(&self) -> bool {
         let minimum = match self.kind {

@@ -21,7 +21,8 @@ use super::{Alteration, CaptureError, Comments, Location, Names, Packet, banner,
 pub struct CaptureReader<R> {
     window: Window<R>,
     format: Format,
-    packets: u64,
+    /// The number of the last packet, or of a later block that Wireshark numbers too.
+    last_number: u64,
     /// Length of the packet returned last, which is still in the window.
     done: usize,
     /// The next packet, if it has been located but not returned yet.
@@ -70,7 +71,7 @@ impl<R: Read> CaptureReader<R> {
         Ok(Self {
             window,
             format,
-            packets: 0,
+            last_number: 0,
             done: 0,
             next: None,
             secrets: Vec::new(),
@@ -140,14 +141,14 @@ impl<R: Read> CaptureReader<R> {
     pub fn next(&mut self) -> Result<Option<Packet<'_>>, CaptureError> {
         let next = if self.next.is_some() { self.next.take() } else { self.locate()? };
         let Some(range) = next else { return Ok(None) };
-        self.packets += 1;
+        self.last_number += 1;
         self.done = range.total;
         let options_offset = self.window.offset() + range.options.start as u64;
         let place = Location::new(0, self.window.offset() + range.data.start as u64).from_interface(range.interface_id);
         let bytes = self.window.bytes();
         let data = bytes.get(range.data).unwrap_or_default();
         Ok(Some(Packet {
-            number: self.packets,
+            number: self.last_number,
             time: range.time,
             interface: range.interface,
             link: range.link,
@@ -190,10 +191,9 @@ impl<R: Read> CaptureReader<R> {
     #[inline(never)]
     fn read_next(&mut self) -> Result<Option<PacketRange>, CaptureError> {
         while !self.is_finished {
-            let number = self.packets + 1;
             let next = match &mut self.format {
-                Format::Pcap(pcap) => pcap.next(&mut self.window, number),
-                Format::PcapNg(pcapng) => pcapng.next(&mut self.window, number, &mut self.secrets),
+                Format::Pcap(pcap) => pcap.next(&mut self.window, self.last_number + 1),
+                Format::PcapNg(pcapng) => pcapng.next(&mut self.window, &mut self.last_number, &mut self.secrets),
             };
             match next {
                 Ok(Some(next)) => return Ok(Some(next)),
@@ -256,7 +256,7 @@ impl<R: Read> CaptureReader<R> {
 
     fn cause_of_damage(&mut self) -> io::Result<Option<Alteration>> {
         let bytes = self.window.fill(recover::LOOK_AHEAD)?;
-        if self.packets == 1 && matches!(&self.format, Format::Pcap(pcap) if pcap.has_longer_headers(bytes)) {
+        if self.last_number == 1 && matches!(&self.format, Format::Pcap(pcap) if pcap.has_longer_headers(bytes)) {
             return Ok(Some(Alteration::RecordHeaders));
         }
         Ok(diagnosis::cause_of_damage(self.window.around(recover::LOOK_AHEAD)))

@@ -286,7 +286,7 @@ fn reads_pcapng_sections_interfaces_clocks_and_comments() {
         .interface(101, 0, &[(9, &[9])])
         // 2^-10 s, an hour ahead.
         .interface(113, 0, &[(2, b"eth0"), (9, &[0x8a]), (14, &3600_i64.to_le_bytes())])
-        .block(0x0000_0bad, b"custom blocks and the like are passed over")
+        .block(0x0000_0bad, b"custom blocks and the like only take a number")
         .enhanced(0, 1_500_000, b"one", &[(1, b"first comment"), (2, &[0; 4]), (1, b"second")])
         .enhanced(1, 1_500_000_001, b"two2", &[])
         .enhanced(2, 1536, b"three", &[]);
@@ -312,14 +312,14 @@ fn reads_pcapng_sections_interfaces_clocks_and_comments() {
 
     let text = |bytes: &[u8]| bytes.to_vec();
     let expected: Vec<ReadPacket> = vec![
-        (1, 1_500_000_000, 0, 1, text(b"one"), 8, vec!["first comment".into(), "second".into()]),
-        (2, 1_500_000_001, 1, 101, text(b"two2"), 9, vec![]),
-        (3, 3_601_500_000_000, 2, 113, text(b"three"), 10, vec![]),
-        (4, 42, 1, 101, text(b"pb"), 1500, vec![]),
+        (2, 1_500_000_000, 0, 1, text(b"one"), 8, vec!["first comment".into(), "second".into()]),
+        (3, 1_500_000_001, 1, 101, text(b"two2"), 9, vec![]),
+        (4, 3_601_500_000_000, 2, 113, text(b"three"), 10, vec![]),
+        (5, 42, 1, 101, text(b"pb"), 1500, vec![]),
         // A Simple Packet Block has no captured length, so it is limited by the original length and the block.
-        (5, 42, 0, 1, text(b"simple\0\0"), 9, vec![]),
-        (6, 1_000_000_000, 3, 228, text(b"big"), 8, vec!["in the other byte order".into()]),
-        (7, 1_000_000_000, 3, 228, text(b"simp"), 1000, vec![]),
+        (6, 42, 0, 1, text(b"simple\0\0"), 9, vec![]),
+        (7, 1_000_000_000, 3, 228, text(b"big"), 8, vec!["in the other byte order".into()]),
+        (8, 1_000_000_000, 3, 228, text(b"simp"), 1000, vec![]),
     ];
     let (packets, error) = read_all(&file.bytes[..]);
     assert!(error.is_none(), "{error:?}");

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use kafkascope_protocol::dissect::{Evidence, TopicId, TopicNames, uuid_of, uuid_text};
+use kafkascope_protocol::dissect::{Evidence, TopicId, TopicNames, topic_name, uuid_of, uuid_text};
 
 use crate::capture::Captures;
 
@@ -26,13 +26,28 @@ pub fn comments(pairs: &[(TopicId, Arc<str>)]) -> Vec<String> {
 /// The names that are stored in captures.
 pub fn stored(captures: &Captures) -> TopicNames {
     let mut names = TopicNames::default();
-    let lines = captures.comments().filter_map(|comment| comment.strip_prefix(TITLE)).flat_map(str::lines);
-    for (id, name) in lines.filter_map(|line| line.split_once(' ')) {
-        if let Some(id) = uuid_of(id.as_bytes()) {
-            // The first id of a name keeps its place, as if it was given, but the user can't overrule it.
-            names.learn(id, name.as_bytes(), Evidence::Given);
-            names.learn(id, name.as_bytes(), Evidence::Stored);
-        }
+    for (id, name) in captures.comments().filter_map(parse).flatten() {
+        // The first id of a name keeps its place, as if it was given, but the user can't overrule it.
+        names.learn(id, name.as_bytes(), Evidence::Given);
+        names.learn(id, name.as_bytes(), Evidence::Stored);
     }
     names
+}
+
+pub(crate) fn is_list_of_topics(comment: &str) -> bool {
+    parse(comment).is_some()
+}
+
+/// Returns `None` unless every line fits. Slices pass these names on, so they must not be words of someone else's text.
+fn parse(comment: &str) -> Option<Vec<(TopicId, &str)>> {
+    let mut lines = comment.lines();
+    if lines.next() != Some(TITLE) {
+        return None;
+    }
+    lines.map(parse_line).collect()
+}
+
+fn parse_line(line: &str) -> Option<(TopicId, &str)> {
+    let (id, name) = line.split_once(' ')?;
+    Some((uuid_of(id.as_bytes())?, topic_name(name.as_bytes())?))
 }

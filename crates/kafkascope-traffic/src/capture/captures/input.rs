@@ -28,6 +28,8 @@ pub(super) struct Input {
     /// If set, the capture may grow until this is true.
     stop_following: Option<Arc<AtomicBool>>,
     stage: Stage,
+    /// The number that the last packet has within this capture.
+    last_number: u64,
 }
 
 /// Files go through all stages in this order, unless they have no packets. Pipes are never suspended before their end.
@@ -53,7 +55,8 @@ impl Input {
     ) -> Self {
         let arrival = if stop_following.is_some() { Arrival::FollowedFile } else { Arrival::File };
         let alignment = Alignment::default();
-        let mut input = Self { reader, alignment, arrival, source, file, stop_following, stage: Stage::Probing };
+        let mut input =
+            Self { reader, alignment, arrival, source, file, stop_following, stage: Stage::Probing, last_number: 0 };
         if input.file.is_some() {
             input.suspend(Stage::Added);
         }
@@ -99,15 +102,20 @@ impl Input {
         if self.stage == Stage::Waiting { self.resume(Stage::Reading) } else { Ok(()) }
     }
 
-    /// Returns the next packet with its corrected time, or None at the end.
+    /// Returns the next packet with its corrected time, or None at the end. Its number follows `previous`, that of the
+    /// last packet of any capture, and skips as many numbers as it does in its own capture.
     #[allow(clippy::inline_always, reason = "a packet would be copied at each call")]
     #[inline(always)]
-    pub(super) fn next(&mut self) -> Result<Option<Packet<'_>>, Damage> {
+    pub(super) fn next(&mut self, previous: u64) -> Result<Option<Packet<'_>>, Damage> {
         if self.stage == Stage::Ended {
             return Ok(None);
         }
         match self.reader.next() {
-            Ok(Some(packet)) => Ok(Some(Packet { time: packet.time.after(self.alignment.shift), ..packet })),
+            Ok(Some(packet)) => {
+                let number = previous + packet.number - self.last_number;
+                self.last_number = packet.number;
+                Ok(Some(Packet { number, time: packet.time.after(self.alignment.shift), ..packet }))
+            }
             Err(error) if !is_end(&error, self.stop_following.is_some(), &self.arrival) => {
                 Err(Damage { name: self.source.name().to_owned(), error })
             }
