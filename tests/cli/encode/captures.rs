@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{exported, request, reread, run, stderr};
-use crate::stdout;
+use crate::{kafkascope, stdout};
 
 fn response(api: &str, version: i16) -> Value {
     json!({ "api": api, "apiVersion": version, "type": "response" })
@@ -56,4 +56,38 @@ fn diff_finds_the_edit() {
         serde_json::from_str(&stdout(&["diff", "-m", "1,1", "--format=json", &before, &after])).unwrap();
     assert_eq!(report["fields"].as_array().unwrap().len(), 1);
     assert!(report["fields"][0]["after"]["path"].as_str().unwrap().ends_with("generationId"), "{report}");
+}
+
+fn check(capture: Vec<u8>, options: &[&str]) -> String {
+    let output = kafkascope(&[&["check", "--all", "-"], options].concat()).write_stdin(capture).output().unwrap();
+    String::from_utf8(output.stdout).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn placeholders_are_no_evidence() {
+    let mut responses = exported("44-java-ipv6.pcap", &["-f", "type=response"]);
+    let mut refusal = response("ApiVersions", 0);
+    refusal["body"] = json!({ "errorCode": 35, "apiKeys": [{ "apiKey": 18, "maxVersion": 3 }] });
+    responses.push(refusal);
+    let capture = run(&["encode", "--format=pcapng"], Value::from(responses).to_string());
+    let slice = run(&["slice", "--redact=records", "-"], capture.clone());
+    for capture in [capture, slice] {
+        let report = check(capture, &["--only=protocol"]);
+        assert!(report.contains("no findings"), "{report}");
+    }
+}
+
+#[test]
+fn a_flaw_is_only_called_harmless_if_the_broker_went_on() {
+    // The subscription lacks its user data.
+    let protocols = json!([{ "name": "range", "metadata": "AAAAAAABAAF0" }]);
+    let join = request("JoinGroup", 5, &json!({ "groupId": "g", "protocolType": "consumer", "protocols": protocols }));
+    for (error, is_harmless) in [(0, true), (79, false)] {
+        let mut answer = response("JoinGroup", 5);
+        answer["body"] =
+            json!({ "errorCode": error, "generationId": 1, "protocolName": "range", "leader": "a", "memberId": "b" });
+        let report = check(run(&["encode", "--format=pcapng"], json!([join, answer]).to_string()), &[]);
+        assert!(report.contains("malformed-request"), "{report}");
+        assert_eq!(report.contains("without visible harm"), is_harmless, "{report}");
+    }
 }

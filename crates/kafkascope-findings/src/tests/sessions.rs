@@ -197,7 +197,7 @@ fn clients_repeat_api_versions() {
     };
     assert_eq!(
         play(&|it| cut_off(it, LINK, METADATA, 9)),
-        "client shop sent Metadata v9 without knowing the broker's versions, and was cut off: after \
+        "client shop sent Metadata v9 without asking for the broker's versions again, and was cut off: after \
          UNSUPPORTED_VERSION for ApiVersions v3, it must repeat ApiVersions in a lower version"
     );
     assert_eq!(

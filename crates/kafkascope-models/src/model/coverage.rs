@@ -187,7 +187,7 @@ impl Coverage {
         if message.follows_gap {
             self.miss(message.connection, message.side, message.index, Missed::WholeMessages);
             self.add_gap(message, connections);
-        } else if message.is_incomplete && !message.is_at_edge {
+        } else if message.is_incomplete && !message.is_at_edge || message.framing.is_placeholder {
             self.miss(message.connection, message.side, message.index, Missed::PartOfMessage);
         }
         self.asked += u64::from(message.is_request() && message.expects_response());

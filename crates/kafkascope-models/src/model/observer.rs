@@ -36,7 +36,10 @@ impl<'p> Observer<'p> {
             let data = self.reader.start(message, &mut part.names, None);
             Box::new(Half { link: Link::new(message, true), data, size: 0 })
         };
-        self.reader.complete(message, &mut part.names, &mut half.data);
+        // The values of a placeholder are defaults that nobody has sent.
+        if !half.data.framing.is_placeholder {
+            self.reader.complete(message, &mut part.names, &mut half.data);
+        }
         Observed(half)
     }
 

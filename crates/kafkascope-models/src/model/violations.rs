@@ -32,6 +32,8 @@ use std::net::SocketAddr;
 
 use foldhash::HashMap;
 use kafkascope_base::bounded::SmallTable;
+use kafkascope_base::duration::Duration;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS};
 use kafkascope_query::exchange::{Exchange, Outcome};
@@ -48,6 +50,8 @@ use crate::observation::{Fact, Field, Instance, Misfit, Observation, Symbol};
 /// Violations whose outcome is awaited, and topics that one violation is linked by.
 const MAX_AWAITED: usize = 1 << 16;
 const MAX_TOPICS: usize = 16;
+/// Any capture can end while a response is under way. A new group waits 3 s for more members by default.
+const MAX_IN_FLIGHT: Duration = Duration::from_seconds(5);
 
 /// A rule of the protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -116,6 +120,10 @@ pub struct Violation {
     pub closed: u64,
     /// How often a broker answered with an error about something else.
     pub failed_otherwise: u64,
+    /// How many of the accepted requests the client only had to repeat, so that they had no effect yet.
+    deferred: u64,
+    /// How many requests a broker skipped, or left waiting until the capture ended.
+    pub ignored: u64,
     /// Number of the last message, which can break a rule several times.
     last: u64,
 }
@@ -130,6 +138,21 @@ impl Violation {
     pub fn is_unopposed(&self) -> bool {
         let answered = self.accepted + self.failed_otherwise;
         self.rejected == 0 && answered > 0 && answered >= self.closed
+    }
+
+    /// How often the other side went on as if nothing was wrong.
+    pub fn successes(&self) -> u64 {
+        self.accepted - self.deferred
+    }
+
+    /// Whether a request had another fate than an answer without an error.
+    pub fn has_other_outcomes(&self) -> bool {
+        self.deferred + self.ignored + self.closed + self.rejected + self.failed_otherwise > 0
+    }
+
+    /// Whether the capture shows that the other side went on. A lack of complaints doesn't show that.
+    pub fn is_seen_to_work(&self) -> bool {
+        self.is_accepted() && self.successes() > 0 && self.ignored == 0
     }
 
     /// Stores the figures, unless an earlier message has given them.
@@ -219,7 +242,14 @@ impl Violations {
             match exchange.outcome {
                 Outcome::Answered if is_refused => violation.rejected += 1,
                 Outcome::Answered if has_failed => violation.failed_otherwise += 1,
-                Outcome::Answered => violation.accepted += 1,
+                Outcome::Answered => {
+                    violation.accepted += 1;
+                    violation.deferred += u64::from(response.is_some_and(|response| response.has(Field::Error)));
+                }
+                Outcome::Unanswered(Unanswered::Skipped, _) => violation.ignored += 1,
+                Outcome::Unanswered(Unanswered::EndOfCapture, end) if is_long_wait(request, end) => {
+                    violation.ignored += 1
+                }
                 Outcome::Unanswered(Unanswered::Closed, _) => violation.closed += 1,
                 _ => {}
             }
@@ -238,6 +268,11 @@ impl Violations {
             count(self.all.at(row));
         }
     }
+}
+
+fn is_long_wait(request: &Observation<'_>, end: Time) -> bool {
+    let allowed = request.top().get(Field::MaxWait).map_or(0, Fact::nanoseconds);
+    end - request.time > Duration::from_nanoseconds(allowed) + MAX_IN_FLIGHT
 }
 
 impl Citation {

@@ -8,6 +8,7 @@ use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, Member, Part, Scope, Span, Value, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_traffic::conversation::{Message, MessageKind};
+use kafkascope_traffic::pcapng::is_placeholder;
 
 use super::shown;
 
@@ -26,6 +27,8 @@ pub(crate) struct Framing {
     /// Messages before it may be missing, or its start is a guess.
     pub is_adrift: bool,
     pub is_whole: bool,
+    /// `encode` has made up this request for a response. Its observation has no fields.
+    pub is_placeholder: bool,
     /// See [`Envelope::expected_correlation`](kafkascope_traffic::conversation::Envelope::expected_correlation).
     pub has_wrong_correlation: bool,
 }
@@ -40,6 +43,7 @@ impl Framing {
             is_token: message.kind == MessageKind::SaslToken,
             is_first: message.stream_offset == 0,
             is_adrift: message.follows_gap() || if is_alone { message.is_doubtful() } else { message.inferred },
+            is_placeholder: is_placeholder(message.chunks),
             is_whole: message.missing == 0,
             has_wrong_correlation: message.expected_correlation.is_some(),
         }
@@ -128,7 +132,7 @@ impl Step {
             let is_login = matches!(key, ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE);
             is_login || matches!(key, ApiKey::API_VERSIONS | ApiKey::JOIN_GROUP | ApiKey::SYNC_GROUP)
         });
-        if is_step { Reader::read(catalog, message) } else { None }
+        if is_step && !is_placeholder(message.chunks) { Reader::read(catalog, message) } else { None }
     }
 
     pub(super) fn size(&self) -> usize {

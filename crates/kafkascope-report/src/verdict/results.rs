@@ -123,9 +123,13 @@ impl<'c, 'p> Results<'c, 'p> {
             "no findings, but not every client makes progress".to_owned()
         } else {
             let new = if self.known > 0 { "new " } else { "" };
-            match self.findings.iter().filter(|finding| finding.info.area == Area::Protocol).count() as u64 {
+            let quirks = || self.findings.iter().filter(|finding| finding.info.area == Area::Protocol);
+            match quirks().count() as u64 {
                 0 => format!("no {new}problems found{place}"),
-                quirks => format!("only {} without visible harm{place}", amount(quirks, "protocol quirk")),
+                count if quirks().all(|quirk| quirk.is_seen_to_work) => {
+                    format!("only {} without visible harm{place}", amount(count, "protocol quirk"))
+                }
+                count => format!("{}{place}; the capture doesn't rule out harm", amount(count, "protocol quirk")),
             }
         })
     }

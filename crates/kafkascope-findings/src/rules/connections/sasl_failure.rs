@@ -11,7 +11,13 @@ const BRIEF: Duration = Duration::SECOND;
 
 figures! {
     #[fills("Summary")]
-    struct FailedLogin { mechanism: Option<Symbol>, error: ErrorCode, has_repeated_nonce: bool, has_recovered: bool }
+    struct FailedLogin {
+        mechanism: Option<Symbol>,
+        error: ErrorCode,
+        is_second_handshake: bool,
+        has_repeated_nonce: bool,
+        has_recovered: bool,
+    }
 }
 
 /// Who logs in on a connection, and how.
@@ -34,6 +40,8 @@ struct Failure {
     client: Instance,
     mechanism: Option<Symbol>,
     code: i64,
+    is_unexpected_handshake: bool,
+    is_second_handshake: bool,
     has_repeated_nonce: bool,
 }
 
@@ -45,13 +53,18 @@ struct Refusals {
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     let last_logins = last_successful_logins(cx);
+    let listeners = cx.connectivity.listener_security();
     let mut failures = Ordered::default();
     // Logins at a listener without SASL are left to `sasl-mismatch`.
-    for (connection, login) in cx.connectivity.refused_logins().filter(|(_, login)| !login.is_needless) {
+    for (connection, login) in
+        cx.connectivity.refused_logins().filter(|(connection, _)| !listeners.is_login_needless(connection))
+    {
         let failure = Failure {
             client: connection.instance(),
             mechanism: connection.mechanism,
             code: login.code,
+            is_unexpected_handshake: login.is_unexpected_handshake,
+            is_second_handshake: login.is_unexpected_handshake && connection.has_sasl,
             has_repeated_nonce: login.has_repeated_nonce,
         };
         let refusals = failures.entry(failure).or_insert(Refusals { responses: Tally::default(), has_recovered: true });
@@ -69,16 +82,23 @@ fn last_successful_logins(cx: &Context<'_>) -> HashMap<Identity, Time> {
 }
 
 fn report(cx: &Context<'_>, cases: &mut Cases, failure: Failure, refusals: &Refusals) {
-    let Failure { client, mechanism, code, has_repeated_nonce } = failure;
+    let Failure { client, mechanism, code, is_unexpected_handshake, is_second_handshake, has_repeated_nonce } = failure;
     let variant = match code {
         UNSUPPORTED_SASL_MECHANISM => "mechanism",
+        ILLEGAL_SASL_STATE if is_second_handshake => "again",
+        ILLEGAL_SASL_STATE if is_unexpected_handshake => "handshake",
         ILLEGAL_SASL_STATE => "order",
         SASL_AUTHENTICATION_FAILED if has_repeated_nonce => "nonce",
         SASL_AUTHENTICATION_FAILED => "",
         _ => return,
     };
-    let figures =
-        FailedLogin { mechanism, error: ErrorCode(code), has_repeated_nonce, has_recovered: refusals.has_recovered };
+    let figures = FailedLogin {
+        mechanism,
+        error: ErrorCode(code),
+        is_second_handshake,
+        has_repeated_nonce,
+        has_recovered: refusals.has_recovered,
+    };
     let case = cases.add(Subject::of(client), &refusals.responses, figures);
     case.variant(variant).filter(format!("error={}", cx.error(code)));
     if refusals.has_recovered {
@@ -103,6 +123,20 @@ mod tests {
             scenario.exchange(link, ApiKey::SASL_AUTHENTICATE, 1, &[("authBytes", token)], &error);
             assert!(scenario.findings()[0].remedy().starts_with(remedy), "{nonce}");
         }
+    }
+
+    #[test]
+    fn a_second_handshake_does_not_mean_that_the_listener_lacks_sasl() {
+        let mut scenario = Scenario::new();
+        let link = Link("shop", 1, 1);
+        let plain = [("mechanism", text("PLAIN"))];
+        let token = [("authBytes", Datum::Bytes(Some(b"\0shop\0made-up".to_vec())))];
+        scenario.exchange(link, ApiKey::SASL_HANDSHAKE, 1, &plain, &[("mechanisms[0]", text("PLAIN"))]);
+        scenario.exchange(link, ApiKey::SASL_AUTHENTICATE, 1, &token, &[]);
+        scenario.exchange(link, ApiKey::SASL_HANDSHAKE, 1, &plain, &[("errorCode", int(ILLEGAL_SASL_STATE))]);
+        let findings = scenario.findings();
+        assert!(summaries(&findings, "sasl-mismatch").is_empty());
+        assert!(summaries(&findings, "sasl-failure")[0].ends_with("for a second SaslHandshake on the same connection"));
     }
 
     #[test]

@@ -25,8 +25,11 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 }
 
 fn find_needless_logins(cx: &Context<'_>, cases: &mut Cases) {
+    let listeners = cx.connectivity.listener_security();
     let mut refusals = Ordered::<Peers, Tally>::default();
-    for (connection, login) in cx.connectivity.refused_logins().filter(|(_, login)| login.is_needless) {
+    for (connection, login) in
+        cx.connectivity.refused_logins().filter(|(connection, _)| listeners.is_login_needless(connection))
+    {
         refusals.entry(connection.peers()).or_default().append(&login.responses);
     }
     for (peers, responses) in refusals {

@@ -13,6 +13,10 @@ figures! {
         api: Option<ApiKey>,
         version: Option<i16>,
         is_accepted: bool,
+        /// How many requests got no error, if others had another fate.
+        successes: Option<u64>,
+        /// How many requests were left without an answer, if any.
+        ignored: Option<u64>,
         is_rejected: bool,
         is_closed: bool,
     }
@@ -42,11 +46,13 @@ pub(super) fn of_finding<'c>(cx: &'c Context<'_>, finding: &'c str) -> impl Iter
 
 pub(super) fn add<'c>(cx: &Context<'_>, cases: &'c mut Cases, broken: Broken<'_>, figures: Filled) -> &'c mut Case {
     let Broken { rule, sender, api, violation } = broken;
-    let is_accepted = violation.is_accepted();
+    let is_accepted = violation.is_accepted() && violation.successes() > 0;
     let figures = figures.and(Circumstances {
         api,
         version: (violation.version >= 0).then_some(violation.version),
         is_accepted,
+        successes: violation.has_other_outcomes().then(|| violation.successes()),
+        ignored: (violation.ignored > 0).then_some(violation.ignored),
         is_rejected: violation.rejected > 0,
         is_closed: violation.closed > 0 && !is_accepted,
     });
@@ -54,6 +60,7 @@ pub(super) fn add<'c>(cx: &Context<'_>, cases: &'c mut Cases, broken: Broken<'_>
     case.side = Some(sender.side());
     case.kind = (!rule.variant.is_empty()).then_some(rule.variant);
     case.is_tolerated = is_accepted;
+    case.is_seen_to_work = violation.is_seen_to_work();
     case.topics.clone_from(&violation.topics);
     if let Some(counterpart) = &violation.counterpart {
         case.tally.cite_counterpart(counterpart);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_query::codes::{SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM};
 use kafkascope_query::exchange::Exchange;
 use kafkascope_query::names::is_usual_port;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
@@ -59,6 +60,8 @@ pub struct Connection {
     pub user: Option<Symbol>,
     /// The first request for a SASL mechanism.
     pub login: Option<Reference>,
+    /// The broker has answered a step of a login as only a listener with SASL does.
+    pub has_sasl: bool,
     /// The client sent ApiVersions after the login, as Java does when the login has succeeded.
     pub greets_again: bool,
 
@@ -259,6 +262,7 @@ impl Connection {
             mechanism: None,
             user: None,
             login: None,
+            has_sasl: false,
             greets_again: false,
             first: None,
             last: Time::default(),
@@ -365,8 +369,15 @@ impl Connection {
     fn add_response(&mut self, response: &Observation<'_>) {
         self.answered = Some(response.time);
         self.progress = self.progress.max(Progress::of(response.key));
-        if response.key == Some(ApiKey::METADATA) && !response.has(Field::Error) {
-            self.metadata_responses += 1;
+        match response.key {
+            Some(ApiKey::METADATA) if !response.has(Field::Error) => self.metadata_responses += 1,
+            Some(ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE)
+                if response.is_decoded && !response.is_incomplete =>
+            {
+                let error = response.top().int(Field::Error);
+                self.has_sasl |= matches!(error, None | Some(UNSUPPORTED_SASL_MECHANISM | SASL_AUTHENTICATION_FAILED));
+            }
+            _ => {}
         }
     }
 

@@ -59,8 +59,8 @@ pub struct RefusedLogin {
     pub responses: Tally,
     /// The first error.
     pub code: i64,
-    /// The listener has no SASL.
-    pub is_needless: bool,
+    /// SaslHandshake got `ILLEGAL_SASL_STATE`: either the listener has no SASL, or the client had logged in before.
+    pub is_unexpected_handshake: bool,
     /// The client has sent its SCRAM nonce twice.
     pub has_repeated_nonce: bool,
 }
@@ -157,7 +157,7 @@ impl Trouble {
         let login = self.refused_login.get_or_insert_with(|| RefusedLogin {
             responses: Tally::default(),
             code: error.int(),
-            is_needless: response.key == Some(ApiKey::SASL_HANDSHAKE) && error.int() == ILLEGAL_SASL_STATE,
+            is_unexpected_handshake: response.key == Some(ApiKey::SASL_HANDSHAKE) && error.int() == ILLEGAL_SASL_STATE,
             has_repeated_nonce: request.is_some_and(|request| request.has(Field::RepeatedNonce)),
         });
         login.responses.add(response, Some(error));

@@ -35,6 +35,7 @@ impl Answers {
         let Some((request, response)) = whole(exchange, names) else { return };
         values::check_error_codes(response, violations);
         match response.key {
+            _ if request.framing.is_placeholder => values::check_without_request(request, response, violations),
             Some(ApiKey::PRODUCE) => {
                 self.partition_lists.compare(request, response, names, violations);
                 values::check_produce(request, response, violations);

@@ -44,7 +44,7 @@ impl Conformance {
     pub(crate) fn message(&mut self, message: &Observation<'_>, known: &Known<'_>, partitions: &Partitions) {
         self.appends.message(message, known, &partitions.writes, &mut self.violations);
         self.sessions.message(message, &mut self.violations);
-        if message.is_request() {
+        if message.is_request() && !message.framing.is_placeholder {
             self.violations.request(message);
             self.member_data.request(message);
         }

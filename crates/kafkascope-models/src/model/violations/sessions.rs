@@ -52,7 +52,8 @@ impl Session {
 
     #[inline]
     fn message(&mut self, message: &Observation<'_>, violations: &mut Violations) {
-        if message.framing.is_adrift {
+        // A placeholder says neither what the real request contained, nor when it was sent.
+        if message.framing.is_adrift || message.framing.is_placeholder {
             *self = Self { frames: std::mem::take(&mut self.frames), ..Self::new(message.time, false) };
         }
         self.frames.message(message, violations);
@@ -88,6 +89,8 @@ impl Sessions {
         let Some(request) = exchange.request() else { return };
         let Some(session) = self.open.get_mut(&request.connection) else { return };
         match (exchange.response(), exchange.outcome) {
+            // Even its version may be wrong: ApiVersions is refused in version 0, whichever was asked for.
+            _ if request.framing.is_placeholder => {}
             (Some(response), _) => {
                 session.negotiation.exchange(request, response, &mut self.closes, violations);
                 session.login.exchange(request, response, violations);

@@ -12,6 +12,8 @@ use crate::model::{Connection, Progress};
 pub struct ListenerSecurity {
     with_tls: HashSet<SocketAddr>,
     without_tls: HashSet<SocketAddr>,
+    with_sasl: HashSet<SocketAddr>,
+    refusing_handshakes: HashSet<SocketAddr>,
     with_login: HashSet<SocketAddr>,
     without_login: HashSet<SocketAddr>,
 }
@@ -26,6 +28,11 @@ impl ListenerSecurity {
             // The proxy records plain text even if the listener has TLS.
             if connection.progress > Progress::None && connection.tls().is_none() && !connection.is_generated() {
                 listeners.without_tls.insert(connection.broker);
+            }
+            if connection.has_sasl {
+                listeners.with_sasl.insert(connection.broker);
+            } else if connection.has_start() && has_unexpected_handshake(connection) {
+                listeners.refusing_handshakes.insert(connection.broker);
             }
             if connection.progress <= Progress::Greeted {
                 continue;
@@ -52,10 +59,23 @@ impl ListenerSecurity {
         self.with_login.contains(&listener)
     }
 
+    /// Whether a login was refused because the listener has no SASL. A second handshake gets the same error, so this takes a
+    /// connection that was captured from its start, and none on which the listener has used SASL.
+    pub fn is_login_needless(&self, connection: &Connection) -> bool {
+        let listener = connection.broker;
+        let has_example = self.refusing_handshakes.contains(&listener) || self.serves_without_login(listener);
+        has_unexpected_handshake(connection) && has_example && !self.with_sasl.contains(&listener)
+    }
+
     /// Whether a client that certainly hasn't logged in got an answer to more than ApiVersions.
     pub fn serves_without_login(&self, listener: SocketAddr) -> bool {
         self.without_login.contains(&listener)
     }
+}
+
+fn has_unexpected_handshake(connection: &Connection) -> bool {
+    let Some(trouble) = connection.trouble() else { return false };
+    trouble.refused_login().is_some_and(|login| login.is_unexpected_handshake)
 }
 
 fn is_answered_in_tls(connection: &Connection) -> bool {

@@ -77,6 +77,9 @@ pub(in crate::model::violations) fn has_other_subjects(
     response: &Observation<'_>,
     names: &Symbols,
 ) -> bool {
+    if request.framing.is_placeholder {
+        return false;
+    }
     let mut found = Violations::default();
     if request.outline.is_some() && response.outline.is_some() {
         compare_outlines(request, response, &mut found);

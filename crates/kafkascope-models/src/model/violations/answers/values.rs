@@ -7,6 +7,7 @@ use kafkascope_base::bounded::Recent;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::answer::{Breach, Requirement, Success};
+use kafkascope_protocol::protocol::ApiKey;
 
 use super::{cited, harmful_if};
 use crate::model::partitions::{EARLIEST, LATEST, is_read_committed};
@@ -70,10 +71,27 @@ pub(super) fn check_produce(request: &Observation<'_>, response: &Observation<'_
 }
 
 pub(super) fn check_fetch(request: &Observation<'_>, response: &Observation<'_>, violations: &mut Violations) {
+    check_fetched_offsets(request, response, violations);
+    check_session_id(request, response, violations);
+}
+
+fn check_fetched_offsets(request: &Observation<'_>, response: &Observation<'_>, violations: &mut Violations) {
     let fields = [Field::HighWatermark, Field::LastStableOffset, Field::LogStartOffset];
     let always = || true;
     check_offsets(request, response, &fields, always, violations);
-    check_session_id(request, response, violations);
+}
+
+/// Checks the offsets that producers and consumers need, whatever they have asked for.
+pub(super) fn check_without_request(
+    placeholder: &Observation<'_>,
+    response: &Observation<'_>,
+    violations: &mut Violations,
+) {
+    match response.key {
+        Some(ApiKey::PRODUCE) => check_produce(placeholder, response, violations),
+        Some(ApiKey::FETCH) => check_fetched_offsets(placeholder, response, violations),
+        _ => {}
+    }
 }
 
 pub(super) fn check_list_offsets(request: &Observation<'_>, response: &Observation<'_>, violations: &mut Violations) {
