@@ -54,9 +54,14 @@ fn has_bytes(arguments: &ExplainArgs) -> bool {
     !arguments.bytes.is_empty() && arguments.bytes != ["-"]
 }
 
+/// The file to read. `-r -` names standard input instead.
+fn file(arguments: &ExplainArgs) -> Option<&Path> {
+    arguments.read.as_deref().filter(|path| *path != Path::new("-"))
+}
+
 /// What the terminal UI calls the input.
 fn name(arguments: &ExplainArgs) -> String {
-    match &arguments.read {
+    match file(arguments) {
         Some(path) => path.display().to_string(),
         None if has_bytes(arguments) => "pasted bytes".to_owned(),
         None => "standard input".to_owned(),
@@ -70,14 +75,14 @@ fn file_named(arguments: &ExplainArgs) -> Option<&str> {
 }
 
 fn input(arguments: &ExplainArgs) -> anyhow::Result<Vec<u8>> {
-    if let Some(path) = &arguments.read {
+    if let Some(path) = file(arguments) {
         return kafkascope_base::small_file::read(path, MAX_INPUT)
             .with_context(|| format!("cannot read {}", path.display()));
     }
     if has_bytes(arguments) {
         return Ok(arguments.bytes.join(" ").into_bytes());
     }
-    if io::stdin().is_terminal() && arguments.bytes.is_empty() {
+    if io::stdin().is_terminal() && arguments.bytes.is_empty() && arguments.read.is_none() {
         bail!("no bytes: pass them as arguments, with -r FILE, or on standard input");
     }
     let mut bytes = Vec::new();

@@ -42,9 +42,8 @@ fn explains_many_frames_in_linear_time() {
         end = message.end;
     }
     assert_eq!(end, all.len());
-    // Without the last byte, the input isn't a sequence of frames.
     let truncated = &all[..all.len() - 1];
-    assert_eq!(explain(&catalog, truncated, &Hint::None).unwrap().count(), 1);
+    assert_eq!(explain(&catalog, truncated, &Hint::None).unwrap().count(), all.len() / frame.len());
 }
 
 /// A minimal message in hex, written by Kafka's own classes.

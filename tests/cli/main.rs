@@ -34,6 +34,7 @@ mod escapes;
 mod exchanges;
 mod explain;
 mod explain_dumps;
+mod explain_partial;
 mod fields;
 #[cfg(unix)]
 mod files;

@@ -3,6 +3,7 @@
 //! `readings` lists what the bytes may be, `score` decodes them once for each reading and weighs what it finds, and
 //! the best reading wins. If others are close, or if nothing but the structure supports it, the answer is a guess.
 
+mod frames;
 mod payload_hint;
 mod readings;
 mod remarks;
@@ -14,6 +15,8 @@ use std::collections::HashSet;
 
 use kafkascope_base::sort::ColdSort;
 
+use self::frames::request_head;
+pub use self::frames::{CutFrame, Frames};
 use self::payload_hint::hinted_plan;
 use self::readings::{
     Form, Framing, Reading, framings, is_named, older_payloads, payloads, payloads_as, requests, responses,
@@ -25,7 +28,7 @@ use crate::dissect::{
     DecodeOptions, LayoutMatch, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts, payload_version,
 };
 use crate::other_protocols::{self, OtherProtocol};
-use crate::paste::{frame_length, is_chain};
+use crate::paste::frame_length;
 use crate::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
 use crate::repair::{Kind, Mistake, Repairer};
 
@@ -137,16 +140,9 @@ const RECORD_BATCH: &str = "record-batch";
 /// Identifies the messages in the input. Each one is processed when the iterator reaches it.
 pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) -> Result<Messages<'p, 'b>, HintError> {
     let responses = ResponseLayouts::new(catalog);
-    let mut messages = Messages {
-        responses,
-        bytes,
-        hint,
-        at: 0,
-        is_chain: is_chain(bytes),
-        payload: None,
-        searches: MAX_SEARCHES,
-        show_secrets: false,
-    };
+    let frames = Frames::find(&responses, bytes, hint);
+    let mut messages =
+        Messages { responses, bytes, hint, at: 0, frames, payload: None, searches: MAX_SEARCHES, show_secrets: false };
     if let Hint::Payload(name, version) = hint {
         messages.payload = Some(match (name.as_str(), version) {
             (RECORD_BATCH, Some(_)) => return Err(HintError::UnexpectedVersion(RECORD_BATCH)),
@@ -155,7 +151,11 @@ pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) ->
                 token if token.kind == SchemaKind::Token => {
                     Explained::whole(bytes, Finding::Payload(token), Vec::new())
                 }
-                plan => conclude(catalog, bytes, hint, &rank(catalog, bytes, payloads_as(catalog, bytes, plan))),
+                plan => {
+                    let mut ranked = rank(catalog, bytes, payloads_as(catalog, bytes, plan));
+                    prefer_asked_version(catalog, bytes, hint, &mut ranked);
+                    conclude(catalog, bytes, hint, &ranked)
+                }
             },
         });
         messages.at = bytes.len();
@@ -183,8 +183,7 @@ pub struct Messages<'p, 'b> {
     hint: &'b Hint,
     /// Offset of the next message.
     at: usize,
-    /// The input consists of complete frames.
-    is_chain: bool,
+    frames: Frames,
     /// The complete input, if the hint identifies it as a payload.
     payload: Option<Explained<'p>>,
     /// Number of further messages that may be compared with all schemas.
@@ -206,10 +205,13 @@ impl<'p> Iterator for Messages<'p, '_> {
             let remark = format!("stopped after {MAX_SEARCHES} messages that had to be guessed; use --response-of");
             return Some(Explained { start, end: self.at, ..Explained::whole(rest, Finding::Unknown, vec![remark]) });
         }
-        // Split off a frame only if others follow. Otherwise, the rest is a single message.
-        let length = self.leading_frame(rest).unwrap_or(rest.len());
-        let mut explained =
-            identify(&self.responses, rest.get(..length).unwrap_or_default(), self.hint, self.show_secrets);
+        let mut explained = match self.frames.cut {
+            Some(cut) if start == self.frames.end => self.identify_cut(rest, cut),
+            _ => {
+                let message = self.leading_frame(rest).unwrap_or(rest);
+                identify(&self.responses, message, self.hint, &framings(message), self.show_secrets)
+            }
+        };
         self.searches -= u32::from(*self.hint == Hint::None && (explained.guessed || explained.is_unknown()));
         explained.start += start;
         explained.end += start;
@@ -218,26 +220,42 @@ impl<'p> Iterator for Messages<'p, '_> {
     }
 }
 
-impl Messages<'_, '_> {
+impl<'p> Messages<'p, '_> {
     /// With `true`, requests that may hold a secret are compared with other versions and layouts, like all others.
     #[must_use]
     pub fn showing_secrets(self, show_secrets: bool) -> Self {
         Self { show_secrets, ..self }
     }
 
-    /// Returns the length of the first frame if only complete frames follow it, or if it is one of two requests.
-    fn leading_frame(&self, rest: &[u8]) -> Option<usize> {
-        let first = frame_length(rest).filter(|length| *length < rest.len())?;
-        let head = |at: usize| {
-            RequestHead::read(rest.get(at + 4..)?).filter(|head| self.responses.catalog().api(head.key).is_some())
+    /// Says that the bytes are the cut frame that [`Frames::find`] has found after others, if it is one.
+    #[must_use]
+    pub fn of_cut_frame(self, cut: Option<CutFrame>) -> Self {
+        if cut.is_some() { Self { frames: Frames { end: 0, cut }, ..self } } else { self }
+    }
+
+    /// Returns the next frame if its size can be trusted. Otherwise, the rest is a single message.
+    fn leading_frame<'b>(&self, rest: &'b [u8]) -> Option<&'b [u8]> {
+        let frame = rest.get(..frame_length(rest)?)?;
+        let has_content = frame.len() > 8 || request_head(self.responses.catalog(), rest).is_some();
+        (self.at < self.frames.end && has_content).then_some(frame)
+    }
+
+    /// Identifies the last frame. Those before it have shown that it starts with its size.
+    fn identify_cut(&self, bytes: &[u8], cut: CutFrame) -> Explained<'p> {
+        let unknown = || Explained::whole(bytes, Finding::Unknown, vec!["the last frame is truncated".to_owned()]);
+        let hint = match (cut, self.hint) {
+            (CutFrame::Stub, _) => return unknown(),
+            (CutFrame::Request, Hint::None) => &Hint::Request,
+            (_, hint) => hint,
         };
-        let client = |at| head(at)?.client_id.filter(|id| !id.is_empty());
-        let is_frame = if self.is_chain {
-            head(0).is_some() || first > 8
-        } else {
-            client(0).is_some() && client(0) == client(first)
-        };
-        is_frame.then_some(first)
+        let mut framings = framings(bytes);
+        framings.retain(|framing| matches!(framing.form, Form::Truncated(_)));
+        let explained = identify(&self.responses, bytes, hint, &framings, self.show_secrets);
+        match explained.finding {
+            Finding::Payload(plan) if plan.kind != SchemaKind::Token => unknown(),
+            Finding::Unknown => unknown(),
+            _ => explained,
+        }
     }
 }
 
@@ -272,12 +290,43 @@ fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item
     ranked
 }
 
-fn identify<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, show_secrets: bool) -> Explained<'p> {
-    let framings = framings(bytes);
+/// Lets the version that the user has asked for win if it fits exactly, however unusual its values are.
+fn prefer_asked_version(catalog: &Catalog, bytes: &[u8], hint: &Hint, ranked: &mut Vec<Ranked<'_>>) {
+    let (Hint::ResponseOf(_, Some(_)) | Hint::Payload(_, Some(_)), Some((best, best_score))) = (hint, ranked.first())
+    else {
+        return;
+    };
+    // A version mustn't fit only because it takes a size or a header for its first fields.
+    let is_start_known = best_score.is_exact
+        || best.form == Form::Complete
+        || best_score.is_sound && remarks::other_version(hint, best).is_none();
+    let asked = ranked.iter().position(|(reading, score)| {
+        let has_same_start = reading.form == best.form && (reading.has_header() || !best.has_header());
+        let is_whole = reading.form == Form::Unsized || reading.form == Form::Complete && reading.has_header();
+        let is_as_asked = remarks::other_version(hint, reading).is_none() && !reading.has_wrong_header(catalog);
+        is_as_asked
+            && is_whole
+            && (has_same_start || !is_start_known)
+            && score.is_exact
+            && remarks::takes_all_bytes(reading, bytes)
+    });
+    if let Some(position @ 1..) = asked {
+        ranked.swap(0, position);
+        ranked.truncate(1);
+    }
+}
+
+fn identify<'p>(
+    layouts: &ResponseLayouts<'p>,
+    bytes: &[u8],
+    hint: &Hint,
+    framings: &[Framing],
+    show_secrets: bool,
+) -> Explained<'p> {
     let is_token = |explained: &Explained<'_>| matches!(explained.finding, Finding::Payload(_));
-    secrets::explain_secret(layouts.catalog(), bytes, hint, &framings)
+    secrets::explain_secret(layouts.catalog(), bytes, hint, framings)
         .filter(|explained| !show_secrets || is_token(explained))
-        .unwrap_or_else(|| identify_among(layouts, bytes, hint, &framings))
+        .unwrap_or_else(|| identify_among(layouts, bytes, hint, framings))
 }
 
 fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Explained<'p> {
@@ -289,6 +338,7 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         _ => framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect(),
     };
     let mut ranked = rank(catalog, bytes, known.iter().copied());
+    prefer_asked_version(catalog, bytes, hint, &mut ranked);
     let stated = stated(catalog, bytes, hint, &known, &ranked);
     let diagnosis = stated.and_then(|(reading, layout)| {
         Repairer::default().diagnose(DecodeOptions::new(catalog), &layout, bytes.get(reading.start..)?)
@@ -471,7 +521,7 @@ fn other_data<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8]) -> Option<Explain
             let is_packet = |bytes| matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::Packet(_)));
             // Packets in packets could exhaust the stack.
             let payload = bytes.get(start..).filter(|payload| !payload.is_empty() && !is_packet(payload))?;
-            let mut explained = identify(layouts, payload, &Hint::None, false);
+            let mut explained = identify(layouts, payload, &Hint::None, &framings(payload), false);
             explained.remarks.insert(0, format!("skipped {start} bytes of packet headers, as printed by tcpdump -X"));
             explained.start += start;
             explained.end += start;

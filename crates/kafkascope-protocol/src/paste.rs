@@ -28,7 +28,8 @@
 //! 8. **Plain hex**: everything else. Separators are spaces, commas, colons, dashes, dots and underscores; comments
 //!    start with `#`, `//`, `;`, `--` or ` = `. A byte may continue on the next line.
 //!
-//! [`parse_traffic`] reads dumps of packets and streams, which say more than their bytes.
+//! [`read_log`] also finds several dumps in a text, and joins the pieces in source code. [`read_traffic`] reads dumps of
+//! packets and streams, which say more than their bytes. Both say what they have [`Skipped`].
 
 mod array;
 mod base64;
@@ -39,7 +40,9 @@ mod follow;
 mod hex;
 mod join;
 mod log;
+mod pieces;
 mod row;
+mod skipped;
 mod strace;
 mod text;
 mod traffic;
@@ -48,11 +51,13 @@ mod traffic;
 mod tests;
 
 use std::fmt;
+use std::ops::Range;
 
-pub use log::{PastedLog, parse_log};
+pub use log::{PastedLog, parse_log, read_log};
 pub use log::{frame_length, is_chain};
+pub use skipped::Skipped;
 pub use text::decode;
-pub use traffic::{Stream, Streams, Traffic, Transfer, parse_traffic};
+pub use traffic::{Stream, Streams, Traffic, Transfer, parse_traffic, read_traffic};
 
 /// Parsed bytes and the format they were in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,6 +68,43 @@ pub struct PastedBytes {
     pub format: PasteFormat,
     /// Number of bytes that were not printed, as in `<Buffer 00 01 ... 50 more bytes>`. `None` if it is unknown.
     pub missing: Option<usize>,
+}
+
+/// [`PastedBytes`] with the text that they were read from.
+#[derive(Debug, Clone)]
+struct Part {
+    bytes: Vec<u8>,
+    format: PasteFormat,
+    missing: Option<usize>,
+    source: skipped::Source,
+}
+
+impl Part {
+    fn new(bytes: Vec<u8>, format: PasteFormat, range: Range<usize>) -> Self {
+        Self { bytes, format, missing: Some(0), source: vec![range] }
+    }
+
+    /// Concatenates pieces. `None` if there are none.
+    fn join(pieces: &[Self]) -> Option<Self> {
+        Some(Self {
+            bytes: pieces.iter().flat_map(|piece| &piece.bytes).copied().collect(),
+            format: pieces.first()?.format,
+            missing: pieces.last()?.missing,
+            source: pieces.iter().flat_map(|piece| &piece.source).cloned().collect(),
+        })
+    }
+
+    /// Corrects the source of a part that was read from the text after `start`.
+    fn moved_to(mut self, start: usize) -> Self {
+        for range in &mut self.source {
+            *range = range.start + start..range.end + start;
+        }
+        self
+    }
+
+    fn into_pasted(self) -> PastedBytes {
+        PastedBytes { bytes: self.bytes, format: self.format, missing: self.missing }
+    }
 }
 
 /// A text format for bytes.
@@ -130,23 +172,23 @@ const MAX_EXPANDED: usize = 64 << 20;
 
 /// Detects the format of the input and parses it.
 pub fn parse(input: &[u8]) -> Result<PastedBytes, PasteError> {
-    let pasted = match text::decode(input) {
-        Some(text) => parse_text(&text)?,
-        None => PastedBytes { bytes: input.to_vec(), format: PasteFormat::Raw, missing: Some(0) },
-    };
-    if pasted.bytes.is_empty() { Err(PasteError::Empty) } else { Ok(pasted) }
+    match text::decode(input) {
+        Some(text) => parse_nonempty(&text).map(Part::into_pasted),
+        None => Ok(PastedBytes { bytes: input.to_vec(), format: PasteFormat::Raw, missing: Some(0) }),
+    }
 }
 
-fn parse_text(text: &str) -> Result<PastedBytes, PasteError> {
+fn parse_nonempty(text: &str) -> Result<Part, PasteError> {
+    let part = parse_text(text)?;
+    if part.bytes.is_empty() { Err(PasteError::Empty) } else { Ok(part) }
+}
+
+fn parse_text(text: &str) -> Result<Part, PasteError> {
     if let Some(dump) = dump::parse(text) {
         return dump;
     }
     if let Some(values) = bytea::parse(text) {
-        let join = |mut all: PastedBytes, value: PastedBytes| {
-            all.bytes.extend(value.bytes);
-            PastedBytes { missing: value.missing, ..all }
-        };
-        return values?.into_iter().reduce(join).ok_or(PasteError::Empty);
+        return Part::join(&values?).ok_or(PasteError::Empty);
     }
     if let Some(array) = array::parse(text) {
         return array;

@@ -12,11 +12,14 @@ mod value;
 
 use std::io;
 
-use kafkascope_protocol::dissect::{DecodeOptions, NodeKind, Scope, TopicNames, Tree, dissect_records};
-use kafkascope_protocol::explain::{Explained, Finding, Hint, HintError, explain, explain_response};
+use kafkascope_base::units::plural;
+use kafkascope_protocol::dissect::{
+    DecodeOptions, NodeKind, ResponseLayouts, Scope, TopicNames, Tree, dissect_records,
+};
+use kafkascope_protocol::explain::{CutFrame, Explained, Finding, Frames, Hint, HintError, explain, explain_response};
 use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::paste::{
-    self, PasteError, PasteFormat, PastedBytes, PastedLog, Traffic, parse_log, parse_traffic,
+    self, PasteError, PasteFormat, PastedBytes, PastedLog, Skipped, Traffic, read_log, read_traffic,
 };
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::log_messages;
@@ -60,9 +63,9 @@ pub enum Found<'p> {
     Dump(String),
     /// Says that the next item is read as the response to an earlier request.
     Pairing(String),
-    /// How the input was read, or what was skipped.
+    /// How the input was read.
     Note(String),
-    /// Says that the end of the input isn't examined.
+    /// Says which part of the input isn't decoded. Unlike a note, it is always shown.
     Limit(String),
     /// The meaning of an error message, in input that has no bytes.
     Explanation(String),
@@ -150,6 +153,8 @@ struct Segment<'a> {
     /// Offset in the dump.
     start: usize,
     paired: Option<Paired>,
+    /// The bytes are the last of several frames, without its end.
+    cut: Option<CutFrame>,
 }
 
 impl<'p> Finder<'_, 'p> {
@@ -161,10 +166,14 @@ impl<'p> Finder<'_, 'p> {
             None => (original, None),
         };
         let find_conversations = |traffic: &Traffic| conversations(catalog, traffic, hint);
-        if let Some(mut found) = find_conversations(&parse_traffic(input.get(..MAX_SEARCHED).unwrap_or(&input))?) {
+        let (start, mut skipped) = read_traffic(input.get(..MAX_SEARCHED).unwrap_or(&input))?;
+        if let Some(mut found) = find_conversations(&start) {
             if input.len() > MAX_SEARCHED {
-                found = find_conversations(&parse_traffic(&input)?).unwrap_or(found);
+                let (all, skipped_in_all) = read_traffic(&input)?;
+                found = find_conversations(&all).unwrap_or(found);
+                skipped = skipped_in_all;
             }
+            self.report_skipped(skipped, None)?;
             return self.read_traffic(found);
         }
         refuse_capture(&input)?;
@@ -176,7 +185,10 @@ impl<'p> Finder<'_, 'p> {
             (self.receive)(Found::Limit(text))?;
         }
         let errors = if *hint == Hint::None { log_messages::explain_messages(catalog, &input) } else { Vec::new() };
-        let log = parse_log(&input);
+        let (log, skipped) = match read_log(&input) {
+            Ok((log, skipped)) => (Ok(log), skipped),
+            Err(error) => (Err(error), None),
+        };
         let has_messages = log.as_ref().is_ok_and(PastedLog::has_messages);
         let may_be_value = origin.is_certain || *hint == Hint::None && !has_messages && errors.is_empty();
         if may_be_value && let Some(text) = original {
@@ -201,9 +213,7 @@ impl<'p> Finder<'_, 'p> {
         for error in errors {
             self.note(error)?;
         }
-        if let Some(error) = &log.skipped {
-            self.note(format!("skipped a part: {error}"))?;
-        }
+        self.report_skipped(skipped, log.skipped.as_ref())?;
         if let Some(first) = log.parts.first() {
             refuse_capture(&first.bytes)?;
         }
@@ -213,6 +223,16 @@ impl<'p> Finder<'_, 'p> {
             Some(found) => self.read_traffic(found),
             None => self.read_dumps(&log.parts.iter().map(Dump::of).collect::<Vec<_>>(), hint),
         }
+    }
+
+    /// Says which lines weren't decoded, and why if a dump is invalid. It quotes none of them, since they may be secret.
+    fn report_skipped(&mut self, skipped: Option<Skipped>, error: Option<&PasteError>) -> io::Result<()> {
+        let mut sentences: Vec<_> = skipped.into_iter().map(|skipped| skipped.to_string()).collect();
+        if let Some(PasteError::Syntax { what, line, column, expected, .. }) = error {
+            let lead = if sentences.is_empty() { "skipped a part: " } else { "" };
+            sentences.push(format!("{lead}bad {what} in line {line}, column {column}: expected {expected}"));
+        }
+        if sentences.is_empty() { Ok(()) } else { (self.receive)(Found::Limit(sentences.join("; "))) }
     }
 
     /// Reads a dump of packets or streams.
@@ -252,11 +272,14 @@ impl<'p> Finder<'_, 'p> {
     /// Identifies the messages in dumps.
     fn read_dumps(&mut self, dumps: &[Dump<'_>], hint: &Hint) -> Result<(), FindError> {
         let mut requests = Requests::default();
+        let layouts = ResponseLayouts::new(self.decoding.catalog);
         for (number, dump) in (1..).zip(dumps) {
             let name = if dumps.len() > 1 { format!("part {number}: ") } else { String::new() };
             (self.receive)(Found::Dump(format!("{name}{}", dump.description)))?;
+            let frames = Frames::find(&layouts, dump.bytes, hint);
             let segments = match hint {
-                Hint::None => requests.split(self.decoding.catalog, dump.bytes),
+                Hint::None => requests.split(self.decoding.catalog, dump.bytes, frames),
+                _ if frames.cut.is_some() => vec![(0..frames.end, None), (frames.end..dump.bytes.len(), None)],
                 _ => vec![(0..dump.bytes.len(), None)],
             };
             for (range, paired) in segments {
@@ -265,7 +288,8 @@ impl<'p> Finder<'_, 'p> {
                     Some(Paired { call: (key, version), .. }) => Hint::ResponseOf(key, Some(version)),
                     None => hint.clone(),
                 };
-                self.read_segment(&Segment { name: &name, dump, bytes, start: range.start, paired }, &hint)?;
+                let cut = if range.start == frames.end { frames.cut } else { None };
+                self.read_segment(&Segment { name: &name, dump, bytes, start: range.start, paired, cut }, &hint)?;
             }
         }
         self.check_rules(&TopicNames::default())
@@ -281,7 +305,10 @@ impl<'p> Finder<'_, 'p> {
         }
         let (response, others) = match segment.paired {
             Some(Paired { call, has_size }) => (Some(explain_response(catalog, segment.bytes, call, has_size)), None),
-            None => (None, Some(explain(catalog, segment.bytes, hint)?.showing_secrets(self.decoding.show_secrets))),
+            None => {
+                let messages = explain(catalog, segment.bytes, hint)?.of_cut_frame(segment.cut);
+                (None, Some(messages.showing_secrets(self.decoding.show_secrets)))
+            }
         };
         let mut findings = response.into_iter().chain(others.into_iter().flatten()).peekable();
         // A guess is less likely than a value that the user has schemas for.
@@ -332,6 +359,11 @@ impl<'p> Finder<'_, 'p> {
         let range = if is_only_item { String::new() } else { format!("bytes {start} to {end}: ") };
         let prefix = format!("{}{range}", segment.name);
         if matches!(explained.finding, Finding::Unknown) {
+            if segment.cut.is_some() {
+                let amount = plural(bytes.len() as u64, "byte(s)");
+                let text = format!("{prefix}skipped {amount} at the end, probably the start of a truncated frame");
+                return Ok((self.receive)(Found::Limit(text))?);
+            }
             let advice = if is_only_item { value::hint(bytes).unwrap_or_default() } else { String::new() };
             let text = format!("{prefix}{}{advice}", not_kafka(&explained.remarks));
             return Ok((self.receive)(Found::Unrecognized(text))?);

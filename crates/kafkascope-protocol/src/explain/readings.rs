@@ -56,6 +56,10 @@ impl<'p> Reading<'p> {
         fit.assumed_version.is_some() && catalog.api_plan(key, fit.layout.side, version).is_some()
     }
 
+    pub(super) fn has_header(&self) -> bool {
+        matches!(self.finding, Finding::Message { fit, .. } if fit.layout.header.is_some())
+    }
+
     pub(super) fn has_schema(&self) -> bool {
         match self.finding {
             Finding::Message { fit, .. } => fit.layout.body.is_some(),
@@ -105,7 +109,7 @@ pub(super) enum Form {
 pub(super) struct Framing {
     start: usize,
     has_size: bool,
-    form: Form,
+    pub(super) form: Form,
 }
 
 impl Framing {
@@ -142,7 +146,7 @@ impl Framing {
 }
 
 /// Largest request that brokers accept by default.
-const MAX_SIZE: usize = 100 << 20;
+pub(super) const MAX_SIZE: usize = 100 << 20;
 
 /// Lists the positions at which a message may start, the most likely ones first.
 pub(super) fn framings(bytes: &[u8]) -> Vec<Framing> {

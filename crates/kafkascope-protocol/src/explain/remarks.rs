@@ -102,7 +102,7 @@ fn stated_version(reading: &Reading<'_>, bytes: &[u8]) -> Option<String> {
 }
 
 /// A score only examines the first values of a large message.
-fn takes_all_bytes(reading: &Reading<'_>, bytes: &[u8]) -> bool {
+pub(super) fn takes_all_bytes(reading: &Reading<'_>, bytes: &[u8]) -> bool {
     let outcome = match reading.finding {
         Finding::Message { fit, .. } => {
             let message = bytes.get(reading.start + if fit.layout.has_size { 4 } else { 0 }..).unwrap_or_default();

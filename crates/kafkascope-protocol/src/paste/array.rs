@@ -1,5 +1,7 @@
 //! Parser for lists of numbers, as in source code and debug output.
 
+use std::ops::Range;
+
 use kafkascope_base::work;
 use nom::{
     IResult, Parser,
@@ -12,12 +14,12 @@ use nom::{
 
 use super::dump::is_annotated;
 use super::text::{is_space, lines, slice, suffix, unexpected_word};
-use super::{PasteError, PasteFormat, PastedBytes, escapes};
+use super::{Part, PasteError, PasteFormat, escapes};
 
 const WHAT: &str = "array";
 
 /// Parses a list of numbers in brackets. `None` if the text has none.
-pub(super) fn parse(text: &str) -> Option<Result<PastedBytes, PasteError>> {
+pub(super) fn parse(text: &str) -> Option<Result<Part, PasteError>> {
     let first = lines(text, 0..text.len()).find(|line| !line.text.trim().is_empty())?;
     if escapes::starts_with_bytes(first.text) || is_annotated(first.text) {
         return None;
@@ -30,7 +32,7 @@ pub(super) fn parse(text: &str) -> Option<Result<PastedBytes, PasteError>> {
 }
 
 /// Parses decimal numbers without brackets. `None` if they could also be hex.
-pub(super) fn parse_bare(text: &str) -> Option<Result<PastedBytes, PasteError>> {
+pub(super) fn parse_bare(text: &str) -> Option<Result<Part, PasteError>> {
     let mut brackets = Brackets { open: ' ', start: 0, end: text.len(), count: 0, numbers: 0, is_truncated: false };
     let mut style = ListStyle::default();
     for token in Tokens::new(text) {
@@ -47,7 +49,7 @@ pub(super) fn parse_bare(text: &str) -> Option<Result<PastedBytes, PasteError>> 
 }
 
 /// The strings and innermost arrays of a JSON text, in order.
-pub(super) fn json_values(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn json_values(text: &str) -> impl Iterator<Item = Range<usize>> {
     let mut open = None;
     Tokens::new(text).filter_map(move |token| {
         let start = match token.kind {
@@ -62,7 +64,7 @@ pub(super) fn json_values(text: &str) -> impl Iterator<Item = &str> {
             TokenKind::Close(_) => open.take()?,
             _ => return None,
         };
-        Some(slice(text, start..token.end))
+        Some(start..token.end)
     })
 }
 
@@ -162,7 +164,7 @@ impl Iterator for Tokens<'_> {
 }
 
 /// The length of the comment that the text starts with.
-fn comment(text: &str) -> Option<usize> {
+pub(super) fn comment(text: &str) -> Option<usize> {
     if text.starts_with("//") || text.starts_with('#') || text.starts_with("-- ") {
         return Some(text.find('\n').unwrap_or(text.len()));
     }
@@ -428,7 +430,7 @@ fn omission(text: &str) -> Option<&str> {
     (is_end || after.len() < rest.len() && after.starts_with(" more ")).then_some(rest)
 }
 
-fn parse_items(text: &str, brackets: &Brackets) -> Result<PastedBytes, PasteError> {
+fn parse_items(text: &str, brackets: &Brackets) -> Result<Part, PasteError> {
     let inside = slice(text, 0..brackets.end);
     let tokens = || Tokens { text: inside, at: brackets.start };
     let mut style = ListStyle::default();
@@ -447,6 +449,7 @@ fn parse_items(text: &str, brackets: &Brackets) -> Result<PastedBytes, PasteErro
     let radix = style.radix(brackets.open);
     let mut bytes = Vec::with_capacity(brackets.count);
     let mut missing = Some(0);
+    let mut end = brackets.end;
     for token in tokens() {
         let word = slice(text, token.start..token.end);
         match token.kind {
@@ -455,6 +458,7 @@ fn parse_items(text: &str, brackets: &Brackets) -> Result<PastedBytes, PasteErro
                 None if word.starts_with("...") || word.starts_with('…') => {
                     if let Some(rest) = omission(suffix(text, token.start)) {
                         missing = rest.split(' ').next().and_then(|count| count.parse().ok());
+                        end = token.start;
                         break;
                     }
                     let expected = "all bytes, but the output was truncated here";
@@ -467,7 +471,7 @@ fn parse_items(text: &str, brackets: &Brackets) -> Result<PastedBytes, PasteErro
         }
     }
     let form = if radix == Radix::Decimal && !style.prefix { PasteFormat::DecimalArray } else { PasteFormat::HexArray };
-    Ok(PastedBytes { bytes, format: form, missing })
+    Ok(Part { missing, ..Part::new(bytes, form, brackets.start..end) })
 }
 
 fn expected(radix: Radix) -> &'static str {

@@ -9,7 +9,7 @@ use base64::{
 };
 
 use super::{
-    PasteError, PasteFormat, PastedBytes,
+    Part, PasteError, PasteFormat,
     text::{is_space, slice, unexpected},
 };
 
@@ -67,14 +67,14 @@ pub(super) fn is_full_line(line: &str) -> bool {
 }
 
 /// Decodes a message that follows other text. Its first bytes are zeros, which are `AA` in base64.
-pub(super) fn after_words(text: &str) -> Option<PastedBytes> {
+pub(super) fn after_words(text: &str) -> Option<Part> {
     let is_start = |at: &usize| slice(text, 0..*at).ends_with(|c| is_space(c) || matches!(c, '=' | ':'));
     let range = text.match_indices("AA").map(|(at, _)| at).find(is_start)?..text.len();
     looks_like(text, range.clone()).then(|| parse(text, range).ok())?
 }
 
 /// Decodes a part of the text.
-pub(super) fn parse(text: &str, range: Range<usize>) -> Result<PastedBytes, PasteError> {
+pub(super) fn parse(text: &str, range: Range<usize>) -> Result<Part, PasteError> {
     let start = range.start;
     let part = slice(text, range);
     let kept = || part.char_indices().filter(|(_, c)| !is_ignored(*c));
@@ -95,5 +95,5 @@ pub(super) fn parse(text: &str, range: Range<usize>) -> Result<PastedBytes, Past
         let before = digits.get(..at).map_or(0, |before| before.chars().count());
         unexpected(text, WHAT, kept().nth(before).map_or(text.len(), |(place, _)| start + place), expected)
     })?;
-    Ok(PastedBytes { bytes, format: PasteFormat::Base64, missing: Some(0) })
+    Ok(Part::new(bytes, PasteFormat::Base64, start..start + part.len()))
 }

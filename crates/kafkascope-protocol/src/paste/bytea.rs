@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use super::text::slice;
-use super::{PasteError, PastedBytes, hex};
+use super::{Part, PasteError, hex};
 
 /// The values in a text, such as the rows of a query. `None` if it has none, or other escapes as well.
-pub(super) fn parse(text: &str) -> Option<Result<Vec<PastedBytes>, PasteError>> {
+pub(super) fn parse(text: &str) -> Option<Result<Vec<Part>, PasteError>> {
     let (mut values, mut end) = (Vec::<Range<usize>>::new(), 0);
     for (at, _) in text.match_indices("\\x") {
         // JSON and `COPY` double the backslash.

@@ -2,7 +2,7 @@
 
 use super::row::{Group, MAX_GROUPS, Offset, Row, is_ascii_column, is_border, is_log_line, margin, may_hold_zeros};
 use super::text::{Line, is_space, lines, slice, unexpected, unexpected_word};
-use super::{MAX_EXPANDED, PasteError, PasteFormat, PastedBytes};
+use super::{MAX_EXPANDED, Part, PasteError, PasteFormat};
 
 const NOTATION: &str = "dump";
 
@@ -20,7 +20,7 @@ enum GroupFormat {
 }
 
 /// Parses a dump. `None` if the text isn't one.
-pub(super) fn parse(text: &str) -> Option<Result<PastedBytes, PasteError>> {
+pub(super) fn parse(text: &str) -> Option<Result<Part, PasteError>> {
     let mut all = lines(text, 0..text.len());
     // The first line may be one of hex numbers (`od -t x1c`).
     let escape = all.clone().filter(|line| !line.text.trim().is_empty()).take(2).find_map(find_od_escape);
@@ -276,8 +276,9 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
-    fn parse(mut self, first: Row<'a>, rest: impl Iterator<Item = Line<'a>>) -> Result<PastedBytes, PasteError> {
+    fn parse(mut self, first: Row<'a>, rest: impl Iterator<Item = Line<'a>>) -> Result<Part, PasteError> {
         self.reject_ambiguous_words(&first)?;
+        let mut source = vec![first.line.range_from(first.offset.start)];
         let mut pending = first;
         let mut repeat = None;
         for line in rest {
@@ -305,6 +306,7 @@ impl<'a> Parser<'a> {
                 return Err(unexpected(self.text, NOTATION, at, "an offset, as in the lines before"));
             };
             self.add(&pending, Some(&row), repeat.take().is_some())?;
+            source.push(line.range_from(row.offset.start));
             pending = row;
         }
         if let Some(at) = repeat {
@@ -318,7 +320,7 @@ impl<'a> Parser<'a> {
         } else {
             PasteFormat::Dump
         };
-        Ok(PastedBytes { bytes: self.bytes, format: form, missing: Some(0) })
+        Ok(Part { bytes: self.bytes, format: form, missing: Some(0), source })
     }
 
     /// Rejects words whose byte order is unknown because no common tool prints them like this.

@@ -15,7 +15,7 @@ use nom::{
 
 use super::row::margin;
 use super::text::{Line, is_space, lines, slice, suffix, unexpected};
-use super::{PasteError, PasteFormat, PastedBytes};
+use super::{Part, PasteError, PasteFormat};
 
 const WHAT: &str = "string";
 
@@ -107,7 +107,7 @@ fn is_escape(rest: &str) -> bool {
 }
 
 /// Decodes a string.
-pub(super) fn parse(text: &str, literal: &StringLiteral) -> Result<PastedBytes, PasteError> {
+pub(super) fn parse(text: &str, literal: &StringLiteral) -> Result<Part, PasteError> {
     let mut bytes = Vec::new();
     let is_rust = is_rust(slice(text, literal.range.clone()));
     for piece in &literal.pieces {
@@ -122,18 +122,23 @@ pub(super) fn parse(text: &str, literal: &StringLiteral) -> Result<PastedBytes, 
     if let Some(inner) = unescape_twice(&bytes) {
         bytes = inner;
     }
-    Ok(PastedBytes { bytes, format: PasteFormat::Escapes, missing: Some(0) })
+    Ok(Part::new(bytes, PasteFormat::Escapes, literal.range.clone()))
 }
 
 /// Decodes the inside of a C string.
 pub(super) fn c_string(text: &str) -> Option<Vec<u8>> {
+    unescape(text, false)
+}
+
+/// Decodes the inside of a string.
+pub(super) fn unescape(text: &str, is_rust: bool) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    decode(text, 0..text.len(), false, false, &mut bytes).ok().map(|()| bytes)
+    decode(text, 0..text.len(), false, is_rust, &mut bytes).ok().map(|()| bytes)
 }
 
 /// Whether a string was printed by Rust, where `\0` is a single zero even before a digit. Other bytes have two hex
 /// digits there, while octal numbers have all of their digits or don't occur together with hex.
-fn is_rust(text: &str) -> bool {
+pub(super) fn is_rust(text: &str) -> bool {
     let (mut has_hex, mut has_zero) = (false, false);
     let mut bytes = text.as_bytes();
     while let Some(at) = memchr::memchr(b'\\', bytes) {

@@ -7,6 +7,7 @@ use super::{
     dump::row_bytes,
     hex,
     row::{Row, margin},
+    skipped::Source,
     text::{Line, lines, suffix, unexpected_word},
 };
 
@@ -15,7 +16,7 @@ const WHAT: &str = "stream";
 const ROW: usize = 16;
 
 /// Parses followed streams. `None` if the text has none.
-pub(super) fn parse(text: &str) -> Result<Option<Streams>, PasteError> {
+pub(super) fn parse(text: &str) -> Result<Option<(Streams, Source)>, PasteError> {
     let mut parser = Parser { indent: first_indent(text), ..Parser::default() };
     for line in lines(text, 0..text.len()) {
         if !parser.yaml(line) {
@@ -24,7 +25,7 @@ pub(super) fn parse(text: &str) -> Result<Option<Streams>, PasteError> {
     }
     let mut found = parser.found;
     found.transfers.iter_mut().for_each(replace_gap_marker);
-    Ok((!found.transfers.is_empty()).then_some(Streams { format: "Follow TCP Stream", ..found }))
+    Ok((!found.transfers.is_empty()).then_some((Streams { format: "Follow TCP Stream", ..found }, parser.source)))
 }
 
 /// Reads a row with its offset. `hexdump -C` has the same offsets, but bars around its ASCII column.
@@ -56,6 +57,7 @@ fn first_indent(text: &str) -> Option<usize> {
 #[derive(Default)]
 struct Parser {
     found: Streams,
+    source: Source,
     /// Indentation of the first side; `None` outside of a stream.
     indent: Option<usize>,
     is_raw: bool,
@@ -74,7 +76,10 @@ impl Parser {
         self.binary = self.binary.filter(|key| indent > *key);
         if let (Some(_), Some(last)) = (self.binary, self.found.transfers.last_mut()) {
             match base64::parse(line.text, indent..line.text.len()) {
-                Ok(part) if last.missing.is_some() => last.bytes.extend(part.bytes),
+                Ok(part) if last.missing.is_some() => {
+                    last.bytes.extend(part.bytes);
+                    self.source.push(line.range_from(0));
+                }
                 _ => last.missing = None,
             }
             return true;
@@ -110,6 +115,7 @@ impl Parser {
             _ if !self.is_raw => {
                 if let Some((offset, bytes)) = row(line) {
                     self.add_row(is_first, offset, bytes);
+                    self.source.push(line.range_from(0));
                 }
             }
             _ if content.starts_with("====") => self.indent = None,
@@ -118,6 +124,7 @@ impl Parser {
                 let pairs = content.as_bytes().as_chunks::<2>().0.iter().take(digits / 2);
                 let is_whole = digits == content.len() && digits % 2 == 0;
                 self.add(is_first, pairs.map(|pair| hex::byte(*pair)).collect(), is_whole.then_some(0));
+                self.source.push(line.start..line.start + indent + digits);
             }
             _ => {}
         }

@@ -3,8 +3,9 @@
 use std::ops::Range;
 
 use super::{
-    PasteError, PasteFormat, PastedBytes,
+    Part, PasteError, PasteFormat,
     row::{is_ascii_column, is_log_line, log_prefix, margin, may_be_log_line},
+    skipped::Source,
     text::{Line, is_space, lines, slice, suffix, unexpected},
 };
 
@@ -20,8 +21,8 @@ pub(super) fn byte(digits: [u8; 2]) -> u8 {
 }
 
 /// Parses a part of the text as plain hex.
-pub(super) fn parse(text: &str, range: Range<usize>) -> Result<PastedBytes, PasteError> {
-    let mut hex = Hex { text, bytes: Vec::new(), half: None, in_comment: false };
+pub(super) fn parse(text: &str, range: Range<usize>) -> Result<Part, PasteError> {
+    let mut hex = Hex { text, bytes: Vec::new(), source: Vec::new(), half: None, in_comment: false };
     for line in lines(text, range) {
         // Otherwise, each search for an ASCII column would pass over the space at the end.
         hex.line(Line { text: line.text.trim_end_matches(is_space), ..line })?;
@@ -29,16 +30,17 @@ pub(super) fn parse(text: &str, range: Range<usize>) -> Result<PastedBytes, Past
     match hex.half {
         // Loggers cut long lines anywhere.
         Some(_) if hex.bytes.len() >= MIN_CUT => {
-            Ok(PastedBytes { bytes: hex.bytes, format: PasteFormat::Hex, missing: None })
+            Ok(Part { bytes: hex.bytes, format: PasteFormat::Hex, missing: None, source: hex.source })
         }
         Some((_, end)) => Err(unexpected(text, WHAT, end, "a second hex digit")),
-        None => Ok(PastedBytes { bytes: hex.bytes, format: PasteFormat::Hex, missing: Some(0) }),
+        None => Ok(Part { bytes: hex.bytes, format: PasteFormat::Hex, missing: Some(0), source: hex.source }),
     }
 }
 
 struct Hex<'a> {
     text: &'a str,
     bytes: Vec<u8>,
+    source: Source,
     /// First digit of a byte that continues on the next line, and the end of the digit.
     half: Option<(u8, usize)>,
     /// Inside `/* … */`.
@@ -60,12 +62,19 @@ impl Hex<'_> {
                 }
             }
         }
+        let end = self.data(line, at)?;
+        self.source.push(line.start + at..line.start + end);
+        Ok(())
+    }
+
+    /// Parses a line from `at` on. Returns where a comment starts, or else the length of the line.
+    fn data(&mut self, line: Line<'_>, mut at: usize) -> Result<usize, PasteError> {
         let first = self.bytes.len();
         while at < line.text.len() {
             let rest = suffix(line.text, at);
             if self.in_comment {
                 let Some(end) = rest.find("*/") else {
-                    return Ok(());
+                    break;
                 };
                 self.in_comment = false;
                 at += end + 2;
@@ -73,7 +82,7 @@ impl Hex<'_> {
             }
             let gap = rest.len() - rest.trim_start_matches(is_space).len();
             if self.at_ascii_column(first, rest, gap) {
-                return Ok(());
+                break;
             }
             if gap > 0 {
                 at += gap;
@@ -81,14 +90,14 @@ impl Hex<'_> {
                 self.in_comment = true;
                 at += 2;
             } else if is_comment(rest, slice(line.text, 0..at)) {
-                return Ok(());
+                return Ok(at);
             } else if let Some(separator) = rest.chars().next().filter(|c| is_separator(*c)) {
                 at += separator.len_utf8();
             } else {
                 at += self.digits(line, at)?;
             }
         }
-        Ok(())
+        Ok(line.text.len())
     }
 
     /// Whether the ASCII column for the bytes of this line starts here.

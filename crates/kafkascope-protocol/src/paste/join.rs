@@ -1,15 +1,15 @@
 //! Joins the pieces of a frame that a log has printed on several lines. Only the frame's size can show that they belong
 //! together.
 
-use super::PastedBytes;
+use super::Part;
 use super::log::{frame_length, is_chain};
 
 /// A piece may end within a later frame. This many are followed, which keeps the work linear.
 const MAX_FRAMES: usize = 64;
 
 /// Joins consecutive pieces in the same notation if they are complete frames together, and not by themselves.
-pub(super) fn join_frames(pieces: &[PastedBytes]) -> Vec<PastedBytes> {
-    let continues = |earlier: &PastedBytes, later: &PastedBytes| {
+pub(super) fn join_frames(pieces: &[Part]) -> Vec<Part> {
+    let continues = |earlier: &Part, later: &Part| {
         // Some programs print the size by itself, and a response after it may start like a size.
         let is_separate = earlier.bytes.len() > 4 && is_chain(&later.bytes);
         earlier.format == later.format && earlier.missing == Some(0) && !is_separate
@@ -17,7 +17,7 @@ pub(super) fn join_frames(pieces: &[PastedBytes]) -> Vec<PastedBytes> {
     pieces.chunk_by(continues).flat_map(join_run).collect()
 }
 
-fn join_run(run: &[PastedBytes]) -> Vec<PastedBytes> {
+fn join_run(run: &[Part]) -> Vec<Part> {
     let mut bytes = Vec::new();
     let mut ends = Vec::new();
     for piece in run {
@@ -29,8 +29,8 @@ fn join_run(run: &[PastedBytes]) -> Vec<PastedBytes> {
     let mut next = 0;
     while next < run.len() {
         let last = last_piece(&bytes, start, &ends).unwrap_or(next);
-        let (Some(piece), Some(&end)) = (run.get(last), ends.get(last)) else { break };
-        joined.push(PastedBytes { bytes: bytes.get(start..end).unwrap_or_default().to_vec(), ..*piece });
+        let (Some(pieces), Some(&end)) = (run.get(next..=last), ends.get(last)) else { break };
+        joined.extend(Part::join(pieces));
         start = end;
         next = last + 1;
     }

@@ -9,6 +9,7 @@ use super::{
     escapes::{c_string, closing_quote},
     hex,
     row::margin,
+    skipped::Source,
     text::{lines, slice, suffix},
 };
 
@@ -33,6 +34,31 @@ pub(super) fn parse(text: &str) -> Option<Streams> {
     let remedy = Some("strace -s 1000000 prints longer strings");
     let has_data = parser.found.transfers.iter().any(|transfer| !transfer.bytes.is_empty());
     has_data.then_some(Streams { format: "strace output", remedy, ..parser.found })
+}
+
+/// The lines that belong to a trace. Its calls that aren't traffic, such as those on files, are left out on purpose.
+pub(super) fn source(text: &str) -> Source {
+    let mut source = Source::new();
+    let mut unfinished = 0_usize;
+    let mut is_interrupted = false;
+    for line in lines(text, 0..text.len()) {
+        let plain = line.text.replace('\u{a0}', " ");
+        let is_known = if plain.contains(" resumed>") {
+            // Without its start, a call has no descriptor.
+            let has_start = unfinished > 0;
+            unfinished = unfinished.saturating_sub(1);
+            has_start
+        } else {
+            let is_call = plain.split_once('(').is_some_and(|(name, _)| name.ends_with(char::is_alphanumeric));
+            is_call || is_interrupted || dump_row(&plain).is_some()
+        };
+        unfinished += usize::from(plain.contains("<unfinished ...>"));
+        is_interrupted = plain.contains("strace: Process ");
+        if is_known {
+            source.push(line.range_from(0));
+        }
+    }
+    source
 }
 
 /// Removes `strace: Process 7 attached`, which interrupts other lines.

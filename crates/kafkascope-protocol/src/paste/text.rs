@@ -83,6 +83,13 @@ pub(super) struct Line<'a> {
     pub(super) text: &'a str,
 }
 
+impl Line<'_> {
+    /// The range of this line in the text, without its first `at` bytes.
+    pub(super) fn range_from(self, at: usize) -> Range<usize> {
+        self.start + at..self.start + self.text.len()
+    }
+}
+
 /// The lines of a part of the text.
 pub(super) fn lines(text: &str, range: Range<usize>) -> impl Iterator<Item = Line<'_>> + Clone {
     let mut next = range.start;

@@ -6,7 +6,8 @@ use std::ops::Range;
 use kafkascope_protocol::dissect::{
     MessageLayout, NullVisitor, RequestHead, Visitor, dissect, fit_request, fit_response, is_convincing,
 };
-use kafkascope_protocol::paste::{frame_length, is_chain};
+use kafkascope_protocol::explain::{CutFrame, Frames};
+use kafkascope_protocol::paste::frame_length;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire;
 
@@ -22,15 +23,24 @@ pub(super) struct Paired {
 }
 
 impl Requests {
-    /// Splits a dump at responses to earlier requests, and returns the parts with what is known of them.
-    pub(super) fn split(&mut self, catalog: &Catalog, bytes: &[u8]) -> Vec<(Range<usize>, Option<Paired>)> {
+    /// Splits a dump at responses to earlier requests and after its whole frames, and returns the parts with what is known of them.
+    pub(super) fn split(
+        &mut self,
+        catalog: &Catalog,
+        bytes: &[u8],
+        frames: Frames,
+    ) -> Vec<(Range<usize>, Option<Paired>)> {
         let mut parts = Vec::new();
-        let is_chain = is_chain(bytes);
         let (mut start, mut at) = (0, 0);
         while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
-            let length = frame_length(rest).filter(|_| is_chain).unwrap_or(rest.len());
+            let length = if at < frames.end { frame_length(rest).unwrap_or(rest.len()) } else { rest.len() };
             let end = at + length;
-            if let paired @ Some(_) = self.add(catalog, rest.get(..length).unwrap_or(rest)) {
+            let cut = if at == frames.end { frames.cut } else { None };
+            let paired = match cut {
+                Some(CutFrame::Stub) => None,
+                _ => self.add(catalog, rest.get(..length).unwrap_or(rest), cut),
+            };
+            if paired.is_some() || at == frames.end {
                 if start < at {
                     parts.push((start..at, None));
                 }
@@ -46,13 +56,18 @@ impl Requests {
     }
 
     /// Remembers a request, or finds the request of a response.
-    fn add(&mut self, catalog: &Catalog, frame: &[u8]) -> Option<Paired> {
+    fn add(&mut self, catalog: &Catalog, frame: &[u8], cut: Option<CutFrame>) -> Option<Paired> {
+        if cut == Some(CutFrame::Request) {
+            let head = RequestHead::read(frame.get(4..)?)?;
+            self.remember(&head);
+            return None;
+        }
         let is_sized = frame_length(frame).is_some_and(|length| length >= frame.len());
         // The size may be missing.
         let starts: &[usize] = if is_sized { &[4, 0] } else { &[0] };
         // The size of a flawless request is no correlation id, even if an earlier request has that number.
         let is_sized_request = frame_length(frame) == Some(frame.len()) && request(catalog, frame, 4, true).is_some();
-        let response_starts: &[usize] = if is_sized_request { &[4] } else { starts };
+        let response_starts: &[usize] = if is_sized_request || cut.is_some() { &[4] } else { starts };
         let answered = response_starts.iter().find_map(|start| {
             let id = wire::read(frame.get(*start..)?, wire::int32)?;
             Some((id, Paired { call: *self.0.get(&id)?, has_size: *start > 0 }))
@@ -64,8 +79,7 @@ impl Requests {
         if !answered.is_some_and(|(_, paired)| fits(paired))
             && let Some(head) = starts.iter().find_map(|start| request(catalog, frame, *start, answered.is_some()))
         {
-            self.0.insert(head.correlation, (head.key, head.version));
-            self.1 = Some(head.correlation);
+            self.remember(&head);
             return None;
         }
         // With a wrong correlation id, only the bytes show that it is the response.
@@ -73,6 +87,11 @@ impl Requests {
         let (id, paired) = answered.or(latest.filter(|(_, paired)| is_sized && fits(*paired)))?;
         self.0.remove(&id);
         Some(paired)
+    }
+
+    fn remember(&mut self, head: &RequestHead<'_>) {
+        self.0.insert(head.correlation, (head.key, head.version));
+        self.1 = Some(head.correlation);
     }
 }
 
