@@ -25,6 +25,8 @@ fn whole_frames_survive_any_cut() {
         (REQUEST, Hint::None),
         (REQUEST, Hint::Request),
         (RESPONSE, Hint::None),
+        // An EndTxn v5 response has no names.
+        ("00000016 00000009 00 00000000 0000 0000000000000005 0001 00", Hint::None),
         (RESPONSE, Hint::ResponseOf(ApiKey::METADATA, None)),
     ] {
         let frame = hex(frame);
@@ -90,6 +92,7 @@ fn unknown_pieces_are_not_left_out_silently() {
         r"b''.join([b'\0\0\0\1', varint(300), b'\0\3foo'])",
         "[<<0, 0, 0, 1>>, <<3:16/little>>, <<0, 0>>]",
         "[[0, 0, 0, 1], [0, 1 + 2]]",
+        "bytes([0, 0, 0, 1, 0, 3]) + 'foo'.encode() + rest",
         "[[0, 0, 0, 1], [0, 1], [0; 4]]",
         "[[0, 0, 0, 1], [0, 1], [0, (1) << (2)]]",
         "a = b'\\0\\0\\0\\1'\na += name\na += b'\\0\\3foo'",

@@ -252,7 +252,7 @@ impl<'p> Messages<'p, '_> {
         framings.retain(|framing| matches!(framing.form, Form::Truncated(_)));
         let explained = identify(&self.responses, bytes, hint, &framings, self.show_secrets);
         match explained.finding {
-            Finding::Payload(plan) if plan.kind != SchemaKind::Token => unknown(),
+            Finding::Payload(plan) if !plan.has_secrets() => unknown(),
             Finding::Unknown => unknown(),
             _ => explained,
         }

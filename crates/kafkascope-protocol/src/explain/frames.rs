@@ -4,10 +4,11 @@
 //! a response without a size, and any of them may be wrong. Then the contents of the frames have to confirm them.
 
 use super::readings::{Form, MAX_SIZE, framings, responses, responses_of};
-use super::{Finding, Hint, MIN_CODES, Ranked, rank};
+use super::remarks::{other_version, takes_all_bytes};
+use super::{Hint, MIN_CODES, Ranked, rank};
 use crate::dissect::{NullVisitor, RequestHead, ResponseLayouts, Visitor, dissect, fit_request};
 use crate::paste::frame_length;
-use crate::protocol::{ApiKey, Catalog, Plan, Side};
+use crate::protocol::{ApiKey, Catalog};
 use crate::wire::{self, frame::api_and_version};
 
 /// One of this many frames at the start has to be confirmed. The others may be malformed.
@@ -72,6 +73,14 @@ struct Frame<'b> {
     after: &'b [u8],
 }
 
+impl Frame<'_> {
+    /// Whether this frame and the next have the correlation ids of consecutive responses. Zeros prove nothing.
+    fn is_followed_by_next_id(self) -> bool {
+        let (Some(id), Some(next)) = (int32_at(self.bytes, 4), int32_at(self.after, 4)) else { return false };
+        next > 0 && frame_length(self.after).is_some() && (0..=MAX_ID_STEP).contains(&next.wrapping_sub(id))
+    }
+}
+
 fn whole_frames(mut rest: &[u8]) -> impl Iterator<Item = Frame<'_>> {
     std::iter::from_fn(move || {
         let (bytes, after) = rest.split_at_checked(frame_length(rest)?)?;
@@ -93,42 +102,57 @@ impl<'p> Judge<'_, 'p> {
             return true;
         }
         // Nearly any few bytes are some response. Those without names need the next correlation id, unless that is cut.
-        let is_in_sequence = int32_at(frame.bytes, 4)
-            .zip(int32_at(frame.after, 4))
-            .is_none_or(|(id, next)| (i32::from(id == 0)..=MAX_ID_STEP).contains(&next.wrapping_sub(id)));
-        self.exact_responses(frame.bytes, Form::Complete).iter().any(|(_, score)| {
-            *self.hint != Hint::None || score.names > 0 || score.codes >= MIN_CODES || is_in_sequence && !score.is_odd
-        })
+        let needs_no_names = *self.hint != Hint::None
+            || frame.after.len() < 8
+            || frame.is_followed_by_next_id()
+            || frame.after.get(..8) == frame.bytes.get(..8);
+        let responses = self.exact_responses(frame.bytes, Form::Complete);
+        responses.iter().any(|(_, score)| needs_no_names || score.names > 0 || score.codes >= MIN_CODES)
     }
 
-    /// Whether all bytes are the response that the user has named, without a size.
+    /// Whether all bytes are one response without a size, whose correlation id only looks like one.
     fn is_one_response(&self, bytes: &[u8]) -> bool {
-        let Hint::ResponseOf(_, asked) = self.hint else { return false };
-        self.exact_responses(bytes, Form::Unsized).iter().any(|(reading, score)| match reading.finding {
-            Finding::Message { version, .. } => asked.is_none_or(|asked| asked == version) && score.names > 0,
-            _ => false,
+        if whole_frames(bytes).take(SAMPLE).any(|frame| self.is_request(frame.bytes) || frame.is_followed_by_next_id())
+        {
+            return false;
+        }
+        let first = whole_frames(bytes).next().map(|frame| frame.bytes).unwrap_or_default();
+        let names_in_first = self.exact_responses(first, Form::Complete).iter().map(|(_, score)| score.names).max();
+        let contradicts_hint = *self.hint != Hint::None && !self.is_response(first);
+        self.exact_responses(bytes, Form::Unsized).iter().any(|(reading, score)| {
+            let is_evident = contradicts_hint || score.names > names_in_first.unwrap_or(0);
+            is_evident && other_version(self.hint, reading).is_none() && takes_all_bytes(reading, bytes)
         })
     }
 
     /// Whether a message ends with this frame, and the bytes after it start like another.
     fn is_followed_by_frame(&self, frame: Frame<'_>) -> bool {
         let catalog = self.layouts.catalog();
-        let head = request_head(catalog, frame.bytes);
-        let plan = head.as_ref().and_then(|head| catalog.api_plan(head.key, Side::Request, head.version));
-        // The rest of a PLAIN token starts with a zero too, and would pass for a size of some megabytes.
-        let max_size = if plan.is_some_and(Plan::has_secrets) { 1 << 20 } else { MAX_SIZE };
         let starts_with_size = match frame.after {
-            [_, _, _, _, ..] => frame_length(frame.after).is_some_and(|length| length <= max_size),
-            part => matches!(part, [0] | [0, 0..16, ..]),
+            [_, _, _, _, ..] => frame_length(frame.after).is_some_and(|length| length <= MAX_SIZE),
+            part => part.starts_with(&[0]),
         };
         if !starts_with_size {
             return false;
         }
-        let may_be_response = head.is_none_or(|head| head.key == ApiKey::PRODUCE) || *self.hint != Hint::None;
-        self.is_request(frame.bytes)
-            || client_id(catalog, frame.after).is_some()
+        if client_id(catalog, frame.after).is_some()
             || self.is_later_request(frame, frame.after)
-            || may_be_response && !self.exact_responses(frame.bytes, Form::Complete).is_empty()
+            || frame.is_followed_by_next_id()
+        {
+            return true;
+        }
+        // The rest of a PLAIN token is a zero and text, which would pass for a size of some megabytes.
+        let may_be_text = frame.after.get(1).is_some_and(|byte| *byte >= b' ');
+        let may_be_response = request_head(catalog, frame.bytes).is_none_or(|head| head.key == ApiKey::PRODUCE)
+            || *self.hint != Hint::None;
+        !may_be_text && (self.is_request(frame.bytes) || may_be_response && self.is_response(frame.bytes))
+    }
+
+    /// Whether a frame is a valid response, in the version that was asked for, if any.
+    fn is_response(&self, frame: &[u8]) -> bool {
+        self.exact_responses(frame, Form::Complete)
+            .iter()
+            .any(|(reading, _)| other_version(self.hint, reading).is_none())
     }
 
     /// Whether a frame is a valid request. Some clients send surplus bytes after it.

@@ -44,7 +44,8 @@ pub fn read_log(input: &[u8]) -> Result<(PastedLog, Option<Skipped>), PasteError
     let log = match (find_dumps(&text), pieces::parse(&text).map(Log::of)) {
         (Ok(dumps), Some(code)) if code.is_better_than(&dumps) => code,
         (Err(_), Some(code)) => code,
-        (dumps, _) => dumps?,
+        (Err(error), None) => return Err(pieces::unknown_join(&text).unwrap_or(error)),
+        (Ok(dumps), _) => dumps,
     };
     let skipped = Skipped::find(&text, log.source());
     let parts = log.parts.into_iter().map(Part::into_pasted).collect();

@@ -8,7 +8,8 @@ mod syntax;
 
 use self::syntax::{Group, Kind, Node};
 use super::log::{is_chain, starts_with_size};
-use super::{Part, PasteFormat, base64, escapes, hex};
+use super::text::unexpected_word;
+use super::{Part, PasteError, PasteFormat, base64, escapes, hex};
 
 /// Limit for the code and for its bytes. Longer text is a log, whose tokens would take much memory.
 const MAX_LENGTH: usize = 1 << 20;
@@ -50,6 +51,12 @@ pub(super) fn parse(text: &str) -> Option<Vec<Part>> {
     let is_message = |piece: &Part| piece.bytes.len() >= 10 && piece.bytes.starts_with(&[0]);
     let are_messages = pieces.iter().all(|piece| is_message(piece) && (!is_joined || starts_with_size(piece)));
     Some(if are_messages && !is_chain(&whole.bytes) { pieces } else { vec![whole] })
+}
+
+/// The error for a join of bytes in Python that [`parse`] doesn't understand. Other parsers only see its separator.
+pub(super) fn unknown_join(text: &str) -> Option<PasteError> {
+    let at = ["b''.join(", "b\"\".join("].iter().find_map(|join| text.find(join))?;
+    Some(unexpected_word(text, "string", at, "join", "only literals in it; print the joined bytes and paste those"))
 }
 
 /// Evaluates the code, or else the only block or call in it that has bytes.

@@ -113,8 +113,14 @@ fn is_only_data(line: &str) -> bool {
     }
 }
 
-/// Whether the text has a literal that can only be bytes: `b'orders'` or `<<"orders">>`.
+/// Whether the text has a literal that is a piece of bytes: `b'orders'`, `<<"orders">>` or `+ "orders"`.
 fn has_bytes_literal(text: &str) -> bool {
+    if ["+ \"", "+ '", "<> \"", ">>, \"", "struct.pack("]
+        .iter()
+        .any(|start| text.split(start).skip(1).any(|rest| !rest.is_empty()))
+    {
+        return true;
+    }
     // In a log's sentence or after a name, such a literal is the value of a field.
     let is_operand = |at: usize| slice(text, 0..at).trim_end().chars().next_back().is_none_or(|c| "+,[".contains(c));
     ["b'", "b\"", "<<\""].iter().flat_map(|start| text.match_indices(start)).any(|(at, start)| {
