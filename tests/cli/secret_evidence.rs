@@ -122,6 +122,26 @@ fn withholds_a_response_that_a_wrong_size_has_swallowed() {
 }
 
 #[test]
+fn withholds_a_password_that_the_size_of_the_previous_request_reaches_into() {
+    let configs = json!([{ "name": "ssl.key.password", "value": "hunter2" }]);
+    let body = json!({ "resources": [{ "resourceType": 4, "resourceName": "1", "configs": configs }] });
+    let change = request("AlterConfigs", 1, 1, "app", &body);
+    let hello = request("ApiVersions", 0, 0, "app", &json!({}));
+    let mut capture = Capture::new(&[]);
+    for swallowed in 1..=change.len() {
+        log_in(&mut capture);
+        let too_large = frame(&[&hello[4..], &change[..swallowed]]);
+        capture.push(Side::Request, &too_large[..hello.len()], &[]);
+        capture.push(Side::Request, &change, &[]);
+        capture.reconnect();
+    }
+    // In base64, at each alignment.
+    let has_password =
+        |text: String| ["hunter", "aHVudGVy", "dW50ZXIy", "bnRlcj"].iter().any(|part| text.contains(part));
+    assert!(!has_password(run(&["export"], &capture)) && has_password(run(&["export", "--show-secrets"], &capture)));
+}
+
+#[test]
 fn the_answer_to_acks_0_has_a_request() {
     let mut capture = Capture::new(&[]);
     for id in 1..=3 {

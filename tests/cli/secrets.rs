@@ -399,7 +399,6 @@ fn withholds_undecoded_bytes_on_evidence_and_says_how_to_see_them() {
         ("unknown version", request(b"\0\x03\0\x63", &[password])),
         ("damage", request(b"\0\x03\0\x01", &[b"\0\0\0\x01\x04\0", token])),
         ("trailing bytes", request(b"\0\x03\0\x01", &[b"\0\0\0\0", token])),
-        ("next request", request(b"\0\x03\0\x01", &[b"\0\0\0\0", &alter_password(1)])),
         ("next token", request(b"\0\x11\0\0", &[b"\0\x03KEY", &crate::frame(&[password])])),
         ("tag in the header", request(b"\0\x10\0\x03", &[tag, token, b"\0"])),
         ("tag in the body", request(b"\0\x10\0\x03", &[b"\0", tag, token])),

@@ -6,11 +6,11 @@ use std::io;
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::exact_milliseconds;
 use kafkascope_pipeline::{Input, LARGE, Renderer, Summary};
-use kafkascope_protocol::dissect::{FaultSummary, Tree, dissect};
+use kafkascope_protocol::dissect::{FaultSummary, Marks, Tree, dissect, fits_exactly};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
 use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
-use kafkascope_protocol::repair::Repairer;
+use kafkascope_protocol::repair::{Repairer, misplaced_token};
 use kafkascope_query::names::{host_name, interface_label, message_interfaces};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
@@ -128,6 +128,13 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
     }
     if let (Some(correlation), Some(expected)) = (message.correlation(), message.expected_correlation) {
         let _ = write!(out, ", correlation id {correlation}, expected {expected}");
+    }
+    // A request that fits has no diagnosis to say this.
+    if message.layout.marks.has(Marks::SEALED)
+        && fits_exactly(&message.layout, message.frame)
+        && let Some(clause) = misplaced_token(&message.layout, message.frame)
+    {
+        let _ = write!(out, ", {clause}");
     }
     let mechanism = message.layout.context.mechanism;
     if !mechanism.is_empty() {

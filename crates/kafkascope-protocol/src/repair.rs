@@ -40,6 +40,7 @@ use self::inspection::{Inspection, Payload, Problem};
 use self::naming::Naming;
 use self::reception::Received;
 pub use self::reception::Reception;
+pub use self::sealed::misplaced_token;
 use self::targets::{in_message, in_payload};
 use self::walk::Target;
 use crate::dissect::{

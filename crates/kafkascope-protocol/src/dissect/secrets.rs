@@ -22,7 +22,7 @@ mod seal;
 pub(super) mod shapes;
 
 use self::evidence::SecretEvidence;
-use self::shapes::{MAX_STRAY_BYTES, after_client_id, may_have_secret, without_size};
+use self::shapes::{MAX_STRAY_BYTES, after_client_id, has_named_client, may_have_secret, without_size};
 use super::primitive::primitive;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
@@ -49,9 +49,12 @@ impl SecretPolicy {
         });
         let message = without_size(layout, frame);
         let is_harmless = match (layout.side, layout.body) {
+            // A guess at pasted bytes flags them, but a header with a name leaves no doubt about the API.
+            (Side::Request, Some(plan)) if !layout.context.may_hold_secrets || has_named_client(message) => {
+                policy == Self::HideAll && !may_have_secret(options.catalog, plan, message)
+            }
             _ if layout.context.may_hold_secrets => false,
-            (Side::Request, Some(plan)) => policy == Self::HideAll && !may_have_secret(options.catalog, plan, message),
-            (Side::Request, None) => after_client_id(message).is_some_and(|body| body.len() <= MAX_STRAY_BYTES),
+            (Side::Request, _) => after_client_id(message).is_some_and(|body| body.len() <= MAX_STRAY_BYTES),
             (Side::Response, body) => body.is_none(),
         };
         if is_harmless { Self::ShowAll } else { policy }

@@ -24,10 +24,14 @@ pub(super) fn with_blank_token(layout: &MessageLayout<'_>, frame: &[u8]) -> Opti
 
 /// A clause about the request.
 pub(super) fn symptom(layout: &MessageLayout<'_>, frame: &[u8]) -> &'static str {
-    if !is_login(layout) && token_offset(layout, frame).is_some() {
-        return "the body looks like a SASL token, which belongs in SaslAuthenticate (API key 36)";
-    }
-    "the body is withheld because it may hold a secret; --show-secrets shows the mistake"
+    misplaced_token(layout, frame)
+        .unwrap_or("the body is withheld because it may hold a secret; --show-secrets shows the mistake")
+}
+
+/// A clause about a request whose body is a SASL token although its API is another one. It may fit that API too.
+pub fn misplaced_token(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<&'static str> {
+    let is_misplaced = !is_login(layout) && token_offset(layout, frame).is_some();
+    is_misplaced.then_some("the body looks like a SASL token, which belongs in SaslAuthenticate (API key 36)")
 }
 
 fn is_login(layout: &MessageLayout<'_>) -> bool {

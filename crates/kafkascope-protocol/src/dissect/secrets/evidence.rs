@@ -4,9 +4,9 @@ use super::Probe;
 use super::client_id::is_client_id;
 use super::lookalike::{find_token, is_token};
 use super::shapes::{
-    MAX_STRAY_BYTES, after_client_id, contains_request_with_secrets, fits_exactly, has_token_in_header, is_bare_token,
-    is_body_with_secret, is_one_value, may_have_secret, names_mechanism, possible_bodies, starts_with_header,
-    starts_with_next_response, starts_with_text, without_size,
+    MAX_STRAY_BYTES, after_client_id, contains_request_with_secrets, cuts_request_with_secrets, fits_exactly,
+    has_token_in_header, is_bare_token, is_body_with_secret, is_one_value, may_have_secret, names_mechanism,
+    possible_bodies, starts_with_header, starts_with_next_response, starts_with_text, without_size,
 };
 use crate::dissect::{DecodeContext, DecodeOptions, Marks, MessageLayout, RequestHead, Visitor, dissect};
 use crate::protocol::{ApiKey, Catalog, Side};
@@ -137,6 +137,9 @@ impl Request<'_> {
             return Some(SecretEvidence::Token);
         }
         if missing == 0 && possible_bodies(self.message).any(|body| is_body_with_secret(self.catalog, body)) {
+            return Some(SecretEvidence::OtherRequest);
+        }
+        if cuts_request_with_secrets(self.catalog, self.layout, self.message) {
             return Some(SecretEvidence::OtherRequest);
         }
         (self.carries_secrets() && !self.is_in_step()).then_some(SecretEvidence::ApiWithSecrets)

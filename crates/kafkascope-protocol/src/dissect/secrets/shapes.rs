@@ -132,14 +132,19 @@ pub(super) fn names_mechanism(body: &[u8]) -> bool {
 /// follows the possible client ids nearby.
 pub(super) fn possible_bodies(message: &[u8]) -> impl Iterator<Item = &[u8]> {
     const CLIENT_ID: usize = FIXED_HEADER - 2;
-    let has_name = RequestHead::read(message).and_then(|head| head.client_id).is_some_and(is_name);
-    let nearby = if has_name { 0..0 } else { CLIENT_ID - MAX_STRAY_BYTES..CLIENT_ID + MAX_STRAY_BYTES + 1 };
+    let nearby =
+        if has_named_client(message) { 0..0 } else { CLIENT_ID - MAX_STRAY_BYTES..CLIENT_ID + MAX_STRAY_BYTES + 1 };
     let shifted = nearby.filter_map(|offset| {
         let (rest, length) = wire::length16(Bytes::new(message.get(offset..)?)).ok()?;
         let (id, body) = rest.as_slice().split_at_checked(length.unwrap_or(0) as usize)?;
         is_client_id(id).then_some(body)
     });
     after_client_id(message).into_iter().chain(shifted)
+}
+
+/// Whether a request has a client id that is text.
+pub(super) fn has_named_client(message: &[u8]) -> bool {
+    RequestHead::read(message).and_then(|head| head.client_id).is_some_and(is_name)
 }
 
 fn is_name(text: &[u8]) -> bool {
@@ -209,6 +214,15 @@ pub(super) fn contains_request_with_secrets(catalog: &Catalog, bytes: &[u8]) -> 
                 .api_plan(head.key, Side::Request, head.version)
                 .is_some_and(|plan| plan.has_secrets() || head.key == ApiKey::SASL_HANDSHAKE)
     })
+}
+
+/// Whether a request ends with the first part of another one whose API carries secrets, because its size is too large.
+pub(super) fn cuts_request_with_secrets(catalog: &Catalog, layout: &MessageLayout<'_>, message: &[u8]) -> bool {
+    let Some((header, body)) = layout.header.zip(layout.body) else { return false };
+    let surplus = after_outline(header, message).and_then(|rest| after_outline(body, rest)).unwrap_or_default();
+    let ([0, 0, _, _, 0, key] | [0, 0, _, _, 0, key, 0, ..]) = *surplus else { return false };
+    let is_cut = frame_size(surplus).is_some_and(|size| size as usize > FIXED_HEADER.max(surplus.len() - 4));
+    is_cut && catalog.has_secrets(ApiKey(key.into()), Side::Request)
 }
 
 /// Whether the bytes after a response start with a size and one of the next correlation ids.
