@@ -125,9 +125,12 @@ impl Diagnosis {
         let mut records = if shows_records { Vec::new() } else { self.records.clone() };
         if has_records && !shows_records {
             // Without a repair, the decoder may have lost its way long before.
+            if repair.is_none() {
+                return Vec::new();
+            }
             let Mistake { kind, span, .. } = *mistakes.first().unwrap_or(&self.symptom);
             let start = if kind == Kind::SurplusField { span.start } else { span.end() };
-            records.push(repair.map_or(0, |_| start)..u32::MAX);
+            records.push(start..u32::MAX);
         }
         let mistakes = mistakes.iter().filter(|mistake| mistake.span.buffer == 0);
         mistakes.flat_map(|it| excerpt::lines(frame, it.span, &it.label, &[&self.withheld, &records])).collect()

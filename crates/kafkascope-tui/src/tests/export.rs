@@ -267,7 +267,12 @@ fn saves_messages() {
             (path, notice)
         };
         let (path, notice) = save("s a p", "all.pcapng");
-        assert_eq!(notice, format!("saved {all} messages to all.pcapng; withheld: 6 secrets"));
+        assert_eq!(
+            notice,
+            format!(
+                "saved {all} messages to all.pcapng; withheld: 6 secrets; left out: packet comments, file comments"
+            )
+        );
         assert_eq!(read(&catalog, &path).len(), all);
 
         let (path, notice) = save("s a n", "all.ndjson");
@@ -282,12 +287,15 @@ fn saves_messages() {
 
         // A response can't be decoded without its request.
         let (path, notice) = save(": 2 enter s m p", "one.pcapng");
-        assert_eq!(notice, "saved 1 message to one.pcapng, and 1 message needed to decode them; withheld: nothing");
+        assert_eq!(
+            notice,
+            "saved 1 message to one.pcapng, and 1 message needed to decode them; left out: packet comments, file comments"
+        );
         assert_eq!(read(&catalog, &path).len(), 2);
         let (path, _) = save("s m n", "one.ndjson");
         assert_eq!(fs::read_to_string(path).unwrap().lines().count(), 1);
         let (path, notice) = save("s e p", "exchange.pcapng");
-        assert_eq!(notice, "saved 2 messages to exchange.pcapng; withheld: nothing");
+        assert_eq!(notice, "saved 2 messages to exchange.pcapng; left out: packet comments, file comments");
         assert_eq!(read(&catalog, &path).len(), 2);
         let connection = tour.entry(2).unwrap().connection;
         let expected = (1..=all).filter(|number| tour.entry(*number).unwrap().connection == connection).count();

@@ -107,6 +107,10 @@ fn add(message: &Observation<'_>, misfit: Cow<'_, Misfit>, group: Option<Symbol>
         return;
     }
     let mut rule = broken_rule(message.side, diagnosis);
+    // With acks=0, no answer can show that this broker is more lenient than Apache Kafka.
+    if message.is_request() && !message.expects_response() && diagnosis.reception == Some(Reception::Refused) {
+        rule.harm = Harm::Known;
+    }
     // One mistake is one finding, although not each of its messages shows the harm.
     let is_known =
         |harm: &Harm| violations.all.get(&(Rule { harm: *harm, ..rule }, Sender::of(message), message.key)).is_some();

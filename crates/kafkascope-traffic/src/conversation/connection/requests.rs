@@ -19,6 +19,7 @@ use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::timing::Wait;
 use crate::conversation::topics::names_metadata_log;
 use crate::conversation::unawaited::UnawaitedRequest;
+use crate::pcapng::is_placeholder;
 
 impl KafkaConnection {
     pub(super) fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
@@ -146,7 +147,8 @@ impl KafkaConnection {
         let is_compared = !matches!(key, ApiKey::PRODUCE | ApiKey::FETCH)
             && !frame.resynced
             && fit.assumed_version.is_none()
-            && !shared.only_learns_names;
+            && !shared.only_learns_names
+            && !is_placeholder(&shared.origins.chunks);
         let outline = is_compared.then(|| shared.outliner.read(&fit.layout, frame.bytes, Depth::Subjects)).flatten();
         let subjects = outline.and_then(Outline::digest);
         let request = InFlightRequest {
