@@ -70,13 +70,13 @@ fn lost_packets_and_rows_are_gaps() {
     ];
     assert_eq!(transfers(&text), expected);
     let packet = [rows("", 0, &[1; 16]), rows("", 32, &[2; 16])].concat();
-    assert_eq!(packets(&packet), [[1; 16]]);
+    assert_eq!(packets(&packet).0, [[1; 16]]);
 }
 
 #[test]
 fn cut_ascii_columns_are_not_data() {
     let row = rows("", 0, b"44-kafkajs-gzip.");
-    assert_eq!(packets(&row[..row.len() - 4]), [b"44-kafkajs-gzip."]);
+    assert_eq!(packets(&row[..row.len() - 4]).0, [b"44-kafkajs-gzip."]);
 }
 
 #[test]
