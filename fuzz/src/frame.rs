@@ -2,7 +2,8 @@
 
 use kafkascope::dissect::{BatchInfo, Carrier, validate};
 use kafkascope::dissect::{
-    DecodeContext, DecodeOptions, DecodeOutcome, MessageLayout, NodeKind, NullVisitor, Part, Tree, Visitor, dissect,
+    DecodeContext, DecodeOptions, DecodeOutcome, Fault, FaultKind, MessageLayout, NodeKind, NullVisitor, Part, Tree,
+    Visitor, dissect,
 };
 use kafkascope::dissect::{dissect_payload, dissect_records, fit_request, fit_response, short_name};
 use kafkascope::encode::{self, Collector};
@@ -141,8 +142,16 @@ fn check_tree(tree: &Tree<'_>, outcome: &DecodeOutcome, bytes: &[u8]) {
     // A key or value that doesn't fit its schema leaves the message valid.
     let nodes = tree.nodes().iter().enumerate().filter(|(index, _)| tree.value_plan(*index).is_none());
     let mut kinds = nodes.map(|(_, node)| node.kind);
-    assert_eq!(kinds.clone().filter(|kind| matches!(kind, NodeKind::Fault(_))).count(), outcome.faults as usize);
+    check_faults(tree.faults(), outcome);
     assert_eq!(kinds.any(|kind| matches!(kind, NodeKind::Part(Part::Undecoded(_)))), outcome.undecoded > 0);
+}
+
+/// Checks that the first fault is always reported. Later ones may follow from it, and surplus bytes have their own count.
+fn check_faults(faults: &[Fault], outcome: &DecodeOutcome) {
+    let counted = faults.iter().filter(|fault| !matches!(fault.kind, FaultKind::Surplus | FaultKind::Value(_)));
+    assert!(counted.filter(|fault| !fault.kind.is_limit()).count() <= outcome.faults as usize);
+    assert!(outcome.faults == 0 || !faults.is_empty());
+    assert!(outcome.trailing > 0 || faults.iter().all(|fault| fault.kind != FaultKind::Surplus));
 }
 
 fn print(decoding: DecodeOptions<'_>, way: &Way<'_>, tree: &Tree<'_>, bytes: &[u8]) {
@@ -173,7 +182,7 @@ fn print(decoding: DecodeOptions<'_>, way: &Way<'_>, tree: &Tree<'_>, bytes: &[u
         let mut writer = if is_array { writer.in_array() } else { writer };
         let outcome = walk(way, bytes, &mut writer);
         let faults = writer.into_faults();
-        assert_eq!(faults.len(), outcome.faults as usize);
+        check_faults(&faults, &outcome);
         if is_array {
             close_bracket(&mut json, b']');
             json.push(b',');

@@ -84,7 +84,10 @@ fn json_has_the_side_and_the_bytes() {
 #[test]
 fn misread_values_are_only_exported() {
     let list = run(&["list", "-q", "-"], classic());
-    assert!(list.ends_with("! 7 B too many, unreadable from 0x000a\n") && !list.contains("throttled"), "{list}");
+    assert!(
+        list.ends_with("! fault at 0x001e: 7 B too many, unreadable from 0x000a\n") && !list.contains("throttled"),
+        "{list}"
+    );
     assert_eq!(findings(classic()).len(), 1);
     assert!(run(&["export", "-q", "-"], classic()).contains(r#""throttleTimeMs":4915200"#));
 }
@@ -207,7 +210,7 @@ fn check_shows_no_bytes_that_may_be_records() {
     let produce =
         b"\0\0\0\x03\0\0\0\x02\0\x04shop\xff\xff\0\x01\0\0\x03\xe8\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\0\0\0\0ZZZ";
     let text = run(&["check", "-q", "-"], capture(&[frame(&[produce])]));
-    assert!(text.contains("** ** **") && !text.contains("5a"), "{text}");
+    assert!(text.contains("3 bytes are left") && !text.contains("5a"), "{text}");
 }
 
 #[test]
@@ -240,7 +243,8 @@ fn the_search_for_repairs_has_a_budget_for_the_whole_run() {
     assert_eq!(run(&["show", "--jobs", "4"]), [trees, notes]);
     assert!(run(&["show", "-m", "100"])[0].contains("is an int32"));
     assert!(run(&["check"])[0].contains("100 malformed"));
-    assert!(!run(&["export"])[1].contains("repair"));
+    assert!(run(&["export"])[1].contains("100 messages with faults"));
+    assert!(!run(&["export", "--table=messages"])[1].contains("repair"));
 }
 
 /// Three pipelined exchanges, with a change to the first request or response.

@@ -142,6 +142,20 @@ fn withholds_a_password_that_the_size_of_the_previous_request_reaches_into() {
 }
 
 #[test]
+fn withholds_a_request_that_has_lost_its_header() {
+    let configs = json!([{ "name": "ssl.key.password", "value": "Hunter2-Passw0rd" }]);
+    for (count, version, header_size) in [(1, 1, 17), (3, 1, 17), (1, 2, 18)] {
+        let resources = vec![json!({ "resourceType": 4, "resourceName": "1", "configs": configs }); count];
+        let whole = request("AlterConfigs", version, 3, "app", &json!({ "resources": resources }));
+        let mut capture = Capture::new(&[]);
+        capture.push(Side::Request, &request("ApiVersions", 0, 1, "app", &json!({})), &[]);
+        capture.push(Side::Request, &frame(&[&whole[header_size..]]), &[]);
+        let search = |option| export(&[option, "-f", "frame contains \"Passw0rd\""], &capture).len();
+        assert_eq!((search("-q"), search("--show-secrets")), (0, 1), "{count} in v{version}");
+    }
+}
+
+#[test]
 fn the_answer_to_acks_0_has_a_request() {
     let mut capture = Capture::new(&[]);
     for id in 1..=3 {

@@ -269,6 +269,17 @@ fn decoding_resumes_after_a_sound_record_and_in_the_next_batch() {
 }
 
 #[test]
+fn a_pasted_response_in_another_version_has_a_fault() {
+    let request =
+        encoded(&json!({"api": "FindCoordinator", "apiVersion": 1, "type": "request", "header": {"clientId": "shop"}}));
+    let body = json!({"nodeId": 1, "host": "broker-1", "port": 9092});
+    let response = encoded(&json!({"api": "FindCoordinator", "apiVersion": 0, "type": "response", "body": body}));
+    let output = kafkascope(&["explain", "--format=json"]).write_stdin([request, response].concat()).output().unwrap();
+    let last: Value = serde_json::from_str(str::from_utf8(&output.stdout).unwrap().lines().last().unwrap()).unwrap();
+    assert_eq!((&last["type"], last["faults"].as_array().unwrap().len()), (&json!("response"), 1), "{last}");
+}
+
+#[test]
 fn names_the_missing_version_of_a_subscription() {
     let start = b"\0\x0b\0\0\0\0\0\x01\0\x01c\0\x01g\0\0\x75\x30\0\0\0\x08consumer\0\0\0\x01\0\x05range";
     let request = frame(&[start, &frame(&[b"\0\0\0\x01\0\x06orders\0\0\0\0"])]);

@@ -281,7 +281,7 @@ fn ignores_unknown_blocks() {
     let mut with_others = Vec::new();
     for (number, packet) in blocks.iter().enumerate() {
         with_others.extend(packet);
-        let kind = [0x0bad, 0xffff_ffff, 0x8000_0001, 0x0000_0009][number % 4];
+        let kind = [0x0bac, 0xffff_ffff, 0x8000_0001, 0x0000_0063][number % 4];
         with_others.extend(block(kind, &vec![0xaa; number * 7]));
     }
     let decoded = decode(&catalog, &with_others);

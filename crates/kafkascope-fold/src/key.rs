@@ -65,6 +65,8 @@ pub(crate) struct Outcome {
     pub(crate) is_throttled: bool,
     pub(crate) is_resend: bool,
     pub(crate) is_replication: bool,
+    /// It is the response to a request that has a line of its own, as with `acks=0`.
+    pub(crate) is_unawaited: bool,
     /// The response has record batches.
     pub(crate) has_records: bool,
     /// It has none, although the log has records to deliver.

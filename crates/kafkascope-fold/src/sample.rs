@@ -47,6 +47,7 @@ impl Sample {
             errors: response.map_or(0, |response| response.errors),
             has_failure: exchange.halves().any(|half| half.data.outline.has_failure || half.data.outline.is_faulty),
             is_throttled: response.is_some_and(|response| response.is_throttled),
+            is_unawaited: exchange.request().is_none() && first.link.request.is_some(),
             is_resend: exchange.resends.is_some(),
             is_replication: first.data.is_replication,
             has_records: response.is_some_and(|response| response.record_bytes > 0),

@@ -114,6 +114,20 @@ pub fn write_pasted<'p>(
     layout: &MessageLayout<'p>,
     bytes: &[u8],
 ) {
+    let faults = start_pasted(out, decoding, message, layout, bytes);
+    write_faults(out, &faults);
+    close_bracket(out, b'}');
+    out.push(b'\n');
+}
+
+/// Like [`write_pasted`], but ends before the faults, and returns them.
+pub fn start_pasted<'p>(
+    out: &mut Vec<u8>,
+    decoding: DecodeOptions<'p>,
+    message: PastedMessage,
+    layout: &MessageLayout<'p>,
+    bytes: &[u8],
+) -> Vec<Fault> {
     out.extend_from_slice(format!("{{\"type\":\"{}\",\"api\":", layout.side.as_str()).as_bytes());
     match message.key {
         Some(key) => string(out, api_name(decoding.catalog, key)),
@@ -128,10 +142,7 @@ pub fn write_pasted<'p>(
     dissect(layout, bytes, &mut writer);
     writer.note_withheld_bytes(WITHHELD_NOTE);
     writer.note_precision();
-    let faults = writer.into_faults();
-    write_faults(out, &faults);
-    close_bracket(out, b'}');
-    out.push(b'\n');
+    writer.into_faults()
 }
 
 /// Appends the metadata of a message: the members from `index` to `_tls`, each with a comma.

@@ -122,8 +122,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     fn report(&mut self, name: &str, ty: &str, span: Span, kind: FaultKind) {
         if kind.is_mistake() {
             let is_follow_up = self.alignment != Alignment::InStep;
-            // A checksum doesn't say where the damage is, which the next fault may do.
-            if !matches!(kind, FaultKind::Crc { .. }) {
+            // A checksum doesn't say where the damage is, nor a size in which field the bytes end. The next fault may.
+            let is_cut = matches!(kind, FaultKind::FrameSize { .. }) && self.may_end_early;
+            if !is_cut && !matches!(kind, FaultKind::Crc { .. }) {
                 self.alignment = Alignment::Lost;
             }
             if is_follow_up && !self.visitor.takes_follow_up_faults() {

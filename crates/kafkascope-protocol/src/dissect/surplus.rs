@@ -34,8 +34,8 @@ pub(super) fn is_harmless(plan: &Plan, body: &[u8], surplus: usize) -> bool {
         return true;
     }
     let rest = body.get(body.len().saturating_sub(surplus)..).unwrap_or_default();
-    // Whether a message is malformed mustn't depend on a secret in it.
-    is_blank(rest) && (plan.has_secrets() || !look_shifted(plan, body, surplus))
+    // A verdict mustn't depend on a secret, so such values aren't examined, and nothing shows that they are right.
+    is_blank(rest) && !plan.has_secrets() && !look_shifted(plan, body, surplus)
 }
 
 /// librdkafka asks for all topics with a count of four zero bytes, where flexible versions have one. That shifts the

@@ -35,7 +35,7 @@ fn check(layout: &MessageLayout<'_>, frame: &[u8], expected: &[Expected]) -> (u3
         })
         .collect();
     assert_eq!(found, expected);
-    assert_eq!(outcome.faults as usize, expected.len());
+    assert_eq!(outcome.faults > 0, tree.faults().iter().any(|fault| fault.kind != FaultKind::Surplus));
     let mut end = 0;
     for node in tree.nodes().iter().filter(|node| node.is_leaf()) {
         assert_eq!(node.span.start, end);
@@ -182,10 +182,7 @@ fn tags_out_of_order() {
     // `ZkMigrationReady` true, then `FinalizedFeaturesEpoch`, then `ZkMigrationReady` false.
     let tags = [&[3, 3, 1, 1, 1, 8][..], &[0, 0, 0, 0, 0, 0, 0, 42], &[3, 1, 0]].concat();
     let frame = sized(&[&[0, 0, 0, 7, 0, 0, 1, 0, 0, 0, 0][..], &tags].concat());
-    let expected = [
-        Expected(19, 1, "", "tag", "uvarint", "a tag greater than 3", "1"),
-        Expected(29, 1, "", "tag", "uvarint", "a tag greater than 3", "3"),
-    ];
+    let expected = [Expected(19, 1, "", "tag", "uvarint", "a tag greater than 3", "1")];
     assert_eq!(check(&layout, &frame, &expected), (0, 0));
     assert_eq!(zk_migration_ready(&layout, &frame), Some(Value::Bool(true)), "the first one wins");
 }
@@ -226,10 +223,7 @@ fn wrong_frame_size() {
 
     // Too small: decoding stops at the stated size.
     frame[3] = 20;
-    let expected = [
-        Expected(0, 4, "", "size", "int32", "20 bytes after the size", "21"),
-        Expected(22, 2, "memberId", "MemberId", "string", "a length of at most 0", "1"),
-    ];
+    let expected = [Expected(0, 4, "", "size", "int32", "20 bytes after the size", "21")];
     assert_eq!(check(&layout, &frame, &expected), (1, 2));
 
     frame[..4].fill(0xff);
@@ -247,7 +241,8 @@ fn trailing_bytes() {
     let catalog = Catalog::builtin();
     let frame = request(ApiKey::HEARTBEAT, 0, false, &[0, 1, b'g', 0, 0, 0, 5, 0, 1, b'm', 0xaa, 0xbb]);
     let layout = layout(&catalog, ApiKey::HEARTBEAT, Side::Request, 0);
-    assert_eq!(check(&layout, &frame, &[]), (2, 0));
+    let expected = Expected(25, 2, "_trailing", "trailing", "bytes", "no more bytes", "2 bytes");
+    assert_eq!(check(&layout, &frame, &[expected]), (2, 0));
     assert!(!dissect(&layout, &frame, &mut NullVisitor).is_exact());
 }
 

@@ -77,7 +77,7 @@ impl<F: FnMut() -> u64> Generator<'_, F> {
             for _ in 0..=self.below(2) {
                 let bits = self.below(33);
                 let tag = (self.next() & ((1 << bits) - 1)) as u32;
-                if plan.tagged_field(of, tag).is_none() {
+                if plan.tagged_field(of, tag).is_none() && of.tag_of_other_version(tag).is_none() {
                     tagged.push(Tagged::Unknown(tag, self.bytes()));
                 }
             }

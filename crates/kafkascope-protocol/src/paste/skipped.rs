@@ -182,7 +182,10 @@ fn bytes_in_word(word: &str) -> usize {
         let is_message = digits > POINTER + 1 && value.contains("0000") && value.contains(|c| c != '0');
         return if is_message || digits > HASH { digits / 2 } else { 0 };
     }
-    let is_message = value.len() >= 12 && value.len() != UUID && value.contains("AAA") && is_base64(value);
+    // Ids are random or nearly all zeros, while a frame starts with a few zeros.
+    let starts_with_size = value.starts_with("AAA") && !value.starts_with("AAAAAAAA");
+    let may_be_id = value.len() == UUID && !starts_with_size;
+    let is_message = value.len() >= 12 && !may_be_id && value.contains("AAA") && is_base64(value);
     if is_message { value.len() * 3 / 4 } else { 0 }
 }
 

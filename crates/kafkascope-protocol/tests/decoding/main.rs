@@ -6,3 +6,11 @@ mod decoder;
 mod payloads;
 mod records;
 mod values;
+
+use kafkascope_protocol::dissect::{FaultKind, Tree};
+
+/// Whether a tree has at least the first of the faults that were counted. Surplus bytes have a count of their own.
+fn has_first_fault(tree: &Tree<'_>, counted: u32) -> bool {
+    let reported = tree.faults().iter().filter(|fault| fault.kind != FaultKind::Surplus).count();
+    reported <= counted as usize && (counted == 0 || !tree.faults().is_empty())
+}

@@ -384,7 +384,10 @@ fn what_is_odd_is_noted() {
     // What was not read may have been there: nothing is said of it.
     assert_eq!(summary_of(12, 1, Side::Response, &[0, 0, 0], 3), ["", "", "3 B missing"]);
     // The surplus byte may be the first, as in a flexible header. Then the error code is 9, so "ok" would be a guess.
-    assert_eq!(summary_of(12, 0, Side::Response, &[0, 0, 9], 0), ["", "", "1 B too many, unreadable from 0x0008"]);
+    assert_eq!(
+        summary_of(12, 0, Side::Response, &[0, 0, 9], 0),
+        ["", "", "fault at 0x000a: 1 B too many, unreadable from 0x0008"]
+    );
     assert_eq!(summary_of(4711, 0, Side::Request, &[1, 2], 0)[2], "unknown API or version, 2 B undecoded");
     // A newer version than any known, in the form of the newest that fits.
     assert_eq!(summary_of(12, 99, Side::Response, &[0, 0, 0, 0, 0, 0, 0, 0], 0)[2], "read as v4");

@@ -1,7 +1,9 @@
 //! An item as a line of JSON, like those of `export`.
 
-use kafkascope_formats::ndjson::{self, PastedMessage, write_faults};
-use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, dissect, dissect_payload, dissect_records};
+use kafkascope_formats::ndjson::{self, PastedMessage, write_faults, write_unreadable};
+use kafkascope_protocol::dissect::{
+    DecodeOptions, Fault, LayoutMatch, Tree, dissect, dissect_payload, dissect_records,
+};
 use kafkascope_protocol::explain::{Candidate, Explained, Finding};
 use kafkascope_protocol::render::json::{JsonWriter, close_bracket, record_part};
 use kafkascope_traffic::conversation::{Envelope, MessageKind};
@@ -14,8 +16,8 @@ impl<'p> Item<'p> {
     /// A line of JSON, with the repairs if it is malformed.
     pub fn json(&self, decoding: DecodeOptions<'p>) -> Vec<u8> {
         let mut line = match &self.content {
-            Content::Identified(explained) => identified(explained, decoding, &self.bytes),
-            Content::Dumped { envelope, topics, .. } => dumped(decoding.with_topics(topics), envelope, &self.bytes),
+            Content::Identified(explained) => identified(explained, decoding, self),
+            Content::Dumped { envelope, topics, .. } => dumped(decoding.with_topics(topics), envelope, self),
             Content::Value(origin) => value(origin, decoding, &self.bytes),
         };
         if let Some(diagnosis) = self.diagnosis().filter(|diagnosis| !diagnosis.repairs.is_empty()) {
@@ -24,18 +26,30 @@ impl<'p> Item<'p> {
         }
         line
     }
+
+    /// The faults in the version that the message should have. It is malformed even if it fits another one.
+    fn faults_as_stated(&self, decoding: DecodeOptions<'p>) -> Vec<Fault> {
+        let Some(diagnosed) = &self.diagnosed else { return Vec::new() };
+        let mut tree = Tree::with_options(DecodeOptions { decoders: None, ..decoding });
+        dissect(&diagnosed.layout, &self.bytes, &mut tree);
+        tree.faults().to_vec()
+    }
 }
 
-fn identified(explained: &Explained<'_>, decoding: DecodeOptions<'_>, bytes: &[u8]) -> Vec<u8> {
+fn identified<'p>(explained: &Explained<'p>, decoding: DecodeOptions<'p>, item: &Item<'p>) -> Vec<u8> {
+    let bytes = item.bytes.as_slice();
     let size = bytes.len();
     let mut line = Vec::new();
     let faults = match &explained.finding {
         Finding::Unknown => return line,
         Finding::Message { fit: LayoutMatch { layout, .. }, .. } | Finding::Response(layout) => {
-            ndjson::write_pasted(&mut line, decoding, known(explained), layout, bytes);
-            // The last member follows.
-            line.truncate(line.len().saturating_sub("}\n".len()));
-            line.push(b',');
+            let mut faults = ndjson::start_pasted(&mut line, decoding, known(explained), layout, bytes);
+            if faults.is_empty() {
+                faults = item.faults_as_stated(decoding);
+            } else {
+                write_unreadable(&mut line, item.diagnosis());
+            }
+            write_faults(&mut line, &faults);
             write_candidates(&mut line, &explained.candidates);
             return line;
         }
@@ -92,7 +106,8 @@ fn write_candidates(line: &mut Vec<u8>, candidates: &[Candidate]) {
 }
 
 /// A line with those keys of `export` that a dump has values for.
-fn dumped<'p>(decoding: DecodeOptions<'p>, envelope: &Envelope<'p>, frame: &[u8]) -> Vec<u8> {
+fn dumped<'p>(decoding: DecodeOptions<'p>, envelope: &Envelope<'p>, item: &Item<'p>) -> Vec<u8> {
+    let frame = item.bytes.as_slice();
     let name = |key| decoding.catalog.api(key).map_or("unknown", |api| &api.name);
     let (api, key, version) = match envelope.kind {
         MessageKind::Api { key, version, .. } => (key.map(name), key.map(|key| key.0), version),
@@ -120,6 +135,7 @@ fn dumped<'p>(decoding: DecodeOptions<'p>, envelope: &Envelope<'p>, frame: &[u8]
     let mut writer = JsonWriter::new(decoding, &mut line);
     dissect(&envelope.layout, frame, &mut writer);
     let faults = writer.into_faults();
+    write_unreadable(&mut line, item.diagnosis());
     write_faults(&mut line, &faults);
     close_bracket(&mut line, b'}');
     line.push(b'\n');

@@ -24,6 +24,8 @@ pub(super) struct ConnectionContext {
     pub(super) is_read_committed: bool,
     /// The tokens that the client still has to send after its handshake, at least.
     tokens_due: u8,
+    /// The last token has no answer yet, so the login may need another one.
+    pub(super) is_token_unanswered: bool,
     /// The latest request that was sealed.
     last_sealed: u64,
 }
@@ -75,6 +77,7 @@ impl ConnectionContext {
                 return (DecodeContext { may_hold_secrets: true, ..DecodeContext::default() }, None);
             }
         }
+        self.is_token_unanswered = key == ApiKey::SASL_AUTHENTICATE;
         let mut known = DecodeContext::default();
         let mut wait = None;
         match key {
@@ -130,6 +133,7 @@ impl ConnectionContext {
         layout: &MessageLayout<'_>,
         frame: &[u8],
     ) {
+        self.is_token_unanswered &= key != ApiKey::SASL_AUTHENTICATE;
         let has_failed = || Fields::read(layout, frame).error.is_some_and(|error| error != 0);
         // Brokers serve no other requests until a login has succeeded.
         let is_of_login = matches!(key, ApiKey::API_VERSIONS | ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE);

@@ -142,7 +142,7 @@ fn broken_rule(side: Side, diagnosis: &Diagnosis) -> Rule {
         // Other clients than Java's rely on what its parser overlooks, such as the sizes of tagged fields.
         Some(_) if side == Side::Response && !has_only_surplus => Harm::Known,
         Some(reception) if reception.seems_harmless() => Harm::None,
-        _ if has_only_surplus && diagnosis.misread_from.is_none() => Harm::IfRefused,
+        _ if has_only_surplus && diagnosis.unreadable_from().is_none() => Harm::IfRefused,
         _ => usual.harm,
     };
     Rule { variant: if has_only_surplus { "surplus" } else { "" }, harm, ..usual }

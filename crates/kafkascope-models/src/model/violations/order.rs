@@ -159,6 +159,10 @@ impl Order {
     pub(super) fn response(&mut self, response: &Observation<'_>, violations: &mut Violations) {
         let Some(id) = response.framing.correlation else { return self.lose_step(response) };
         let Some(answers) = response.answers else { return self.unmatched(response, id, violations) };
+        let may_be_unwanted = self.has_acks_0 && response.key == Some(ApiKey::PRODUCE) && !answers.is_out_of_order;
+        if may_be_unwanted && self.open.iter().all(|open| open.index != answers.request) {
+            return self.unwanted(response, id, violations);
+        }
         self.remember(id, Settlement::Response);
         self.last_response = Some(CitedId { id, message: Citation::of(response) });
         if answers.is_out_of_order {
@@ -243,6 +247,17 @@ impl Order {
         if let Some(Overtaken { by, skipped, .. }) = self.take_overtaken(request) {
             let charge = charge(LATE, response, Late { id, later: by, request: response.key });
             charge.contradicts(skipped.citation()).file(violations);
+        }
+    }
+
+    /// Checks the response to a request with `acks=0`.
+    #[cold]
+    fn unwanted(&mut self, response: &Observation<'_>, id: i32, violations: &mut Violations) {
+        // If the client repeats its ids, the response may be for a request that the capture has missed.
+        if self.past.iter().any(|past| past.id == id) {
+            self.unmatched(response, id, violations);
+        } else if self.is_in_step {
+            charge(UNWANTED, response, Unexpected { id }).file(violations);
         }
     }
 

@@ -5,8 +5,9 @@ use super::client_id::is_client_id;
 use super::lookalike::{find_token, is_token};
 use super::shapes::{
     MAX_STRAY_BYTES, after_client_id, contains_request_with_secrets, cuts_request_with_secrets, fits_exactly,
-    has_token_in_header, is_bare_token, is_body_with_secret, is_one_value, may_have_secret, names_mechanism,
-    possible_bodies, starts_with_header, starts_with_next_response, starts_with_text, without_size,
+    has_token_in_header, is_bare_token, is_body_with_secret, is_headless_body_with_secret, is_one_value,
+    may_have_secret, names_mechanism, possible_bodies, starts_with_header, starts_with_next_response, starts_with_text,
+    without_size,
 };
 use crate::dissect::{DecodeContext, DecodeOptions, Marks, MessageLayout, RequestHead, Visitor, dissect};
 use crate::protocol::{ApiKey, Catalog, Side};
@@ -27,7 +28,7 @@ pub enum SecretEvidence {
     OtherRequest,
     /// The frame has no header, and parses as a SASL token or comes where the login expects one.
     BareToken,
-    /// Even the header may be a part of a secret: it is text, or it isn't this client's and is next to a secret.
+    /// Even the header may be a part of a secret: it is missing, is text, or isn't this client's and is next to a secret.
     FalseHeader,
 }
 
@@ -36,6 +37,8 @@ pub enum SecretEvidence {
 pub struct Circumstances<'a> {
     /// The client is in the middle of a SASL login.
     pub is_token_due: bool,
+    /// The last token has no answer yet, so the login may need another one.
+    pub is_token_unanswered: bool,
     /// The previous request may have had a secret, and a size that was too small.
     pub follows_cut_secret: bool,
     /// The client id of the first request.
@@ -56,6 +59,9 @@ impl SecretEvidence {
         }
         if request.is_bare_token() {
             return Some(Self::BareToken);
+        }
+        if layout.truncated == 0 && is_headless_body_with_secret(catalog, request.message) {
+            return Some(Self::FalseHeader);
         }
         let in_body = request.in_unfitting_body();
         if request.has_false_header(in_body.is_some()) { Some(Self::FalseHeader) } else { in_body }
@@ -130,7 +136,7 @@ impl Request<'_> {
             let is_in_own_field = self.is_in_step() && (missing == 0 || is_one_value(self.body(), missing));
             return (!is_in_own_field).then_some(SecretEvidence::ApiWithSecrets);
         }
-        if self.circumstances.is_token_due {
+        if self.circumstances.is_token_due || self.circumstances.is_token_unanswered && missing == 0 {
             return Some(SecretEvidence::TokenExpected);
         }
         if possible_bodies(self.message).any(is_token) {

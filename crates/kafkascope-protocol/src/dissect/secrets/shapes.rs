@@ -153,9 +153,18 @@ fn is_name(text: &[u8]) -> bool {
 
 /// Whether the bytes after a client id parse as a request of any API with secrets, and have a secret then.
 pub(super) fn is_body_with_secret(catalog: &Catalog, bytes: &[u8]) -> bool {
-    let after_tags = after_tagged_fields(bytes);
+    fits_request_with_secret(catalog, bytes, after_tagged_fields(bytes))
+}
+
+/// Whether a message is only the body of a request with a secret. Its first count passes for an API key and a version.
+pub(super) fn is_headless_body_with_secret(catalog: &Catalog, message: &[u8]) -> bool {
+    fits_request_with_secret(catalog, message, Some(message))
+}
+
+/// The body starts at `classic`, or at `flexible` in flexible versions.
+fn fits_request_with_secret(catalog: &Catalog, classic: &[u8], flexible: Option<&[u8]>) -> bool {
     catalog.requests_with_secrets().any(|plan| {
-        let Some(body) = (if plan.flexible { after_tags } else { Some(bytes) }) else { return false };
+        let Some(body) = (if plan.flexible { flexible } else { Some(classic) }) else { return false };
         if plan.api_key == Some(ApiKey::SASL_AUTHENTICATE.0) {
             return is_login_body(plan, body);
         }

@@ -150,7 +150,8 @@ fn check_invariants(tree: &Tree<'_>, outcome: &DecodeOutcome, bytes: &[u8]) -> C
         );
     }
     prop_assert_eq!(end as usize, bytes.len(), "the last bytes aren't covered");
-    prop_assert_eq!((faults, trailing, undecoded), (outcome.faults, outcome.trailing, outcome.undecoded));
+    prop_assert_eq!((trailing, undecoded), (outcome.trailing, outcome.undecoded));
+    prop_assert!(crate::has_first_fault(tree, outcome.faults));
     prop_assert_eq!(tree.faults().len(), faults as usize);
     prop_assert!(nodes.len() <= 6 * bytes.len() + 16, "{} nodes for {} bytes", nodes.len(), bytes.len());
     check_children(tree)

@@ -33,7 +33,7 @@ fn decode_payload(catalog: &Catalog, name: &str, payload: &[u8]) -> (Json, usize
     assert_eq!(writer.into_faults(), tree.faults());
     close_bracket(&mut out, b'}');
     let json = Json::read(&out).unwrap_or_else(|error| panic!("{error}: {}", String::from_utf8_lossy(&out)));
-    assert_eq!(tree.faults().len(), outcome.faults as usize);
+    assert!(crate::has_first_fault(&tree, outcome.faults));
     (json, tree.faults().len())
 }
 

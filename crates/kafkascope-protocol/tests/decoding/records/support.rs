@@ -85,7 +85,7 @@ pub(crate) fn tree<'c>(catalog: &'c Catalog, layout: &MessageLayout<'c>, frame: 
     let mut tree = Tree::with_options(DecodeOptions::new(catalog));
     let outcome = dissect(layout, frame, &mut tree);
     check(&tree, frame);
-    assert_eq!(tree.faults().len(), outcome.faults as usize);
+    assert!(crate::has_first_fault(&tree, outcome.faults));
     (tree, outcome)
 }
 

@@ -30,11 +30,14 @@ impl KafkaConnection {
     ) -> Option<SecretEvidence> {
         // These are most requests. No token fits their layouts, and the decoder examines those that don't fit.
         let key = layout.body.and_then(|body| body.api_key).map(ApiKey);
-        if matches!(key, Some(ApiKey::PRODUCE | ApiKey::FETCH)) && !self.is_next_to_secret() {
+        // A body without a header starts with a count, which looks like Produce in an old version.
+        let is_old = layout.body.is_some_and(|body| body.version < 3);
+        if matches!(key, Some(ApiKey::PRODUCE | ApiKey::FETCH)) && !is_old && !self.is_next_to_secret() {
             return None;
         }
         let circumstances = Circumstances {
             is_token_due: self.context.is_token_due(),
+            is_token_unanswered: self.context.is_token_unanswered,
             follows_cut_secret: self.preceding == Preceding::CutSecret,
             client_id: self.client_ids.get(&StoredId::First),
         };
