@@ -57,6 +57,17 @@ fn a_window_without_room_for_notes_names_the_mistake() {
 }
 
 #[test]
+fn withheld_bytes_are_not_repaired() {
+    // SaslAuthenticate v1, with an int16 as the length of its token.
+    let login = b"\0\0\0\x1e\0\x24\0\x01\0\0\0\x02\0\x04shop\0\x0e\0alice\0hunter2";
+    with_pasted(login, (160, 45), |ui| {
+        ui.press("R");
+        assert_eq!(ui.notice(), "a repair could reveal withheld bytes; use --show-secrets");
+        assert!(!ui.app.message.view.as_ref().unwrap().message.is_repaired);
+    });
+}
+
+#[test]
 fn a_missing_end_is_no_mistake() {
     let mut frame = frames(&capture("tour.pcapng"), &[5]);
     frame.truncate(frame.len() - 6);

@@ -67,12 +67,3 @@ fn finds_faults_in_records() {
         }
     });
 }
-
-#[test]
-fn withheld_bytes_are_not_repaired() {
-    with_message("missing-tags", 7, |ui| {
-        ui.press("R");
-        assert_eq!(ui.notice(), "a repair could reveal withheld bytes; use --show-secrets");
-        assert!(!ui.app.message.view.as_ref().unwrap().message.is_repaired);
-    });
-}
