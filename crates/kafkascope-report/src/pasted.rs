@@ -303,12 +303,11 @@ impl<'p> Finder<'_, 'p> {
         if matches!(hint, Hint::Payload(name, _) if name == origin.part.name()) {
             return if origin.decodes(segment.bytes, self.decoding) { self.add_value(segment) } else { Ok(()) };
         }
-        let (response, others) = match segment.paired {
-            Some(Paired { call, has_size }) => (Some(explain_response(catalog, segment.bytes, call, has_size)), None),
-            None => {
-                let messages = explain(catalog, segment.bytes, hint)?.of_cut_frame(segment.cut);
-                (None, Some(messages.showing_secrets(self.decoding.show_secrets)))
-            }
+        let (response, others) = if let Some(Paired { call, has_size }) = segment.paired {
+            (Some(explain_response(catalog, segment.bytes, call, has_size)), None)
+        } else {
+            let messages = explain(catalog, segment.bytes, hint)?.of_cut_frame(segment.cut);
+            (None, Some(messages.showing_secrets(self.decoding.show_secrets)))
         };
         let mut findings = response.into_iter().chain(others.into_iter().flatten()).peekable();
         // A guess is less likely than a value that the user has schemas for.

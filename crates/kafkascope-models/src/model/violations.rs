@@ -248,7 +248,7 @@ impl Violations {
                 }
                 Outcome::Unanswered(Unanswered::Skipped, _) => violation.ignored += 1,
                 Outcome::Unanswered(Unanswered::EndOfCapture, end) if is_long_wait(request, end) => {
-                    violation.ignored += 1
+                    violation.ignored += 1;
                 }
                 Outcome::Unanswered(Unanswered::Closed, _) => violation.closed += 1,
                 _ => {}

@@ -187,7 +187,7 @@ impl<'t> Evaluator<'t> {
             match encoding {
                 "hex" => *piece = from_hex(piece)?,
                 "base64" => {
-                    piece.bytes = base64::parse(str::from_utf8(&piece.bytes).ok()?, 0..piece.bytes.len()).ok()?.bytes
+                    piece.bytes = base64::parse(str::from_utf8(&piece.bytes).ok()?, 0..piece.bytes.len()).ok()?.bytes;
                 }
                 _ if is_in("binary latin1", encoding) || is_in(CHARSETS, encoding) && piece.bytes.is_ascii() => {}
                 _ => return None,
@@ -213,7 +213,7 @@ impl<'t> Evaluator<'t> {
                     is_connected |= is_list;
                 }
                 Kind::Mark("*") if !is_connected => self.repeat(operand_start, nodes.next()?)?,
-                Kind::Mark("." | "&" | "::" | "\\" | "*") => {}
+                Kind::Mark("." | "&" | "::" | "\\" | "*") | Kind::Text { inside: "", .. } => {}
                 Kind::Mark("/") if open == "<<" => {}
                 Kind::Mark(";") if open.is_empty() => {}
                 Kind::Mark(_) if is_operator(node) && (has_comma || !matches!(previous, Some(Kind::Number(_)))) => {
@@ -237,7 +237,6 @@ impl<'t> Evaluator<'t> {
                     let format = if word.starts_with("0x") { PasteFormat::HexArray } else { PasteFormat::DecimalArray };
                     self.pieces.push(Part::new(bytes, format, node.range.clone()));
                 }
-                Kind::Text { inside: "", .. } => {}
                 // A name before the bytes isn't one of their pieces.
                 Kind::Text { inside, .. }
                     if count > 0 || open == "<<" || has_data(node) || inside.starts_with("AA") =>

@@ -679,13 +679,13 @@ fn compare_types((old_plan, old): (&Plan, Type), (new_plan, new): (&Plan, Type))
 }
 
 /// Compares a struct with a plain value. Schemas write a list of names both as `[]string` and as structs with one field.
-fn compare_wrapped((plan, wrapper): (&Plan, &Struct), plain: (&Plan, Type)) -> Compatibility {
+fn compare_wrapped((plan, wrapper): (&Plan, &Struct), value: (&Plan, Type)) -> Compatibility {
     let [field] = wire_fields(plan, wrapper)[..] else { return Compatibility::Different };
     if wrapper.flexible || matches!(field.ty, Type::Struct(_)) {
         return Compatibility::Different;
     }
     let nulls = if field.nullable { Compatibility::Nulls } else { Compatibility::Same };
-    compare_types((plan, field.ty), plain).max(nulls)
+    compare_types((plan, field.ty), value).max(nulls)
 }
 
 /// One type for all those that have the same bytes for each value that they share.

@@ -51,7 +51,7 @@ fn finds_faults_in_records() {
     let index = read(&catalog, &original);
     let is_produce =
         |number: &u64| index.message(*number, &mut MessageBuffer::default()).unwrap().key() == Some(ApiKey::PRODUCE);
-    let number = (1..).find(is_produce).unwrap();
+    let number = (1..=index.len()).find(is_produce).unwrap();
     let frame = index.message(number, &mut MessageBuffer::default()).unwrap().frame.to_vec();
     let mut bytes = std::fs::read(original).unwrap();
     // This byte is in the last record, so the CRC of its batch is wrong.

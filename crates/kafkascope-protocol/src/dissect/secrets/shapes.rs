@@ -177,7 +177,7 @@ fn fits_request_with_secret(catalog: &Catalog, classic: &[u8], flexible: Option<
     })
 }
 
-/// Any single string fits SaslAuthenticate, so the token decides. Then the end may be wrong too.
+/// Any single string fits `SaslAuthenticate`, so the token decides. Then the end may be wrong too.
 fn is_login_body(plan: &Plan, body: &[u8]) -> bool {
     let field = plan.untagged(plan.top()).first().and_then(|field| primitive(field.ty, Bytes::new(body)).ok());
     let Some((rest, Value::Bytes(Some(token)))) = field else { return false };
