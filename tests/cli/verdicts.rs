@@ -242,13 +242,18 @@ fn produce() -> Vec<u8> {
 }
 
 #[test]
-fn check_reports_a_request_that_is_misread_as_acks_0() {
+fn check_reports_a_request_whose_acks_are_misread_or_unreadable() {
     let request = produce();
-    // Without the null for its transactional id, the upper half of the timeout is read as acks.
-    let mut capture = Capture::new(&[]);
-    capture.push(Side::Request, &frame(&[&request[4..18], &request[20..]]), &[]);
-    capture.reconnect();
-    assert!(run(&["check", "--only=protocol"], &capture.bytes).contains("malformed-request"));
+    // Without the null for its transactional id, the upper half of the timeout is read as acks=0.
+    for transactional_id in [&[][..], &[0xff, 0], &[0x7f, 0]] {
+        let mut capture = Capture::new(&[]);
+        capture.push(Side::Request, &frame(&[&request[4..18], transactional_id, &request[20..]]), &[]);
+        capture.reconnect();
+        assert!(
+            run(&["check", "--only=protocol"], &capture.bytes).contains("malformed-request"),
+            "{transactional_id:?}"
+        );
+    }
 }
 
 #[test]

@@ -164,7 +164,8 @@ impl KafkaConnection {
             wait,
             reads_metadata_log,
             is_replication,
-            is_answer_optional: acks == Some(None),
+            // The missing part may have acks=0.
+            is_answer_optional: acks == Some(None) && fit.layout.truncated > 0,
             is_skipped: false,
         };
         self.in_flight.push(request, &mut shared.spare.in_flight);
