@@ -11,7 +11,9 @@ use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 
 use super::{MAX_KNOWN, MAX_KNOWN_SIZE, Repairer, allowed_steps, without_correlation_id};
-use crate::dissect::{ClientId, DecodeOptions, DecodeOutcome, Interest, Marks, MessageLayout, Visitor, dissect};
+use crate::dissect::{
+    ClientId, DecodeOptions, DecodeOutcome, Interest, Marks, MessageLayout, Verdict, Visitor, dissect,
+};
 use crate::protocol::{Catalog, Side};
 
 /// A sender that makes a mistake makes it in every such message, so a few show it.
@@ -148,7 +150,10 @@ impl<'p> RepairBudget<'p> {
             }),
             None => false,
         };
-        self.skipped += 1;
+        let options = DecodeOptions { internal_only: true, ..DecodeOptions::new(self.catalog) };
+        if outcome.faults > 0 || Verdict::of_message(options, layout, frame).is_malformed() {
+            self.skipped += 1;
+        }
         Some(layout.marks.with(Marks::UNSEARCHED, true).with(Marks::READABLE, is_readable))
     }
 }
@@ -227,6 +232,7 @@ mod tests {
             let mut refuse =
                 |generation| budget.refuse(&layout, &heartbeat(generation, end), ClientId::new(b"c"), Time::default());
             let marks = (1..100).filter_map(&mut refuse).last().unwrap();
+            assert_eq!(budget.skipped(), if is_readable { 0 } else { 83 }, "a harmless flaw isn't counted");
             work::take();
             let options = DecodeOptions::new(&catalog);
             let diagnosis =

@@ -165,7 +165,7 @@ impl Diagnosis {
             return Some(format!("With that corrected, {what} fits exactly."));
         }
         if self.is_over_budget {
-            let text = "There are too many malformed messages, so this one wasn't searched for a repair; use show -m.";
+            let text = "There are too many such messages, so this one wasn't searched for a repair; use show -m.";
             return Some(text.to_owned());
         }
         let was_searched = self.is_searched || !self.repairs.is_empty();
