@@ -285,6 +285,14 @@ fn a_pasted_response_in_another_version_has_a_fault() {
 }
 
 #[test]
+fn the_size_of_a_malformed_paste_is_not_taken_for_a_version() {
+    // The length of the client id is one too low.
+    let hex = "0000002c0003000d00000001000174730002000000000000000000000000000000000a7374726963742d747300010000";
+    let text = crate::stdout(&["explain", "--request", hex]);
+    assert!(text.starts_with("MetadataRequest message v13") && !text.contains("withheld"), "{text}");
+}
+
+#[test]
 fn names_the_missing_version_of_a_subscription() {
     let start = b"\0\x0b\0\0\0\0\0\x01\0\x01c\0\x01g\0\0\x75\x30\0\0\0\x08consumer\0\0\0\x01\0\x05range";
     let request = frame(&[start, &frame(&[b"\0\0\0\x01\0\x06orders\0\0\0\0"])]);

@@ -329,13 +329,27 @@ fn identify<'p>(
         .unwrap_or_else(|| identify_among(layouts, bytes, hint, framings))
 }
 
+/// The ways to read bytes as a request.
+fn request_readings<'p>(catalog: &'p Catalog, bytes: &[u8], framings: &[Framing]) -> Vec<Reading<'p>> {
+    let mut readings: Vec<_> = framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect();
+    let is_known_frame = |reading: &Reading<'_>| {
+        let Finding::Message { fit, .. } = reading.finding else { return false };
+        reading.form == Form::Complete && fit.layout.body.is_some() && fit.assumed_version.is_none()
+    };
+    // Otherwise the size would pass for Produce in an unknown version, whose body can't have a fault.
+    if readings.iter().any(is_known_frame) {
+        readings.retain(|reading| reading.form != Form::Unsized);
+    }
+    readings
+}
+
 fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Explained<'p> {
     let catalog = layouts.catalog();
     let known: Vec<Reading<'_>> = match hint {
         Hint::ResponseOf(key, version) => {
             framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, *key, *version)).collect()
         }
-        _ => framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect(),
+        _ => request_readings(catalog, bytes, framings),
     };
     let mut ranked = rank(catalog, bytes, known.iter().copied());
     prefer_asked_version(catalog, bytes, hint, &mut ranked);
