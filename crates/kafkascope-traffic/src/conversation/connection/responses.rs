@@ -16,6 +16,7 @@ use crate::conversation::search::{MAX_STEP, step};
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::stream::Origins;
 use crate::conversation::timing::{Handling, Timing};
+use crate::conversation::topics::names_metadata_log;
 
 /// A response that waits for its request.
 #[derive(Debug)]
@@ -210,10 +211,13 @@ impl KafkaConnection {
         }
         let (key, version) = (body.and_then(|plan| plan.api_key).map(ApiKey), body.map(|plan| plan.version));
         fit.layout.flag_possible_secrets(catalog, key);
+        // Consumers can't fetch the metadata log, so it shows the role before any request has.
+        let is_for_replica =
+            self.is_replica || key == Some(ApiKey::FETCH) && names_metadata_log(catalog, &fit.layout, frame.bytes);
         let client_id = self.client_ids.only();
         fit.layout.marks = frame
             .marks
-            .with(Marks::REPLICATION, self.is_replica && key.is_none_or(has_replica_id))
+            .with(Marks::REPLICATION, is_for_replica && key.is_none_or(has_replica_id))
             .with(Marks::CONFIRMED, !frame.resynced && body.is_some())
             .with(Marks::EARLIER_REQUEST, is_earlier)
             .with(Marks::UNKNOWN_CLIENT, client_id.is_none())
