@@ -1,38 +1,52 @@
-//! The command line: one file per command.
+//! The command line.
 //!
-//! `args` defines arguments, `common` has what all commands share, and `input` runs those that print messages of
-//! captures.
+//! 1. `parser` reads the words into the types of `args`.
+//! 2. `resolve` turns the options that commands have in common into a `Context` of three parts:
+//!    - `input`: the captures, the selected messages, and how they are decoded;
+//!    - `output`: where results go. The guards of `-o` and `-w`, against overwriting files and against binary data on
+//!      a terminal, are in `cli/output.rs`;
+//!    - `terminal`: which streams are terminals, and the notes on standard error.
+//! 3. The command, in the module of its name, gets its own arguments and that context. Those that print messages pass
+//!    their writer to `reading`. `formats` has the values of `--format`, and `file_type` their extensions.
 
 mod args;
+mod catalog;
 mod check;
-mod common;
+mod context;
 mod describe;
-mod destination;
 mod diff;
 mod encode;
+mod exit;
 mod explain;
 mod export;
+mod file_type;
 mod filter;
 mod folders;
+mod formats;
 mod habits;
 mod help;
 mod input;
 mod interruption;
 mod layout;
+mod list;
 mod live;
 mod manual;
 mod normalize;
 mod open;
+mod output;
 mod packets;
 mod parser;
 mod proxy;
+mod reading;
 mod recording;
+mod resolve;
 mod schema;
 mod session;
 mod show;
 mod slice;
 mod stats;
 mod summary;
+mod terminal;
 mod tips;
 mod topics;
 mod values;
@@ -41,21 +55,21 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use anyhow::Context;
-use args::{Command, Common, RecordsArgs};
-use common::End;
-use kafkascope_formats::list::fields;
-use kafkascope_formats::{fold, records};
-use kafkascope_query::filter::Field;
+use anyhow::Context as _;
 use kafkascope_registry::user_info;
-use kafkascope_traffic::capture::expand_folders;
+
+use self::args::{Command, CommandLine};
+use self::context::Context;
+use self::exit::End;
+use self::terminal::{Terminal, visible};
 
 /// Runs the command that the process was started with. Returns its exit code.
 pub fn main() -> ExitCode {
-    let default_command = if common::is_interactive() { Command::Open } else { Command::list };
+    let terminal = Terminal::detect();
+    let default_command = if terminal.is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
-        Ok((command, mut common)) => {
-            let code = common::exit(run(&command, &mut common).map_err(|error| input::with_advice(error, &common)));
+        Ok(line) => {
+            let code = exit::code(run(&line, terminal));
             interruption::finish();
             code
         }
@@ -63,66 +77,37 @@ pub fn main() -> ExitCode {
     })
 }
 
-fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
-    #[cfg(windows)]
-    {
-        common.capture.files = folders::expand_wildcards(&common.capture.files)?;
-        common.inputs.extend_from_slice(&common.capture.files);
+fn run(line: &CommandLine, terminal: Terminal) -> anyhow::Result<End> {
+    let mut context = resolve::context(line, terminal)?;
+    if line.asks_for_fields() {
+        return context.output.print(&filter::fields());
     }
-    destination::prepare(command, common)?;
-    if common.capture.filter.as_deref() == Some("help") {
-        return common::print(&filter::fields(), common);
-    }
-    let files = expand_folders(&common.capture.files)?;
-    if files != common.capture.files {
-        if common.capture.follow {
-            common::note("--follow doesn't read files that are added to a folder later", common);
-        }
-        common.inputs.extend_from_slice(&files);
-        // There, each folder is one side.
-        if !matches!(command, Command::Diff(_)) {
-            common.capture.files = files;
-        }
-    }
+    dispatch(&line.command, &mut context).map_err(|error| context.input.with_advice(error))
+}
+
+/// Only `proxy` changes the context, to protect the files that a client's settings name.
+fn dispatch(command: &Command, context: &mut Context) -> anyhow::Result<End> {
     match command {
-        Command::Open(_) => open::run(common),
-        Command::Live(live) => live::run(live, common),
-        Command::Proxy(proxy) => proxy::run(proxy, common),
-        Command::List(list) if list.fold => {
-            let columns = filter::columns(&list.fields, common)?;
-            let format = list.format.unwrap_or_default();
-            let write: input::Write<'_> =
-                &|input, options, out| fold::write(input, format, columns.as_ref(), options, out);
-            let traits = filter::FormatTraits { has_exchanges: true, is_whole: true, ..Default::default() };
-            input::read_as(traits, &[], write, common)
-        }
-        Command::List(list) if let Some(columns) = filter::columns(&list.fields, common)? => {
-            let write: input::Write<'_> = &|input, options, out| fields::write(input, &columns, options, out);
-            // An id in the place of a topic's name is still true, but a cluster that is guessed from a part may be wrong.
-            let traits = filter::FormatTraits { is_browsed: !columns.has(&Field::Cluster), ..Default::default() };
-            input::read_as(traits, &[], write, common)
-        }
-        Command::List(list) => input::read(&[], list.format(), common),
-        Command::Packets(arguments) => packets::list(arguments, common),
-        Command::Show(arguments) if !arguments.packet.is_empty() => packets::show(arguments, common),
-        Command::Show(arguments) => show::run(arguments, common),
-        Command::Records(RecordsArgs { format, .. }) => {
-            let write: input::Write<'_> = &|input, options, out| records::write(input, *format, options, out);
-            let traits = filter::FormatTraits { selects_records: true, ..filter::FormatTraits::browsed() };
-            input::read_as(traits, &[], write, common)
-        }
-        Command::Export(export) => export::run(export, common),
-        Command::Stats(arguments) => stats::run(arguments, common),
-        Command::Describe(arguments) => describe::run(arguments, common),
-        Command::Diff(arguments) => diff::run(arguments, common),
-        Command::Check(arguments) => check::run(arguments, common),
-        Command::Slice(arguments) => slice::run(arguments, common),
-        Command::Explain(arguments) => explain::run(arguments, common),
-        Command::Encode(arguments) => encode::run(arguments, common),
-        Command::Layout(layout) => layout::run(layout, common),
-        Command::Schema(schema) => schema::run(schema, common),
-        Command::Completions { shell } => manual::completions(*shell, common),
-        Command::Man(arguments) => manual::man(arguments, common),
+        Command::Open(_) => open::run(context),
+        Command::Live(live) => live::run(live, context),
+        Command::Proxy(proxy) => proxy::run(proxy, context),
+        Command::List(arguments) => list::run(arguments, context),
+        Command::Packets(arguments) => packets::list(arguments, context),
+        Command::Show(arguments) if !arguments.packet.is_empty() => packets::show(arguments, context),
+        Command::Show(arguments) => show::run(arguments, context),
+        Command::Records(arguments) => list::records(arguments, context),
+        Command::Export(export) => export::run(export, context),
+        Command::Stats(arguments) => stats::run(arguments, context),
+        Command::Describe(arguments) => describe::run(arguments, context),
+        Command::Diff(arguments) => diff::run(arguments, context),
+        Command::Check(arguments) => check::run(arguments, context),
+        Command::Slice(arguments) => slice::run(arguments, context),
+        Command::Explain(arguments) => explain::run(arguments, context),
+        Command::Encode(arguments) => encode::run(arguments, context),
+        Command::Layout(layout) => layout::run(layout, context),
+        Command::Schema(schema) => schema::run(schema, context),
+        Command::Completions { shell } => manual::completions(*shell, context),
+        Command::Man(arguments) => manual::man(arguments, context),
     }
 }
 
@@ -130,13 +115,13 @@ fn run(command: &Command, common: &mut Common) -> anyhow::Result<End> {
 fn usage(error: &clap::Error) -> u8 {
     if !error.use_stderr() {
         let printed = error.print().and_then(|()| io::stdout().flush());
-        return common::exit(printed.map(|()| End::Done).context("cannot write the help"));
+        return exit::code(printed.map(|()| End::Done).context("cannot write the help"));
     }
     // clap repeats arguments as they are and adds colors: escape both unless the arguments are printable.
     // Credentials in URLs are hidden.
     let is_printable = |argument: OsString| {
         let argument = argument.to_string_lossy();
-        common::visible(&argument) == argument
+        visible(&argument) == argument
     };
     let secret = |argument: OsString| user_info(&argument.to_string_lossy()).map(|info| format!("{info}@"));
     let secrets: Vec<String> = std::env::args_os().filter_map(secret).collect();
@@ -144,7 +129,7 @@ fn usage(error: &clap::Error) -> u8 {
         error.print()
     } else {
         let text = secrets.iter().fold(error.render().to_string(), |text, secret| text.replace(secret, "***@"));
-        write!(io::stderr(), "{}", common::visible(&text))
+        write!(io::stderr(), "{}", visible(&text))
     };
     // Nothing can be done about a closed standard error.
     drop(printed);

@@ -2,11 +2,9 @@
 
 use std::collections::HashSet;
 use std::fs::File;
-use std::io::{self, IsTerminal, Write};
-use std::path::PathBuf;
+use std::io::{self, Write};
 
-use anyhow::{Context, bail};
-use clap::{Args, ValueEnum};
+use anyhow::{Context as _, bail};
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
 use kafkascope_protocol::encode::{EncodeError, EncodedMessage, message_from_json};
@@ -14,59 +12,18 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_report::message::notation::{Listing, Notation};
 use serde_json::Value;
 
-use super::args::Common;
-use super::common::{self, End};
+use super::args::EncodeArgs;
+use super::context::Context;
+use super::exit::End;
+use super::formats::EncodeFormat;
+use super::interruption;
 
-/// Arguments of `encode`.
-#[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
-pub(crate) struct EncodeArgs {
-    /// JSON as from `export` [default: standard input]
-    ///
-    /// Lines, indented objects or an array. A message needs `api`, `apiVersion` and `type`. Missing fields of `header`
-    /// and `body` get Kafka's defaults; sizes, counts and checksums are computed. One message can have up to 256 MiB of
-    /// JSON and 2 million values.
-    #[arg(value_name = "FILE", default_value = "-", hide_default_value = true)]
-    pub(super) file: PathBuf,
-    /// Output format
-    #[arg(long, value_name = "FORMAT", default_value = "hex")]
-    pub(super) format: EncodeFormat,
-}
-
-const EXAMPLES: &str = r#"Examples:
-  echo '{"api":"Metadata","apiVersion":12,"type":"request"}' | kafkascope encode
-  kafkascope export -m 5 shop.pcapng | jq '.body.acks = 1' | kafkascope encode
-  kafkascope encode --format pcapng -o expected.pcapng messages.json"#;
-
-/// Output formats of `encode`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum EncodeFormat {
-    /// Hex, with an empty line between messages
-    Hex,
-    /// The bytes themselves
-    Raw,
-    /// Rust arrays
-    Rust,
-    /// Go slices
-    Go,
-    /// Python bytes
-    Python,
-    /// C arrays
-    C,
-    /// A capture with generated packets
-    Pcapng,
-}
-
-pub(super) fn run(arguments: &EncodeArgs, common: &Common) -> anyhow::Result<End> {
-    let is_stdout = common::file(common).is_none();
-    let is_binary = matches!(arguments.format, EncodeFormat::Raw | EncodeFormat::Pcapng);
-    if is_binary && is_stdout && io::stdout().is_terminal() {
-        bail!("cannot write binary data to a terminal; use -o FILE or a pipe");
-    }
-    let catalog = common::catalog(common)?;
-    common::handle_signals(None)?;
-    let mut input = open(arguments, common)?;
-    let mut output = common::output(common, false)?;
+pub(super) fn run(arguments: &EncodeArgs, context: &Context) -> anyhow::Result<End> {
+    let is_stdout = context.output.file().is_none();
+    let catalog = context.input.catalog;
+    interruption::handle_signals(None)?;
+    let mut input = open(arguments, context)?;
+    let mut output = context.output.open()?;
     let mut buffer = Vec::new();
     let mut writer = Writer::new(arguments.format, catalog, &mut buffer);
     let mut reported = HashSet::new();
@@ -77,7 +34,7 @@ pub(super) fn run(arguments: &EncodeArgs, common: &Common) -> anyhow::Result<End
         writer.write(&mut buffer, count, &mut message, &source.json).map_err(|error| source.locate(&error))?;
         for warning in message.warnings {
             if !reported.contains(&warning) {
-                common::note(&format!("line {}: {warning}", source.first_line()), common);
+                context.terminal.note(&format!("line {}: {warning}", source.first_line()));
                 reported.insert(warning);
             }
         }
@@ -95,13 +52,13 @@ pub(super) fn run(arguments: &EncodeArgs, common: &Common) -> anyhow::Result<End
     Ok(End::Done)
 }
 
-fn open(arguments: &EncodeArgs, common: &Common) -> anyhow::Result<JsonInput<'static>> {
-    let path = &arguments.file;
+fn open(arguments: &EncodeArgs, context: &Context) -> anyhow::Result<JsonInput<'static>> {
+    let path = arguments.source();
     if path.as_os_str() != "-" {
         return File::open(path).and_then(JsonInput::new).with_context(|| format!("cannot read {}", path.display()));
     }
-    if io::stdin().is_terminal() {
-        common::note("reading JSON from standard input", common);
+    if context.terminal.stdin.is_terminal() {
+        context.terminal.note("reading JSON from standard input");
     }
     JsonInput::new(io::stdin()).context("cannot read standard input")
 }

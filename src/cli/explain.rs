@@ -2,38 +2,38 @@
 
 mod printer;
 
-use std::io::{self, IsTerminal, Read};
+use std::io::{self, Read};
 use std::path::Path;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context as _, anyhow, bail};
 use kafkascope_protocol::explain::{Hint, api_and_version};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_report::pasted::{self, FindError, Hints, MAX_INPUT, Origin};
 
 use self::printer::Printer;
-use super::args::{Common, ExplainArgs};
-use super::common::{self, End};
-use super::{open, values};
+use super::args::ExplainArgs;
+use super::context::Context;
+use super::exit::End;
+use super::open;
 
-pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<End> {
+pub(super) fn run(arguments: &ExplainArgs, context: &Context) -> anyhow::Result<End> {
     let hints = Hints {
-        hint: hint(arguments, common::catalog(common)?)?,
-        origin: Origin::new(arguments.payload.as_deref(), common.values.decode.last().map(String::as_str)),
-        is_argument: has_bytes(arguments),
+        hint: hint(arguments, context.input.catalog)?,
+        origin: Origin::new(arguments.payload.as_deref(), context.input.last_decode_rule.as_deref()),
+        is_argument: arguments.source().is_none(),
     };
-    // Report invalid schemas and options before waiting for input.
-    let decoding = values::decoding(common)?;
-    if arguments.open && !common::is_interactive() {
+    let decoding = context.input.decoding;
+    if arguments.open && !context.terminal.is_interactive() {
         bail!("--open needs a terminal; without it, `explain` prints the trees");
     }
-    if arguments.open && common.output.is_some() {
+    if arguments.open && context.output.is_named() {
         bail!("--open writes nothing to -o; use only one of them");
     }
-    let input = input(arguments)?;
+    let input = input(arguments, context)?;
     let outcome = if arguments.open {
-        open::bytes(&name(arguments), input, &hints, common)
+        open::bytes(&name(arguments), input, &hints, context)
     } else {
-        let mut printer = Printer::new(arguments.format, decoding, common)?;
+        let mut printer = Printer::new(arguments.format, decoding, context)?;
         match pasted::find(input, &hints, decoding, &mut |found| printer.print(found)) {
             Ok(()) => printer.finish(),
             // A closed pipe is recognized by its type.
@@ -49,21 +49,16 @@ pub(super) fn run(arguments: &ExplainArgs, common: &Common) -> anyhow::Result<En
     })
 }
 
-/// Whether the bytes are on the command line.
-fn has_bytes(arguments: &ExplainArgs) -> bool {
-    !arguments.bytes.is_empty() && arguments.bytes != ["-"]
-}
-
 /// The file to read. `-r -` names standard input instead.
 fn file(arguments: &ExplainArgs) -> Option<&Path> {
-    arguments.read.as_deref().filter(|path| *path != Path::new("-"))
+    arguments.source().filter(|path| *path != Path::new("-"))
 }
 
 /// What the terminal UI calls the input.
 fn name(arguments: &ExplainArgs) -> String {
     match file(arguments) {
         Some(path) => path.display().to_string(),
-        None if has_bytes(arguments) => "pasted bytes".to_owned(),
+        None if arguments.source().is_none() => "pasted bytes".to_owned(),
         None => "standard input".to_owned(),
     }
 }
@@ -74,15 +69,15 @@ fn file_named(arguments: &ExplainArgs) -> Option<&str> {
     Path::new(path).is_file().then_some(path.as_str())
 }
 
-fn input(arguments: &ExplainArgs) -> anyhow::Result<Vec<u8>> {
+fn input(arguments: &ExplainArgs, context: &Context) -> anyhow::Result<Vec<u8>> {
     if let Some(path) = file(arguments) {
         return kafkascope_base::small_file::read(path, MAX_INPUT)
             .with_context(|| format!("cannot read {}", path.display()));
     }
-    if has_bytes(arguments) {
+    if arguments.source().is_none() {
         return Ok(arguments.bytes.join(" ").into_bytes());
     }
-    if io::stdin().is_terminal() && arguments.bytes.is_empty() && arguments.read.is_none() {
+    if context.terminal.stdin.is_terminal() && arguments.bytes.is_empty() && arguments.read.is_none() {
         bail!("no bytes: pass them as arguments, with -r FILE, or on standard input");
     }
     let mut bytes = Vec::new();

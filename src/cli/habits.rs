@@ -6,6 +6,7 @@
 
 mod capture_filter;
 mod line;
+mod secrets;
 mod table;
 
 use std::ffi::OsString;
@@ -17,6 +18,7 @@ use kafkascope_base::text::is_unsafe;
 
 use super::folders;
 use line::Line;
+use secrets::without_secret;
 use table::{KCAT, TCPDUMP, TSHARK};
 
 /// The same command line for kafkascope.
@@ -95,18 +97,6 @@ fn through_proxy(words: &[String]) -> Option<Rewrite> {
         is_certain: false,
         names_json: false,
     })
-}
-
-/// Masks the value of a property such as `sasl.password=x`.
-fn without_secret(word: &str) -> String {
-    const SECRETS: [&str; 8] =
-        ["password", "passphrase", "secret", "key.pem", "keystore.key", "jaas", "bearer.config", "user.info"];
-    let start = SECRETS.iter().filter_map(|name| word.find(name)).min();
-    let end = start.and_then(|start| Some(start + word.get(start..)?.find('=')?));
-    let name = end
-        .and_then(|end| word.get(..end))
-        .filter(|name| name.contains('.') && !name.contains([' ', '&', '|']) && !name.contains("records."));
-    name.map_or_else(|| word.to_owned(), |name| format!("{name}=***"))
 }
 
 impl Rewrite {

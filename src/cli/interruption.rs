@@ -1,12 +1,13 @@
-//! Ctrl-C while a pipe is read: the command completes its result for what has arrived, and then dies of the signal.
+//! What signals do to a command.
+//!
+//! After Ctrl-C while a pipe is read, the command completes its result for what has arrived, and then dies of the
+//! signal.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
+use kafkascope_os::{files, progress, signals};
 use kafkascope_traffic::capture::InputDescription;
-
-use super::args::CaptureOptions;
-use super::common;
 
 /// Set by the signal that ends the input.
 static STOP: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
@@ -19,12 +20,18 @@ pub(super) fn stop() -> Arc<AtomicBool> {
 }
 
 /// Handles signals for a command that reads this input.
-pub(super) fn listen(input: InputDescription, options: &CaptureOptions) -> anyhow::Result<()> {
+pub(super) fn listen(input: InputDescription, follow: bool) -> anyhow::Result<()> {
     // A signal is the regular end of following, so the command succeeds.
-    if options.follow {
-        return common::handle_signals(Some(stop()));
+    if follow {
+        return handle_signals(Some(stop()));
     }
-    if input.is_transient() { defer_ctrl_c() } else { common::handle_signals(None) }
+    if input.is_transient() { defer_ctrl_c() } else { handle_signals(None) }
+}
+
+/// Ends the process on a signal without leaving incomplete messages, temporary files or capturing programs. With
+/// `stop`, the first signal only sets that.
+pub(super) fn handle_signals(stop: Option<Arc<AtomicBool>>) -> anyhow::Result<()> {
+    signals::listen(stop, clean_up)
 }
 
 /// Says that the input has been read. Unless Ctrl-C has ended it, the next one is meant for the remaining work.
@@ -41,8 +48,16 @@ pub(super) fn finish() {
     }
 }
 
+/// Removes what a process that dies of a signal would leave behind.
+fn clean_up() {
+    files::remove_unpublished();
+    progress::remove();
+    #[cfg(unix)]
+    kafkascope_live::stop_all();
+}
+
 fn die_of(signal: i32) {
-    common::clean_up();
+    clean_up();
     // It only fails for unknown signals.
     let _ = signal_hook::low_level::emulate_default_handler(signal);
 }
@@ -62,7 +77,7 @@ fn defer_ctrl_c() -> anyhow::Result<()> {
             return;
         }
         // Any other signal ends the process as it does for a file: after the current message.
-        if common::handle_signals(None).is_err() || signal_hook::low_level::raise(first).is_err() {
+        if handle_signals(None).is_err() || signal_hook::low_level::raise(first).is_err() {
             die_of(first);
         }
     });
@@ -78,7 +93,7 @@ fn register() -> std::io::Result<signal_hook::iterator::Signals> {
     // With a handler, exceeding `ulimit -f` is an error of the write.
     signal_hook::flag::register(SIGXFSZ, Arc::default())?;
     let signals = signal_hook::iterator::Signals::new([SIGINT, SIGTERM])?;
-    if kafkascope_os::signals::ignores_hangup() == Some(false) {
+    if signals::ignores_hangup() == Some(false) {
         signals.add_signal(SIGHUP)?;
     }
     Ok(signals)
@@ -87,5 +102,5 @@ fn register() -> std::io::Result<signal_hook::iterator::Signals> {
 /// Nothing ends the wait for a pipe here, so Ctrl-C has to end the process.
 #[cfg(not(unix))]
 fn defer_ctrl_c() -> anyhow::Result<()> {
-    common::handle_signals(None)
+    handle_signals(None)
 }

@@ -1,12 +1,10 @@
 //! `kafkascope layout`: shows the byte layout of a message type, or a guide to what all messages have in common.
 
-use std::fs;
-use std::io::Write;
+use std::{fs, io};
 
-use anyhow::{Context, bail};
+use anyhow::{Context as _, bail};
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_formats::hex_dump::write_hex;
-use kafkascope_os::files::Output;
 use kafkascope_protocol::protocol::{Api, Catalog, Side};
 use kafkascope_report::html::guide::guide_page;
 use kafkascope_report::html::reference;
@@ -15,15 +13,19 @@ use kafkascope_report::reference_page::{
     BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, default_version, versions, write_page,
 };
 
-use super::args::{Common, LayoutArgs, LayoutFormat, SideArg};
-use super::common::{self, End};
+use super::args::{LayoutArgs, SideArg};
+use super::context::Context;
+use super::exit::End;
+use super::formats::LayoutFormat;
+use super::interruption;
+use super::output::Target;
 
-pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
-    let catalog = common::catalog(common)?;
-    let Some(word) = &layout.api else { return all(catalog, layout, common) };
+pub(super) fn run(layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
+    let catalog = context.input.catalog;
+    let Some(word) = &layout.api else { return all(catalog, layout, context) };
     let (api, named_side) = match find(catalog, word) {
         Ok(found) => found,
-        Err(error) => return guide(Guide::find(word).ok_or(error)?, word, layout, common),
+        Err(error) => return guide(Guide::find(word).ok_or(error)?, word, layout, context),
     };
     let side = side(layout).or(named_side);
     let version = version(catalog, api, layout.version)?;
@@ -35,33 +37,31 @@ pub(super) fn run(layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
     }
     let mut text = String::new();
     match layout.format {
-        LayoutFormat::Text => write_page(&mut text, catalog, &page, options(side, common)),
+        LayoutFormat::Text => write_page(&mut text, catalog, &page, options(side, context)),
         LayoutFormat::Html => text = reference::api_page(catalog, (api, version), &page, side, false)?,
         LayoutFormat::Hex => {
             let sides = side.map_or_else(|| vec![Side::Request, Side::Response], |side| vec![side]);
             text = hex(sides.into_iter().filter_map(|side| page.message(side)));
         }
     }
-    common::print(&text, common)
+    context.output.print(&text)
 }
 
 /// Writes the web pages of all versions into a folder.
-fn all(catalog: &Catalog, layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
-    let Some(folder) = common::file(common).filter(|_| layout.format == LayoutFormat::Html) else {
+fn all(catalog: &Catalog, layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
+    let (Target::Folder(folder), LayoutFormat::Html) = (context.output.target(), layout.format) else {
         bail!("--all writes web pages into a folder: kafkascope layout --all --format html -o FOLDER");
     };
     fs::create_dir_all(folder).with_context(|| format!("cannot create the folder {}", folder.display()))?;
-    common::handle_signals(None)?;
+    interruption::handle_signals(None)?;
     reference::all_pages(catalog, values(layout), |name, page| {
-        let mut output = Output::create(&folder.join(name), common.replace)?;
-        output.write_all(page.as_bytes())?;
-        output.publish()
+        context.output.write_page(&folder.join(name), page).map_err(io::Error::other)
     })?;
     Ok(End::Done)
 }
 
 /// Prints a guide.
-fn guide(guide: &Guide, word: &str, layout: &LayoutArgs, common: &Common) -> anyhow::Result<End> {
+fn guide(guide: &Guide, word: &str, layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
     if side(layout).is_some() {
         bail!("{word} isn't an API; it has no request or response itself");
     }
@@ -77,13 +77,13 @@ fn guide(guide: &Guide, word: &str, layout: &LayoutArgs, common: &Common) -> any
     let sections = (guide.sections)(values(layout)).with_context(|| format!("cannot encode the examples of {word}"))?;
     let mut text = String::new();
     match layout.format {
-        LayoutFormat::Text => write_guide(&mut text, guide, &sections, options(None, common)),
+        LayoutFormat::Text => write_guide(&mut text, guide, &sections, options(None, context)),
         LayoutFormat::Html => text = guide_page(guide, &sections, false)?,
         // Scripts use the output for RecordBatch as one batch.
         LayoutFormat::Hex if is_batch => text = hex(sections.iter().flat_map(Section::examples).take(1)),
         LayoutFormat::Hex => text = hex(sections.iter().flat_map(Section::examples)),
     }
-    common::print(&text, common)
+    context.output.print(&text)
 }
 
 /// The bytes of examples, with empty lines between them.
@@ -112,9 +112,9 @@ fn side(layout: &LayoutArgs) -> Option<Side> {
     }
 }
 
-fn options(side: Option<Side>, common: &Common) -> PageOptions {
-    let tree = common::tree_options(common);
-    PageOptions { side, colors: common::colors(common), width: common::text_width(common), tree }
+fn options(side: Option<Side>, context: &Context) -> PageOptions {
+    let tree = context.output.style.tree_options();
+    PageOptions { side, colors: context.output.style.colors(), width: context.output.style.text_width(), tree }
 }
 
 /// Finds an API by its name or key, or by the name of its request or response, which also selects the direction.

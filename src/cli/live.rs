@@ -11,20 +11,23 @@ use kafkascope_live::{
 };
 use kafkascope_tui::Subject;
 
-use super::args::{Common, LiveArgs, SummaryFormat};
-use super::common::{self, End};
+use super::args::LiveArgs;
+use super::context::Context;
+use super::exit::End;
 use super::session::{Control, Session};
+use super::terminal::log;
 
 /// How often a command that prints looks whether its interface is down.
 const LINK_INTERVAL: Duration = Duration::from_millis(500);
 
-pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> {
+pub(super) fn run(arguments: &LiveArgs, context: &Context) -> anyhow::Result<End> {
+    if arguments.lists_interfaces() {
+        return list_interfaces(context);
+    }
     let is_elsewhere = arguments.pid.is_some() || arguments.ssh.is_some();
     let mut words = arguments.words.iter().map(String::as_str).peekable();
     let named = arguments.interface.as_deref().or_else(|| words.next_if(|word| !(is_elsewhere && starts_filter(word))));
-    let Some(interface) = named.or(is_elsewhere.then_some("any")) else {
-        return list_interfaces(common);
-    };
+    let interface = named.unwrap_or("any");
     let has_filter = words.len() > 0;
     let filter = words.collect::<Vec<_>>().join(" ");
     let options = LiveOptions {
@@ -36,18 +39,18 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
         packets: arguments.session.packets,
         bytes: arguments.session.size,
     };
-    let mut session = Session::prepare(&arguments.session, common)?;
+    let mut session = Session::prepare(&arguments.session, context)?;
     session.buffer = (arguments.buffer as usize) << 20;
     // Packets from another host may be late because of the network.
     session.may_give_up = arguments.ssh.is_none();
     let recording = session.recording();
     let explain = |error| hints::explain(error, arguments, &options);
-    let (place, name) = Place::reach(arguments, &options, common).map_err(explain)?;
+    let (place, name) = Place::reach(arguments, &options, context).map_err(explain)?;
     if let Place::Host(remote) = &place {
         session.clock = remote.clock();
     }
     let listening = place.listening(&name, &options);
-    let has_notes = !session.is_interactive() && !common.quiet;
+    let has_notes = !session.is_interactive() && !context.terminal.is_quiet;
     let is_over = session.start_limit();
     let start = || {
         let mut live = place.start(&options, &is_over).map_err(explain)?;
@@ -56,8 +59,8 @@ pub(super) fn run(arguments: &LiveArgs, common: &Common) -> anyhow::Result<End> 
         }
         if has_notes && !live.is_stopped() {
             // A program that reads the summary may expect nothing else from a capture without problems.
-            if !matches!(common.capture.summary, SummaryFormat::Json) {
-                common::log(&listening.text());
+            if !context.output.style.has_json_summary {
+                log(&listening.text());
             }
             report_link(listening.clone(), sanitize(interface));
         }
@@ -75,7 +78,7 @@ fn report_link(listening: Listening, interface: String) {
                 while listening.is_down() != is_down {
                     thread::sleep(LINK_INTERVAL);
                 }
-                common::log(&format!("the interface {interface} is {state}"));
+                log(&format!("the interface {interface} is {state}"));
             }
         }
     });
@@ -90,8 +93,8 @@ enum Place {
 
 impl Place {
     /// Returns the place and the name of the capture. `ssh` may ask questions, so this precedes the terminal UI.
-    fn reach(arguments: &LiveArgs, options: &LiveOptions, common: &Common) -> Result<(Self, String), LiveError> {
-        let note = |text: &str| common::note(text, common);
+    fn reach(arguments: &LiveArgs, options: &LiveOptions, context: &Context) -> Result<(Self, String), LiveError> {
+        let note = |text: &str| context.terminal.note(text);
         let interface = &options.interface;
         if let Some(host) = &arguments.ssh {
             let remote = Remote::connect(host, options, &note)?;
@@ -148,7 +151,7 @@ impl Control for Stop {
 }
 
 /// Lists the interfaces that can be captured from.
-fn list_interfaces(common: &Common) -> anyhow::Result<End> {
+fn list_interfaces(context: &Context) -> anyhow::Result<End> {
     let text: String = live::interfaces()?.iter().map(|line| sanitize(line) + "\n").collect();
-    common::print(&text, common)
+    context.output.print(&text)
 }

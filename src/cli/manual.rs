@@ -2,32 +2,33 @@
 
 use std::ffi::OsString;
 use std::fs;
-use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 
-use anyhow::{Context, bail};
+use anyhow::{Context as _, bail};
 use clap::{Arg, Command, CommandFactory};
 use clap_complete::{Shell, generate};
 use clap_mangen::Man;
-use kafkascope_os::files::Output;
 
-use super::args::{self, Arguments, Common, ManArgs};
-use super::common::{self, End};
+use super::args::{self, Arguments, ManArgs};
+use super::context::Context;
+use super::exit::End;
+use super::interruption;
+use super::output::Target;
 use super::parser::{self, unused_options};
 
-pub(super) fn completions(shell: Shell, common: &Common) -> anyhow::Result<End> {
+pub(super) fn completions(shell: Shell, context: &Context) -> anyhow::Result<End> {
     let mut script = Vec::new();
     generate(shell, &mut commands(), "kafkascope", &mut script);
-    common::print(&String::from_utf8(script)?, common)
+    context.output.print(&String::from_utf8(script)?)
 }
 
-pub(super) fn man(arguments: &ManArgs, common: &Common) -> anyhow::Result<End> {
+pub(super) fn man(arguments: &ManArgs, context: &Context) -> anyhow::Result<End> {
     let mut root = commands().disable_help_subcommand(true);
     root.build();
-    if let Some(folder) = &arguments.all {
+    if let Target::Folder(folder) = context.output.target() {
         fs::create_dir_all(folder).with_context(|| format!("cannot write to {}", folder.display()))?;
-        common::handle_signals(None)?;
-        write_pages(&root, folder, common)?;
+        interruption::handle_signals(None)?;
+        write_pages(&root, folder, context)?;
         return Ok(End::Done);
     }
     let mut command = &root;
@@ -35,10 +36,10 @@ pub(super) fn man(arguments: &ManArgs, common: &Common) -> anyhow::Result<End> {
         let Some(subcommand) = command.find_subcommand(name) else { bail!("unknown command '{name}'") };
         command = subcommand;
     }
-    if common::file(common).is_none() && io::stdout().is_terminal() {
-        return common::print(&page_as_text(&arguments.command), common);
+    if context.output.style.device.is_terminal() {
+        return context.output.print(&page_as_text(&arguments.command));
     }
-    common::print(&page(command)?, common)
+    context.output.print(&page(command)?)
 }
 
 /// A terminal can't show roff. The long help has the same contents.
@@ -59,11 +60,9 @@ fn page(command: &Command) -> anyhow::Result<String> {
 }
 
 /// Writes the pages of a command and its subcommands to a folder.
-fn write_pages(command: &Command, folder: &Path, common: &Common) -> anyhow::Result<()> {
-    let mut output = Output::create(&folder.join(Man::new(command.clone()).get_filename()), common.replace)?;
-    output.write_all(page(command)?.as_bytes())?;
-    output.publish()?;
-    command.get_subcommands().try_for_each(|subcommand| write_pages(subcommand, folder, common))
+fn write_pages(command: &Command, folder: &Path, context: &Context) -> anyhow::Result<()> {
+    context.output.write_page(&folder.join(Man::new(command.clone()).get_filename()), &page(command)?)?;
+    command.get_subcommands().try_for_each(|subcommand| write_pages(subcommand, folder, context))
 }
 
 /// All commands with the options that have an effect on them. The parser accepts more, and hides them from the help.

@@ -6,52 +6,55 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
-use kafkascope_config::Config;
 use kafkascope_index::MessageIndex;
 use kafkascope_report::pasted::{Hints, Origin};
 use kafkascope_traffic::capture::{InputDescription, Reread};
 use kafkascope_tui::{self as tui, Document, Exit, FirstInput, InputOptions, Pasted, ProxyInfo, Subject};
 
-use super::args::{Color, Common};
-use super::common::{self, End};
-use super::{filter, input, topics, values};
+use super::args::Color;
+use super::context::Context;
+use super::exit::{self, End};
+use super::terminal::log;
 
-pub(super) fn run(common: &Common) -> anyhow::Result<End> {
+pub(super) fn run(context: &Context) -> anyhow::Result<End> {
     tui::prepare();
-    let options = &common.capture;
-    let subject =
-        Subject { name: Document::name_of(&options.files), inputs: common.inputs.clone(), ..Subject::default() };
-    let decoding = values::decoding(common)?;
-    let open = || Document::open(&options.files, options.follow, Arc::default(), &hints(common), decoding);
-    if !InputDescription::before_opening(&options.files, options.follow).can_look_ahead() {
-        return show(open, subject, Timeouts::PIPE, common);
+    let input = &context.input;
+    let subject = Subject {
+        name: Document::name_of(&input.files),
+        inputs: context.output.guards().inputs.clone(),
+        ..Subject::default()
+    };
+    let decoding = context.input.decoding;
+    let open = || Document::open(&input.files, input.follow, Arc::default(), &hints(context), decoding);
+    if !InputDescription::before_opening(&input.files, input.follow).can_look_ahead() {
+        return show(open, subject, Timeouts::PIPE, context);
     }
     // What a file is matters more than a missing terminal.
-    if !common::is_interactive() {
-        input::open(options, Reread::No, Arc::default())?;
+    if !context.terminal.is_interactive() {
+        input.open(Reread::No, Arc::default())?;
     }
-    let document = with_progress(common, open)?;
-    show(|| Ok(document), subject, Timeouts::OPEN, common)
+    let document = with_progress(context, open)?;
+    show(|| Ok(document), subject, Timeouts::OPEN, context)
 }
 
 /// Runs the terminal UI over the input of `explain`.
-pub(super) fn bytes(name: &str, input: Vec<u8>, hints: &Hints, common: &Common) -> anyhow::Result<End> {
+pub(super) fn bytes(name: &str, input: Vec<u8>, hints: &Hints, context: &Context) -> anyhow::Result<End> {
     tui::prepare();
-    let decoding = values::decoding(common)?;
-    let pasted = with_progress(common, || Pasted::find(name, input, hints, decoding, &Arc::default()))?;
-    let subject = Subject { inputs: common.inputs.clone(), ..Subject::default() };
-    show(|| Ok(Document::bytes(pasted)), subject, Timeouts::OPEN, common)
+    let decoding = context.input.decoding;
+    let pasted = with_progress(context, || Pasted::find(name, input, hints, decoding, &Arc::default()))?;
+    let subject = Subject { inputs: context.output.guards().inputs.clone(), ..Subject::default() };
+    show(|| Ok(Document::bytes(pasted)), subject, Timeouts::OPEN, context)
 }
 
 /// Says what the program is doing if examining bytes takes long, because the UI only starts afterwards.
-fn with_progress<T>(common: &Common, examine: impl FnOnce() -> T) -> T {
-    let _progress = common::progress(common, || "looking for messages".to_owned());
+fn with_progress<T>(context: &Context, examine: impl FnOnce() -> T) -> T {
+    let _progress = context.terminal.progress(|| "looking for messages".to_owned());
     examine()
 }
 
 /// How bytes are read if the user hasn't said what they are.
-fn hints(common: &Common) -> Hints {
-    Hints { origin: Origin::new(None, common.values.decode.last().map(String::as_str)), ..Hints::default() }
+fn hints(context: &Context) -> Hints {
+    Hints { origin: Origin::new(None, context.input.last_decode_rule.as_deref()), ..Hints::default() }
 }
 
 /// How long to wait for an input before the UI starts, and after it has ended.
@@ -76,11 +79,11 @@ pub(super) fn show(
     open: impl FnOnce() -> anyhow::Result<Document> + Send,
     subject: Subject,
     timeouts: Timeouts,
-    common: &Common,
+    context: &Context,
 ) -> anyhow::Result<End> {
-    let options = options(subject, common)?;
+    let options = options(subject, context)?;
     let subject = options.subject.clone();
-    let index = Arc::new(MessageIndex::new(common::catalog(common)?).with_jobs(common.capture.jobs));
+    let index = Arc::new(MessageIndex::new(context.input.catalog).with_jobs(context.input.jobs));
     // What ends the input, or why it couldn't be opened.
     let opened = OnceLock::new();
     thread::scope(|scope| {
@@ -107,11 +110,11 @@ pub(super) fn show(
             Some(Ok(None)) | None => {}
         }
         let have_ended = threads.wait(if opening.is_finished() { timeouts.end } else { Duration::ZERO });
-        topics::report(&index.topics(), false, common);
-        let end = outcome.and_then(|exit| end(exit, &index, &subject, common));
+        context.input.report_topics(&index.topics(), false);
+        let end = outcome.and_then(|exit| end(exit, &index, &subject, context));
         if !have_ended || !opening.is_finished() {
             kafkascope_os::files::remove_unpublished();
-            std::process::exit(common::exit(end).into());
+            std::process::exit(exit::code(end).into());
         }
         end
     })
@@ -121,51 +124,51 @@ fn sentence(error: &anyhow::Error) -> String {
     format!("{error:#}")
 }
 
-fn options(subject: Subject, common: &Common) -> anyhow::Result<tui::Options> {
-    let mut config = Config::load(common.config.as_deref(), |name| std::env::var_os(name))?;
-    if !common::is_interactive() {
+fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> {
+    let mut config = context.input.settings()?;
+    if !context.terminal.is_interactive() {
         bail!("the terminal UI needs a terminal; to print messages, use `kafkascope list` or `kafkascope show`");
     }
-    let options = &common.capture;
-    config.time = options.time.unwrap_or(config.time);
-    let keys = input::keys(common)?;
-    let given = topics::given(common, &keys)?;
+    let input = &context.input;
+    config.time = context.output.style.time.unwrap_or(config.time);
+    let keys = input.keys()?;
+    let given = input.given_topics(&keys)?;
     Ok(tui::Options {
         subject: Subject {
             has_keys: keys.has_sources(),
             searches: keys.searches().clone(),
-            is_forced: common.force,
+            is_forced: context.output.guards().is_forced,
             ..subject
         },
         input: InputOptions {
-            conversation: options.conversation(),
+            conversation: input.conversation.clone(),
             keys,
             topics: given.clone(),
-            has_host_names: options.names,
-            hints: hints(common),
+            has_host_names: input.has_host_names,
+            hints: hints(context),
         },
-        decoding: values::decoding(common)?,
-        colored: common.color != Color::Never,
-        filter: filter::filter(common)?,
+        decoding: input.decoding,
+        colored: context.output.style.color != Color::Never,
+        filter: input.filter.clone(),
         config,
-        zone: options.time_zone.clone(),
+        zone: context.output.style.zone.clone(),
     })
 }
 
 /// Reports a last save, damaged captures and the notes of a proxy, and returns how the command ended.
-fn end(exit: Exit, index: &MessageIndex<'_>, subject: &Subject, common: &Common) -> anyhow::Result<End> {
+fn end(exit: Exit, index: &MessageIndex<'_>, subject: &Subject, context: &Context) -> anyhow::Result<End> {
     if let Some(saved) = &exit.saved {
-        common::note(saved, common);
+        context.terminal.note(saved);
     }
     if let Some(ProxyInfo { notes, .. }) = &subject.proxy {
         notes.take();
-        notes.history().iter().for_each(|note| common::log(note));
-        common::check_recording(notes)?;
+        notes.history().iter().for_each(|note| log(note));
+        exit::check_recording(notes)?;
     }
     let mut errors = index.status().errors;
     errors.extend(subject.recording.as_ref().and_then(|recording| recording.relay.unseen_failure()));
     for error in &errors {
-        common::log(error);
+        log(error);
     }
     if let Some(error) = exit.internal_error {
         bail!("{error}");

@@ -1,50 +1,33 @@
 //! `kafkascope packets` and `show --packet`.
 
 use std::io::{self, Write};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use anyhow::bail;
-use clap::Args;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_formats::packets::list::{PacketList, PacketsFormat};
+use kafkascope_formats::packets::list::PacketList;
 use kafkascope_formats::packets::tree;
-use kafkascope_formats::tls_notes::searching;
 use kafkascope_index::matching::matching;
 use kafkascope_index::packets::{DecodedPacket, PacketDissector, PacketSelection};
 use kafkascope_index::{Indexer, MessageIndex};
-use kafkascope_os::{progress, signals};
+use kafkascope_os::signals;
 use kafkascope_pipeline::Numbers;
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Reread;
 
-use super::args::{Common, Files, ShowArgs, ShowFormat, SummaryFormat};
-use super::common::{self, End};
-use super::{filter, input, interruption, summary, topics, values};
+use super::args::{PacketsArgs, ShowArgs};
+use super::context::Context;
+use super::exit::End;
+use super::formats::ShowFormat;
+use super::terminal::log;
+use super::{interruption, reading, summary, topics};
 
 /// Packets that are selected and read at once.
 const CHUNK: usize = 8192;
 
-/// Arguments of `packets`.
-#[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
-pub(crate) struct PacketsArgs {
-    #[command(flatten)]
-    pub(super) files: Files,
-    /// Output format
-    #[arg(long, value_name = "FORMAT", default_value = "text", hide_default_value = true)]
-    pub(crate) format: PacketsFormat,
-}
-
-const EXAMPLES: &str = "Packets have Wireshark's numbers, and relative sequence numbers.
-
-Examples:
-  kafkascope packets -f packet=35 shop.pcapng            the connection of a cited packet
-  kafkascope packets -f client_id=billing shop.pcapng    the connections of a client
-  kafkascope show --packet 35 shop.pcapng                the headers and bytes of a packet";
-
-pub(super) fn list(arguments: &PacketsArgs, common: &Common) -> anyhow::Result<End> {
-    run(&[], common, |index, selected, options, out| {
+pub(super) fn list(arguments: &PacketsArgs, context: &Context) -> anyhow::Result<End> {
+    run(&[], context, |index, selected, options, out| {
         let mut list = PacketList::new(arguments.format, options, index.status().first.unwrap_or_default());
         for numbers in selected {
             let rows: Vec<_> = index.packet_rows(&numbers).into_iter().collect::<Result<_, _>>()?;
@@ -56,15 +39,15 @@ pub(super) fn list(arguments: &PacketsArgs, common: &Common) -> anyhow::Result<E
     })
 }
 
-pub(super) fn show(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> {
-    let zone = &common.capture.time_zone;
+pub(super) fn show(arguments: &ShowArgs, context: &Context) -> anyhow::Result<End> {
+    let zone = &context.output.style.zone;
     let render: &dyn Fn(&DecodedPacket) -> Vec<u8> = match arguments.format {
         ShowFormat::Text => &|packet| tree::text(packet, zone).into_bytes(),
         ShowFormat::Dump => &|packet| tree::dump(packet, zone).into_bytes(),
         ShowFormat::Json => &tree::json,
         _ => bail!("--packet has the formats text, dump and json"),
     };
-    run(&arguments.packet, common, |index, selected, options, out| {
+    run(&arguments.packet, context, |index, selected, options, out| {
         let (mut dissector, mut has_withheld) = (PacketDissector::new(index, options.decoding), false);
         for number in selected.flatten() {
             let packet = dissector.packet(number)?;
@@ -79,7 +62,7 @@ pub(super) fn show(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End>
 /// Indexes the captures, and passes the numbers of the selected packets to `write`, which may return a note.
 fn run(
     numbers: &[Numbers],
-    common: &Common,
+    context: &Context,
     write: impl FnOnce(
         &MessageIndex<'static>,
         &mut dyn Iterator<Item = Vec<u64>>,
@@ -87,45 +70,37 @@ fn run(
         &mut dyn Write,
     ) -> anyhow::Result<Option<&'static str>>,
 ) -> anyhow::Result<End> {
-    let capture = &common.capture;
-    if capture.follow {
+    let input = &context.input;
+    if input.follow {
         bail!("packets are printed from a complete capture; to follow one, use `kafkascope open --follow`");
     }
-    let filter = filter::filter(common)?;
+    let filter = input.filter.clone();
     if let Some(note) = filter.as_ref().and_then(Filter::note) {
-        common::note(&note, common);
+        context.terminal.note(&note);
     }
-    let options = FormatOptions {
-        time: capture.time.unwrap_or_default(),
-        width: common::terminal_width(common),
-        color: common::has_colors(common),
-        ..FormatOptions::plain(values::decoding(common)?, capture.time_zone.clone())
-    };
-    let captures = input::open(capture, Reread::Yes, interruption::stop())?;
-    let keys = input::keys(common)?;
-    let topics = topics::known(topics::given(common, &keys)?, &captures);
-    interruption::listen(captures.description(), capture)?;
-    let mut output = common::output(common, false)?;
+    let options = context.output.style.format_options(input.decoding);
+    let captures = input.open(Reread::Yes, interruption::stop())?;
+    let keys = input.keys()?;
+    let topics = topics::known(input.given_topics(&keys)?, &captures);
+    interruption::listen(captures.description(), input.follow)?;
+    let mut output = context.output.open()?;
 
-    let (meter, total, searches, has_keys) =
-        (captures.meter(), captures.length(), keys.searches().clone(), keys.has_sources());
-    let describe =
-        move || searching(&searches).unwrap_or_else(|| progress::reading(meter.load(Ordering::Relaxed), total));
-    let progress = common::progress(common, describe);
-    let index = MessageIndex::new(options.decoding.catalog).with_jobs(capture.jobs);
-    let indexer = Indexer::new(&index, captures, capture.conversation());
+    let has_keys = keys.has_sources();
+    let progress = context.terminal.progress(reading::progress_text(&captures, &keys));
+    let index = MessageIndex::new(options.decoding.catalog).with_jobs(input.jobs);
+    let indexer = Indexer::new(&index, captures, input.conversation.clone());
     indexer.with_keys(keys).with_topics(&topics).run(&AtomicBool::new(false));
     interruption::end_of_input();
     let matches = filter.clone().map(|filter| matching(&index, options.decoding, filter)).unwrap_or_default();
     drop(progress);
     let (status, count) = (index.status(), index.packet_count());
     for error in &status.errors {
-        common::log(error);
+        log(error);
     }
 
     let selection = filter.as_ref().map(|filter| PacketSelection::Filter { filter, matches: &matches });
     let is_named = |number: &u64| numbers.is_empty() || numbers.iter().any(|range| range.contains(*number));
-    let (limit, mut written) = (capture.count.unwrap_or(u64::MAX), 0);
+    let (limit, mut written) = (input.count.unwrap_or(u64::MAX), 0);
     let mut selected = (1..=count).step_by(CHUNK).map_while(|first| {
         let left = usize::try_from(limit - written).unwrap_or(usize::MAX);
         (left > 0).then_some(())?;
@@ -137,11 +112,11 @@ fn run(
     let note = write(&index, &mut selected, &options, &mut signals::WholeMessages::new(&mut output))?;
 
     let _complete = signals::defer();
-    let is_json = capture.summary == SummaryFormat::Json;
+    let is_json = context.output.style.has_json_summary;
     let text = summary::text(&status.summary(), has_keys).filter(|_| !is_json);
     let no_match = (written == 0 && filter.is_some()).then_some("no connection matches the filter");
     for text in text.as_deref().into_iter().chain(note).chain(no_match) {
-        common::note(text, common);
+        context.terminal.note(text);
     }
     if is_json {
         // Nothing can be done about a closed standard error.

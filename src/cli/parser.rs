@@ -1,31 +1,23 @@
 //! Parses the command line, and decides which options each command's help shows.
 
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches};
 use kafkascope_base::suggest::did_you_mean;
-use kafkascope_config::Config;
-use kafkascope_protocol::protocol::schema_files;
 
-use super::args::{
-    Arguments, CaptureOptions, CheckArgs, Command, Common, ExportArgs, Files, ListArgs, RecordsArgs, SchemaCommand,
-    ShowArgs, SliceArgs, StatsArgs, ValueOptions,
-};
-use super::describe::DescribeArgs;
-use super::diff::DiffArgs;
+use super::args::{Arguments, CaptureOptions, Command, CommandLine, Files, ValueOptions};
 use super::habits::{self, Rewrite};
 use super::normalize::normalize;
-use super::packets::PacketsArgs;
-use super::{help, tips, topics, values};
+use super::{help, tips};
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
 pub(crate) fn parse(
     arguments: impl Iterator<Item = OsString>,
     default_command: fn(Files) -> Command,
-) -> Result<(Command, Common), clap::Error> {
+) -> Result<CommandLine, clap::Error> {
     let root = parser();
     let arguments = normalize(&root, arguments);
     let parse = |arguments: &[OsString]| parse_normalized(&mut root.clone(), arguments, default_command);
@@ -33,8 +25,7 @@ pub(crate) fn parse(
     let is_accepted = !parsed.as_ref().is_err_and(clap::Error::use_stderr);
     match habits::rewrite(&root, &arguments, is_accepted, |rewrite: &Rewrite| parse(&rewrite.arguments()).is_ok()) {
         Some(rewrite) if rewrite.is_certain => {
-            let (command, common) = parse(&rewrite.arguments())?;
-            Ok((command, Common { has_asked_for_json: rewrite.names_json, ..common }))
+            Ok(CommandLine { names_json: rewrite.names_json, ..parse(&rewrite.arguments())? })
         }
         Some(rewrite) => Err(rewrite.error(&arguments.first().map(|it| it.to_string_lossy()).unwrap_or_default())),
         None => parsed.map_err(|error| help::own_page(tips::correct(error, &root, &arguments), &root, &arguments)),
@@ -45,7 +36,7 @@ fn parse_normalized(
     parser: &mut clap::Command,
     arguments: &[OsString],
     default_command: fn(Files) -> Command,
-) -> Result<(Command, Common), clap::Error> {
+) -> Result<CommandLine, clap::Error> {
     let mut matches = parser.try_get_matches_from_mut(arguments).or_else(|error| {
         // `-f help` needs no file.
         let lenient = self::parser().ignore_errors(true).try_get_matches_from(arguments).ok();
@@ -54,7 +45,7 @@ fn parse_normalized(
     })?;
     if let Some(name) = matches.subcommand_name().filter(|name| !reads_captures(name)) {
         let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
-        // `explain` defines its own `--read`, and `schema fetch` its own `--registry-ca`.
+        // `explain` and `encode` define their own `--read`, and `schema fetch` its own `--registry-ca`.
         let is_fetch = matches.subcommand().is_some_and(|(_, inner)| inner.subcommand_name() == Some("fetch"));
         let is_own = |id: &str| id == "read" || (is_fetch && id == "registry_ca");
         let misplaced = foreign_options(name).into_iter().find(|id| !is_own(id) && is_given(id));
@@ -64,7 +55,7 @@ fn parse_normalized(
         }
     }
     let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
-    let Arguments { command, files, mut common } = parsed;
+    let Arguments { command, files, common } = parsed;
     if command.is_none()
         && let Some((word, name)) = files.files.first().and_then(|word| Some((word, mistyped(parser, word)?)))
     {
@@ -73,25 +64,7 @@ fn parse_normalized(
     }
     // The terminal UI would write nothing.
     let default_command = if common.output.is_some() { Command::list } else { default_command };
-    let mut command = command.unwrap_or_else(|| default_command(files));
-    if let Command::Open(files)
-    | Command::List(ListArgs { files, .. })
-    | Command::Show(ShowArgs { files, .. })
-    | Command::Packets(PacketsArgs { files, .. })
-    | Command::Export(ExportArgs { files, .. })
-    | Command::Records(RecordsArgs { files, .. })
-    | Command::Describe(DescribeArgs { files, .. })
-    | Command::Stats(StatsArgs { files, .. })
-    | Command::Slice(SliceArgs { files, .. }) = &mut command
-    {
-        common.capture.files.append(&mut files.files);
-    }
-    if let Command::Check(CheckArgs { files, .. }) | Command::Diff(DiffArgs { files, .. }) = &mut command {
-        common.capture.files.append(files);
-    }
-    common.values.shows_records = values::shows_records(&command);
-    common.inputs = inputs(&command, &common);
-    Ok((command, common))
+    Ok(CommandLine::new(command.unwrap_or_else(|| default_command(files)), common))
 }
 
 /// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
@@ -144,7 +117,7 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
     }
 }
 
-/// The ids of options in [`Common`] without an effect on a command.
+/// The ids of the common options without an effect on a command.
 pub(super) fn unused_options(command: &str) -> Vec<String> {
     let unused: &[&str] = match command {
         "open" => &["count", "jobs", "output", "summary", "verbose"],
@@ -186,30 +159,4 @@ fn mistyped(parser: &clap::Command, word: &Path) -> Option<String> {
     let text = word.to_str().filter(|text| !text.contains(['.', '/', '\\']) && *text != "-" && !word.exists())?;
     let mut names = parser.get_subcommands().map(clap::Command::get_name);
     names.find(|name| !did_you_mean(text, [*name]).is_empty()).map(str::to_owned)
-}
-
-/// Files that the command may read, or that another run would miss.
-fn inputs(command: &Command, common: &Common) -> Vec<PathBuf> {
-    let variable = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
-    let mut schemas = common.schemas.clone();
-    let mut inputs = Vec::from_iter(Config::path(common.config.as_deref(), variable));
-    inputs.extend(variable("SSLKEYLOGFILE").map(PathBuf::from));
-    inputs.extend(common.capture.files.iter().chain(&common.capture.keylog).cloned());
-    inputs.extend(values::inputs(command, common));
-    inputs.extend(topics::inputs(common));
-    match command {
-        Command::Explain(explain) => inputs.extend(explain.read.clone()),
-        Command::Encode(encode) => inputs.push(encode.file.clone()),
-        Command::Proxy(proxy) => inputs.extend(proxy.client_config.iter().chain(&proxy.session.baseline).cloned()),
-        Command::Live(live) => inputs.extend(live.session.baseline.clone()),
-        Command::Check(check) => inputs.extend(check.baseline.clone()),
-        Command::Schema(SchemaCommand::Diff { what, .. }) => {
-            // Files can be given with a version: `draft.json:3`.
-            let names = what.iter().filter_map(|word| word.rsplit_once(':')).map(|(name, _)| name);
-            schemas.extend(names.chain(what.iter().map(String::as_str)).map(PathBuf::from));
-        }
-        _ => {}
-    }
-    inputs.extend(schemas.iter().flat_map(|path| schema_files(path).unwrap_or_default()));
-    inputs
 }

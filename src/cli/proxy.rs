@@ -3,51 +3,46 @@
 mod child;
 mod command;
 mod readiness;
+mod running;
 
 use std::io::{self, ErrorKind};
-use std::sync::Arc;
-use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::sync::mpsc::{self, Sender};
 use std::thread;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow, bail};
-use kafkascope_base::text::sanitize;
-use kafkascope_os::files::Readers;
-use kafkascope_os::notes::Notes;
+use anyhow::{Context as _, anyhow, bail};
 use kafkascope_os::process;
+use kafkascope_proxy::Proxy;
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::client_config::{self, Application, ClientConfig, Setting, SettingsFile, Sources};
 use kafkascope_proxy::command::ClientCommand;
-use kafkascope_proxy::tap::{Feed, Limits, Masker, Tap};
-use kafkascope_proxy::{self as proxy, Proxy, ProxyOptions};
+use kafkascope_proxy::tap::Tap;
 use kafkascope_tui::{ProxyInfo, Subject};
 
 use self::readiness::Readiness;
-use super::args::{Common, ProxyArgs};
-use super::common::{self, End};
-use super::recording::Recording;
+use self::running::{Started, printing_notes, record, start};
+use super::args::ProxyArgs;
+use super::context::Context;
+use super::exit::{self, End};
 use super::session::{Control, Session};
+use super::terminal::log;
 
-/// How often notes are printed.
-const TICK: Duration = Duration::from_millis(50);
-
-pub(super) fn run(arguments: &ProxyArgs, common: &mut Common) -> anyhow::Result<End> {
-    common.readers = Readers::Owner;
+pub(super) fn run(arguments: &ProxyArgs, context: &mut Context) -> anyhow::Result<End> {
     let file = arguments.client_config.as_deref().map(SettingsFile::read).transpose().map_err(anyhow::Error::msg)?;
     let options = options(arguments)?;
     if arguments.command.is_empty() {
         let (file, application) = (file.as_ref(), Application::around(file.as_ref()));
         let config = config(&Sources { file, application: Some(&application), options, ..Sources::default() })?;
-        common.inputs.extend(config.files.iter().cloned());
-        return serve(arguments, config, common);
+        context.output.protect(config.files.iter().cloned())?;
+        return serve(arguments, config, context);
     }
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let client = ClientCommand::new(arguments.command.clone(), variables.collect(), file, options)
         .map_err(anyhow::Error::msg)?;
     let config = config(&client.sources())?;
-    common.inputs.extend(config.files.iter().chain(client.files().map(|file| &file.path)).cloned());
-    command::run(arguments, &client, config, common)
+    context.output.protect(config.files.iter().chain(client.files().map(|file| &file.path)).cloned())?;
+    command::run(arguments, &client, config, context)
 }
 
 /// The settings that the user has chosen for the proxy.
@@ -79,47 +74,15 @@ fn config(sources: &Sources<'_>) -> anyhow::Result<ClientConfig> {
     }
 }
 
-/// A proxy that listens, after its first attempt to reach a broker.
-struct Started {
-    proxy: Proxy,
-    tap: Tap,
-    feed: Feed,
-    warnings: Vec<String>,
-    readiness: Readiness,
-}
-
-fn start(arguments: &ProxyArgs, config: ClientConfig, common: &Common) -> anyhow::Result<Started> {
-    let warnings = warnings(arguments, &config);
-    let (tap, feed) = Tap::new(Limits { packets: arguments.session.packets, bytes: arguments.session.size });
-    let options = ProxyOptions {
-        bootstrap: config.bootstrap,
-        connector: Arc::new(config.connector),
-        listen: arguments.listen,
-        advertise: advertised_host(arguments)?,
-    };
-    let proxy = proxy::start(options, common::catalog(common)?, tap.clone())?;
-    // A warning may explain the failure.
-    let readiness = Readiness::check(&proxy).inspect_err(|_| warnings.iter().for_each(|text| common::log(text)))?;
-    Ok(Started { proxy, tap, feed, warnings, readiness })
-}
-
-/// Starts `-w`. Call it after [`start`], so that a port in use or a wrong broker doesn't cost an earlier recording.
-fn record(feed: &mut Feed, recording: Option<&Recording>, common: &Common) -> anyhow::Result<()> {
-    let Some(recording) = recording else { return Ok(()) };
-    let decoding = common::decoding(common::catalog(common)?, common);
-    let masker = (!common.show_secrets).then(|| Masker::new(decoding, common.capture.conversation()));
-    Ok(feed.record(recording.start()?, masker)?)
-}
-
 /// Shows the traffic of clients that the user starts.
-fn serve(arguments: &ProxyArgs, config: ClientConfig, common: &Common) -> anyhow::Result<End> {
-    let mut session = Session::prepare(&arguments.session, common)?;
+fn serve(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyhow::Result<End> {
+    let mut session = Session::prepare(&arguments.session, context)?;
     let protocol = config.local_protocol();
     process::raise_file_limit();
-    let Started { proxy, tap, mut feed, mut warnings, readiness } = start(arguments, config, common)?;
+    let Started { proxy, tap, mut feed, mut warnings, readiness } = start(arguments, config, context)?;
     process::lower_priority();
     session.clock = tap.clock();
-    record(&mut feed, session.recording().as_ref(), common)?;
+    record(&mut feed, session.recording().as_ref(), context)?;
 
     if arguments.client_config.is_none() && arguments.properties.is_empty() {
         warnings.push("a client with SASL needs SASL_PLAINTEXT instead of PLAINTEXT".to_owned());
@@ -128,15 +91,15 @@ fn serve(arguments: &ProxyArgs, config: ClientConfig, common: &Common) -> anyhow
     let settings = [format!("bootstrap.servers={address}"), format!("security.protocol={protocol}")];
     let info = ProxyInfo { settings, warnings, notes: tap.notes() };
     for warning in &info.warnings {
-        common::log(warning);
+        log(warning);
     }
     match readiness.waiting() {
         Some(text) if session.is_interactive() => notes.add(&text),
-        Some(text) => common::log(&text),
+        Some(text) => log(&text),
         None => {}
     }
     let ready = if readiness.broker.is_ok() { "the proxy is ready; " } else { "" };
-    common::log(&format!("{ready}{}\n{}", ProxyInfo::INSTRUCTION, info.settings.join("\n")));
+    log(&format!("{ready}{}\n{}", ProxyInfo::INSTRUCTION, info.settings.join("\n")));
 
     let (ended, has_ended) = mpsc::channel();
     let ending = Ending { tap, ended };
@@ -149,23 +112,23 @@ fn serve(arguments: &ProxyArgs, config: ClientConfig, common: &Common) -> anyhow
     } else {
         let end = printing_notes(&notes, || {
             session.run(subject, start).inspect_err(|error| {
-                if common::is_broken_pipe(error) {
-                    common::log("the output was closed, so the proxy ends");
+                if exit::is_broken_pipe(error) {
+                    log("the output was closed, so the proxy ends");
                 } else if is_disk_full(error) && has_ended.try_recv().is_err() {
-                    common::log(&format!("{error:#}; nothing more is printed or saved, but forwarding goes on"));
+                    log(&format!("{error:#}; nothing more is printed or saved, but forwarding goes on"));
                     // Until a signal or --duration ends the session.
                     let _ = has_ended.recv();
                 }
             })
         })?;
-        common::check_recording(&notes)?;
+        exit::check_recording(&notes)?;
         end
     };
     if let Ok(error) = failure.try_recv() {
         return Err(error);
     }
     if !proxy.has_had_client() {
-        common::note(&format!("no client has connected; {remedy}"), common);
+        context.terminal.note(&format!("no client has connected; {remedy}"));
     }
     Ok(end)
 }
@@ -192,46 +155,6 @@ fn keep_trying(
         readiness::expect_client(&proxy, notes, remedy);
     });
     failure
-}
-
-/// The host that clients connect to. Refuses to be reachable from other machines by accident.
-fn advertised_host(ProxyArgs { listen, advertise, .. }: &ProxyArgs) -> anyhow::Result<String> {
-    match advertise {
-        Some(host) => Ok(host.clone()),
-        None if listen.ip().to_canonical().is_loopback() => Ok(listen.ip().to_string()),
-        None => bail!(
-            "--listen {listen} isn't a loopback address, so others could connect and read unencrypted traffic; \
-             to allow that, add --advertise HOST with the name by which clients reach this machine"
-        ),
-    }
-}
-
-fn warnings(ProxyArgs { listen, .. }: &ProxyArgs, config: &ClientConfig) -> Vec<String> {
-    let mut warnings = config.warnings.clone();
-    if !listen.ip().to_canonical().is_loopback() {
-        warnings.push(format!("traffic and passwords are unencrypted between clients and {}", listen.ip()));
-    }
-    if config.has_client_certificate {
-        warnings
-            .push("the proxy presents your client certificate: anyone who reaches its ports acts as you".to_owned());
-    }
-    warnings.iter().map(|warning| format!("warning: {}", sanitize(warning))).collect()
-}
-
-/// Prints notes while something runs. They have a thread of their own, because standard output may be blocked.
-fn printing_notes<T>(notes: &Arc<Notes>, run: impl FnOnce() -> T) -> T {
-    let (running, has_ended) = mpsc::channel::<()>();
-    thread::scope(|scope| {
-        scope.spawn(move || {
-            let mut is_running = true;
-            while is_running {
-                is_running = has_ended.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout);
-                notes.take().iter().for_each(|note| common::log(note));
-            }
-        });
-        let _running = running;
-        run()
-    })
 }
 
 fn is_disk_full(error: &anyhow::Error) -> bool {

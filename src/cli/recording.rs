@@ -5,15 +5,14 @@ mod incident;
 mod report;
 mod viewer;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::{io, thread};
 
-use anyhow::bail;
+use kafkascope_base::units::counted;
 use kafkascope_findings::Severity;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_live::{Keeper, Recorder, Relay, Ring, Switch};
-use kafkascope_os::files::find_same;
+use kafkascope_live::{Keeper, Recorder, Relay, Relayed, Ring, Switch};
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_report::findings::{self, Watching};
 use kafkascope_traffic::stream::OpenHellos;
@@ -21,15 +20,16 @@ use kafkascope_traffic::stream::OpenHellos;
 use self::flight::Flight;
 use self::report::Reporter;
 pub(super) use self::viewer::DEFAULT_BACKLOG;
-use super::args::{Common, SessionArgs};
-use super::{common, destination};
+use super::args::SessionArgs;
+use super::context::Context;
+use super::file_type::{FileType, missing_compression};
+use super::output::RecordingFiles;
+use super::terminal::log;
 
 /// A recording whose options are valid. Nothing is written before it is started.
 #[derive(Debug, Clone)]
 pub(super) struct Recording {
-    path: PathBuf,
-    ring: Option<Ring>,
-    overwrite: bool,
+    files: RecordingFiles,
     /// The severity from which incidents are kept, and how many.
     keep: Option<(Severity, u32)>,
     /// Set when it is started.
@@ -48,22 +48,22 @@ const MAX_COPY: u64 = 1 << 30;
 
 impl Recording {
     /// None without `-w`.
-    pub(super) fn prepare(arguments: &SessionArgs, common: &Common) -> anyhow::Result<Option<Self>> {
+    pub(super) fn prepare(arguments: &SessionArgs, context: &Context) -> anyhow::Result<Option<Self>> {
         let Some(path) = arguments.write.clone() else { return Ok(None) };
         let ring = arguments.ring_size.map(|size| Ring { size, files: arguments.ring_files });
-        check_path(&path, ring.is_some(), common)?;
-        destination::note_recording(&path, common);
+        let files = context.output.recording(&path, ring)?;
+        if let Some(text) = mismatch(&path) {
+            context.terminal.note(&format!("{} gets {text}", path.display()));
+        }
         if ring.is_some()
             && let Some(last) = Recorder::last_of_ring(&path)?
         {
             let limit = arguments.ring_files.map(|count| format!("; earlier files count for --ring-files {count}"));
-            common::note(&format!("the ring continues after {}{}", last.display(), limit.unwrap_or_default()), common);
+            context.terminal.note(&format!("the ring continues after {}{}", last.display(), limit.unwrap_or_default()));
         }
         let keep = arguments.keep_on.map(|severity| (severity, arguments.keep_max));
         Ok(Some(Self {
-            path,
-            ring,
-            overwrite: common.force,
+            files,
             keep,
             keeper: Arc::default(),
             hellos: OpenHellos::default(),
@@ -74,7 +74,7 @@ impl Recording {
 
     /// Creates the first file.
     pub(super) fn start(&self) -> io::Result<Recorder> {
-        let mut recorder = Recorder::create(&self.path, self.ring, self.overwrite)?;
+        let mut recorder = self.files.create()?;
         recorder.repeat(self.hellos.clone());
         recorder.obey(self.switch.clone());
         self.keeper.get_or_init(|| recorder.keeper());
@@ -83,15 +83,44 @@ impl Recording {
 
     /// The size of the terminal UI's copy of the packets. It has no limit without a ring.
     pub(super) fn copy_limit(&self) -> Option<u64> {
-        let Ring { size, files } = self.ring?;
+        let Ring { size, files } = self.files.ring?;
         let total = files.map_or(u64::MAX, |files| size.saturating_mul(files.into()));
         Some(total.clamp(MIN_COPY, MAX_COPY))
     }
 
     /// For messages to the user.
     pub(super) fn name(&self) -> String {
-        let path = self.path.display();
-        if self.ring.is_some() { format!("the ring {path}") } else { path.to_string() }
+        let path = self.files.path.display();
+        if self.files.ring.is_some() { format!("the ring {path}") } else { path.to_string() }
+    }
+
+    /// Lets a viewer that prints say when it starts to miss packets.
+    pub(super) fn report_first_skip(relayed: Relayed, context: &Context) -> Relayed {
+        if context.terminal.is_quiet {
+            return relayed;
+        }
+        relayed.on_first_skip(|| log("the output can't keep up and skips packets; -w isn't affected"))
+    }
+
+    /// Adds the packets that only the viewer has missed to its summary, because its results lack them.
+    pub(super) fn count_skipped(&self, summary: &mut Summary, context: &Context) {
+        let skipped = self.relay.skipped();
+        if skipped > 0 {
+            summary.drops = summary.drops.saturating_add(skipped);
+            let packets = counted(skipped, "packet counts", "packets count");
+            context.terminal.note(&format!("{packets} as dropped only because the output couldn't keep up"));
+        }
+    }
+
+    /// Runs a format to the end of the capture, even if its output fails while `is_recording`. The messages must still
+    /// be read, because `--count` and `--keep-on` depend on them.
+    pub(super) fn outlast_output(
+        &self,
+        out: &mut dyn io::Write,
+        is_recording: &dyn Fn() -> bool,
+        format: impl FnOnce(&mut dyn io::Write) -> io::Result<Summary>,
+    ) -> io::Result<Summary> {
+        viewer::outlast_output(out, self.name(), is_recording, format)
     }
 }
 
@@ -109,22 +138,17 @@ pub(super) fn watch(
     };
     let reporter = &Reporter::new(live, &watching.thresholds, options);
     thread::scope(|scope| {
-        let mut flight = Flight::new(&recording.path, keep, keeper, reporter, scope);
+        let mut flight = Flight::new(&recording.files.path, keep, keeper, reporter, scope);
         findings::watch(input, watching, options, out, &mut |round, out| flight.update(round, out))
     })
 }
 
-/// Refuses to record packets to a file that the command uses in another way.
-fn check_path(path: &Path, is_ring: bool, common: &Common) -> anyhow::Result<()> {
-    let name = path.display();
-    if path.as_os_str() == "-" {
-        bail!("-w needs the name of a file; `kafkascope-capture` writes packets to standard output");
-    }
-    for other in common.inputs.iter().chain(&common.output) {
-        if Recorder::may_write(path, is_ring, other) || find_same(Some(path), [other]).is_some() {
-            let why = if is_ring { "it may be a file of the ring" } else { "packets would replace it: -w" };
-            bail!("cannot use {}: {why} {name}; name another file", other.display());
+/// What the file gets, if its name announces something else. Whether it is pcap or pcapng depends on the source.
+fn mismatch(path: &Path) -> Option<String> {
+    match FileType::announced_by(path) {
+        None | Some(FileType::Capture) => missing_compression(path),
+        Some(other) => {
+            Some(format!("a capture, not {}; -w saves packets, and -o what is printed", other.description().name))
         }
     }
-    Ok(())
 }

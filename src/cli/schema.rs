@@ -8,23 +8,24 @@ mod list;
 mod lookup;
 mod show;
 
-use super::args::{Common, SchemaCommand};
-use super::common::{self, End};
+use super::args::SchemaCommand;
+use super::context::Context;
+use super::exit::End;
 use lookup::{Query, Style};
 
-pub(super) fn run(command: &SchemaCommand, common: &Common) -> anyhow::Result<End> {
-    let catalog = common::catalog(common)?;
-    let style = Style { colors: common::colors(common), width: common::text_width(common) };
+pub(super) fn run(command: &SchemaCommand, context: &Context) -> anyhow::Result<End> {
+    let catalog = context.input.catalog;
+    let style = Style { colors: context.output.style.colors(), width: context.output.style.text_width() };
     let text = match command {
         SchemaCommand::List { word } => list::text(catalog, word.as_deref(), style)?,
         SchemaCommand::Show { name, code, version, json } => {
             show::text(catalog, Query { name, code: code.as_deref(), version: *version, json: *json }, style)?
         }
         SchemaCommand::Error { codes, json } => codes::errors(catalog, codes, *json, style)?,
-        SchemaCommand::Fetch(arguments) => return fetch::run(arguments, common),
+        SchemaCommand::Fetch(arguments) => return fetch::run(arguments, context),
         SchemaCommand::Diff { what, descriptions, format } => {
-            diff::output(catalog, what, (*format, *descriptions), style, common)?
+            diff::output(catalog, what, (*format, *descriptions), style, context.terminal)?
         }
     };
-    common::print(&text, common)
+    context.output.print(&text)
 }

@@ -19,13 +19,14 @@ use kafkascope_traffic::capture::{CaptureError, Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_tui::{self as tui, Document, InputControl, RecordingInfo, Subject};
 
-use super::args::{Common, SessionArgs};
-use super::common::{self, End};
-use super::filter::{self, FormatTraits};
-use super::input::{self, Write};
+use super::args::SessionArgs;
+use super::context::Context;
+use super::exit::{self, End};
 use super::open::Timeouts;
+use super::reading::{self, FormatTraits, Write};
 use super::recording::{self, DEFAULT_BACKLOG, Recording};
-use super::{check, open, topics, values};
+use super::terminal::log;
+use super::{check, filter, interruption, open};
 
 /// How often to check whether the session has to end.
 const TICK: Duration = Duration::from_millis(50);
@@ -35,7 +36,7 @@ const TIME_TO_START: Duration = Duration::from_secs(3);
 /// A session whose options are valid.
 pub(super) struct Session<'a> {
     arguments: &'a SessionArgs,
-    common: &'a Common,
+    context: &'a Context,
     recording: Option<Recording>,
     /// None for the terminal UI.
     printing: Option<Printing>,
@@ -97,24 +98,22 @@ impl<C: Control> InputControl for ShownSource<C> {
 
 impl<'a> Session<'a> {
     /// Reports invalid options before anything is started. From here on, a signal ends a session that prints.
-    pub(super) fn prepare(arguments: &'a SessionArgs, common: &'a Common) -> anyhow::Result<Self> {
-        let recording = Recording::prepare(arguments, common)?;
-        values::decoders(common)?;
+    pub(super) fn prepare(arguments: &'a SessionArgs, context: &'a Context) -> anyhow::Result<Self> {
+        let recording = Recording::prepare(arguments, context)?;
         let SessionArgs { check, describe, events, list, records, exchanges, export, .. } = *arguments;
-        let columns = filter::columns(&arguments.fields, common)?;
+        let columns = filter::columns(&arguments.fields, context.input.catalog)?;
         let list = list || columns.is_some();
         if !(check || describe || events || list || records || exchanges || export.is_some())
-            && common::is_interactive()
+            && context.terminal.is_interactive()
         {
-            if common.output.is_some() {
+            if context.output.is_named() {
                 bail!("-o needs --list or --export; to save packets, use -w FILE");
             }
-            filter::filter(common)?;
             // A source may start threads before the UI does.
             tui::prepare();
             return Ok(Self {
                 arguments,
-                common,
+                context,
                 recording,
                 printing: None,
                 buffer: DEFAULT_BACKLOG,
@@ -122,26 +121,22 @@ impl<'a> Session<'a> {
                 clock: Clock::System,
             });
         }
-        common::check_output(common)?;
-        // A start that fails later has already pushed a file out of the ring. Opening a pipe would be noticed by its reader.
-        if common::file(common).is_some_and(|path| path.is_file() || path.is_dir() || !path.exists()) {
-            common::output(common, false)?;
-        }
+        // A start that fails later has already pushed a file out of the ring.
+        context.output.check_writable()?;
         let mut watching = Watching::default();
         if check || arguments.describe {
-            watching.thresholds = check::thresholds(common)?;
+            watching.thresholds = context.input.settings()?.thresholds;
         }
         if check {
             watching.only = check::only(&arguments.only)?;
             watching.baseline = check::baseline(arguments.baseline.as_deref())?;
         }
-        filter::for_format(common, traits(arguments))?;
-        let printing = Printing { watching, columns, keys: input::keys(common)?, is_interrupted: Arc::default() };
-        topics::given(common, &printing.keys)?;
-        common::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
+        let keys = reading::prepare(traits(arguments), context)?;
+        let printing = Printing { watching, columns, keys, is_interrupted: Arc::default() };
+        interruption::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
         Ok(Self {
             arguments,
-            common,
+            context,
             recording,
             printing: Some(printing),
             buffer: DEFAULT_BACKLOG,
@@ -184,7 +179,7 @@ impl<'a> Session<'a> {
         subject: &Subject,
         (feed, control): (impl Read + Send + 'static, impl Control),
     ) -> anyhow::Result<End> {
-        let Self { arguments, common, .. } = *self;
+        let Self { arguments, context, .. } = *self;
         // Opening waits for the header, which may only come with the first packet.
         watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
         let captures = self.open(&subject.name, feed, Reread::No).map_err(anyhow::Error::from);
@@ -194,7 +189,7 @@ impl<'a> Session<'a> {
             None => end?,
         };
         for note in control.notes() {
-            common::note(&note, common);
+            context.terminal.note(&note);
         }
         Ok(end)
     }
@@ -204,7 +199,7 @@ impl<'a> Session<'a> {
         subject: Subject,
         start: impl FnOnce() -> anyhow::Result<(F, C)> + Send,
     ) -> anyhow::Result<End> {
-        let Self { arguments, common, .. } = *self;
+        let Self { arguments, context, .. } = *self;
         let name = subject.name.clone();
         let relay = self.recording.as_ref().map(|recording| &recording.relay);
         let switch = self.recording.as_ref().map(|recording| recording.switch.clone()).unwrap_or_default();
@@ -228,10 +223,10 @@ impl<'a> Session<'a> {
             recording: recording
                 .map(|recording| RecordingInfo { name: recording.name(), relay: recording.relay.clone() }),
             switch: Some(switch.clone()),
-            inputs: common.inputs.iter().chain(&arguments.write).cloned().collect(),
+            inputs: context.output.guards().inputs.iter().chain(&arguments.write).cloned().collect(),
             ..subject
         };
-        open::show(open, subject, Timeouts::PROGRAM, common)
+        open::show(open, subject, Timeouts::PROGRAM, context)
     }
 
     /// Starts to read a source. With a recording, it is read to its end even if this fails.
@@ -251,7 +246,7 @@ impl<'a> Session<'a> {
         let mut relayed = recording.relay.start(feed, self.buffer);
         // The terminal UI has the number in its status.
         if again == Reread::No {
-            relayed = Recording::report_first_skip(relayed, self.common);
+            relayed = Recording::report_first_skip(relayed, self.context);
         }
         captures.add_live(name, relayed, again)?;
         Ok(captures)
@@ -259,7 +254,7 @@ impl<'a> Session<'a> {
 
     /// Prints messages until the capture ends.
     fn print(&self, captures: Captures, printing: Printing, subject: &Subject) -> anyhow::Result<End> {
-        let Self { arguments, common, .. } = *self;
+        let Self { arguments, context, .. } = *self;
         let recording = self.recording.as_ref();
         let Printing { watching, columns, keys, .. } = printing;
         let check: Write<'_> = &|input, options, out| recording::watch(recording, &watching, input, options, out);
@@ -281,12 +276,12 @@ impl<'a> Session<'a> {
             let has_failed = || subject.proxy.as_ref().is_some_and(|proxy| proxy.notes.has_recording_failed());
             let is_recording = || recording.relay.is_running() && !has_failed();
             let mut summary = recording.outlast_output(out, &is_recording, |out| format(input, options, out))?;
-            recording.count_skipped(&mut summary, common);
+            recording.count_skipped(&mut summary, context);
             Ok(summary)
         };
         // Packets are dropped while nothing reads them.
         let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };
-        input::write(captures, keys, traits, &[], beside_recording, common)
+        reading::write(captures, keys, traits, beside_recording, context)
     }
 }
 
@@ -295,10 +290,10 @@ fn end_recording(recording: &Recording, control: &impl Control, printed: anyhow:
     let relay = &recording.relay;
     complete(relay, control);
     if let Some(failure) = relay.unseen_failure() {
-        common::log(&failure);
+        log(&failure);
     }
     let end = match printed {
-        Err(error) if common::is_broken_pipe(&error) => End::Done,
+        Err(error) if exit::is_broken_pipe(&error) => End::Done,
         printed => printed?,
     };
     Ok(if matches!(relay.state(), RelayState::Failed(_)) { End::Damaged } else { end })

@@ -6,25 +6,22 @@ use kafkascope_report::html::messages;
 use kafkascope_report::message::dump;
 use kafkascope_report::message::notation::{self, Notation};
 
-use super::args::{Common, ShowArgs, ShowFormat};
-use super::common::{self, End};
-use super::filter::{self, FormatTraits};
-use super::input;
+use super::args::ShowArgs;
+use super::context::Context;
+use super::exit::End;
+use super::formats::ShowFormat;
+use super::reading::{self, FormatTraits};
+use super::terminal::log;
 
-pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> {
-    let numbers = &arguments.selection.message;
+pub(super) fn run(arguments: &ShowArgs, context: &Context) -> anyhow::Result<End> {
     let bytes = |notation| {
-        let write: input::Write<'_> =
-            &|input, options, out| notation::write(input, (notation, common::log), options, out);
-        input::read_as(FormatTraits::browsed(), numbers, write, common)
+        let write: reading::Write<'_> = &|input, options, out| notation::write(input, (notation, log), options, out);
+        reading::read_as(FormatTraits::browsed(), write, context)
     };
     match arguments.format {
-        ShowFormat::Dump => input::read_as(
-            FormatTraits::browsed(),
-            numbers,
-            &|input, options, out| dump::write(input, options, out),
-            common,
-        ),
+        ShowFormat::Dump => {
+            reading::read_as(FormatTraits::browsed(), &|input, options, out| dump::write(input, options, out), context)
+        }
         ShowFormat::Hex => bytes(Notation::Hex),
         ShowFormat::Rust => bytes(Notation::Rust),
         ShowFormat::Go => bytes(Notation::Go),
@@ -32,24 +29,19 @@ pub(super) fn run(arguments: &ShowArgs, common: &Common) -> anyhow::Result<End> 
         ShowFormat::C => bytes(Notation::C),
         ShowFormat::Json => anyhow::bail!("--format json needs --packet; for messages, use `kafkascope export`"),
         // Only a terminal gets the bytes, because scripts read the trees.
-        ShowFormat::Text if common::terminal_width(common).is_some() => {
+        ShowFormat::Text if context.output.style.device.width().is_some() => {
             let preface: tree_text::Preface = |out, formatter, options| {
                 let colors = Colors { enabled: options.color };
                 dump::write_above_tree(out, formatter, colors, options.width.unwrap_or(usize::MAX));
             };
-            let write: input::Write<'_> = &|input, options, out| tree_text::write(input, preface, options, out);
-            input::read_as(FormatTraits::browsed(), numbers, write, common)
+            let write: reading::Write<'_> = &|input, options, out| tree_text::write(input, preface, options, out);
+            reading::read_as(FormatTraits::browsed(), write, context)
         }
-        ShowFormat::Text => input::read(numbers, &tree_text::FORMAT, common),
+        ShowFormat::Text => reading::read(&tree_text::FORMAT, context),
         ShowFormat::Html => {
             let (traits, subject) =
-                (FormatTraits { is_whole: true, ..FormatTraits::default() }, filter::subject(common));
-            input::read_as(
-                traits,
-                numbers,
-                &|input, options, out| messages::write(input, &subject, options, out),
-                common,
-            )
+                (FormatTraits { is_whole: true, ..FormatTraits::default() }, context.input.subject());
+            reading::read_as(traits, &|input, options, out| messages::write(input, &subject, options, out), context)
         }
     }
 }

@@ -1,54 +1,49 @@
 //! `kafkascope slice`: saves selected messages as a capture that can be shared.
 
-use std::io::{IsTerminal, Write};
+use std::io::Write;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::bail;
 use kafkascope_base::units::{counted, plural};
-use kafkascope_formats::tls_notes::{searching, tls_notes};
+use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_index::matching::matching;
 use kafkascope_index::{Indexer, MessageIndex};
-use kafkascope_os::{progress, signals};
+use kafkascope_os::signals;
 use kafkascope_query::filter::Filter;
 use kafkascope_slice::{self as slice, Withheld};
 use kafkascope_traffic::capture::Reread;
 
-use super::args::{Common, SliceArgs, SummaryFormat};
-use super::common::{self, End};
-use super::{filter, input, interruption, topics, values};
+use super::args::SliceArgs;
+use super::context::Context;
+use super::exit::End;
+use super::terminal::log;
+use super::{interruption, reading, topics};
 
-pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End> {
-    let options = &common.capture;
-    if options.follow {
+pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<End> {
+    let input = &context.input;
+    if input.follow {
         bail!("a slice needs a complete capture; --follow can't be used");
     }
-    if common.output.is_none() && std::io::stdout().is_terminal() {
-        bail!("a slice isn't text; give it a file with -o");
-    }
-    let filter = filter::filter(common)?;
+    let filter = input.filter.clone();
     if let Some(note) = filter.as_ref().and_then(Filter::note) {
-        common::note(&note, common);
+        context.terminal.note(&note);
     }
-    let catalog = common::catalog(common)?;
-    let decoding = values::decoding(common)?;
-    let captures = input::open(options, Reread::Yes, interruption::stop())?;
-    let keys = input::keys(common)?;
-    let topics = topics::known(topics::given(common, &keys)?, &captures);
+    let decoding = input.decoding;
+    let captures = input.open(Reread::Yes, interruption::stop())?;
+    let keys = input.keys()?;
+    let topics = topics::known(input.given_topics(&keys)?, &captures);
     let has_keys = keys.has_sources();
-    interruption::listen(captures.description(), options)?;
-    let mut output = common::output(common, false)?;
-    let index = MessageIndex::new(catalog).with_jobs(options.jobs);
-    let (meter, total, is_indexed) = (captures.meter(), captures.length(), Arc::new(AtomicBool::new(false)));
-    let (is_writing, searches) = (Arc::clone(&is_indexed), keys.searches().clone());
-    let progress = common::progress(common, move || {
-        if is_writing.load(Ordering::Relaxed) {
-            "selecting and writing messages".to_owned()
-        } else {
-            searching(&searches).unwrap_or_else(|| progress::reading(meter.load(Ordering::Relaxed), total))
-        }
+    interruption::listen(captures.description(), input.follow)?;
+    let mut output = context.output.open()?;
+    let index = MessageIndex::new(input.catalog).with_jobs(input.jobs);
+    let is_indexed = Arc::new(AtomicBool::new(false));
+    let is_writing = Arc::clone(&is_indexed);
+    let reading_text = reading::progress_text(&captures, &keys);
+    let progress = context.terminal.progress(move || {
+        if is_writing.load(Ordering::Relaxed) { "selecting and writing messages".to_owned() } else { reading_text() }
     });
-    Indexer::new(&index, captures, options.conversation())
+    Indexer::new(&index, captures, input.conversation.clone())
         .with_keys(keys)
         .with_topics(&topics)
         .run(&AtomicBool::new(false));
@@ -61,16 +56,22 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     // Matching reads the files again, which can fail too.
     let errors = index.status().errors;
     for error in &errors {
-        common::log(error);
+        log(error);
     }
     for note in tls_notes(&index.status().tls, has_keys) {
-        common::note(&note, common);
+        context.terminal.note(&note);
     }
     if let Some(loss) = index.status().summary().interruption() {
-        common::note(&plural(loss.count, loss.text), common);
+        context.terminal.note(&plural(loss.count, loss.text));
     }
 
-    numbers.truncate(options.count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)));
+    if let Some(missing) = input.numbers.iter().find(|range| range.first() > index.len()) {
+        bail!("there is no message {missing}: the capture has {}", counted(index.len(), "message", "messages"));
+    }
+    if !input.numbers.is_empty() {
+        numbers.retain(|number| input.numbers.iter().any(|range| range.contains(*number)));
+    }
+    numbers.truncate(input.count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)));
     if numbers.is_empty() {
         bail!("nothing written: no message matches");
     }
@@ -85,10 +86,10 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
     drop(progress);
     let _complete = signals::defer();
     output.publish()?;
-    topics::report(&topics, false, common);
+    context.input.report_topics(&topics, false);
     let saved = counted(numbers.len() as u64, "message", "messages");
     let report = format!("saved {saved}; {}", omissions.describe(arguments.redact));
-    if options.summary == SummaryFormat::Json {
+    if context.output.style.has_json_summary {
         let Withheld { secrets, undecoded, repeated, contents, names, truncated, unrecognized } = omissions.withheld;
         let summary = serde_json::json!({
             "messages": index.len(),
@@ -103,9 +104,9 @@ pub(super) fn run(arguments: &SliceArgs, common: &Common) -> anyhow::Result<End>
         // Nothing can be done about a closed standard error.
         let _ = writeln!(std::io::stderr(), "{summary}");
     } else if omissions.withheld.truncated.is_empty() {
-        common::note(&report, common);
+        context.terminal.note(&report);
     } else {
-        common::log(&report);
+        log(&report);
     }
     Ok(if errors.is_empty() { End::Done } else { End::Damaged })
 }

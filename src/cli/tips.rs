@@ -125,7 +125,7 @@ mod tests {
         for (line, expected) in [
             ("list --sort latency", "'--sort' is an option of `stats`"),
             ("check --pretty", "'--pretty' is an option of `export`"),
-            ("stats -m 5", "'-m' is an option of `show`, `export` and `diff`"),
+            ("stats -m 5", "'-m' is an option of `list`, `show`, `records`, `export`, `diff` and `slice`"),
             ("list --descriptions", "'--descriptions' is an option of `schema diff`"),
             ("proxy ./client -k", "the client's command line goes after `--`: kafkascope proxy -- kcat -L"),
             ("list --filtr x", "a similar argument exists: '--filter'"),

@@ -1,6 +1,6 @@
 //! The names of topics: those of `--topics` and the settings, and what to tell the user about them.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use anyhow::Context;
@@ -10,46 +10,97 @@ use kafkascope_config::topics::paths;
 use kafkascope_config::values::Setting;
 use kafkascope_pipeline::Summary;
 use kafkascope_protocol::dissect::{Contradiction, MAX_TOPICS, TopicNames, uuid_text};
+use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::Captures;
+use kafkascope_traffic::conversation::Options;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
 
-use super::args::Common;
-use super::common;
+use super::terminal::Terminal;
 
-/// The names in all paths, those of the command line first. They are read once, because a path may be a pipe.
-pub(super) fn given(common: &Common, keys: &KeyLog) -> anyhow::Result<&'static Pairs> {
-    static GIVEN: OnceLock<Pairs> = OnceLock::new();
-    if let Some(given) = GIVEN.get() {
-        return Ok(given);
+/// The paths that names are taken from.
+pub(super) struct TopicSources {
+    /// The paths of `--topics`.
+    paths: Vec<PathBuf>,
+    settings_file: Option<PathBuf>,
+    given: OnceLock<Pairs>,
+    terminal: Terminal,
+}
+
+impl TopicSources {
+    pub(super) fn new(paths: Vec<PathBuf>, settings_file: Option<PathBuf>, terminal: Terminal) -> Self {
+        Self { paths, settings_file, given: OnceLock::new(), terminal }
     }
-    let configured = configured(common)?.into_iter().map(|path| (path.value, format!("{}: ", path.place)));
-    let (mut given, mut names) = (Pairs::new(), TopicNames::default());
-    for (path, place) in common.capture.topics.iter().map(|path| (path.clone(), String::new())).chain(configured) {
-        let pairs = topic_sources::read(&path, common::catalog(common)?, &common.capture.conversation(), keys);
-        let pairs = pairs.with_context(|| format!("{place}cannot take topic names from {}", path.display()))?;
-        if let others @ [(id, name), ..] = topic_sources::give(&mut names, &pairs).as_slice() {
-            let (path, first, more) = (path.display(), names.name(*id).unwrap_or_default(), more(others.len()));
-            let id = uuid_text(*id);
-            common::note(&format!("{path} calls topic {id} {name}, but {first} was given first{more}"), common);
+
+    /// Whether the command line has `--topics`.
+    pub(super) fn has_option(&self) -> bool {
+        !self.paths.is_empty()
+    }
+
+    /// The names in all paths, those of the command line first. They are read once, because a path may be a pipe.
+    pub(super) fn given(&self, catalog: &'static Catalog, options: &Options, keys: &KeyLog) -> anyhow::Result<&Pairs> {
+        if let Some(given) = self.given.get() {
+            return Ok(given);
         }
-        given.extend(pairs);
+        let configured = configured(self.settings_file.as_deref())?
+            .into_iter()
+            .map(|path| (path.value, format!("{}: ", path.place)));
+        let (mut given, mut names) = (Pairs::new(), TopicNames::default());
+        for (path, place) in self.paths.iter().map(|path| (path.clone(), String::new())).chain(configured) {
+            let pairs = topic_sources::read(&path, catalog, options, keys);
+            let pairs = pairs.with_context(|| format!("{place}cannot take topic names from {}", path.display()))?;
+            if let others @ [(id, name), ..] = topic_sources::give(&mut names, &pairs).as_slice() {
+                let (path, first, more) = (path.display(), names.name(*id).unwrap_or_default(), more(others.len()));
+                let id = uuid_text(*id);
+                self.terminal.note(&format!("{path} calls topic {id} {name}, but {first} was given first{more}"));
+            }
+            given.extend(pairs);
+        }
+        Ok(self.given.get_or_init(|| given))
     }
-    Ok(GIVEN.get_or_init(|| given))
+
+    /// Says where given names are wrong, and how to get those that are missing, unless the user `knows_how`. The output
+    /// `is_cut` if `--count` limits it.
+    pub(super) fn report(&self, names: &TopicNames, knows_how: bool, is_cut: bool) {
+        let (renamed, replaced): (Vec<_>, Vec<_>) =
+            names.contradictions().into_iter().partition(|both| both.given.0 == both.found.0);
+        if let Some(Contradiction { given: (id, given), found: (_, found) }) = renamed.first() {
+            let (id, more) = (uuid_text(*id), more(renamed.len()));
+            let text =
+                format!("--topics contradicts the capture, which wins: topic {id} is {found}, not {given}{more}");
+            self.terminal.note(&text);
+        }
+        if let Some(Contradiction { given: (given, name), found: (found, _) }) = replaced.first() {
+            let (given, found, more) = (uuid_text(*given), uuid_text(*found), more(replaced.len()));
+            let text = format!(
+                "--topics contradicts the capture, which wins: {name} has the id {found}, not {given}{more}; is it \
+                 from another cluster, or from before the topic was created again?"
+            );
+            self.terminal.note(&text);
+        }
+        if names.is_full() {
+            self.terminal.note(&format!("too many topics: only the first {MAX_TOPICS} have names"));
+        } else if let (count @ 1.., false) = (names.unnamed(), knows_how) {
+            // Messages after the last one that is printed may have been decoded too.
+            let topics =
+                if is_cut { "some topics are".to_owned() } else { counted(count as u64, "topic is", "topics are") };
+            let advice = if self.paths.is_empty() {
+                "for names, save the output of `kafka-topics --describe` and add --topics FILE"
+            } else {
+                "is --topics from another cluster, incomplete, or older than they are?"
+            };
+            let text = format!("{topics} only known by id; {advice}");
+            self.terminal.note(&text);
+        }
+    }
 }
 
 /// The paths in the settings. An unreadable file is reported by the commands that need it for more.
-fn configured(common: &Common) -> Result<Vec<Setting<PathBuf>>, ConfigError> {
-    match paths(common.config.as_deref(), |name| std::env::var_os(name)) {
+pub(super) fn configured(settings_file: Option<&Path>) -> Result<Vec<Setting<PathBuf>>, ConfigError> {
+    match paths(settings_file, |name| std::env::var_os(name)) {
         Err(ConfigError::Unreadable { .. }) => Ok(Vec::new()),
         loaded => loaded,
     }
-}
-
-/// The files that names are taken from. Invalid settings are reported where they are used.
-pub(super) fn inputs(common: &Common) -> impl Iterator<Item = PathBuf> {
-    let configured = configured(common).unwrap_or_default().into_iter().map(|path| path.value);
-    common.capture.topics.iter().cloned().chain(configured)
 }
 
 /// The names that are stored in captures, and the given ones.
@@ -71,40 +122,6 @@ pub(super) fn look_ahead_note(names: &TopicNames, summary: &Summary) -> Option<S
     };
     let remedy = if limit < topic_sources::MAX_AHEAD { "pipe the output" } else { "pass the capture to --topics" };
     Some(format!("only read {} MiB ahead for topic names, and {effect}; to read further, {remedy}", limit >> 20))
-}
-
-/// Says where given names are wrong, and how to get those that are missing, unless the user `knows_how`.
-pub(super) fn report(names: &TopicNames, knows_how: bool, common: &Common) {
-    let (renamed, replaced): (Vec<_>, Vec<_>) =
-        names.contradictions().into_iter().partition(|both| both.given.0 == both.found.0);
-    if let Some(Contradiction { given: (id, given), found: (_, found) }) = renamed.first() {
-        let (id, more) = (uuid_text(*id), more(renamed.len()));
-        let text = format!("--topics contradicts the capture, which wins: topic {id} is {found}, not {given}{more}");
-        common::note(&text, common);
-    }
-    if let Some(Contradiction { given: (given, name), found: (found, _) }) = replaced.first() {
-        let (given, found, more) = (uuid_text(*given), uuid_text(*found), more(replaced.len()));
-        let text = format!(
-            "--topics contradicts the capture, which wins: {name} has the id {found}, not {given}{more}; is it from \
-             another cluster, or from before the topic was created again?"
-        );
-        common::note(&text, common);
-    }
-    if names.is_full() {
-        common::note(&format!("too many topics: only the first {MAX_TOPICS} have names"), common);
-    } else if let (count @ 1.., false) = (names.unnamed(), knows_how) {
-        // Messages after the last one that is printed may have been decoded too.
-        let is_cut = common.capture.count.is_some();
-        let topics =
-            if is_cut { "some topics are".to_owned() } else { counted(count as u64, "topic is", "topics are") };
-        let advice = if common.capture.topics.is_empty() {
-            "for names, save the output of `kafka-topics --describe` and add --topics FILE"
-        } else {
-            "is --topics from another cluster, incomplete, or older than they are?"
-        };
-        let text = format!("{topics} only known by id; {advice}");
-        common::note(&text, common);
-    }
 }
 
 /// What follows the first of several cases.

@@ -14,6 +14,8 @@
 #![cfg(test)]
 
 mod answers;
+#[cfg(unix)]
+mod arguments;
 mod binding;
 #[cfg(unix)]
 mod bytes;

@@ -1,21 +1,25 @@
 //! Arguments of `export`.
 
+use std::path::Path;
+
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
-use kafkascope_formats::EXPORT_FORMATS;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::tables::{Table, TableFormat};
+use kafkascope_formats::{EXPORT_FORMATS, ndjson};
 
-use super::{Files, SelectionArgs};
+use super::shared::{Files, SelectionArgs};
+use crate::cli::file_type::FileType;
+use crate::cli::formats::Format as _;
 
 /// Arguments of `export`.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ExportArgs {
     #[command(flatten)]
-    pub(in crate::cli) files: Files,
+    pub(super) files: Files,
     #[command(flatten)]
-    pub(crate) selection: SelectionArgs,
+    pub(super) selection: SelectionArgs,
     /// Output format: ndjson, tree, csv or parquet
     ///
     /// ndjson is one line of JSON per message, structured like Kafka's own JSON. tree has nested nodes with byte ranges
@@ -39,6 +43,21 @@ pub(crate) struct ExportArgs {
     pub(crate) columns: Vec<String>,
 }
 
+impl ExportArgs {
+    /// The format of `--format`, or else the table that the name of the output file announces.
+    pub(crate) fn format_for(&self, file: Option<&Path>) -> anyhow::Result<ExportFormat> {
+        if let Some(format) = self.format {
+            return Ok(format);
+        }
+        match file.and_then(FileType::announced_by) {
+            Some(FileType::Csv) => Ok(ExportFormat::Table(TableFormat::Csv)),
+            // Not every build has this variant.
+            Some(FileType::Parquet) => ExportFormat::named("parquet").map_err(anyhow::Error::msg),
+            _ => Ok(ExportFormat::Messages(&ndjson::FORMAT)),
+        }
+    }
+}
+
 const EXAMPLES: &str = "Examples:
   kafkascope export shop.pcapng | jq .api              a line per message
   kafkascope export shop.pcapng --pretty -o shop.json  one JSON document
@@ -48,14 +67,22 @@ const EXAMPLES: &str = "Examples:
 /// An output format of `export`.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum ExportFormat {
+    /// Lines of JSON.
     Messages(&'static Format),
     /// Only for tables.
     Table(TableFormat),
 }
 
 impl ExportFormat {
+    pub(crate) fn file_type(self) -> FileType {
+        match self {
+            Self::Messages(_) => FileType::Json,
+            Self::Table(format) => format.file_type(),
+        }
+    }
+
     /// The format with this name for `--format`.
-    pub(crate) fn named(name: &str) -> Result<Self, &'static str> {
+    fn named(name: &str) -> Result<Self, &'static str> {
         if let Some(format) = find_format(name) {
             return Ok(Self::Messages(format));
         }

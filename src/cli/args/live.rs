@@ -3,7 +3,8 @@
 use clap::Args;
 use kafkascope_live::{DEFAULT_BUFFER, DEFAULT_SNAP_LENGTH};
 
-use super::{SessionArgs, size_in};
+use super::session::SessionArgs;
+use super::shared::size_in;
 
 /// Heading in the help.
 const INTERFACE: &str = "Interface";
@@ -46,6 +47,13 @@ pub(crate) struct LiveArgs {
     /// Capture traffic between other hosts, too
     #[arg(long, help_heading = INTERFACE)]
     pub(crate) promiscuous: bool,
+}
+
+impl LiveArgs {
+    /// Whether the arguments name nothing to capture from.
+    pub(crate) fn lists_interfaces(&self) -> bool {
+        self.words.is_empty() && self.interface.is_none() && self.pid.is_none() && self.ssh.is_none()
+    }
 }
 
 fn pid(text: &str) -> Result<u32, &'static str> {

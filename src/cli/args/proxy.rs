@@ -10,7 +10,8 @@ use clap::builder::ArgPredicate;
 use kafkascope_base::quantity::duration;
 use kafkascope_findings::Severity;
 
-use super::{SessionArgs, severity};
+use super::session::SessionArgs;
+use super::shared::severity;
 
 /// The heading in the help.
 const COMMAND: &str = "With a command";

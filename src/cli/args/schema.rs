@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use kafkascope_registry::Location;
 
 use super::values::location;
+use crate::cli::formats::SchemaDiffFormat;
 
 /// The `schema` commands.
 #[derive(Debug, Subcommand)]
@@ -55,7 +56,7 @@ pub(crate) enum SchemaCommand {
         descriptions: bool,
         /// Output format
         #[arg(long, value_name = "FORMAT", default_value = "text")]
-        format: DiffFormat,
+        format: SchemaDiffFormat,
     },
     /// Save all schemas of a schema registry, for use with --registry
     ///
@@ -63,15 +64,6 @@ pub(crate) enum SchemaCommand {
     /// and `KAFKASCOPE_REGISTRY_PASSWORD` or `KAFKASCOPE_REGISTRY_TOKEN`, or from the settings file.
     #[command(after_help = FETCH_EXAMPLES)]
     Fetch(FetchArgs),
-}
-
-/// Output formats of `schema diff`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum DiffFormat {
-    /// A list of changes
-    Text,
-    /// A web page with the added and removed lines of the schemas
-    Html,
 }
 
 /// Arguments of `schema fetch`. Its options replace the common ones of the same name, which `schema` hides.

@@ -10,7 +10,7 @@ use kafkascope_findings::Severity;
 use kafkascope_formats::format::Format;
 
 use super::export::message_format;
-use super::{severity, size};
+use super::shared::{severity, size};
 
 // Headings in the help.
 const RECORDING: &str = "Recording";

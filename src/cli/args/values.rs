@@ -6,7 +6,7 @@ use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use kafkascope_registry::Location;
 
-use super::DECODING;
+use super::shared::DECODING;
 
 /// Formats and schemas of keys and values.
 #[derive(Debug, Args)]
@@ -33,9 +33,6 @@ pub(crate) struct ValueOptions {
     /// They replace the certificate authorities of the system.
     #[arg(long, value_name = "FILE", help_heading = DECODING)]
     pub(crate) registry_ca: Option<PathBuf>,
-    /// The command shows or examines keys and values even without a filter.
-    #[arg(skip)]
-    pub(crate) shows_records: bool,
 }
 
 /// Accepts every value, because clap's errors would repeat it with its credentials.

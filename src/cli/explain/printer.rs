@@ -14,15 +14,17 @@ use kafkascope_report::html::messages::{MessagePage, Section};
 use kafkascope_report::message::dump;
 use kafkascope_report::pasted::{Content, Found, Item};
 
-use crate::cli::args::{Common, ExplainFormat};
-use crate::cli::common::{self, End};
-use crate::cli::values;
+use crate::cli::context::Context;
+use crate::cli::exit::End;
+use crate::cli::formats::ExplainFormat;
+use crate::cli::interruption;
+use crate::cli::terminal::log;
 
 /// Trees are written at once, but a web page only when it is complete.
 pub(super) struct Printer<'c> {
     format: ExplainFormat,
     decoding: DecodeOptions<'static>,
-    common: &'c Common,
+    context: &'c Context,
     out: Output,
     page: MessagePage,
     items: usize,
@@ -34,25 +36,25 @@ impl<'c> Printer<'c> {
     pub(super) fn new(
         format: ExplainFormat,
         decoding: DecodeOptions<'static>,
-        common: &'c Common,
+        context: &'c Context,
     ) -> anyhow::Result<Self> {
-        common::handle_signals(None)?;
-        let out = common::output(common, false)?;
-        Ok(Self { format, decoding, common, out, page: MessagePage::default(), items: 0, unrecognized: Vec::new() })
+        interruption::handle_signals(None)?;
+        let out = context.output.open()?;
+        Ok(Self { format, decoding, context, out, page: MessagePage::default(), items: 0, unrecognized: Vec::new() })
     }
 
     pub(super) fn print(&mut self, found: Found<'static>) -> io::Result<()> {
         match (found, self.format) {
             (Found::Item(item), _) => self.print_item(&item)?,
             // A web page has it in the headings of the items.
-            (Found::Dump(text), _) => common::note(&text, self.common),
+            (Found::Dump(text), _) => self.context.terminal.note(&text),
             (Found::Violation(text), ExplainFormat::Text) => writeln!(self.out, "\n{text}")?,
             (Found::Note(text) | Found::Pairing(text) | Found::Violation(text), _) => {
-                common::note(&text, self.common);
+                self.context.terminal.note(&text);
                 self.page.note(&text);
             }
             (Found::Limit(text), _) => {
-                common::log(&text);
+                log(&text);
                 self.page.note(&text);
             }
             (Found::Explanation(text), ExplainFormat::Text) => writeln!(self.out, "{text}")?,
@@ -65,14 +67,14 @@ impl<'c> Printer<'c> {
 
     fn print_item(&mut self, item: &Item<'static>) -> io::Result<()> {
         for remark in &item.remarks {
-            common::note(&format!("{}{remark}", item.prefix), self.common);
+            self.context.terminal.note(&format!("{}{remark}", item.prefix));
         }
         self.items += 1;
         let is_first = self.items == 1;
         if self.format == ExplainFormat::Json {
             if self.items == 2 {
                 let note = "writing one line of JSON per message (NDJSON); for one document, pass them to `jq -s`";
-                common::note(note, self.common);
+                self.context.terminal.note(note);
             }
             return self.out.write_all(&item.json(self.decoding));
         }
@@ -97,12 +99,12 @@ impl<'c> Printer<'c> {
                     dump::write_above_tree(
                         &mut bytes,
                         formatter,
-                        common::colors(self.common),
-                        common::text_width(self.common),
+                        self.context.output.style.colors(),
+                        self.context.output.style.text_width(),
                     );
                     self.out.write_all(bytes.as_bytes())?;
                 }
-                write_formatted(&mut self.out, formatter, Some(common::tree_options(self.common)))?;
+                write_formatted(&mut self.out, formatter, Some(self.context.output.style.tree_options()))?;
                 mistake.iter().try_for_each(|line| writeln!(self.out, "{line}"))
             }
             ExplainFormat::Json | ExplainFormat::Tree => write_formatted(&mut self.out, formatter, None),
@@ -118,7 +120,7 @@ impl<'c> Printer<'c> {
 
     /// Only a terminal gets the bytes, because scripts read the trees.
     fn shows_bytes(&self) -> bool {
-        common::terminal_width(self.common).is_some()
+        self.context.output.style.device.width().is_some()
     }
 
     /// Completes the output, and fails if any bytes weren't recognized.
@@ -130,7 +132,7 @@ impl<'c> Printer<'c> {
             self.page.write("Decoded bytes", "The text format has all.", &mut self.out)?;
         }
         self.out.flush()?;
-        values::report(self.common);
+        self.context.input.report_values();
         if !self.unrecognized.is_empty() {
             bail!("{}", self.unrecognized.join("\nkafkascope: "));
         }

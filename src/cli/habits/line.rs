@@ -6,6 +6,7 @@ use clap::{Arg, Command};
 use kafkascope_query::filter::literal;
 
 use super::capture_filter::{self, is_capture_filter};
+use super::secrets::without_secret;
 use super::table::{HABITS, Habit, KCAT, TSHARK};
 
 /// A command line in our terms.
@@ -116,7 +117,7 @@ impl Line {
         // Other values can be passwords.
         let typed = value
             .filter(|_| matches!(name, "-e" | "-E" | "-z"))
-            .map_or(name.to_owned(), |it| format!("{name} {}", super::without_secret(it)));
+            .map_or(name.to_owned(), |it| format!("{name} {}", without_secret(it)));
         for word in habit.ours.split_whitespace() {
             match word.split_once('=') {
                 Some(("-f", filter)) if filter != "{}" => self.filters.push(filter.replace("{}", &literal(captured))),

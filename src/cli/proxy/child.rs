@@ -6,7 +6,7 @@ use std::process::{Child, ExitStatus};
 use std::{env, io};
 
 pub(super) use self::imp::Signals;
-use crate::cli::common::End;
+use crate::cli::exit::End;
 
 /// The end of this process for that of the command.
 pub(super) fn end(status: ExitStatus) -> End {

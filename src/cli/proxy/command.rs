@@ -1,12 +1,12 @@
 //! `kafkascope proxy -- COMMAND`: runs a client through the proxy, and reports on it when it has ended.
 
 use std::cell::Cell;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{panic, thread};
 
-use anyhow::{Context, bail};
+use anyhow::{Context as _, bail};
 use kafkascope_base::units;
 use kafkascope_findings::{Severity, Thresholds};
 use kafkascope_formats::format::FormatOptions;
@@ -23,12 +23,14 @@ use kafkascope_traffic::stream::KeyLog;
 
 use super::child::{self, Signals};
 use super::readiness::{self, Readiness};
-use super::{Started, printing_notes};
-use crate::cli::args::{Common, ProxyArgs};
-use crate::cli::common::{self, End};
-use crate::cli::filter::{self, FormatTraits};
+use super::running::{self, Started, printing_notes};
+use crate::cli::args::ProxyArgs;
+use crate::cli::context::Context;
+use crate::cli::exit::{self, End};
+use crate::cli::reading::{self, FormatTraits};
 use crate::cli::recording::{DEFAULT_BACKLOG, Recording};
-use crate::cli::{check, input, topics, values};
+use crate::cli::terminal::log;
+use crate::cli::{check, interruption};
 
 /// Timeout for forwarding data after the command exits. Only reached if a child process keeps a connection open.
 const LAST_BYTES: Duration = Duration::from_secs(2);
@@ -39,25 +41,25 @@ pub(super) fn run(
     arguments: &ProxyArgs,
     client: &ClientCommand,
     config: ClientConfig,
-    common: &Common,
+    context: &Context,
 ) -> anyhow::Result<End> {
-    if common.capture.count.is_some() {
+    if context.input.count.is_some() {
         bail!("--count can't be used with a command: the proxy runs for as long as the command does");
     }
-    let report = Report::prepare(arguments, common)?;
-    let recording = Recording::prepare(&arguments.session, common)?;
+    let report = Report::prepare(arguments, context)?;
+    let recording = Recording::prepare(&arguments.session, context)?;
     let protocol = config.connector.has_tls().then(|| config.local_protocol());
-    let Started { proxy, tap, mut feed, warnings, mut readiness } = super::start(arguments, config, common)?;
+    let Started { proxy, tap, mut feed, warnings, mut readiness } = running::start(arguments, config, context)?;
     for warning in &warnings {
-        common::log(warning);
+        log(warning);
     }
     // Before -w creates or replaces a file.
     if let Some(program) = arguments.command.first().filter(|program| child::is_missing(program)) {
         bail!("cannot run {}: no such program", program.display());
     }
-    wait_for_broker(&mut readiness, arguments.wait, common)?;
+    wait_for_broker(&mut readiness, arguments.wait, context)?;
     drop(readiness);
-    super::record(&mut feed, recording.as_ref(), common)?;
+    running::record(&mut feed, recording.as_ref(), context)?;
 
     // Catch signals first, so that the copies are always removed.
     let mut signals = Signals::catch().context("cannot handle signals")?;
@@ -65,7 +67,7 @@ pub(super) fn run(
     let Redirected { mut command, folder, warnings } =
         redirected.context("cannot write a temporary copy of the settings")?;
     for warning in warnings {
-        common::log(&format!("warning: {warning}"));
+        log(&format!("warning: {warning}"));
     }
     let mut child = command.spawn().with_context(|| format!("cannot run {}", command.get_program().display()))?;
     // Only now, because the command would inherit it.
@@ -76,12 +78,12 @@ pub(super) fn run(
     let (status, outcome) = thread::scope(|scope| {
         let reporting = scope.spawn(|| {
             process::lower_priority();
-            report.write(feed, recording.as_ref(), common)
+            report.write(feed, recording.as_ref(), context)
         });
         let status = printing_notes(&notes, || {
             let status = signals.wait(&mut child);
             drop(folder);
-            let handled = common::handle_signals(None);
+            let handled = interruption::handle_signals(None);
             proxy.wait_until_idle(LAST_BYTES);
             handled.and(status.context("cannot wait for the command"))
         });
@@ -92,32 +94,32 @@ pub(super) fn run(
         recording.relay.wait();
     }
     for note in notes.take() {
-        common::log(&note);
+        log(&note);
     }
     if !proxy.has_had_client() {
-        common::log(&format!("no client has connected to the proxy; {REMEDY}"));
+        log(&format!("no client has connected to the proxy; {REMEDY}"));
     }
     let own = outcome.and_then(|outcome| arguments.fail_on.map_or(Ok(End::Done), |level| outcome.judge(level)));
-    let own = own.and_then(|end| common::check_recording(&notes).map(|()| end));
+    let own = own.and_then(|end| exit::check_recording(&notes).map(|()| end));
     let status = status?;
     if status.success() {
         return own;
     }
     if let Err(error) = own {
-        common::log(&format!("{error:#}"));
+        log(&format!("{error:#}"));
     }
     Ok(child::end(status))
 }
 
 /// After the limit, the command is started anyway: it may be what starts the brokers.
-fn wait_for_broker(readiness: &mut Readiness, limit: Duration, common: &Common) -> anyhow::Result<()> {
+fn wait_for_broker(readiness: &mut Readiness, limit: Duration, context: &Context) -> anyhow::Result<()> {
     if let Some(text) = readiness.waiting() {
-        common::log(&text);
+        log(&text);
     }
     readiness.wait(limit)?;
     match &readiness.broker {
-        Ok(broker) => common::note(&format!("the proxy is ready: {broker} answers"), common),
-        Err(_) => common::log("no broker has answered within the time of --wait; the command is started anyway"),
+        Ok(broker) => context.terminal.note(&format!("the proxy is ready: {broker} answers")),
+        Err(_) => log("no broker has answered within the time of --wait; the command is started anyway"),
     }
     Ok(())
 }
@@ -137,21 +139,21 @@ struct Outcome {
 }
 
 impl Report {
-    fn prepare(arguments: &ProxyArgs, common: &Common) -> anyhow::Result<Self> {
-        values::decoders(common)?;
-        filter::for_format(common, FormatTraits::default())?;
-        // So that a wrong path doesn't show only after the command. The reader of a pipe would take this for its end.
-        if common::file(common).is_some_and(|path| !path.exists() || path.is_file() || path.is_dir()) {
-            common::output(common, false)?;
-        }
-        let keys = input::keys(common)?;
-        topics::given(common, &keys)?;
+    fn prepare(arguments: &ProxyArgs, context: &Context) -> anyhow::Result<Self> {
+        // Otherwise, a wrong path would only show after the command.
+        context.output.check_writable()?;
+        let keys = reading::prepare(FormatTraits::default(), context)?;
         let baseline = check::baseline(arguments.session.baseline.as_deref())?;
-        Ok(Self { thresholds: check::thresholds(common)?, baseline, only: check::only(&arguments.session.only)?, keys })
+        Ok(Self {
+            thresholds: context.input.settings()?.thresholds,
+            baseline,
+            only: check::only(&arguments.session.only)?,
+            keys,
+        })
     }
 
     /// Reads the traffic until its end, and then writes to standard error or `-o`.
-    fn write(self, feed: Feed, recording: Option<&Recording>, common: &Common) -> anyhow::Result<Outcome> {
+    fn write(self, feed: Feed, recording: Option<&Recording>, context: &Context) -> anyhow::Result<Outcome> {
         let check = CheckOptions {
             format: CheckFormat::Text,
             thresholds: self.thresholds,
@@ -162,25 +164,25 @@ impl Report {
             is_described: true,
             height: check::HEIGHT,
             source: PathBuf::new(),
-            subject: filter::subject(common),
+            subject: context.input.subject(),
             contents: Contents::Hidden,
             verdict: Cell::new(None),
         };
         let drops = Cell::new(0);
-        let format: input::Write<'_> = &|input, options, out| {
-            let is_terminal = io::stderr().is_terminal() && common.output.is_none();
+        let format: reading::Write<'_> = &|input, options, out| {
+            let is_terminal = context.terminal.stderr.is_terminal() && !context.output.is_named();
             let options = FormatOptions {
                 width: options.width.filter(|_| is_terminal),
-                color: options.color && (is_terminal || !io::stdout().is_terminal()),
+                color: options.color && (is_terminal || !context.terminal.stdout.is_terminal()),
                 ..options.clone()
             };
             let mut text = Vec::new();
             let mut summary = findings::write(input, &check, &options, &mut text)?;
             if let Some(recording) = recording {
-                recording.count_skipped(&mut summary, common);
+                recording.count_skipped(&mut summary, context);
             }
             drops.set(summary.drops);
-            let written = if common.output.is_some() { out.write_all(&text) } else { io::stderr().write_all(&text) };
+            let written = if context.output.is_named() { out.write_all(&text) } else { io::stderr().write_all(&text) };
             // The exit code must not depend on whether the report is read.
             written.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })?;
             Ok(summary)
@@ -192,8 +194,8 @@ impl Report {
         }
         // Packets are dropped while nothing reads them.
         let traits = FormatTraits { is_whole: true, patience: Patience::Brief, ..FormatTraits::default() };
-        match input::write(captures, self.keys, traits, &[], format, common) {
-            Err(error) if !common::is_broken_pipe(&error) => Err(error),
+        match reading::write(captures, self.keys, traits, format, context) {
+            Err(error) if !exit::is_broken_pipe(&error) => Err(error),
             _ => Ok(Outcome { verdict: check.verdict.get(), drops: drops.get() }),
         }
     }

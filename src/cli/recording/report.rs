@@ -2,8 +2,7 @@
 
 use std::cell::Cell;
 use std::io::{self, Write};
-use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
@@ -11,8 +10,7 @@ use kafkascope_base::units;
 use kafkascope_findings::Thresholds;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_live::Kept;
-use kafkascope_os::files::{Output, Readers, Replace};
-use kafkascope_pipeline::{CaptureInput, Input, Selection};
+use kafkascope_pipeline::{CaptureInput, Input};
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_report::describe::Scope;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only};
@@ -23,6 +21,8 @@ use kafkascope_traffic::{conversation, topic_sources};
 
 use super::incident::Incident;
 use crate::cli::check::HEIGHT;
+use crate::cli::output::write_incident_file;
+use crate::cli::reading::all_messages;
 
 const REPORT: &str = "report.txt";
 const TOPICS: &str = "topics.txt";
@@ -52,7 +52,7 @@ impl<'r> Reporter<'r> {
     /// Writes what is known at once, in case the program or the disk doesn't last.
     pub(super) fn write_findings(&self, incident: &Incident) -> io::Result<()> {
         let text = format!("{}\nThe incident wasn't over when this was written.\n", self.findings(incident));
-        save(&incident.folder.join(REPORT), &text)
+        write_incident_file(&incident.folder.join(REPORT), &text)
     }
 
     /// Replaces that with the whole report. The files may be too short to have the names of their topics.
@@ -61,7 +61,7 @@ impl<'r> Reporter<'r> {
         topic_sources::give(&mut names, &pairs);
         let mut command = "kafkascope check".to_owned();
         if !pairs.is_empty() {
-            save(&incident.folder.join(TOPICS), &topic_sources::description(&pairs))?;
+            write_incident_file(&incident.folder.join(TOPICS), &topic_sources::description(&pairs))?;
             command.extend([" --topics ", TOPICS]);
         }
         if self.keys.has_sources() {
@@ -73,7 +73,7 @@ impl<'r> Reporter<'r> {
         let examined =
             examined.unwrap_or_else(|error| format!("They can't be read: {}\n", sanitize(&error.to_string())));
         let text = format!("{}\n--- In the kept files ({command} {pattern}) ---\n{examined}", self.findings(incident));
-        save(&incident.folder.join(REPORT), &text)
+        write_incident_file(&incident.folder.join(REPORT), &text)
     }
 
     fn findings(&self, incident: &Incident) -> String {
@@ -102,27 +102,8 @@ impl<'r> Reporter<'r> {
         }
         writeln!(text)?;
         let catalog = self.options.decoding.catalog;
-        let input = CaptureInput {
-            topics: topic_sources::looking_ahead(
-                topics,
-                &captures,
-                catalog,
-                &self.conversation,
-                &self.keys,
-                topic_sources::MAX_AHEAD,
-            ),
-            captures,
-            catalog,
-            options: self.conversation.clone(),
-            keys: self.keys.clone(),
-            selection: Selection::new(Vec::new(), None),
-            filter: None,
-            jobs: NonZeroUsize::MIN,
-            historian: Some(kafkascope_models::historian::new),
-            early_damage: Vec::new(),
-            // The report counts it.
-            on_damage: Box::new(|_| ()),
-        };
+        let keys = self.keys.clone();
+        let input = all_messages(captures, catalog, &self.conversation, keys, topics, topic_sources::MAX_AHEAD);
         let check = CheckOptions {
             format: CheckFormat::Text,
             thresholds: self.thresholds.clone(),
@@ -140,11 +121,4 @@ impl<'r> Reporter<'r> {
         findings::write(Input::Captures(Box::new(input)), &check, &self.options, &mut text)?;
         Ok(String::from_utf8(text)?)
     }
-}
-
-/// If this fails, an earlier version stays.
-fn save(path: &Path, text: &str) -> io::Result<()> {
-    let mut output = Output::create_for(Readers::Owner, path, Replace::Name)?;
-    output.write_all(text.as_bytes())?;
-    output.publish()
 }

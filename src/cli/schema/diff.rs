@@ -1,70 +1,42 @@
 //! `kafkascope schema diff`: compares versions, drafts and releases.
 
 mod html;
+mod report;
 mod subject;
 mod text;
 mod wording;
 
 use anyhow::bail;
-use kafkascope_protocol::protocol::diff::{Comparison, compare, compare_versions};
+use kafkascope_protocol::protocol::diff::{compare, compare_versions};
 use kafkascope_protocol::protocol::{Catalog, Schema, VersionNote};
 
-use super::super::args::{Common, DiffFormat};
-use super::super::common::note_unknown_attributes;
 use super::lookup::Style;
+use crate::cli::catalog::note_unknown_attributes;
+use crate::cli::formats::SchemaDiffFormat;
+use crate::cli::terminal::Terminal;
+use report::{Report, Section, SetSummary};
 use subject::{Message, Subject, subjects};
 use wording::wire_sentence;
-
-/// The result of a comparison, for all formats.
-struct Report {
-    title: String,
-    sections: Vec<Section>,
-    /// Only if sets of messages are compared.
-    set: Option<SetSummary>,
-}
-
-/// The comparison of two messages.
-struct Section {
-    title: String,
-    old: Message,
-    new: Message,
-    /// The old and the new version, unless all versions are compared.
-    versions: Option<(i16, i16)>,
-    comparison: Comparison,
-    /// Whether `comparison` has the descriptions that differ.
-    compares_descriptions: bool,
-    /// The history between the two versions.
-    notes: Vec<VersionNote>,
-    /// The effect on the wire, as a sentence.
-    wire: String,
-}
-
-struct SetSummary {
-    counts: String,
-    /// Lists of the messages that only one side has.
-    names: Vec<String>,
-    added: Vec<Message>,
-}
 
 pub(super) fn output(
     catalog: &Catalog,
     what: &[String],
-    (format, descriptions): (DiffFormat, bool),
+    (format, descriptions): (SchemaDiffFormat, bool),
     style: Style,
-    common: &Common,
+    terminal: Terminal,
 ) -> anyhow::Result<String> {
     let (left, right) = subjects(catalog, what)?;
     let files = [&left, &right].into_iter().filter(|subject| !subject.is_known);
     let messages = files.flat_map(|subject| &subject.messages);
-    note_unknown_attributes(messages.flat_map(|message| &message.schema.unknown_attributes), common);
+    note_unknown_attributes(messages.flat_map(|message| &message.schema.unknown_attributes), terminal);
     let report = if left.is_set || right.is_set {
         sets(&left, &right, descriptions)
     } else {
         messages_of(catalog, &left, &right)?
     };
     Ok(match format {
-        DiffFormat::Text => text::text(&report, descriptions, style),
-        DiffFormat::Html => html::page(&report, descriptions)?,
+        SchemaDiffFormat::Text => text::text(&report, descriptions, style),
+        SchemaDiffFormat::Html => html::page(&report, descriptions)?,
     })
 }
 

@@ -8,35 +8,37 @@ use anyhow::bail;
 use kafkascope_registry::download::Download;
 use kafkascope_registry::{Limits, Location};
 
-use crate::cli::args::{Common, FetchArgs};
-use crate::cli::common::{self, End};
-use crate::cli::values;
+use crate::cli::args::FetchArgs;
+use crate::cli::context::Context;
+use crate::cli::exit::End;
+use crate::cli::terminal::log;
+use crate::cli::{interruption, values};
 
 /// Number of skipped schemas that are named.
 const MAX_NAMED: usize = 10;
 const UNLISTED_HINT: &str = "hint: Apicurio lists one group, and before 3.2 at most apicurio.ccompat.max-subjects \
                              artifacts; raise that setting, or use the URL with --registry";
 
-pub(super) fn run(arguments: &FetchArgs, common: &Common) -> anyhow::Result<End> {
-    let settings = values::settings(arguments.config.as_deref(), common)?;
+pub(super) fn run(arguments: &FetchArgs, context: &Context) -> anyhow::Result<End> {
+    let settings = values::settings(arguments.config.as_deref(), context.terminal)?;
     let configured = settings.registry.as_ref().map(|setting| &setting.value);
     let Some(Location::Url(url)) = arguments.url.as_ref().or(configured) else {
         bail!("expected the URL of a schema registry, such as https://registry.example.com");
     };
     let client = values::client(url, arguments.registry_ca.as_deref(), &settings, Limits::DOWNLOAD)?;
-    common::handle_signals(None)?;
-    let mut output = common::output(common, false)?;
+    interruption::handle_signals(None)?;
+    let mut output = context.output.open()?;
     let count = Arc::new(AtomicUsize::new(0));
     let shown = Arc::clone(&count);
-    let progress = common::progress(common, move || format!("fetching schemas: {}", shown.load(Ordering::Relaxed)));
+    let progress = context.terminal.progress(move || format!("fetching schemas: {}", shown.load(Ordering::Relaxed)));
     let download = Download::run(&client, &count).map_err(anyhow::Error::msg)?;
     drop(progress);
     let (saved, skipped) = (download.len(), download.skipped.len());
     for problem in download.skipped.iter().take(MAX_NAMED) {
-        common::log(&format!("skipped: {problem}"));
+        log(&format!("skipped: {problem}"));
     }
     if let Some(unlisted) = &download.unlisted {
-        common::log(&format!("incomplete: {unlisted}\n{UNLISTED_HINT}"));
+        log(&format!("incomplete: {unlisted}\n{UNLISTED_HINT}"));
     }
     let is_incomplete = skipped > 0 || download.unlisted.is_some();
     if saved == 0 && is_incomplete {
@@ -46,9 +48,9 @@ pub(super) fn run(arguments: &FetchArgs, common: &Common) -> anyhow::Result<End>
     output.publish()?;
     let summary = format!("saved {saved} schema version{}", if saved == 1 { "" } else { "s" });
     if is_incomplete {
-        common::log(&if skipped > 0 { format!("{summary}; skipped {skipped}") } else { summary });
+        log(&if skipped > 0 { format!("{summary}; skipped {skipped}") } else { summary });
         return Ok(End::Damaged);
     }
-    common::note(&summary, common);
+    context.terminal.note(&summary);
     Ok(End::Done)
 }

@@ -6,9 +6,9 @@ use kafkascope_protocol::protocol::{Schema, SchemaField, VersionRange};
 use kafkascope_protocol::render::schema_text::write_schema;
 use kafkascope_report::html::schema_diff::{MessageDiff, SchemaDiff};
 
+use super::report::{Report, Section};
 use super::subject::Message;
 use super::wording::{NO_ENTRIES, entries, hidden_descriptions};
-use super::{Report, Section};
 
 pub(super) fn page(report: &Report, descriptions: bool) -> io::Result<String> {
     let mut messages: Vec<_> = report.sections.iter().map(|section| message(section, descriptions)).collect();

@@ -6,8 +6,8 @@ use kafkascope_protocol::protocol::diff::DescriptionChange;
 
 use super::super::history;
 use super::super::lookup::{Style, joined};
+use super::report::{Report, Section};
 use super::wording::{NO_ENTRIES, entries, hidden_descriptions};
-use super::{Report, Section};
 
 pub(super) fn text(report: &Report, descriptions: bool, style: Style) -> String {
     let printer = Printer { style, descriptions };

@@ -1,0 +1,255 @@
+//! Reads captures and writes their messages: `list`, `show`, `export`, and `live` without the terminal UI.
+
+use std::io::{self, Write as _};
+use std::num::NonZeroUsize;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::thread::available_parallelism;
+
+use anyhow::bail;
+use kafkascope_formats::format::{Format, FormatOptions};
+use kafkascope_formats::tls_notes::searching;
+use kafkascope_live::RecordingError;
+use kafkascope_os::{progress, signals};
+use kafkascope_pipeline::{CaptureInput, Input, Numbers, Selection, Summary};
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::values::Patience;
+use kafkascope_query::filter::{Filter, Matcher, Source};
+use kafkascope_traffic::capture::{Captures, Reread};
+use kafkascope_traffic::stream::KeyLog;
+use kafkascope_traffic::{conversation, topic_sources};
+
+use super::context::Context;
+use super::exit::End;
+use super::terminal::log;
+use super::{interruption, summary, topics};
+
+/// Writes messages, or something about them: [`Format::write`].
+pub(super) type Write<'w> =
+    &'w dyn Fn(Input<'_, 'static>, &FormatOptions<'static>, &mut dyn io::Write) -> io::Result<Summary>;
+
+/// How a format differs from others.
+#[derive(Debug, Clone, Copy, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "independent traits")]
+pub(super) struct FormatTraits {
+    /// Its filter selects records instead of messages.
+    pub(super) selects_records: bool,
+    /// It combines requests with responses.
+    pub(super) has_exchanges: bool,
+    /// Its output can't be read before it is complete.
+    pub(super) is_whole: bool,
+    /// A person reads its first lines while the rest is being written.
+    pub(super) is_browsed: bool,
+    /// It reads the captures more than once.
+    pub(super) rereads: bool,
+    /// How long decoding may wait for a schema registry.
+    pub(super) patience: Patience,
+}
+
+impl FormatTraits {
+    pub(super) fn of(format: &Format) -> Self {
+        Self { has_exchanges: format.has_exchanges, ..Self::default() }
+    }
+
+    /// The traits of `list`, `show` and `records`.
+    pub(super) fn browsed() -> Self {
+        Self { is_browsed: true, ..Self::default() }
+    }
+}
+
+/// Writes the selected messages of the captures.
+pub(super) fn read(format: &Format, context: &Context) -> anyhow::Result<End> {
+    read_as(FormatTraits { is_browsed: true, ..FormatTraits::of(format) }, &format.write, context)
+}
+
+/// Like [`read`], for a format that depends on arguments.
+pub(super) fn read_as(traits: FormatTraits, format: Write<'_>, context: &Context) -> anyhow::Result<End> {
+    let keys = prepare(traits, context)?;
+    let captures = context.input.open(if traits.rereads { Reread::Yes } else { Reread::No }, interruption::stop())?;
+    interruption::listen(captures.description(), context.input.follow)?;
+    write(captures, keys, traits, format, context)
+}
+
+/// Reads one of several captures for a command that writes its result later. Notes and errors start with `name`.
+pub(super) fn collect(
+    file: &Path,
+    name: &str,
+    numbers: &[Numbers],
+    keep: Write<'_>,
+    context: &Context,
+) -> anyhow::Result<End> {
+    let files = [file.to_owned()];
+    let traits = FormatTraits::default();
+    filter_for(traits, context)?;
+    let keys = context.input.keys_for(&files)?;
+    context.input.given_topics(&keys)?;
+    let captures = context.input.open_only(&files, Reread::No, interruption::stop())?;
+    process(captures, keys, traits, numbers, keep, Some(name), context)
+}
+
+/// Reports an unsuitable filter, and unreadable key logs and names of topics, before waiting for packets.
+pub(super) fn prepare(traits: FormatTraits, context: &Context) -> anyhow::Result<KeyLog> {
+    filter_for(traits, context)?;
+    let keys = context.input.keys()?;
+    context.input.given_topics(&keys)?;
+    Ok(keys)
+}
+
+/// Writes the selected messages of open captures, and the closing summary.
+pub(super) fn write(
+    captures: Captures,
+    keys: KeyLog,
+    traits: FormatTraits,
+    format: Write<'_>,
+    context: &Context,
+) -> anyhow::Result<End> {
+    process(captures, keys, traits, &context.input.numbers, format, None, context)
+}
+
+/// A capture that is `collected` under a name has no output of its own.
+fn process(
+    mut captures: Captures,
+    keys: KeyLog,
+    traits: FormatTraits,
+    numbers: &[Numbers],
+    format: Write<'_>,
+    collected: Option<&str>,
+    context: &Context,
+) -> anyhow::Result<End> {
+    // All that is read only once is printed like a stream, so that the output doesn't depend on its timing.
+    let grows = !captures.description().can_look_ahead();
+    let prefix = collected.map(|name| format!("{name}: ")).unwrap_or_default();
+    let Context { input, output, terminal } = context;
+    // Like the catalog, they must outlive the messages that `diff` keeps.
+    let decoders = Box::leak(Box::new(input.decoders.with_patience(traits.patience)));
+    let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
+    let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
+    let mut filter = filter_for(traits, context)?;
+    if let Some(note) = filter.as_ref().and_then(Filter::note) {
+        terminal.note(&note);
+    }
+    let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
+    // The command may run for as long as its input grows, so the file has to be visible at once.
+    if grows
+        && !traits.is_whole
+        && let Some(writer) = &mut writer
+    {
+        writer.publish()?;
+    }
+    if input.has_host_names {
+        captures.names().use_host_names();
+    }
+    let has_keys = keys.has_sources();
+
+    let progress = if grows { None } else { terminal.progress(progress_text(&captures, &keys)) };
+    let early_damage = std::iter::from_fn(|| captures.peek_time().err()).collect();
+    if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
+        filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
+    }
+    let topics = topics::known(input.given_topics(&keys)?, &captures);
+    let limit = look_ahead_limit(traits, filter.as_ref(), context);
+    let all = all_messages(captures, input.catalog, &input.conversation, keys, &topics, limit);
+    let topics = all.topics.clone();
+    let filter = filter.map(Arc::new);
+    let selected = CaptureInput {
+        early_damage,
+        selection: Selection::new(numbers.to_vec(), input.count),
+        filter: filter.clone().map(|filter| Matcher::new(filter, format_options.decoding)),
+        jobs: input.jobs.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN),
+        on_damage: Box::new(|damage| match RecordingError::find_in(&damage.error) {
+            Some(error) => log(&error.to_string()),
+            None => log(&damage.to_string()),
+        }),
+        ..all
+    };
+    let messages = Input::Captures(Box::new(selected));
+    let summary = match &mut writer {
+        Some(writer) => format(messages, &format_options, &mut signals::WholeMessages::new(writer))?,
+        None => format(messages, &format_options, &mut io::sink())?,
+    };
+    drop(progress);
+    // The remaining work takes no time, so it needn't be interrupted.
+    let _complete = signals::defer();
+    let is_json = output.style.has_json_summary;
+    let text = summary::text(&summary, has_keys).filter(|_| !is_json);
+    // With --topics, the report below knows better what to suggest.
+    let hint = filter.filter(|_| summary.no_match.is_some() && !input.topics.has_option());
+    let hint = hint.and_then(|filter| filter.topic_hint(&topics));
+    let no_match =
+        summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
+    let look_ahead = topics::look_ahead_note(&topics, &summary);
+    for text in text.iter().chain(&no_match).chain(&summary.empty_fields).chain(&look_ahead) {
+        terminal.note(&format!("{prefix}{text}"));
+    }
+    if collected.is_none() {
+        input.report_values();
+    }
+    input.report_topics(&topics, hint.is_some());
+    if is_json {
+        // Nothing can be done about a closed standard error.
+        let _ = writeln!(io::stderr(), "{}", summary::json(&summary));
+    }
+    if let Some(error) = summary.unavailable {
+        bail!("{prefix}{error}");
+    }
+    if let Some(writer) = &mut writer {
+        writer.publish()?;
+    }
+    Ok(if summary.input_errors > 0 { End::Damaged } else { End::Done })
+}
+
+/// The pipeline's input for all messages, on one thread, with damage only counted. The first `look_ahead` bytes are
+/// searched for more names of topics.
+pub(super) fn all_messages(
+    captures: Captures,
+    catalog: &'static Catalog,
+    options: &conversation::Options,
+    keys: KeyLog,
+    topics: &TopicNames,
+    look_ahead: u64,
+) -> CaptureInput<'static> {
+    CaptureInput {
+        topics: topic_sources::looking_ahead(topics, &captures, catalog, options, &keys, look_ahead),
+        captures,
+        catalog,
+        options: options.clone(),
+        keys,
+        selection: Selection::new(Vec::new(), None),
+        filter: None,
+        jobs: NonZeroUsize::MIN,
+        historian: Some(kafkascope_models::historian::new),
+        early_damage: Vec::new(),
+        on_damage: Box::new(|_| ()),
+    }
+}
+
+/// Returns a function that says how far the captures have been read, or that keys are being searched for.
+pub(super) fn progress_text(captures: &Captures, keys: &KeyLog) -> impl Fn() -> String + Send + use<> {
+    let meter = captures.meter();
+    let total = captures.length();
+    let searches = keys.searches().clone();
+    move || searching(&searches).unwrap_or_else(|| progress::reading(meter.load(Ordering::Relaxed), total))
+}
+
+/// The filter as a format applies it. Fails if it needs exchanges, and the format has requests and responses apart.
+fn filter_for(traits: FormatTraits, context: &Context) -> anyhow::Result<Option<Filter>> {
+    let Some(filter) = context.input.filter.clone() else { return Ok(None) };
+    if !traits.has_exchanges
+        && let Some(condition) = filter.conditions.iter().find(|condition| condition.field.source() == Source::Exchange)
+    {
+        bail!("{} is a property of exchanges; use it with `kafkascope list --exchanges`", condition.field);
+    }
+    Ok(Some(if traits.selects_records { filter.for_records() } else { filter }))
+}
+
+/// How many bytes of the captures are searched for names. A terminal may get an id instead of a name, but never other messages
+/// than a pipe.
+fn look_ahead_limit(traits: FormatTraits, filter: Option<&Filter>, context: &Context) -> u64 {
+    if traits.is_browsed && context.output.style.device.is_terminal() && !filter.is_some_and(Filter::depends_on_names) {
+        topic_sources::MAX_AHEAD_ON_TERMINAL
+    } else {
+        topic_sources::MAX_AHEAD
+    }
+}

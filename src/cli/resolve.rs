@@ -1,0 +1,172 @@
+//! Turns the options that commands have in common into an [`Output`] and an [`Input`].
+//!
+//! After the parser, only this module reads [`Common`].
+
+mod json_notes;
+mod protected;
+mod results;
+
+use std::io;
+use std::path::PathBuf;
+
+use anyhow::anyhow;
+use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::Filter;
+use kafkascope_traffic::capture::expand_folders;
+
+use self::results::Results;
+use super::args::{CaptureOptions, Command, CommandLine, Common, SessionArgs, SummaryFormat};
+use super::context::Context;
+use super::file_type::{FileType, missing_compression};
+use super::input::Input;
+use super::output::{Guards, Output, Style, Target};
+use super::terminal::{Device, Terminal, log};
+use super::topics::TopicSources;
+use super::{catalog, filter, values};
+
+/// Resolves the options. It reports a refused output, and invalid schemas, filters and rules, before a command waits
+/// for any input.
+pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<Context> {
+    let terminal = Terminal { is_quiet: line.common.quiet, ..terminal };
+    #[cfg(windows)]
+    let named = super::folders::expand_wildcards(&line.files)?;
+    #[cfg(not(windows))]
+    let named = line.files.clone();
+    let captures = if line.asks_for_fields() { named.clone() } else { expand_folders(&named)? };
+    let output = output(line, &captures, terminal)?;
+    if line.common.capture.follow && captures != named {
+        terminal.note("--follow doesn't read files that are added to a folder later");
+    }
+    // For `diff`, each folder is one side.
+    let files = if matches!(line.command, Command::Diff(_)) { named } else { captures };
+    Ok(Context { input: input(line, files, terminal)?, output, terminal })
+}
+
+fn output(line: &CommandLine, captures: &[PathBuf], terminal: Terminal) -> anyhow::Result<Output> {
+    let target = target(line, terminal);
+    let results = if line.asks_for_fields() { Results::text() } else { Results::of(&line.command, target.file())? };
+    if results.file_type == FileType::Json {
+        json_notes::note_lines(line, target.file(), terminal);
+    }
+    let wrong_type = target.file().and_then(|path| results.wrong_type(path));
+    // If the command line names no format but that of the file, another one is more than a remark.
+    let is_warning = wrong_type.is_some() && json_notes::is_implied(&line.command);
+    let mismatch = wrong_type.or_else(|| missing_compression(target.file()?));
+
+    let inputs = protected::files(line, captures, shows_records(line, terminal));
+    let guards = Guards { inputs, is_forced: line.common.force, terminal };
+    let style = style(&line.common, &target, terminal);
+    let output = Output::new(target, results.file_type, results.origin, guards, style);
+    let output = output.map_err(|refusal| match &mismatch {
+        // Only a file that its contents protect gives an I/O error. That suggests --force, so say what it would write.
+        Some(text) if refusal.is::<io::Error>() => anyhow!("{refusal}\nhint: it would get {text}"),
+        _ => refusal,
+    })?;
+    if let Some(path) = output.file()
+        && let Some(text) = mismatch
+        && (is_warning || !terminal.is_quiet)
+    {
+        log(&format!("{} gets {text}", path.display()));
+    }
+    Ok(output)
+}
+
+/// What `-o` means to the command.
+fn target(line: &CommandLine, terminal: Terminal) -> Target {
+    match (&line.command, Target::new(line.common.output.as_deref())) {
+        (Command::Open(_), Target::Stdout | Target::File(_)) if !line.asks_for_fields() => {
+            terminal.note("`open` writes nothing to -o; use `list`, `export` or `slice`");
+            Target::Default
+        }
+        (Command::Layout(layout), Target::File(path)) if layout.all => Target::Folder(path),
+        (Command::Man(man), target) => man.all.clone().map_or(target, Target::Folder),
+        (_, target) => target,
+    }
+}
+
+fn style(common: &Common, target: &Target, terminal: Terminal) -> Style {
+    Style {
+        device: if target.file().is_some() { Device::FileOrPipe } else { terminal.stdout },
+        color: common.color,
+        is_verbose: common.verbose,
+        time: common.capture.time,
+        zone: common.capture.time_zone.clone(),
+        has_json_summary: common.capture.summary == SummaryFormat::Json,
+    }
+}
+
+fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow::Result<Input> {
+    let Common { capture, config, .. } = &line.common;
+    // Threads that aren't joined borrow the catalog and the decoders, so both last as long as the process.
+    let catalog: &Catalog = Box::leak(Box::new(catalog::load(&line.common.schemas, terminal)?));
+    let filter = if line.asks_for_fields() { None } else { filter::parse(capture, catalog)? };
+    let reads_records = shows_records(line, terminal) || filter.as_ref().is_some_and(Filter::looks_into_records);
+    let decoders = values::decoders(&line.common.values, config.as_deref(), reads_records, terminal)?;
+    let decoders: &Decoders = Box::leak(Box::new(decoders));
+    Ok(Input {
+        files,
+        follow: capture.follow,
+        jobs: capture.jobs,
+        conversation: capture.conversation(),
+        has_host_names: capture.names,
+        key_logs: capture.keylog.clone(),
+        topics: TopicSources::new(capture.topics.clone(), config.clone(), terminal),
+        numbers: line.command.message_numbers().to_vec(),
+        filter,
+        count: capture.count,
+        selecting_options: selecting_options(capture),
+        catalog,
+        decoders,
+        decoding: DecodeOptions {
+            decoders: Some(decoders),
+            max_inflate: line.common.max_inflate,
+            show_secrets: line.common.show_secrets,
+            ..DecodeOptions::new(catalog)
+        },
+        last_decode_rule: line.common.values.decode.last().cloned(),
+        settings_file: config.clone(),
+        terminal,
+    })
+}
+
+fn selecting_options(options: &CaptureOptions) -> Vec<String> {
+    let CaptureOptions { filter, from, to, count, .. } = options;
+    let count = count.map(|count| count.to_string());
+    let options = [("--filter", filter), ("--from", from), ("--to", to), ("--count", &count)];
+    options.iter().filter_map(|(name, value)| Some(format!("{name} '{}'", value.as_ref()?))).collect()
+}
+
+/// Whether a command shows or examines keys and values even without a filter. Others don't read the settings for them.
+fn shows_records(line: &CommandLine, terminal: Terminal) -> bool {
+    if line.asks_for_fields() {
+        return false;
+    }
+    match &line.command {
+        Command::Open(_)
+        | Command::Show(_)
+        | Command::Records(_)
+        | Command::Export(_)
+        | Command::Diff(_)
+        | Command::Explain(_) => true,
+        Command::Check(check) => check.reads_captures(),
+        Command::Stats(stats) => names_contents(&stats.by),
+        Command::List(list) => names_contents(&list.fields),
+        Command::Live(live) => !live.lists_interfaces() && session_shows_records(&live.session, terminal),
+        Command::Proxy(proxy) => session_shows_records(&proxy.session, terminal),
+        _ => false,
+    }
+}
+
+fn session_shows_records(session: &SessionArgs, terminal: Terminal) -> bool {
+    let is_list = session.list || session.exchanges || !session.fields.is_empty() || !terminal.is_interactive();
+    session.records || session.check || session.export.is_some() || names_contents(&session.fields) || !is_list
+}
+
+/// Whether a field may lead into a key, a value or a header.
+fn names_contents(fields: &[String]) -> bool {
+    let names = fields.iter().flat_map(|field| field.split('.'));
+    names
+        .map(|name| name.trim().trim_start_matches('_').to_lowercase())
+        .any(|name| matches!(&*name, "key" | "value" | "headers"))
+}
