@@ -199,7 +199,8 @@ pub(crate) struct ListArgs {
     #[arg(long, conflicts_with_all = ["exchanges", "events", "message"])]
     pub(crate) fold: bool,
     /// Format of --fold [default: text]
-    #[arg(long, value_enum, hide_short_help = true, requires = "fold", conflicts_with_all = ["exchanges", "events"])]
+    #[arg(long, value_enum, hide_short_help = true, requires = "fold",
+          conflicts_with_all = ["exchanges", "events", "message"])]
     pub(crate) format: Option<FoldFormat>,
     /// Print these fields of each message: time,api,topic,records.key
     ///

@@ -8,6 +8,7 @@ use kafkascope_formats::tables::{self, FieldColumn, Table, TableFormat, TableLay
 use super::args::{ExportArgs, ExportFormat};
 use super::context::Context;
 use super::exit::End;
+use super::formats::Format as _;
 use super::reading::{self, FormatTraits};
 
 pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<End> {
@@ -35,7 +36,7 @@ pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<E
     let traits = FormatTraits {
         has_exchanges: table == Table::Exchanges,
         selects_records: table.has_records(),
-        is_whole: format.is_binary(),
+        is_whole: format.file_type().is_binary(),
         ..FormatTraits::default()
     };
     let write_table = if traits.has_exchanges { exchanges::write_table } else { tables::write };

@@ -100,7 +100,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let Common { capture, config, .. } = &line.common;
     // Threads that aren't joined borrow the catalog and the decoders, so both last as long as the process.
     let catalog: &Catalog = Box::leak(Box::new(catalog::load(&line.common.schemas, terminal)?));
-    let filter = if line.asks_for_fields() { None } else { filter::parse(capture, catalog)? };
+    let filter = filter_of(line, catalog)?;
     let reads_records = shows_records(line, terminal) || filter.as_ref().is_some_and(Filter::looks_into_records);
     let decoders = values::decoders(&line.common.values, config.as_deref(), reads_records, terminal)?;
     let decoders: &Decoders = Box::leak(Box::new(decoders));
@@ -128,6 +128,23 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         settings_file: config.clone(),
         terminal,
     })
+}
+
+fn filter_of(line: &CommandLine, catalog: &Catalog) -> anyhow::Result<Option<Filter>> {
+    if line.asks_for_fields() {
+        return Ok(None);
+    }
+    let options = &line.common.capture;
+    let filter = filter::parse(options, catalog)?;
+    // Without a filter, these commands speak of the whole capture: `list` prints the comments of all packets, and
+    // `records` may say that no message has any. So `-m` also counts as a filter, which passes all that it selects.
+    if filter.is_none()
+        && matches!(line.command, Command::List(_) | Command::Records(_))
+        && let Some(first) = line.command.message_numbers().iter().map(|range| range.first()).min()
+    {
+        return Ok(Some(Filter::parse(&format!("index >= {first}"), catalog, &options.time_zone)?));
+    }
+    Ok(filter)
 }
 
 fn selecting_options(options: &CaptureOptions) -> Vec<String> {

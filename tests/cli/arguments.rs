@@ -122,12 +122,12 @@ fn every_way_to_name_an_input_reads_and_protects_it() {
 #[test]
 fn messages_are_selected_by_number() {
     let folder = Folder::new();
-    assert_eq!(folder.stdout("list tour -m 1-3"), folder.stdout("list tour -c 3"));
+    assert_eq!(folder.stdout("list tour -m 200"), folder.stdout("list tour -f index=200"));
     assert_eq!(folder.stdout("list tour -m 5,8-9 --fields index"), b"5\n8\n9\n");
     assert_eq!(folder.stdout("slice tour -m 5"), folder.stdout("slice tour -f index=5"));
-    let records = folder.stdout("records tour -m 324 --format ndjson");
+    let records = folder.stdout("records tour -m 280 --format ndjson");
     assert!(!records.is_empty());
-    assert_eq!(records, folder.stdout("records tour -f index=324 --format ndjson"));
+    assert_eq!(records, folder.stdout("records tour -f index=280 --format ndjson"));
     for line in ["list tour -m 9999", "records tour -m 9999", "slice tour -m 5,9999"] {
         assert_refused(line, &folder.run(line), "there is no message 9999");
     }
