@@ -56,7 +56,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use kafkascope_registry::user_info;
+use kafkascope_config::registry::user_info;
 
 use self::args::{Command, CommandLine};
 use self::context::Context;

@@ -2,8 +2,16 @@
 //!
 //! The lists have the names that were released. Don't extend them: new items belong in `api`.
 
-pub use kafkascope_protocol::{encode, paste, protocol, repair, wire};
+pub use kafkascope_paste::notation as paste;
+pub use kafkascope_protocol::{protocol, wire};
+pub use kafkascope_repair as repair;
 pub use kafkascope_traffic::{conversation, stream};
+
+/// Encodes messages.
+pub mod encode {
+    pub use kafkascope_protocol::encode::*;
+    pub use kafkascope_render::json_import::message_from_json;
+}
 
 /// An index of all messages in a capture.
 #[cfg(feature = "cli")]
@@ -79,21 +87,21 @@ pub mod dissect {
 
 /// Identifies pasted bytes.
 pub mod explain {
-    pub use kafkascope_protocol::explain::{
+    pub use kafkascope_paste::dumps::{Conversations, DumpedMessage, conversations};
+    pub use kafkascope_paste::explain::{
         Candidate, Explained, Finding, Hint, HintError, Messages, api_and_version, explain,
     };
-    pub use kafkascope_traffic::dumps::{Conversations, DumpedMessage, conversations};
 }
 
 /// Formats messages and decoded trees as text, JSON and pcapng.
 pub mod output {
-    pub use kafkascope_protocol::render::{json, regions, schema_text, tree_formatter};
+    pub use kafkascope_render::{json, regions, schema_text, tree_formatter};
     pub use kafkascope_traffic::pcapng;
     #[cfg(feature = "cli")]
     pub use {
         kafkascope_formats::{colors, hex_dump, list, ndjson, tree_json},
+        kafkascope_pages::reference_page,
         kafkascope_query::{summary, zone},
-        kafkascope_report::reference_page,
     };
 
     /// Tables and wrapped text for terminals.
@@ -108,10 +116,8 @@ pub mod output {
         #[cfg(feature = "cli")]
         pub use kafkascope_formats::tree_text::heading;
         use kafkascope_protocol::dissect::NodeKind;
-        use kafkascope_protocol::render::tree_formatter::TreeFormatter;
-        pub use kafkascope_protocol::render::tree_text::{
-            TreeOptions, write_node, write_span, write_tree, write_tree_with,
-        };
+        use kafkascope_render::tree_formatter::TreeFormatter;
+        pub use kafkascope_render::tree_text::{TreeOptions, write_node, write_span, write_tree, write_tree_with};
 
         /// Characters of a note that [`write_line`] keeps if lines have no maximum width.
         pub const NOTE_WIDTH: usize = 75;

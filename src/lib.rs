@@ -60,6 +60,8 @@ mod api;
 #[doc(hidden)]
 pub mod cli;
 mod compat;
+#[cfg(feature = "cli")]
+mod registry;
 
 #[cfg(feature = "analysis")]
 pub use api::analysis;

@@ -20,7 +20,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::thread::available_parallelism;
 
-use kafkascope_pipeline::{CaptureInput, Input, Renderer, Selection, Unit};
+use kafkascope_pipeline::{CaptureInput, Input, Renderer, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout};
 use kafkascope_protocol::protocol::Plan;
 use kafkascope_query::filter::{Filter, Matcher, Source};
@@ -164,16 +164,14 @@ impl Question {
         }
         let input = CaptureInput {
             topics: topic_names(&captures, &keys),
-            captures,
-            catalog: &SCHEMAS,
             options,
             keys,
-            selection: Selection::new(Vec::new(), None),
             filter: filter.map(|filter| Matcher::new(Arc::new(filter), decoding)),
             jobs: available_parallelism().unwrap_or(NonZeroUsize::MIN),
             historian: Some(kafkascope_models::historian::new),
             early_damage,
             on_damage: Box::new(on_damage),
+            ..CaptureInput::new(captures, &SCHEMAS)
         };
         read(Input::Captures(Box::new(input)), decoding)
     }

@@ -6,7 +6,7 @@ use std::ops::Range;
 use kafkascope_base::text::display_text;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{self, Member, Node, NodeKind, Scope, Span, Tree, uuid_text};
-use kafkascope_protocol::render::token_text::{TokenText, is_token_text, token_text};
+use kafkascope_render::token_text::{TokenText, is_token_text, token_text};
 
 use super::Message;
 

@@ -7,10 +7,10 @@ use kafkascope_protocol::dissect::{
     Tree, dissect, fit_request, fit_response,
 };
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
-use kafkascope_protocol::render::tree_formatter::{TreeFormatter, layout_title};
-use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
 use kafkascope_protocol::wire;
+use kafkascope_render::json::{JsonWriter, close_bracket};
+use kafkascope_render::tree_formatter::{TreeFormatter, layout_title};
+use kafkascope_render::tree_text::{TreeOptions, write_tree};
 use kafkascope_traffic::conversation::request_context;
 
 use super::{Api, Error, Fault, Field, Fields, RecordSchemas, SCHEMAS};

@@ -4,9 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
-use kafkascope_protocol::render::json;
 use kafkascope_protocol::values::framing::RecordPart;
-use kafkascope_protocol::values::registry::SavedRegistry;
+use kafkascope_record_schemas::saved_registry::SavedRegistry;
+use kafkascope_render::json;
 
 use super::{Error, SCHEMAS};
 

@@ -23,11 +23,11 @@ use kafkascope_findings::Severity;
 use kafkascope_formats::fold::FoldFormat;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::records::RecordsFormat;
+use kafkascope_formats::slice::Level;
 use kafkascope_formats::{exchanges, list};
 use kafkascope_pipeline::Numbers;
 use kafkascope_report::findings::CheckFormat;
 use kafkascope_report::stats::StatsFormat;
-use kafkascope_slice::Level;
 
 pub(crate) use self::common::{CaptureOptions, Color, Common, SummaryFormat};
 pub(crate) use self::describe::{DescribeArgs, ScopeArgs};

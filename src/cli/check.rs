@@ -7,8 +7,8 @@ use anyhow::{Context as _, bail};
 use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_findings::{Severity, infos};
+use kafkascope_pages::html::Contents;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only, Verdict};
-use kafkascope_report::html::Contents;
 
 use super::args::CheckArgs;
 use super::context::Context;

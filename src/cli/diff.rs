@@ -6,9 +6,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_pages::diff::DiffOptions;
+use kafkascope_pages::message::reader;
 use kafkascope_pipeline::Numbers;
-use kafkascope_report::diff::{self, DiffOptions, Snapshot};
-use kafkascope_report::message::reader;
+use kafkascope_report::diff;
+use kafkascope_report::diff::Snapshot;
 use kafkascope_traffic::capture::InputDescription;
 
 use super::args::DiffArgs;
@@ -97,7 +99,7 @@ fn messages(
     let second = found.iter().rfind(|it| it.envelope.index == numbers[1]);
     let both = first.zip(second).context("cannot read both messages")?;
     let decoding = FormatOptions::plain(context.input.decoding, context.output.style.zone.clone());
-    Ok((diff::messages(both.into(), &decoding, options)?, end))
+    Ok((kafkascope_pages::diff::messages(both.into(), &decoding, options)?, end))
 }
 
 /// Reads each file on its own.

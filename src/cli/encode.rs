@@ -7,9 +7,10 @@ use std::io::{self, Write};
 use anyhow::{Context as _, bail};
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
-use kafkascope_protocol::encode::{EncodeError, EncodedMessage, message_from_json};
+use kafkascope_pages::message::notation::{Listing, Notation};
+use kafkascope_protocol::encode::{EncodeError, EncodedMessage};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_report::message::notation::{Listing, Notation};
+use kafkascope_render::json_import::message_from_json;
 use serde_json::Value;
 
 use super::args::EncodeArgs;

@@ -6,9 +6,11 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
-use kafkascope_protocol::explain::{Hint, api_and_version};
+use kafkascope_pages::pasted;
+use kafkascope_pages::pasted::{FindError, Hints, MAX_INPUT, Origin};
+use kafkascope_paste::explain::{Hint, api_and_version};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_report::pasted::{self, FindError, Hints, MAX_INPUT, Origin};
+use kafkascope_report::pasted::violations;
 
 use self::printer::Printer;
 use super::args::ExplainArgs;
@@ -34,7 +36,7 @@ pub(super) fn run(arguments: &ExplainArgs, context: &Context) -> anyhow::Result<
         open::bytes(&name(arguments), input, &hints, context)
     } else {
         let mut printer = Printer::new(arguments.format, decoding, context)?;
-        match pasted::find(input, &hints, decoding, &mut |found| printer.print(found)) {
+        match pasted::find(input, &hints, decoding, violations, &mut |found| printer.print(found)) {
             Ok(()) => printer.finish(),
             // A closed pipe is recognized by its type.
             Err(FindError::Receiver(error)) => Err(error.into()),

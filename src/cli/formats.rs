@@ -9,8 +9,8 @@ use kafkascope_formats::fold::FoldFormat;
 use kafkascope_formats::packets::list::PacketsFormat;
 use kafkascope_formats::records::RecordsFormat;
 use kafkascope_formats::tables::TableFormat;
+use kafkascope_pages::diff::DiffFormat;
 use kafkascope_report::describe::DescribeFormat;
-use kafkascope_report::diff::DiffFormat;
 use kafkascope_report::findings::CheckFormat;
 use kafkascope_report::stats::StatsFormat;
 

@@ -5,13 +5,13 @@ use std::{fs, io};
 use anyhow::{Context as _, bail};
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_formats::hex_dump::write_hex;
-use kafkascope_protocol::protocol::{Api, Catalog, Side};
-use kafkascope_report::html::guide::guide_page;
-use kafkascope_report::html::reference;
-use kafkascope_report::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Section, write_guide};
-use kafkascope_report::reference_page::{
+use kafkascope_pages::html::guide::guide_page;
+use kafkascope_pages::html::reference;
+use kafkascope_pages::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Section, write_guide};
+use kafkascope_pages::reference_page::{
     BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, default_version, versions, write_page,
 };
+use kafkascope_protocol::protocol::{Api, Catalog, Side};
 
 use super::args::{LayoutArgs, SideArg};
 use super::context::Context;

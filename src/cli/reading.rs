@@ -212,16 +212,10 @@ pub(super) fn all_messages(
 ) -> CaptureInput<'static> {
     CaptureInput {
         topics: topic_sources::looking_ahead(topics, &captures, catalog, options, &keys, look_ahead),
-        captures,
-        catalog,
         options: options.clone(),
         keys,
-        selection: Selection::new(Vec::new(), None),
-        filter: None,
-        jobs: NonZeroUsize::MIN,
         historian: Some(kafkascope_models::historian::new),
-        early_damage: Vec::new(),
-        on_damage: Box::new(|_| ()),
+        ..CaptureInput::new(captures, catalog)
     }
 }
 

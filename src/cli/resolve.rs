@@ -100,7 +100,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let Common { capture, config, .. } = &line.common;
     // Threads that aren't joined borrow the catalog and the decoders, so both last as long as the process.
     let catalog: &Catalog = Box::leak(Box::new(catalog::load(&line.common.schemas, terminal)?));
-    let filter = filter_of(line, catalog)?;
+    let filter = if line.asks_for_fields() { None } else { filter::parse(capture, catalog)? };
     let reads_records = shows_records(line, terminal) || filter.as_ref().is_some_and(Filter::looks_into_records);
     let decoders = values::decoders(&line.common.values, config.as_deref(), reads_records, terminal)?;
     let decoders: &Decoders = Box::leak(Box::new(decoders));
@@ -130,23 +130,6 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     })
 }
 
-fn filter_of(line: &CommandLine, catalog: &Catalog) -> anyhow::Result<Option<Filter>> {
-    if line.asks_for_fields() {
-        return Ok(None);
-    }
-    let options = &line.common.capture;
-    let filter = filter::parse(options, catalog)?;
-    // Without a filter, these commands speak of the whole capture: `list` prints the comments of all packets, and
-    // `records` may say that no message has any. So `-m` also counts as a filter, which passes all that it selects.
-    if filter.is_none()
-        && matches!(line.command, Command::List(_) | Command::Records(_))
-        && let Some(first) = line.command.message_numbers().iter().map(|range| range.first()).min()
-    {
-        return Ok(Some(Filter::parse(&format!("index >= {first}"), catalog, &options.time_zone)?));
-    }
-    Ok(filter)
-}
-
 fn selecting_options(options: &CaptureOptions) -> Vec<String> {
     let CaptureOptions { filter, from, to, count, .. } = options;
     let count = count.map(|count| count.to_string());
@@ -169,7 +152,7 @@ fn shows_records(line: &CommandLine, terminal: Terminal) -> bool {
         Command::Check(check) => check.reads_captures(),
         Command::Stats(stats) => names_contents(&stats.by),
         Command::List(list) => names_contents(&list.fields),
-        Command::Live(live) => !live.lists_interfaces() && session_shows_records(&live.session, terminal),
+        Command::Live(capture) => !capture.lists_interfaces() && session_shows_records(&capture.session, terminal),
         Command::Proxy(proxy) => session_shows_records(&proxy.session, terminal),
         _ => false,
     }

@@ -6,12 +6,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::bail;
 use kafkascope_base::units::{counted, plural};
+use kafkascope_formats::slice;
+use kafkascope_formats::slice::Withheld;
 use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_index::matching::matching;
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_os::signals;
 use kafkascope_query::filter::Filter;
-use kafkascope_slice::{self as slice, Withheld};
 use kafkascope_traffic::capture::Reread;
 
 use super::args::SliceArgs;

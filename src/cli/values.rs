@@ -5,13 +5,16 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
 use kafkascope_config::ConfigError;
+use kafkascope_config::registry::{Credentials, Location, Secret, Url};
 use kafkascope_config::values::ValueSettings;
+use kafkascope_os::trust::roots;
 use kafkascope_protocol::dissect::Decoders;
-use kafkascope_protocol::values::registry::{Registry, SavedRegistry};
-use kafkascope_registry::{Client, Credentials, Limits, Location, RemoteRegistry, Secret, Url, roots};
+use kafkascope_record_schemas::registry::Registry;
+use kafkascope_record_schemas::saved_registry::SavedRegistry;
 
 use super::args::ValueOptions;
 use super::terminal::Terminal;
+use crate::registry::{Client, Limits, RemoteRegistry};
 
 /// The rules of `--decode`. If the command `reads_records`, also those of the settings, and the registry. Makes no
 /// request.

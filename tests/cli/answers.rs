@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use kafkascope_testing::project_path;
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::kafkascope;
-use crate::support::project_path;
 
 /// How a capture is read.
 #[derive(Debug, Clone, Copy)]
@@ -205,7 +205,7 @@ fn file(path: &Path) -> Way<'_> {
 fn answers(name: &str) -> Answers {
     let path = project_path(name);
     let answers = ask(file(&path));
-    for (is_piped, jobs) in [(false, "3"), (true, "1"), (true, "3")].into_iter().step_by(crate::support::step(2)) {
+    for (is_piped, jobs) in [(false, "3"), (true, "1"), (true, "3")] {
         assert_eq!(ask(Way { path: &path, is_piped, jobs }), answers, "{name}");
     }
     let report = file(&path).text(&["check", "--all"]);

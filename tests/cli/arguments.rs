@@ -4,9 +4,9 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
+use kafkascope_testing::sample_path;
 use tempfile::{TempDir, tempdir};
 
-use crate::common::indexing::capture;
 use crate::pty;
 
 /// A working directory with a capture, and a request as JSON and in hex.
@@ -15,7 +15,7 @@ struct Folder(TempDir);
 impl Folder {
     fn new() -> Self {
         let folder = Self(tempdir().unwrap());
-        fs::copy(capture("tour.pcapng"), folder.path("tour")).unwrap();
+        fs::copy(sample_path("tour.pcapng"), folder.path("tour")).unwrap();
         fs::write(folder.path("request.json"), r#"{"api":"Metadata","apiVersion":12,"type":"request"}"#).unwrap();
         fs::write(folder.path("request.hex"), "0000000b 0012 0000 00000007 0001 63").unwrap();
         folder

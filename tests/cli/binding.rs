@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kafkascope_testing::project_path;
 use serde_json::Value;
 
 use crate::stdout;
-use crate::support::project_path;
 
 const MANY_TOPICS: &str = "captures/many-topics.pcap.gz";
 const ORDERS: &str = "eVWXgplBQ_iI3BpGLp2BJg";

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Stdio;
 
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{capture_path, listed_captures, project_path};
 use tempfile::TempDir;
 
-use crate::json::Json;
-use crate::support::{capture_path, listed_captures, project_path, step};
 use crate::{kafkascope, stdout};
 
 fn capture(name: &str) -> String {
@@ -31,7 +31,6 @@ fn places(node: &Json, name: &str, found: &mut Vec<(i64, i64)>) {
 fn evidence_can_be_looked_up() {
     let mut files: Vec<PathBuf> = listed_captures("All findings").iter().map(|row| capture_path(&row[0])).collect();
     files.retain(|path| path.starts_with(project_path("tests/data")));
-    files = files.into_iter().step_by(step(5)).collect();
     files.push(project_path("captures/44-java-errors-part.pcap"));
     files.push(capture_path("crc.pcap"));
     let mut checked = 0;
@@ -67,7 +66,7 @@ fn evidence_can_be_looked_up() {
             }
         }
     }
-    assert!(checked > 80 / step(5), "{checked}");
+    assert!(checked > 80, "{checked}");
 }
 
 #[test]

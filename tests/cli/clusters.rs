@@ -1,9 +1,10 @@
 //! Several clusters in one capture, and several addresses of one broker. `tests/data/clusters` says what is true.
 
+use kafkascope_testing::encapsulation::{ip_packets, pcap};
+use kafkascope_testing::{capture_path, project_path, read};
 use serde_json::{Value, json};
 
 use crate::kafkascope;
-use crate::support::project_path;
 
 const LARGE: &str = "c2hvcC1jbHVzdGVyLTAwMQ";
 const SMALL: &str = "MkU3OEVBNTcwNTJENDM2Qk";
@@ -119,4 +120,17 @@ fn fetches_after_the_end_of_their_file_are_not_skipped() {
 fn a_commit_in_a_shorter_file_gives_no_lag() {
     let lag = |commits| on_parts(["broker=:19091", commits], &["stats", "--by", "group"])[0]["lag"].as_u64();
     assert_eq!([lag("connection=7"), lag("connection=7 time<+11s")], [Some(0), None]);
+}
+
+/// Three brokers share the address. Refusals of Produce name the first two as leaders.
+#[test]
+fn responses_alone_show_the_brokers_that_they_name() {
+    let mut packets = ip_packets(&read(&capture_path("one-lb")));
+    packets.retain(|(_, ip)| ip.get(20..22) == Some(&9092_u16.to_be_bytes()));
+    let mut describe = kafkascope(&["describe", "-q", "--format", "json", "-"]);
+    let output = describe.write_stdin(pcap(101, packets)).output().unwrap();
+    let description: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let brokers = description["cluster"]["brokers"].as_array().unwrap().iter();
+    let found: Value = brokers.map(|broker| json!([broker["id"], broker["addresses"]])).collect();
+    assert_eq!(found, json!([[1, ["10.82.0.50:9092"]], [2, ["10.82.0.50:9092"]]]));
 }

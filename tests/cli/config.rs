@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use crate::support::project_path;
 use assert_cmd::Command;
+use kafkascope_testing::project_path;
 
 fn run(arguments: &[&str], variables: &[(&str, &str)]) -> (Option<i32>, String, String) {
     let tour = project_path("captures/tour.pcapng");

@@ -3,12 +3,12 @@
 use std::fs;
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::capture::Capture;
 use crate::stdout;
-use crate::support::project_path;
 
 const EXPIRED: &str = "tests/data/security/tls12-expired-java-client.pcap.gz";
 const UNREACHABLE: &str = "captures/advertised-unreachable-java-client.pcap.gz";

@@ -5,10 +5,10 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use kafkascope_testing::project_path;
 use tempfile::TempDir;
 
 use crate::pty;
-use crate::support::project_path;
 
 /// A folder with links to the contents of the project, where commands can write files.
 fn workplace() -> TempDir {
@@ -103,7 +103,17 @@ fn anchors(page: &str) -> Vec<String> {
 #[test]
 fn links_lead_to_files_and_headings() {
     let link = regex::Regex::new(r"\]\(([^):#\s]*)(?:#([^)]+))?\)").unwrap();
-    let others = ["CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "captures/README.md", "tests/data/README.md"];
+    let others = [
+        "CHANGELOG.md",
+        "CONTRIBUTING.md",
+        "SECURITY.md",
+        "captures/README.md",
+        "tests/data/README.md",
+        ".ci/README.md",
+        "benches/README.md",
+        "crates/kafkascope-findings/src/rules/README.md",
+        "crates/kafkascope-models/README.md",
+    ];
     let mut broken = Vec::new();
     for page in pages().into_iter().chain(others.map(str::to_owned)) {
         let path = project_path(&page);

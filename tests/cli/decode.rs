@@ -1,10 +1,11 @@
 //! `--decode`: keys and values in formats chosen by the user, also for topics that are identified by id.
 
-use crate::capture::pcapng;
-use crate::{kafkascope, stderr_of_usage_error};
 use kafkascope::encode::{self, Datum, Header, Record, RecordBatch};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_testing::capture::pcapng;
 use serde_json::{Value, json};
+
+use crate::{kafkascope, stderr_of_usage_error};
 
 const METADATA: ApiKey = ApiKey(3);
 const CLUSTER_METADATA: [u8; 16] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1];

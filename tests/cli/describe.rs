@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use kafkascope_testing::{capture_path, project_path};
 use serde_json::{Value, json};
 
 use crate::stdout;
-use crate::support::{capture_path, project_path};
 
 fn capture(name: &str) -> String {
     capture_path(name).to_str().unwrap().to_owned()

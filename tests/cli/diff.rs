@@ -5,11 +5,11 @@ use std::io::Read;
 
 use flate2::read::GzDecoder;
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::{capture_path, hex, project_path};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::capture::pcapng;
-use crate::support::{capture_path, hex, project_path};
 use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
 
 fn capture(name: &str) -> String {

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use crate::capture::pcapng;
 use assert_cmd::Command;
 use kafkascope::encode::{self, Datum, Header, Instance, RecordBatch};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_testing::capture::pcapng;
 
 /// Characters that must be escaped: sequences that clear the screen and set the title, bell, cursor movement, C1
 /// controls, delete, bidirectional formatting, line separator, tag character, NUL, carriage return.
@@ -161,7 +161,7 @@ fn captures() {
             check(&["show", "--decode", decoder, path], b"");
         }
     }
-    let other = crate::support::project_path("captures/linger-100ms.pcap.gz");
+    let other = kafkascope_testing::project_path("captures/linger-100ms.pcap.gz");
     for format in ["text", "json", "markdown", "html"] {
         assert!(check(&["diff", "--format", format, other.to_str().unwrap(), path], b"").contains("title"));
         for numbers in ["1,3", "4,6", "5,9"] {

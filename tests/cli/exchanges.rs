@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{lines, project_path};
 use tempfile::TempDir;
 
-use super::capture::Capture;
-use super::json::Json;
-use super::support::{lines, project_path};
-use super::{frame, kafkascope, stdout};
+use crate::{frame, kafkascope, stdout};
 
 /// The lines without their header, by the number in front.
 fn rows(output: &str) -> BTreeMap<i64, String> {

@@ -7,9 +7,8 @@ use kafkascope::dissect::{DecodeOptions, Tree, dissect_payload};
 use kafkascope::explain::{Finding, Hint, HintError, explain};
 use kafkascope::output::json::{JsonWriter, close_bracket};
 use kafkascope::protocol::Catalog;
+use kafkascope_testing::{data, hex as bytes};
 use serde_json::Value;
-
-use crate::support::{data, hex as bytes, step};
 
 /// Output and exit code.
 struct Run {
@@ -33,7 +32,7 @@ fn run(arguments: &[&str]) -> Run {
 #[test]
 fn explains_many_frames_in_linear_time() {
     let frame = bytes("0000000a 0012 0000 00000001 ffff");
-    let all = frame.repeat(60_000 / crate::support::step(6));
+    let all = frame.repeat(10_000);
     let catalog = Catalog::builtin();
     let messages = explain(&catalog, &all, &Hint::None).unwrap();
     let mut end = 0;
@@ -240,7 +239,7 @@ fn truncated_requests_show_where_they_end() {
 
     // Requests can be truncated anywhere after the header.
     let hex = minimal("DescribeConfigs", 4, "request");
-    for end in (2 * 16..hex.len() - 2).step_by(2 * step(4)) {
+    for end in (2 * 16..hex.len() - 2).step_by(2) {
         let found = run(&["-q", &hex[..end]]);
         assert_eq!(found.code, 0, "{end}: {}", found.err);
         assert!(found.out.starts_with("DescribeConfigsRequest message v4"), "{end}: {}", found.out);
@@ -534,7 +533,7 @@ fn inferred_apis_are_marked() {
 #[test]
 fn requests_truncated_in_header() {
     let hex = minimal("Metadata", 12, "request");
-    for end in (2 * 8..hex.len()).step_by(2 * step(4)) {
+    for end in (2 * 8..hex.len()).step_by(2) {
         let truncated = &hex[..end];
         let found = run(&[truncated]);
         assert!(found.out.starts_with("MetadataRequest message v12 ["), "{end}: {}", found.out);

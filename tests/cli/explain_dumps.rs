@@ -3,9 +3,8 @@
 use std::fmt::Write;
 
 use kafkascope::capture::CaptureReader;
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
-
-use crate::support::project_path;
 
 /// Returns standard output, standard error and the exit code.
 fn explain(arguments: &[&str], input: impl Into<Vec<u8>>) -> (String, String, i32) {

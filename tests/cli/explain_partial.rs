@@ -4,8 +4,7 @@ use assert_cmd::Command;
 use kafkascope::explain::{Hint, explain};
 use kafkascope::paste::{read_log, read_traffic};
 use kafkascope::protocol::{ApiKey, Catalog};
-
-use crate::support::hex;
+use kafkascope_testing::hex;
 
 /// A Metadata v1 request without a client id, and its response.
 const REQUEST: &str = "00000013 0003 0001 00000007 ffff 00000001 0003666f6f";

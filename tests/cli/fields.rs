@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use kafkascope_testing::project_path;
 use serde_json::Value;
 
-use crate::support::project_path;
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 const JAVA: &str = "captures/44-java-none.pcap";

@@ -8,8 +8,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
-use crate::common::indexing::capture;
-use crate::support::project_path;
+use kafkascope_testing::{project_path, sample_path};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::{TempDir, tempdir};
@@ -23,7 +22,7 @@ struct Folder(TempDir);
 impl Folder {
     fn new() -> Self {
         let folder = tempdir().unwrap();
-        fs::copy(capture("tour.pcapng"), folder.path().join("tour.pcapng")).unwrap();
+        fs::copy(sample_path("tour.pcapng"), folder.path().join("tour.pcapng")).unwrap();
         Self(folder)
     }
 
@@ -94,7 +93,7 @@ fn interrupt(child: &Child) {
 #[test]
 fn captures_and_key_logs_are_only_replaced_by_force() {
     let folder = Folder::new();
-    let packets = fs::read(capture("tour.pcapng")).unwrap();
+    let packets = fs::read(sample_path("tour.pcapng")).unwrap();
     let keys = format!("# agent\nCLIENT_RANDOM {} {}\n", "0a".repeat(32), "5b".repeat(48)).into_bytes();
     let reading = ["", "list", "show", "records", "export", "stats", "describe", "check", "diff tour.pcapng"];
     let others = ["explain 00", "layout Fetch", "schema list", "man", "completions zsh", "live no-such-0", "proxy"];
@@ -244,7 +243,7 @@ fn refuses_to_replace_inputs() {
     // As `kafkascope list tour.pcapng >> tour.pcapng` in a shell.
     let results = File::options().append(true).open(folder.path("tour.pcapng")).unwrap();
     assert_eq!(folder.command("list tour.pcapng").stdout(results).status().unwrap().code(), Some(2));
-    assert!(fs::read(folder.path("tour.pcapng")).unwrap() == fs::read(capture("tour.pcapng")).unwrap());
+    assert!(fs::read(folder.path("tour.pcapng")).unwrap() == fs::read(sample_path("tour.pcapng")).unwrap());
 }
 
 #[test]
@@ -256,7 +255,7 @@ fn failed_commands_leave_older_results() {
         assert_eq!((folder.read("out"), folder.names().len()), ("older".to_owned(), 2), "{arguments}");
     }
     // Concatenated pcapng files are valid. This one takes a while.
-    fs::write(folder.path("long.pcapng"), fs::read(capture("tour.pcapng")).unwrap().repeat(400)).unwrap();
+    fs::write(folder.path("long.pcapng"), fs::read(sample_path("tour.pcapng")).unwrap().repeat(400)).unwrap();
     let child = folder.command("export long.pcapng -o out").spawn().unwrap();
     let start = Instant::now();
     while folder.names().len() < 4 {
@@ -273,7 +272,7 @@ fn failed_commands_leave_older_results() {
 #[test]
 fn interrupted_output_ends_with_a_complete_line() {
     let folder = Folder::new();
-    let name = capture("44-java-errors-part.pcap");
+    let name = sample_path("44-java-errors-part.pcap");
     // Trees of more than 64 KiB, which are written in parts.
     for length in [100_000, 1_500_000, 2_600_000] {
         let mut child = folder.command("export --format tree").arg(&name).spawn().unwrap();
@@ -358,7 +357,7 @@ fn live_capture_with_extreme_values() {
         assert_eq!(code, Some(0), "{error}");
         assert!(folder.read("out").contains("TLS without keys"));
     }
-    assert!(fs::read(folder.path("packets_00001")).unwrap() == fs::read(capture("tour.pcapng")).unwrap());
+    assert!(fs::read(folder.path("packets_00001")).unwrap() == fs::read(sample_path("tour.pcapng")).unwrap());
     fs::write(folder.path("keys.log"), "# keys\n").unwrap();
     for arguments in ["-w keys.log --force --keylog keys.log", "-w out --force"] {
         let (code, error) = run(arguments);

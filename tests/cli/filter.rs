@@ -3,13 +3,14 @@
 use std::collections::HashSet;
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::project_path;
 use serde_json::Value;
 
-use super::capture::pcapng;
-use super::{frame, kafkascope, stderr_of_usage_error, stdout, support};
+use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
 
 fn capture(name: &str) -> String {
-    support::project_path("captures").join(name).to_str().unwrap().to_owned()
+    project_path("captures").join(name).to_str().unwrap().to_owned()
 }
 
 fn messages(arguments: &[&str]) -> Vec<Value> {
@@ -106,7 +107,7 @@ fn selects_the_same_messages_as_the_json() {
         let expected = all.iter().filter(|message| own.contains(&number(message)) || is_answer(message));
         let expected: Vec<&Value> = expected.collect();
         assert!(!expected.is_empty(), "{filter}");
-        for jobs in ["7", "2", "1"].into_iter().step_by(support::step(2)) {
+        for jobs in ["7", "2", "1"] {
             let selected = messages(&["export", "-f", filter, "--jobs", jobs, &capture]);
             assert!(selected.iter().eq(expected.iter().copied()), "{filter}, {jobs} threads");
             let first = messages(&["export", "-f", filter, "--jobs", jobs, "--count", "3", &capture]);

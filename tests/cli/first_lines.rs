@@ -3,10 +3,10 @@
 use std::process::Command;
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::capture::Capture;
 use crate::{kafkascope, pty};
 
 fn encode(message: &Value) -> Vec<u8> {

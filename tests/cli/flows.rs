@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kafkascope_testing::{capture_path, listed_captures};
 use serde_json::Value;
 
-use crate::support::{capture_path, listed_captures, step};
 use crate::{kafkascope, stdout};
 
 fn capture(name: &str) -> String {
@@ -79,7 +79,7 @@ fn the_first_screen_shows_where_records_stop() {
 #[test]
 fn what_is_marked_is_a_finding_and_the_reverse() {
     let mut verdicts = [0; 2];
-    for row in listed_captures("Known outcomes").into_iter().step_by(step(4)) {
+    for row in listed_captures("Known outcomes") {
         let name = row[0].as_str();
         let (findings, text) = (parsed(&["check"], name), run(&["describe"], name));
         let marked: Vec<_> = rows(&findings).iter().filter(|it| it["is_marked"] == true).collect();
@@ -90,7 +90,7 @@ fn what_is_marked_is_a_finding_and_the_reverse() {
         assert!(marked.is_empty() || !text.contains("problems found"), "{name}: {text}");
         verdicts[usize::from(marked.is_empty())] += 1;
     }
-    assert!(verdicts.iter().all(|count| *count >= 5 / step(4)), "{verdicts:?}");
+    assert!(verdicts.iter().all(|count| *count >= 5), "{verdicts:?}");
 }
 
 #[test]

@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use kafkascope::protocol::Side;
-use kafkascope_testing::capture_path;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{capture_path, lines, project_path};
 use tempfile::TempDir;
 
-use super::capture::Capture;
-use super::json::Json;
-use super::support::{lines, project_path, step};
-use super::{frame, kafkascope, stderr_of_usage_error, stdout};
+use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
 
 fn path_of(name: &str) -> String {
     capture_path(name).to_str().unwrap().to_owned()
@@ -43,21 +42,21 @@ fn exchange_lines(path: &str, options: &[&str]) -> Vec<Json> {
     lines(&output.stdout).into_iter().filter(|line| line.at("kind").text() == Some("exchange")).collect()
 }
 
-/// Checks all counts, and every `stride`th filter.
-fn assert_exact(path: &str, options: &[&str], stride: usize) {
+/// Checks all counts, and the filters of a number of random lines, or of all lines.
+fn assert_exact(path: &str, options: &[&str], trials: Option<usize>) {
     let all = numbers(&[&["list", "--exchanges", path], options].concat());
     let lines = exchange_lines(path, options);
     let sum: i64 = lines.iter().map(|line| line.at("count").int().unwrap()).sum();
     assert_eq!(sum, i64::try_from(all.len()).unwrap(), "{path} {options:?}");
     let mut unclaimed: BTreeSet<i64> = all.into_iter().collect();
-    for line in lines.iter().step_by(stride) {
+    for line in kafkascope_testing::random_trials(&lines, trials.unwrap_or(lines.len())) {
         let filter = line.at("filter").text().unwrap();
         let selected = numbers(&["list", "--exchanges", "-f", filter, path]);
         assert_eq!(i64::try_from(selected.len()).ok(), line.at("count").int(), "{path}: {filter}");
         assert!(selected.contains(&line.at("first_number").int().unwrap()), "{path}: {filter}");
         assert!(selected.iter().all(|number| unclaimed.remove(number)), "{path}: {filter}");
     }
-    assert!(stride > 1 || unclaimed.is_empty(), "{path}: {unclaimed:?}");
+    assert!(trials.is_some() || unclaimed.is_empty(), "{path}: {unclaimed:?}");
 }
 
 #[test]
@@ -68,8 +67,8 @@ fn counts_add_up_and_filters_select_their_exchanges() {
         .filter(|path| path.contains(".pcap"))
         .collect();
     captures.sort();
-    for path in captures.iter().step_by(step(14)) {
-        assert_exact(path, &[], step(12));
+    for path in &captures {
+        assert_exact(path, &[], Some(2));
     }
 }
 
@@ -77,9 +76,9 @@ fn counts_add_up_and_filters_select_their_exchanges() {
 fn filters_are_exact_for_interleaved_lines_and_within_a_selection() {
     // It begins in the middle, and fetches with and without records take turns.
     let path = path_of("44-midstream-java");
-    assert_exact(&path, &[], 1);
-    assert_exact(&path, &["-f", "Fetch index>40"], 1);
-    assert_exact(&path, &["--count", "20"], step(3));
+    assert_exact(&path, &[], None);
+    assert_exact(&path, &["-f", "Fetch index>40"], None);
+    assert_exact(&path, &["--count", "20"], None);
 }
 
 #[test]
@@ -384,7 +383,7 @@ fn odd_client_ids_stay_text_and_have_exact_filters() {
     let folder = TempDir::new().unwrap();
     let file = folder.path().join("ids.pcapng");
     fs::write(&file, &clients.capture.bytes).unwrap();
-    assert_exact(file.to_str().unwrap(), &[], 1);
+    assert_exact(file.to_str().unwrap(), &[], None);
 }
 
 #[test]

@@ -4,12 +4,11 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use kafkascope_testing::{lines, step};
+use kafkascope_testing::encapsulation::pcap_records;
+use kafkascope_testing::heartbeats::{Files, heartbeats};
+use kafkascope_testing::{capture_path, lines, read};
 use tempfile::tempdir;
 
-use crate::common::encapsulation::pcap_records;
-use crate::common::heartbeats::{Files, heartbeats};
-use crate::support::{capture_path, read};
 use crate::tui::Terminal;
 
 /// It is the default of macOS, and sets the hard limit too.
@@ -27,7 +26,7 @@ fn output(folder: &Path, arguments: &str) -> Vec<u8> {
 
 #[test]
 fn commands_read_many_files_like_one() {
-    for (rounds, is_compressed) in [(2, true), (2, false), (1, false)].into_iter().step_by(step(3)) {
+    for (rounds, is_compressed) in [(2, true), (2, false), (1, false)] {
         let files = Files { rounds, is_compressed, ..ROTATED };
         let folder = tempdir().unwrap();
         let path = folder.path();

@@ -1,13 +1,13 @@
-//! `stats --by FIELD`, the tables of members and transactions, and the sizes and ages of records. tests/groupings.py
+//! `stats --by FIELD`, the tables of members and transactions, and the sizes and ages of records. tests/other_tools/groupings.py
 //! compares the sums with SQL.
 
 use std::collections::BTreeMap;
 use std::io::Write;
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::pcapng;
 use serde_json::{Value, json};
 
-use crate::capture::pcapng;
 use crate::{frame, stderr_of_usage_error, stdout};
 
 const TOUR: &str = "captures/tour.pcapng";

@@ -3,8 +3,8 @@
 use std::io::Read;
 
 use flate2::read::GzDecoder;
+use kafkascope_testing::hex;
 
-use crate::support::hex;
 use crate::{stderr_of_usage_error, stdout};
 
 /// The examples of a guide, in hex.

@@ -4,9 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use kafkascope_testing::project_path;
 use tempfile::TempDir;
-
-use super::support::project_path;
 
 /// It needs every kind of quoting.
 const NAME: &str = "it's $a \"b\".pcap";

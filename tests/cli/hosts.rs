@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::sync::LazyLock;
 
+use kafkascope_testing::{capture_path, read, report};
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::stdout;
-use crate::support::{capture_path, read, report};
 
 /// Hosts by the last byte of their addresses in 10.83.0.0/24.
 const CONTROLLER: u8 = 9;

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::{hex, project_path};
 use regex::Regex;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::capture::Capture;
-use crate::support::{hex, project_path};
 use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
 
 const TOUR: &str = "captures/tour.pcapng";

@@ -1,8 +1,8 @@
 //! `kafkascope check` names the causes of the incidents in the tables "First finding" of `tests/data`.
 
+use kafkascope_testing::{capture_path, listed_captures, project_path};
 use serde_json::Value;
 
-use crate::support::{capture_path, listed_captures, project_path, step};
 use crate::{kafkascope, stdout};
 
 fn path(name: &str) -> String {
@@ -17,7 +17,7 @@ fn findings(name: &str, options: &[&str]) -> Vec<Value> {
 fn the_first_finding_is_the_cause() {
     let rows = listed_captures("First finding");
     assert!(rows.len() > 30);
-    for row in rows.into_iter().step_by(step(2)) {
+    for row in rows {
         let (name, expected, says) = (row[0].as_str(), row[1].as_str(), row[2].as_str());
         let keylog = path(name).replace(".pcap.gz", ".keylog");
         let options = if std::fs::exists(&keylog).unwrap() { vec!["--keylog", &keylog] } else { Vec::new() };

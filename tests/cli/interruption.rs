@@ -1,17 +1,14 @@
 //! Ctrl-C while a pipe is read.
 
-use std::fs;
 use std::io::{Read, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, ChildStdin, Command, Output, Stdio};
-use std::thread;
+use std::{fs, thread};
 
+use kafkascope_testing::{project_path, sample_path};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
-
-use crate::common::indexing::capture;
-use crate::support::project_path;
 
 const NOTE: &str = "1 pipe interrupted before the end";
 
@@ -27,7 +24,7 @@ fn start(arguments: &str, out: impl Into<Stdio>) -> (Child, ChildStdin) {
     command.args(arguments.split(' ')).arg("-").current_dir(project_path("captures"));
     let mut child = command.stdin(Stdio::piped()).stdout(out).stderr(Stdio::piped()).spawn().unwrap();
     let mut input = child.stdin.take().unwrap();
-    input.write_all(&fs::read(capture("tour.pcapng")).unwrap()).unwrap();
+    input.write_all(&fs::read(sample_path("tour.pcapng")).unwrap()).unwrap();
     // This is more than the pipe and the reader's buffer hold.
     input.write_all(&filler().repeat(32)).unwrap();
     (child, input)
@@ -64,7 +61,7 @@ fn documents_are_completed() {
     serde_json::from_slice::<Value>(&interrupted("export --pretty", Some).stdout).unwrap();
     assert!(interrupted("export --format parquet", Some).stdout.ends_with(b"PAR1"));
     for command in ["slice", "packets"] {
-        let whole = crate::kafkascope(&[command]).arg(capture("tour.pcapng")).output().unwrap();
+        let whole = crate::kafkascope(&[command]).arg(sample_path("tour.pcapng")).output().unwrap();
         let output = interrupted(command, Some);
         assert!(output.stdout == whole.stdout && String::from_utf8_lossy(&output.stderr).contains(NOTE), "{command}");
     }

@@ -1,13 +1,12 @@
 //! The output doesn't depend on the number of threads.
 
 use assert_cmd::cargo::cargo_bin_cmd;
-
 use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::project_path;
 
-use super::capture::Capture;
-use super::support::{project_path, step};
-use super::{frame, stdout};
+use crate::{frame, stdout};
 
 #[test]
 fn output_is_the_same_for_any_number_of_threads() {
@@ -36,7 +35,7 @@ fn output_is_the_same_for_any_number_of_threads() {
         &["list", "--fold"],
         &["list", "--fold", "--format", "ndjson"],
     ];
-    for command in commands.into_iter().step_by(step(3)) {
+    for command in commands {
         let output = |jobs: &str| {
             let mut program = cargo_bin_cmd!("kafkascope");
             let output = program.args(command).args(["--jobs", jobs]).args(&captures).output().unwrap();
@@ -45,7 +44,7 @@ fn output_is_the_same_for_any_number_of_threads() {
         };
         let expected = output("1");
         assert!(expected.0.len() > 10_000, "{command:?}");
-        for jobs in ["7", "2"].into_iter().step_by(step(2)) {
+        for jobs in ["7", "2"] {
             assert!(output(jobs) == expected, "{command:?} --jobs {jobs}");
         }
     }

@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use crate::support::project_path;
-use crate::{stderr_of_usage_error, stdout, without_notes};
 use kafkascope::output::colors::Colors;
 use kafkascope::output::hex_dump::{legend, write_annotated_hex, write_hex};
 use kafkascope::output::reference_page::{
@@ -15,8 +13,11 @@ use kafkascope::output::schema_text::write_schema;
 use kafkascope::output::tree_formatter::TreeFormatter;
 use kafkascope::output::tree_text::{NOTE_WIDTH, TreeOptions, write_line};
 use kafkascope::protocol::{Catalog, Field, Side, parse_schema};
+use kafkascope_testing::project_path;
 use regex::Regex;
 use serde_json::Value;
+
+use crate::{stderr_of_usage_error, stdout, without_notes};
 
 const PLAIN: Colors = Colors { enabled: false };
 

@@ -11,21 +11,15 @@ use kafkascope::capture::CaptureReader;
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::output::list::{ListOptions, ListWriter};
 use kafkascope::protocol::{Catalog, Side};
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::encapsulation::block;
 use tempfile::TempDir;
 use unicode_width::UnicodeWidthStr;
 
-use crate::capture::Capture;
-use crate::common::encapsulation::block;
 use crate::frame;
 
 const CLIENT: Side = Side::Request;
 const BROKER: Side = Side::Response;
-
-impl Capture {
-    fn write(&self, folder: &TempDir, name: &str) -> String {
-        write_file(folder, name, &self.bytes)
-    }
-}
 
 fn write_file(folder: &TempDir, name: &str, bytes: &[u8]) -> String {
     let path = folder.path().join(name);
@@ -100,7 +94,7 @@ fn stderr(output: &Output) -> String {
 #[test]
 fn prints_one_line_per_message() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     let output = run(&["list", &path]);
     assert_eq!((stdout(&output).as_str(), stderr(&output).as_str()), (SAMPLE, ""));
     assert_eq!(output.status.code(), Some(0));
@@ -109,7 +103,7 @@ fn prints_one_line_per_message() {
 #[test]
 fn list_is_the_default_command() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     let joined = format!("-r{path}");
     for arguments in [
         &[path.as_str()] as &[_],
@@ -134,7 +128,7 @@ fn list_is_the_default_command() {
 #[test]
 fn decode_as_selects_the_protocol() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     let of_client = |text: &str| text.matches("10.0.0.9:51522").count();
     let lines = |arguments: &[&str]| of_client(&stdout(&run(&[&["list"], arguments, &[path.as_str()]].concat())));
     let all = of_client(SAMPLE);
@@ -152,7 +146,7 @@ fn decode_as_selects_the_protocol() {
 #[test]
 fn dash_is_standard_input() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     for arguments in [&["-"] as &[_], &["-r", "-"], &["list", "-"]] {
         let input = fs::File::open(&path).unwrap();
         let output = kafkascope().args(arguments).stdin(input).output().unwrap();
@@ -163,8 +157,8 @@ fn dash_is_standard_input() {
 #[test]
 fn files_named_like_commands_need_a_path() {
     let folder = TempDir::new().unwrap();
-    sample().write(&folder, "list");
-    sample().write(&folder, "lst");
+    write_file(&folder, "list", &sample().bytes);
+    write_file(&folder, "lst", &sample().bytes);
     for name in ["./list", "lst"] {
         let output = kafkascope().current_dir(folder.path()).arg(name).output().unwrap();
         assert_eq!(stdout(&output), SAMPLE);
@@ -215,7 +209,7 @@ fn lists_messages_before_damage() {
     let folder = TempDir::new().unwrap();
     let mut capture = sample();
     capture.bytes.truncate(capture.bytes.len() - 21);
-    let path = capture.write(&folder, "truncated.pcapng");
+    let path = write_file(&folder, "truncated.pcapng", &capture.bytes);
     let output = run(&[&path]);
     assert_eq!(output.status.code(), Some(3));
     let expected: Vec<&str> = SAMPLE.lines().take(5).collect();
@@ -231,7 +225,7 @@ fn closed_output_pipe_is_not_an_error() {
         capture.push(CLIENT, &request(3, 0, correlation, &metadata_request(b"orders")), &[]);
         capture.push(BROKER, &response(correlation, &metadata_response(b"orders")), &[]);
     }
-    let path = capture.write(&folder, "long.pcapng");
+    let path = write_file(&folder, "long.pcapng", &capture.bytes);
     let mut child = kafkascope().arg(&path).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut line = String::new();
     let mut reader = BufReader::new(child.stdout.take().unwrap());
@@ -245,7 +239,7 @@ fn closed_output_pipe_is_not_an_error() {
 #[test]
 fn colors_add_no_information() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     let colored = stdout(&run(&["--color", "always", &path]));
     assert!(colored.contains("\u{1b}[33morders[1]: NOT_LEADER_OR_FOLLOWER\u{1b}[0m"), "{colored}");
     let mut plain = String::new();
@@ -268,7 +262,7 @@ fn escapes_control_characters() {
     let comment = "a \u{1b}[31mchapter\u{202e}\r\n\r\n of two lines";
     capture.push(CLIENT, &frame, &[comment.as_bytes()]);
     capture.push(BROKER, &response(7, &metadata_response(topic)), &[]);
-    let output = run(&[&capture.write(&folder, "faults.pcapng")]);
+    let output = run(&[&write_file(&folder, "faults.pcapng", &capture.bytes)]);
     let text = stdout(&output);
     assert!(text.contains(r"topics: a\x1b]0;t\x07\u{202e}\xff\r\n"), "{text}");
     assert!(text.contains("-- a \\x1b[31mchapter\\u{202e} --\n-- of two lines --\n"), "{text}");
@@ -282,7 +276,7 @@ fn marks_unusual_messages() {
     capture.push(CLIENT, &request(3, 0, 9, &[0, 0, 0, 1, 1, 156, 1, 2, 3]), &[]);
     capture.push(BROKER, &response(99, &[1, 2, 3]), &[]);
     capture.push(CLIENT, &request(120, 5, 10, &[1, 2, 3]), &[]);
-    let output = run(&[&capture.write(&folder, "faults.pcapng")]);
+    let output = run(&[&write_file(&folder, "faults.pcapng", &capture.bytes)]);
     let text = stdout(&output);
     let find = |what: &str| text.lines().find(|line| line.contains(what)).unwrap_or_else(|| panic!("{what}: {text}"));
     let fault = find("fault at");
@@ -303,7 +297,7 @@ fn reports_responses_that_are_out_of_turn() {
     for correlation in [10, 9, 99] {
         capture.push(BROKER, &response(correlation, &metadata_response(b"orders")), &[]);
     }
-    let path = capture.write(&folder, "turns.pcapng");
+    let path = write_file(&folder, "turns.pcapng", &capture.bytes);
     let list = stdout(&run(&["list", &path]));
     let notes: Vec<_> = list.lines().skip(9).map(|line| line.split_once('!').map(|(_, notes)| notes)).collect();
     assert_eq!(notes.len(), 3, "{list}");
@@ -350,7 +344,7 @@ fn lines_fit_the_terminal() {
     let wide = "表".repeat(40);
     capture.push(CLIENT, &request(3, 0, 9, &metadata_request(wide.as_bytes())), &[wide.repeat(9).as_bytes()]);
     capture.push(CLIENT, &request(3, 0, 9, &[0, 0, 0, 1, 1, 156, 1, 2, 3]), &[]);
-    let path = capture.write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &capture.bytes);
     for width in [80, 96, 100, 116, 120, 140, 200] {
         let text = lines_in(&path, width);
         assert!(text.lines().all(|line| line.width() <= width), "{width}:\n{text}");
@@ -371,7 +365,7 @@ fn lines_fit_the_terminal() {
 #[cfg(unix)]
 #[test]
 fn columns_on_a_terminal_stay_in_place_and_keep_addresses_whole() {
-    let capture = crate::support::project_path("captures/commit-each.pcap.gz");
+    let capture = kafkascope_testing::project_path("captures/commit-each.pcap.gz");
     let address = regex::Regex::new(r"[.…\d]*\.\d+:\d+").unwrap();
     for (options, width) in [(&[][..], 80), (&[], 100), (&[], 120), (&["--exchanges"], 80)] {
         let text = crate::pty::stdout(&[&["list", capture.to_str().unwrap()], options].concat(), width);
@@ -389,7 +383,7 @@ fn columns_on_a_terminal_stay_in_place_and_keep_addresses_whole() {
 #[cfg(unix)]
 #[test]
 fn clients_on_a_terminal_stay_distinct() {
-    let capture = crate::support::project_path("captures/44-java-streams-protocol-1.pcap");
+    let capture = kafkascope_testing::project_path("captures/44-java-streams-protocol-1.pcap");
     let capture = capture.to_str().unwrap();
     let ids = crate::stdout(&["list", "--fields", "client_id", capture]);
     for (command, column, width) in
@@ -416,7 +410,7 @@ fn expect_refusal(arguments: &[&str], input: &str) -> String {
 #[test]
 fn refuses_to_overwrite_inputs() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     let other = |name: &str| folder.path().join(name).into_os_string().into_string().unwrap();
     let roundabout =
         format!("{}/../{}/sample.pcapng", folder.path().display(), folder.path().file_name().unwrap().display());
@@ -447,7 +441,7 @@ fn refuses_to_overwrite_inputs() {
 #[test]
 fn reports_missing_messages() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     for (arguments, missing) in [
         (&["-m", "9"] as &[_], "9"),
         (&["-m", "2", "-m", "5", "-m", "7"], "5, 7"),
@@ -470,7 +464,7 @@ fn reports_missing_messages() {
 #[test]
 fn selects_messages_by_number() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     for (selection, expected) in [
         ("2", "2"),
         ("2-3", "2 3"),
@@ -515,7 +509,7 @@ fn reports_errors_while_printing_help() {
 #[test]
 fn reports_numbers_out_of_range() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     for arguments in [
         ["list", "-c", "0"],
         ["list", "-c", "-1"],
@@ -538,7 +532,7 @@ fn reports_numbers_out_of_range() {
 #[test]
 fn dash_is_standard_output() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     let output = kafkascope().current_dir(folder.path()).args(["list", &path, "-o", "-"]).output().unwrap();
     assert_eq!((output.status.code(), stdout(&output).as_str()), (Some(0), SAMPLE));
     assert!(!folder.path().join("-").exists());
@@ -550,7 +544,7 @@ fn counts_messages_with_faults() {
     let mut capture = sample();
     capture.push(CLIENT, &request(3, 0, 9, &[0, 0, 0, 1, 1, 156, 1, 2, 3]), &[]);
     capture.push(CLIENT, &request(3, 0, 10, &[0, 0, 0, 9]), &[]);
-    let path = capture.write(&folder, "faults.pcapng");
+    let path = write_file(&folder, "faults.pcapng", &capture.bytes);
     // The list doesn't decode records. The checksum of the one in #3 is wrong.
     for (arguments, count) in
         [(&["list"] as &[_], 2), (&["export"], 3), (&["export", "--format", "tree"], 3), (&["show"], 3)]
@@ -570,7 +564,7 @@ fn piped_output_has_fixed_columns() {
     let mut capture = sample();
     // IncrementalAlterConfigs v0 without resources, only to be validated.
     capture.push(CLIENT, &request(44, 0, 9, &[0, 0, 0, 0, 1]), &["c".repeat(60_000).as_bytes()]);
-    let text = stdout(&run(&[&capture.write(&folder, "wide.pcapng")]));
+    let text = stdout(&run(&[&write_file(&folder, "wide.pcapng", &capture.bytes)]));
     let summary = text.lines().next().unwrap().find("Summary").unwrap();
     assert!(summary < 99, "{text}");
     let mut lines = text.lines().filter(|line| !line.starts_with("-- ")).map(|line| line.chars().skip(summary - 1));
@@ -591,7 +585,7 @@ fn columns_grow_in_capture_order() {
     let name = b"\x01\0\x31\0\x0a\0\0\x01broker-10.rack-7.eu-west-1.kafka.example.com\0\0\0\0\0\0\0\0";
     capture.bytes.extend(block(4, name));
     (0..HALF).for_each(|_| capture.push(CLIENT, &metadata, &[]));
-    let path = capture.write(&folder, "names.pcapng");
+    let path = write_file(&folder, "names.pcapng", &capture.bytes);
     for jobs in ["1", "2", "7"] {
         let text = stdout(&run(&["list", "--names", "--jobs", jobs, &path]));
         let columns: Vec<_> = text.lines().skip(1).map(|line| line.find("Metadata").unwrap()).collect();
@@ -605,7 +599,7 @@ fn columns_grow_in_capture_order() {
 #[test]
 fn times_are_relative_absolute_or_differences() {
     let folder = TempDir::new().unwrap();
-    let path = sample().write(&folder, "sample.pcapng");
+    let path = write_file(&folder, "sample.pcapng", &sample().bytes);
     let times = |arguments: &[&str]| {
         let text = stdout(&run(&[&["list", &path], arguments].concat()));
         let rows = text.lines().skip(1).filter(|line| !line.starts_with("-- "));
@@ -628,7 +622,7 @@ fn truncation_keeps_error_names_separate() {
     capture.push(CLIENT, &request(18, 0, 7, &[]), &[]);
     // UNSUPPORTED_VERSION and the versions of one API.
     capture.push(BROKER, &response(7, &[0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 4]), &[]);
-    let path = capture.write(&folder, "fallback.pcapng");
+    let path = write_file(&folder, "fallback.pcapng", &capture.bytes);
     for width in 76..130 {
         let text = lines_in(&path, width);
         let (_, after) = text.split_once("UNSUPPORT").unwrap_or_else(|| panic!("{width}: {text}"));

@@ -17,13 +17,13 @@ use std::time::{Duration, Instant};
 
 use kafkascope::capture::live::DEFAULT_FILTER;
 use kafkascope::capture::{CaptureReader, segment};
+use kafkascope_testing::encapsulation::{LINKS, ip_packets, pcap};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{project_path, read};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
-use crate::common::encapsulation::{LINKS, ip_packets, pcap};
-use crate::json::Json;
 use crate::stdout;
-use crate::support::{project_path, read};
 
 pub(crate) const LOOPBACK: &str = if cfg!(target_os = "linux") { "lo" } else { "lo0" };
 /// Timeout, also for slow machines.

@@ -3,10 +3,10 @@
 use std::process::{Command, Output};
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::capture::Capture;
 use crate::{kafkascope, pty, stdout};
 
 const ID: &str = "4rbUfcCNROmw08Di0zNvYw";

@@ -21,8 +21,6 @@ mod binding;
 mod bytes;
 mod check;
 mod clusters;
-#[path = "../common/mod.rs"]
-mod common;
 mod config;
 mod connections;
 #[cfg(unix)]
@@ -116,7 +114,6 @@ mod viewers;
 mod windows;
 
 use assert_cmd::Command;
-use common::{capture, json, support};
 
 /// Creates a command that doesn't depend on the terminal.
 fn kafkascope(arguments: &[&str]) -> Command {

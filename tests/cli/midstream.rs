@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::capture::Capture;
 use crate::kafkascope;
-use crate::support::project_path;
 
 fn running_broker() -> PathBuf {
     project_path("tests/data/capture-files/running-broker.pcap.gz")

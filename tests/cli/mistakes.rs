@@ -6,9 +6,9 @@ use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::Options;
 use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
 use kafkascope::protocol::{Catalog, Side};
+use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 
-use crate::common::capture::Capture;
 use crate::{frame, kafkascope};
 
 const REQUEST: &[u8] = b"\0\x12\0\x04\0\0\0\x01\0\x04shop\0\x05shop\x020\0";
@@ -224,7 +224,7 @@ fn a_request_with_one_mistake_is_not_taken_for_a_response() {
 fn the_search_for_repairs_has_a_budget_for_the_whole_run() {
     let folder = tempfile::TempDir::new().unwrap();
     let path = folder.path().join("reconnects.pcapng");
-    let mut capture = crate::capture::Capture::new(&[]);
+    let mut capture = kafkascope_testing::capture::Capture::new(&[]);
     for generation in 0..100_u32 {
         // Heartbeat v0, with an int32 as the length of its member id.
         let body = [b"\0\x01g", &generation.to_be_bytes()[..], b"\0\0\0\x06member"].concat();

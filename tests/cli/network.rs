@@ -1,9 +1,9 @@
 //! `kafkascope check` on `tests/data/network` and `tests/data/brokers`. Each README has the truth.
 
+use kafkascope_testing::capture_path;
 use serde_json::Value;
 
 use crate::stdout;
-use crate::support::capture_path;
 
 fn run(command: &[&str], name: &str) -> String {
     let path = capture_path(name);

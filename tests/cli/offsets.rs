@@ -1,9 +1,9 @@
 //! Counts of records and offsets, against the logs of brokers and applications.
 
+use kafkascope_testing::capture_path;
 use serde_json::{Value, json};
 
 use crate::stdout;
-use crate::support::capture_path;
 
 fn run(arguments: &[&str], name: &str) -> String {
     let path = capture_path(name);

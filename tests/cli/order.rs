@@ -4,11 +4,11 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Stdio};
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::project_path;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::capture::Capture;
-use crate::support::project_path;
 use crate::{frame, kafkascope, stdout};
 
 fn export(arguments: &[&str]) -> Vec<Value> {

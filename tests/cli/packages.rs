@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::project_path;
+use kafkascope_testing::project_path;
 
 #[test]
 fn every_crate_has_the_licenses() {

@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::project_path;
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 const BLACK_HOLE: &str = "captures/mtu-black-hole-java-client.pcap.gz";

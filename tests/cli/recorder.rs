@@ -9,10 +9,10 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Duration;
 
+use kafkascope_testing::encapsulation::{ip_packets, pcap, pcap_records};
+use kafkascope_testing::{capture_path, project_path, read};
 use tempfile::TempDir;
 
-use crate::common::encapsulation::{ip_packets, pcap, pcap_records};
-use crate::support::{capture_path, project_path, read};
 use crate::{stderr_of_usage_error, stdout};
 
 /// 2027-01-15T08:00:00Z.

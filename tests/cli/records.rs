@@ -1,9 +1,9 @@
 //! `kafkascope records`, and filters that select records.
 
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 
 use crate::stdout;
-use crate::support::project_path;
 
 /// Its scenario is in the README beside it.
 fn lag() -> String {

@@ -1,15 +1,11 @@
 //! `--registry`, its settings, and `kafkascope schema fetch`.
 
-#[path = "../../crates/kafkascope-registry/src/tests/server.rs"]
-mod server;
-
 use std::fs;
 
+use kafkascope_testing::http_server::{Server, error, ok, response};
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use self::server::{Server, error, ok, response};
-use crate::support::project_path;
 
 /// A working folder, which is also the configuration folder.
 struct Home(TempDir);

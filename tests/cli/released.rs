@@ -5,10 +5,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
+use kafkascope_testing::project_path;
 use regex::Regex;
 use serde_json::Value;
-
-use crate::support::project_path;
 
 const COMMANDS: &str = "open,live,proxy,list,show,packets,records,export,stats,describe,diff,check,slice,explain,layout,\
                         schema list,schema show,schema error,schema diff,schema fetch,completions,man";

@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 
 use crate::stdout;
-use crate::support::project_path;
 
 /// The rows of the first table of changes.
 fn history(arguments: &[&str]) -> Vec<String> {

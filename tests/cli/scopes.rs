@@ -1,9 +1,9 @@
 //! What the figures and states of `describe` and `check` cover, against the clients' logs and counts of single records.
 
+use kafkascope_testing::capture_path;
 use serde_json::Value;
 
 use crate::stdout;
-use crate::support::capture_path;
 
 fn run(arguments: &[&str], name: &str) -> String {
     stdout(&[arguments, &["-q", capture_path(name).to_str().unwrap()]].concat())

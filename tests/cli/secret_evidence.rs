@@ -4,10 +4,10 @@ use std::fs;
 
 use fastrand::Rng;
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::capture::Capture;
 use crate::{frame, stdout};
 
 /// The token of PLAIN for the user `alice` and the password `hunter2`.

@@ -15,11 +15,12 @@ use kafkascope::explain::{Finding, Hint, explain};
 use kafkascope::output::ndjson::{PastedMessage, write_pasted};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
 use kafkascope::repair::Repairer;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::thoroughness;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::capture::Capture;
-use crate::{frame, support};
+use crate::frame;
 
 /// They have the same length, and differ in every character.
 const SECRETS: [&str; 2] = ["Zq7wXk9vRt2mYp4sLh6n", "b3Ke0TfA8uNc5GdW1yJr"];
@@ -182,7 +183,7 @@ impl Twins {
 
 /// Each request as it should be, and with seeded mistakes. After a handshake, it may have two.
 fn mistakes(catalog: &Catalog) -> Vec<Twins> {
-    let wanted = std::env::var("KAFKASCOPE_TWINS").unwrap_or(format!("1:{}", 12 * support::thoroughness()));
+    let wanted = std::env::var("KAFKASCOPE_TWINS").unwrap_or(format!("1:{}", 12 * thoroughness()));
     let (seed, cases) = wanted.split_once(':').unwrap();
     let (mut random, mut all) = (Rng::with_seed(seed.parse().unwrap()), Vec::new());
     for (is_login, requests) in [(true, logins()), (false, administration())] {

@@ -7,10 +7,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kafkascope::dissect::{self, DecodeOptions, Member, Part, Span, Visitor};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_testing::capture::Capture;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::capture::Capture;
 use crate::stdout;
 
 /// Runs a command with a capture.

@@ -9,11 +9,11 @@ use std::path::Path;
 use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::encode_request;
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::project_path;
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::capture::Capture;
-use crate::support::project_path;
 use crate::{frame, kafkascope, stdout};
 
 /// Saves a slice, and returns the report.

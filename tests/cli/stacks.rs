@@ -3,11 +3,11 @@
 use std::fs;
 
 use kafkascope::protocol::Side;
+use kafkascope_testing::{capture, capture_path};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::capture_path;
-use crate::{capture, frame, kafkascope, stdout};
+use crate::{frame, kafkascope, stdout};
 
 const FIN: u8 = 0x01;
 const SYN: u8 = 0x02;

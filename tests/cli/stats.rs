@@ -6,11 +6,11 @@ use std::path::Path;
 
 use assert_cmd::cargo::cargo_bin_cmd;
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{export, key_log_option, project_path};
 use tempfile::TempDir;
 
-use crate::capture::Capture;
-use crate::json::Json;
-use crate::support::{export, key_log_option, project_path, step};
 use crate::{frame, kafkascope, stdout};
 
 /// Different clients, protocols of groups, record formats, errors and gaps.
@@ -438,7 +438,7 @@ fn tables_have_a_maximum_size() {
     let table = Json::read(expected.as_bytes()).unwrap();
     assert_eq!(table.elements().len(), (1 << 16) + 1);
     assert_eq!(*table.elements().last().unwrap().at("others"), Json::Bool(true));
-    assert!(["7", "2"].into_iter().step_by(step(2)).all(|jobs| print(jobs) == expected));
+    assert!(["7", "2"].into_iter().all(|jobs| print(jobs) == expected));
     let notes = kafkascope(&["stats", "--by", "topic", path]).output().unwrap().stderr;
     assert!(String::from_utf8(notes).unwrap().contains("too many topics to track"));
 }

@@ -4,10 +4,10 @@ use std::fs;
 
 use kafkascope::encode::{self, Datum, Header, Record, RecordBatch};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_testing::capture::pcapng;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::capture::pcapng;
 use crate::kafkascope;
 
 const TIME: [u8; 8] = 1_760_000_000_000_i64.to_be_bytes();

@@ -1,10 +1,10 @@
 //! `--summary json`.
 
+use kafkascope_testing::encapsulation::{ip_packets, pcap};
+use kafkascope_testing::{project_path, read};
 use serde_json::{Value, json};
 
-use crate::common::encapsulation::{ip_packets, pcap};
 use crate::kafkascope;
-use crate::support::{project_path, read};
 
 fn summary(arguments: &[&str]) -> Value {
     let capture = project_path("captures/tour.pcapng");

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::{fs, str};
 
+use kafkascope_testing::{key_log_option, project_path};
 use serde_json::{Value, json};
 
-use super::support::{key_log_option, project_path};
-use super::{kafkascope, stderr_of_usage_error, stdout};
+use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 /// Legacy and current record formats, all codecs, TLS, SASL, unmatched and truncated messages.
 const CAPTURES: [&str; 10] = [

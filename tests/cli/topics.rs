@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
+use kafkascope_testing::{project_path, read};
 use serde_json::Value;
 
-use crate::support::{project_path, read};
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 const PRODUCTION: &str = "captures/topic-ids.pcap.gz";

@@ -4,11 +4,11 @@ use std::fs;
 
 use kafkascope::encode::{self, Datum, Header, Record, RecordBatch};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::variants;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::capture::pcapng;
 use crate::kafkascope;
 
 /// A folder with a capture of values and the files of their schema, and the option that selects it.
@@ -372,7 +372,7 @@ fn schemas_are_read_however_they_were_saved() {
         ("--registry s", &answer, b"\0\0\0\0\x01\0\x08\x01\x08\x0e"),
     ] {
         let topic = Topic::new(option, &[], &[value]);
-        for file in variants(text).iter().step_by(5) {
+        for file in &variants(text) {
             topic.write("s", file);
             assert_eq!(topic.column("value_decoded"), json!([{"n": 7}]), "{option} {file:?}");
         }

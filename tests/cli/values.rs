@@ -4,9 +4,9 @@ use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kafkascope::{Capture, RecordSchemas};
+use kafkascope_testing::data;
 use serde_json::{Value, json};
 
-use crate::support::data;
 use crate::{kafkascope, stdout};
 
 const CAPTURE: &str = "tests/data/values/values.pcapng.gz";

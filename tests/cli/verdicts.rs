@@ -10,10 +10,10 @@ use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
 use kafkascope::protocol::{Catalog, Side};
 use kafkascope::repair::{Reception, Repairer};
 use kafkascope_protocol::dissect::Verdict;
+use kafkascope_testing::capture::{Capture, pcapng};
 use kafkascope_testing::{capture_path, report};
 use serde_json::{Value, json};
 
-use crate::common::capture::{Capture, pcapng};
 use crate::{frame, kafkascope};
 
 const CLIENTS: [&str; 5] = ["44-java-none", "44-franz-zstd", "44-sarama-lz4", "44-kafkajs-gzip", "44-kafkapython-gzip"];

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use crate::support::project_path;
+use kafkascope_testing::project_path;
+
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 #[test]

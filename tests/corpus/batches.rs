@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kafkascope_testing::json::Json;
+
 use crate::Capture;
-use crate::json::Json;
 
 /// Matches batches by their checksum. The capture must contain all batches of the dump, except for control batches,
 /// which no consumer may have fetched.

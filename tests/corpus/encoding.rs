@@ -12,10 +12,10 @@ use kafkascope::encode::message_from_json;
 use kafkascope::index::MessageBuffer;
 use kafkascope::output::ndjson::NdjsonWriter;
 use kafkascope::protocol::Catalog;
+use kafkascope_testing::report;
 use serde_json::Value as Json;
 
 use crate::indexing::{Input, build_index};
-use crate::support::report;
 
 /// Parsing the JSON of decompression bombs would take most of the time.
 const MAX_JSON: usize = 8 << 20;

@@ -4,10 +4,10 @@ use std::io::Read;
 use std::path::Path;
 
 use flate2::read::DeflateDecoder;
+use kafkascope_testing::{project_path, read};
 use libtest_mimic::Trial;
 use rawzip::ZipArchive;
 
-use crate::support::{project_path, read};
 use crate::targets;
 
 type Target = fn(&[u8]);

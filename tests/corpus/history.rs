@@ -8,11 +8,10 @@ use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::protocol::Catalog;
 use kafkascope::stream::KeyLog;
 use kafkascope_protocol::dissect::{Topic, TopicNames};
+use kafkascope_testing::project_path;
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 use kafkascope_traffic::topic_sources::looking_ahead;
 use libtest_mimic::Trial;
-
-use crate::support::project_path;
 
 static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
 

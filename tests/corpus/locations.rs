@@ -6,8 +6,7 @@ use kafkascope::capture::{CaptureReader, Source, Spool};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::protocol::Catalog;
 use kafkascope::stream::KeyLog;
-
-use crate::support::key_log;
+use kafkascope_testing::key_log;
 
 /// Source number of reassembled datagrams.
 const DATAGRAMS: u16 = 1;

@@ -1,17 +1,16 @@
 //! Checks all captures in a folder: `captures/`, or the one in `KAFKASCOPE_CAPTURES`.
 //!
-//! Each capture has its own tests. CONTRIBUTING.md lists the files with expected results.
+//! Each capture has its own tests. README.md lists the files with expected results.
 #![cfg(test)]
 #![allow(clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 
 mod batches;
-#[path = "../common/mod.rs"]
-mod common;
 mod counts;
 mod encoding;
 mod fuzz;
 mod golden;
 mod history;
+mod indexing;
 mod invariants;
 mod locations;
 mod midstream;
@@ -19,6 +18,8 @@ mod observations;
 mod record_counts;
 mod requests;
 mod resets;
+mod roundtrip;
+mod saving;
 mod shortcuts;
 mod slices;
 #[allow(unreachable_pub, missing_docs, reason = "it's a separate crate")]
@@ -32,10 +33,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-use common::{compare, indexing, json, roundtrip, support};
-use json::Json;
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{key_log, lines, project_path, read, report};
 use libtest_mimic::{Arguments, Trial};
-use support::{key_log, lines, project_path, read, report};
 
 fn main() -> ExitCode {
     let named = std::env::var_os("KAFKASCOPE_CAPTURES").filter(|folder| !folder.is_empty());

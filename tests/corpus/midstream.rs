@@ -10,8 +10,7 @@ use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::{Message, MessageKind, MessageReader, MessageSink, Options};
 use kafkascope::dissect::{Marks, NullVisitor, dissect};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
-
-use crate::support::{key_log, report, step};
+use kafkascope_testing::{key_log, report};
 
 /// The latest start, and the number of packets that are read at all.
 const LAST_START: u64 = 400;
@@ -23,9 +22,7 @@ pub(crate) fn check(path: &Path) {
     let (all, _) = read(&catalog, &file, &keys, 0);
     let last = all.iter().map(|message| message.first_packet).max().unwrap_or(0).min(LAST_START);
     let mut problems = Vec::new();
-    // Different captures get different samples.
-    let step = step(last as usize / 8 + 1);
-    for skipped in (1 + (file.len() % step) as u64..last).step_by(step) {
+    for skipped in kafkascope_testing::random_trials(1..last, 8) {
         let (part, ignored) = read(&catalog, &file, &keys, skipped);
         let found = compare(&all, &part, skipped, ignored);
         problems.extend(found.into_iter().map(|problem| format!("without {skipped} packets: {problem}")));

@@ -1,7 +1,8 @@
 //! Compares the record counts in `list`, which are from batch headers, with the decoded records.
 
+use kafkascope_testing::json::Json;
+
 use crate::Capture;
-use crate::json::Json;
 
 /// Totals for the records of a message.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kafkascope::capture::{Captures, Reread, Segments};
+use kafkascope_testing::compare::{Extent, difference, renamed};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{is_header_only, port};
 
 use crate::Capture;
-use crate::compare::{Extent, difference, renamed};
-use crate::json::Json;
-use crate::support::{is_header_only, port};
 
 /// Client port, API key, API version, correlation id.
 type Key = (i64, Option<i64>, Option<i64>, Option<i64>);

@@ -12,9 +12,9 @@ use kafkascope::dissect::{
 };
 use kafkascope::protocol::Catalog;
 use kafkascope::stream::KeyLog;
+use kafkascope_testing::key_log;
 
 use crate::run;
-use crate::support::key_log;
 
 /// Any six bytes in a row.
 type Window = [u8; 6];

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kafkascope_testing::json::Json;
+
 use crate::Capture;
-use crate::json::Json;
 
 /// Collects a value and all nested objects.
 fn objects<'j>(value: &'j Json, found: &mut Vec<&'j Json>) {

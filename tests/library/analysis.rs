@@ -5,9 +5,8 @@ use std::io::{Cursor, Read};
 
 use kafkascope::analysis::{Record, Role, Severity, check_exchange};
 use kafkascope::{Capture, CapturedMessage, Error, RecordSchemas, encode_request, encode_response, minimal_request};
+use kafkascope_testing::project_path;
 use serde_json::{Value, json};
-
-use crate::support::project_path;
 
 const TOUR: &str = "captures/tour.pcapng";
 

@@ -3,14 +3,14 @@
 
 use std::fs;
 
-use crate::encapsulation::{block, pcap_records};
-use crate::json::Json;
-use crate::support::{project_path, step, thoroughness};
 use kafkascope::capture::{CaptureError, CaptureReader};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::dissect::DecodeOptions;
 use kafkascope::output::ndjson::NdjsonWriter;
 use kafkascope::protocol::Catalog;
+use kafkascope_testing::encapsulation::{block, pcap_records};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{project_path, thoroughness};
 
 /// The messages in a file, as JSON, and the error that ended reading.
 struct Decoded {
@@ -162,8 +162,7 @@ fn check_truncated(file: &[u8], header: usize, ends: &[(usize, u64)]) {
     // The last packet of each message.
     let needed: Vec<i64> =
         whole.parse().iter().map(|line| line.at("packets").elements().last().unwrap().int().unwrap()).collect();
-    let is_near_end = |length: usize| ends.iter().any(|(end, _)| end.abs_diff(length) < 2);
-    for length in (0..file.len()).filter(|length| length % step(5) == 0 || is_near_end(*length)) {
+    for length in 0..file.len() {
         let decoded = decode(&catalog, &file[..length]);
         let is_end = ends.iter().any(|(end, _)| *end == length);
         let expected = if length < header {

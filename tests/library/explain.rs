@@ -6,9 +6,8 @@ use kafkascope::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload
 use kafkascope::explain::{Explained, Finding, Hint, explain};
 use kafkascope::output::json::JsonWriter;
 use kafkascope::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_testing::{data, hex, thoroughness};
 use serde_json::Value;
-
-use crate::support::{data, hex, thoroughness};
 
 /// What a sample is.
 #[derive(Clone, Copy)]

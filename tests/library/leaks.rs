@@ -7,9 +7,8 @@ use std::collections::HashSet;
 use std::io::Cursor;
 use std::path::{Path, PathBuf};
 
-use base64::Engine;
-use base64::engine::GeneralPurposeConfig;
-use base64::{alphabet, engine::GeneralPurpose};
+use base64::engine::{GeneralPurpose, GeneralPurposeConfig};
+use base64::{Engine, alphabet};
 use fastrand::Rng;
 use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
@@ -22,8 +21,7 @@ use kafkascope::output::tree_json::TreeJsonWriter;
 use kafkascope::output::tree_text::{TreeOptions, heading, write_tree};
 use kafkascope::output::zone::Zone;
 use kafkascope::protocol::Catalog;
-
-use crate::encapsulation::pcap_records;
+use kafkascope_testing::encapsulation::pcap_records;
 
 /// A part of a secret that may not be shown.
 const LEAK: usize = 8;
@@ -290,14 +288,8 @@ fn secrets_stay_hidden_in_damaged_captures() {
     let decoding = DecodeOptions::new(&catalog);
     let (mut found, mut with_secrets) = (Vec::new(), 0);
     for path in captures() {
-        if with_secrets == 4 && cases == 1 && crate::support::thoroughness() == 1 {
-            break;
-        }
         let name = path.file_name().unwrap().display();
         let pcap = std::fs::read(&path).unwrap();
-        if pcap.len() > (1 << 20) / crate::support::step(16) {
-            continue;
-        }
         let parts = read(&catalog, &pcap, Secrets(decoding, HashSet::new()), |sink| &mut sink.1);
         let mut leaks = Leaks::new(parts);
         if leaks.parts.is_empty() {

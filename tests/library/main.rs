@@ -6,11 +6,13 @@ mod analysis;
 mod api;
 mod bad_input;
 mod captures;
-#[path = "../common/mod.rs"]
-mod common;
+mod decoded;
+// These two need the index. In the support crate, an edit of the index would rebuild the tests of all crates.
 mod explain;
 mod index;
+#[path = "../corpus/indexing.rs"]
+mod indexing;
 mod leaks;
+#[path = "../corpus/saving.rs"]
+mod saving;
 mod tour;
-
-use common::{capture, compare, encapsulation, indexing, json, roundtrip, support};

@@ -7,9 +7,9 @@ mod make_tour;
 use std::fs::{self, File};
 use std::path::PathBuf;
 
-use crate::json::Json;
-use crate::support::{export, lines, project_path};
 use kafkascope::capture::CaptureReader;
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{export, lines, project_path};
 
 fn captures() -> PathBuf {
     project_path("captures")
@@ -19,7 +19,7 @@ fn captures() -> PathBuf {
 fn tour_is_up_to_date() {
     let generated = make_tour::tour(&captures()).unwrap();
     let committed = fs::read(captures().join("tour.pcapng")).unwrap();
-    assert!(generated == committed, "update it: cargo run -p kafkascope-tools --bin make_tour");
+    assert!(generated == committed, "update it: cargo run --example make_tour");
     assert!(generated.len() < 300_000, "{}", generated.len());
 }
 

@@ -1,7 +1,7 @@
 //! Generates `captures/tour.pcapng`, a demo capture assembled from the other captures in that folder.
 //!
 //! ```text
-//! cargo run -p kafkascope-tools --bin make_tour
+//! cargo run --example make_tour
 //! ```
 //!
 //! Each chapter consists of selected connections from one capture. Timestamps are shifted so that the chapters follow

@@ -22,6 +22,7 @@ use self::screen::{Arrangement, Background, ColorDepth, HexWidth};
 
 pub mod action;
 pub mod keys;
+pub mod registry;
 pub mod screen;
 #[cfg(test)]
 mod tests;

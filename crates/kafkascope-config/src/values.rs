@@ -5,11 +5,11 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use kafkascope_base::sort::ColdSort;
-use kafkascope_registry::{Credentials, Location, Secret, Url};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::{Config, ConfigError, Reader, read};
+use crate::registry::{Credentials, Location, Secret, Url};
 
 const REGISTRY: [&str; 7] = ["url", "ca", "user", "password", "token", "cluster", "identity-pool"];
 

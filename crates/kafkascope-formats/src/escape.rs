@@ -1,5 +1,5 @@
 //! Keeps text from the wire text: one escaper for each output format. That of JSON is in
-//! [`kafkascope_protocol::render::json`].
+//! [`kafkascope_render::json`].
 //!
 //! In all formats, control and invisible characters are spelled out as in JSON: `\n`, `\u001b`.
 
@@ -8,7 +8,7 @@ use std::fmt::Write;
 use std::path::{Component, Path};
 
 use kafkascope_base::text::{is_printable_ascii, is_unsafe};
-use kafkascope_protocol::render::json::double_quotes;
+use kafkascope_render::json::double_quotes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-use kafkascope_protocol::render::regions::{Region, RegionRun};
+use kafkascope_render::regions::{Region, RegionRun};
 
 use super::colors::Colors;
 

@@ -1,4 +1,4 @@
-//! Writes each message, record or row: as a line, a tree, JSON, CSV or Parquet. It also reads that JSON again.
+//! Writes each message, record or row: as a line, a tree, JSON, CSV, Parquet or a capture. It also reads that JSON again.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
@@ -21,6 +21,7 @@ pub mod packets;
 pub mod records;
 pub mod rows;
 pub mod shorten;
+pub mod slice;
 pub mod tables;
 pub mod time_format;
 pub mod tls_notes;

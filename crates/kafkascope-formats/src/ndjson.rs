@@ -7,12 +7,12 @@ use kafkascope_base::units;
 use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
-use kafkascope_protocol::render::json::{
+use kafkascope_query::names::{interface_name, message_interfaces};
+use kafkascope_render::json::{
     JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
 };
-use kafkascope_protocol::render::tree_formatter::WITHHELD_NOTE;
-use kafkascope_protocol::repair::{Diagnosis, Repairer};
-use kafkascope_query::names::{interface_name, message_interfaces};
+use kafkascope_render::tree_formatter::WITHHELD_NOTE;
+use kafkascope_repair::{Diagnosis, Repairer};
 use kafkascope_traffic::conversation::{Chunk, Message, MessageKind};
 use kafkascope_traffic::stream::Tls;
 

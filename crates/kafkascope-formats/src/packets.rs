@@ -5,8 +5,8 @@ pub mod tree;
 
 use kafkascope_base::time::Time;
 use kafkascope_index::packets::{PacketRow, TcpRow};
-use kafkascope_protocol::render::json::{integer, member, string};
 use kafkascope_query::zone::Zone;
+use kafkascope_render::json::{integer, member, string};
 
 /// Number, time and endpoints.
 pub fn heading(row: &PacketRow, zone: &Zone) -> String {

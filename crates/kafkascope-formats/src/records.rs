@@ -47,13 +47,20 @@ pub fn write<'p>(
 ) -> io::Result<Summary> {
     let layout =
         TableLayout { table: Table::Records, format: TableFormat::Ndjson, fields: Vec::new(), sources: Vec::new() };
-    let (count, is_filtered) = (input.take_count(), input.is_filtered());
+    let count = input.take_count();
+    let without_records = if input.is_filtered() {
+        NO_RECORD
+    } else if input.has_numbers() {
+        "no selected message has records"
+    } else {
+        "no message has records"
+    };
     let layout = layout.for_input(&input);
     let aligner = (format == RecordsFormat::Text).then(|| Aligner::new(columns(options.verbose), options));
     let mut report = RecordsReport { format, options, layout, aligner, start: Time::default(), left: count, out };
     let mut summary = pipeline::run(input, &mut report)?;
     if report.left == count && summary.messages.messages > 0 {
-        summary.no_match = Some(if is_filtered { NO_RECORD } else { "no message has records" }.to_owned());
+        summary.no_match = Some(without_records.to_owned());
     }
     Ok(summary)
 }

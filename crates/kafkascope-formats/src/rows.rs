@@ -2,8 +2,8 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_base::units::exact_milliseconds;
-use kafkascope_protocol::render::json::{base64, close_bracket, float, integer, string};
 use kafkascope_query::document::{CellRef, Header};
+use kafkascope_render::json::{base64, close_bracket, float, integer, string};
 
 use crate::escape;
 

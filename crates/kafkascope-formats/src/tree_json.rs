@@ -6,12 +6,10 @@ use kafkascope_pipeline::{LARGE, Renderer};
 use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Scope, Tree, Value, dissect, uuid_text,
 };
-use kafkascope_protocol::render::json::{
-    base64, close_bracket, float, integer, lossy_string, member, string, withheld,
-};
-use kafkascope_protocol::render::token_text::{TokenText, is_token_text, token_text};
-use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
-use kafkascope_protocol::repair::Repairer;
+use kafkascope_render::json::{base64, close_bracket, float, integer, lossy_string, member, string, withheld};
+use kafkascope_render::token_text::{TokenText, is_token_text, token_text};
+use kafkascope_render::tree_formatter::{TreeFormatter, title};
+use kafkascope_repair::Repairer;
 use kafkascope_traffic::conversation::Message;
 
 use super::format::{Format, write_text};

@@ -8,11 +8,11 @@ use kafkascope_base::units::exact_milliseconds;
 use kafkascope_pipeline::{Input, LARGE, Renderer, Summary};
 use kafkascope_protocol::dissect::{FaultSummary, Marks, Tree, dissect, fits_exactly};
 use kafkascope_protocol::protocol::Side;
-use kafkascope_protocol::render::tree_formatter::{TreeFormatter, title};
-use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree_with};
-use kafkascope_protocol::repair::{Repairer, misplaced_token};
 use kafkascope_query::names::{host_name, interface_label, message_interfaces};
 use kafkascope_query::zone::Zone;
+use kafkascope_render::tree_formatter::{TreeFormatter, title};
+use kafkascope_render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_repair::{Repairer, misplaced_token};
 use kafkascope_traffic::conversation::Message;
 
 use crate::format::{Format, FormatOptions, write_text};

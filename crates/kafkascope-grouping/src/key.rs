@@ -6,7 +6,7 @@ use std::hash::BuildHasher;
 use std::net::{IpAddr, SocketAddr};
 
 use foldhash::quality::FixedState;
-use kafkascope_protocol::render::datum::Scalar;
+use kafkascope_protocol::datum::Scalar;
 use kafkascope_query::document::Cell;
 
 /// A value of a field.

@@ -2,7 +2,7 @@
 //!
 //! Worker threads reduce each message to entries: the values that occur together, and the records that have them. One
 //! thread adds these up in capture order, so the result is the same for any number of threads. [`FieldColumns`] list the
-//! same values for each message, without counting them.
+//! same values for each message, without counting them. [`fold`] groups the exchanges that repeat.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
@@ -11,6 +11,7 @@
 mod cells;
 mod columns;
 mod dimension;
+pub mod fold;
 mod key;
 mod measure;
 mod nest;

@@ -3,7 +3,7 @@
 //! Each element of an array is a node: a topic, partition, batch, record or header. The innermost nodes with values
 //! become entries, and take their other values from the nodes around them.
 
-use kafkascope_protocol::render::datum::Scalar;
+use kafkascope_protocol::datum::Scalar;
 use kafkascope_query::filter::Condition;
 use kafkascope_query::filter::datum::Receiver;
 

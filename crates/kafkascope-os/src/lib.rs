@@ -1,4 +1,4 @@
-//! Output files, signals and limits of the process.
+//! Output files, signals, limits of the process, and trusted certificates.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
@@ -9,3 +9,4 @@ pub mod notes;
 pub mod process;
 pub mod progress;
 pub mod signals;
+pub mod trust;

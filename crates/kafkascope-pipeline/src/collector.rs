@@ -5,9 +5,9 @@ use std::io;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Marks;
 use kafkascope_protocol::protocol::{Catalog, Plan};
-use kafkascope_protocol::repair::RepairBudget;
 use kafkascope_query::filter::{Known, Matcher};
 use kafkascope_query::history::{Historian, History, NewHistorian, Patience};
+use kafkascope_repair::RepairBudget;
 use kafkascope_traffic::capture::is_process_stamp;
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message, MessageSink, SharedBuffer, Unanswered};
 
@@ -291,7 +291,7 @@ impl<'p> MessageSink<'p> for Collector<'_, 'p> {
 
     fn comment(&mut self, _: u64, text: &str) {
         // Comments on packets without matching messages would only distract.
-        if !self.wants_more() || self.filter.is_some() || is_process_stamp(text) {
+        if !self.wants_more() || self.filter.is_some() || self.selection.has_numbers() || is_process_stamp(text) {
             return;
         }
         if self.demands.has_workers {

@@ -228,6 +228,11 @@ impl<'p> Input<'_, 'p> {
     pub fn is_filtered(&self) -> bool {
         self.filter().is_some()
     }
+
+    /// Only messages with certain numbers are processed.
+    pub fn has_numbers(&self) -> bool {
+        matches!(self, Self::Captures(input) if input.selection.has_numbers())
+    }
 }
 
 /// Messages that were found before, to be processed again.
@@ -266,6 +271,25 @@ pub struct CaptureInput<'p> {
     pub early_damage: Vec<Damage>,
     /// Called for each damaged region of a capture.
     pub on_damage: Box<dyn FnMut(&Damage) + 'p>,
+}
+
+impl<'p> CaptureInput<'p> {
+    /// Reads all messages on one thread. It knows no keys or topics in advance, and ignores damage.
+    pub fn new(captures: Captures, catalog: &'p Catalog) -> Self {
+        Self {
+            captures,
+            catalog,
+            options: conversation::Options::default(),
+            keys: KeyLog::default(),
+            topics: TopicNames::default(),
+            selection: Selection::new(Vec::new(), None),
+            filter: None,
+            jobs: NonZeroUsize::MIN,
+            historian: None,
+            early_damage: Vec::new(),
+            on_damage: Box::new(|_| ()),
+        }
+    }
 }
 
 /// Counters for the closing summary.

@@ -91,6 +91,11 @@ impl Selection {
         self.left > 0 && (self.numbers.is_empty() || self.numbers.iter().any(|range| range.contains(number)))
     }
 
+    /// Whether only messages with certain numbers are selected.
+    pub(super) fn has_numbers(&self) -> bool {
+        !self.numbers.is_empty()
+    }
+
     /// Whether the number of messages is limited.
     pub(super) fn is_counted(&self) -> bool {
         self.is_counted

@@ -2,7 +2,7 @@
 //!
 //! An [`Instance`] contains the values of a struct. [`frame`] encodes a request or response with size and header;
 //! [`payload`] encodes data embedded in messages, records or files. A [`Collector`] turns a decoded message back into
-//! instances, and [`message_from_json`] is the inverse of `kafkascope export`.
+//! instances, and [`exported_message`] is the inverse of `kafkascope export`.
 //!
 //! The encoding is canonical, as in Kafka's own classes: variable-length integers are as short as possible, and
 //! booleans and presence bytes are 0 or 1. Other writers may produce different bytes for the same values.
@@ -16,7 +16,7 @@ mod message;
 mod message_set;
 mod minimal;
 mod path;
-pub(crate) mod precision;
+pub mod precision;
 mod random;
 mod reconcile;
 mod write;
@@ -26,16 +26,16 @@ pub use collect::Collector;
 pub use example::{example_frame, tagged_example_frame};
 pub use json::frame::frame_from_json;
 pub use json::from_json;
-pub use message::{EncodedMessage, message_from_json};
+pub use message::{EncodedMessage, exported_message};
 pub use message_set::LegacyMessage;
 pub use minimal::minimal;
 pub use path::PathStep;
 pub use random::{RandomOptions, random, random_frame};
-pub use write::uvarint;
-pub use write::varlong;
+pub use reconcile::PayloadJson;
 pub use write::{EncodeError, Header, encode, frame, frame_from_instances, minimal_frame, payload, prefix};
 
 use crate::protocol::{Plan, Type};
+pub use crate::wire::write::{uvarint, varlong};
 
 /// A value of any type. `None` is null.
 #[derive(Debug, Clone, PartialEq)]

@@ -24,7 +24,7 @@ mod spelling;
 mod traits;
 
 pub use about::Glossary;
-pub(crate) use catalog::REQUEST_LIMITS;
+pub use catalog::REQUEST_LIMITS;
 pub use catalog::{Api, Catalog, OverlayError, Side, schema_files};
 pub use enumeration::{Code, Enumeration, Enumerations};
 pub use history::VersionNote;
@@ -40,7 +40,7 @@ pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
 pub use routine::Routine;
 pub use schema::{Primitive, Schema, SchemaError, SchemaField, SchemaKind, SchemaStruct, TypeName, VersionRange};
 pub(crate) use secrets::Sensitivity;
-pub(crate) use spelling::explicitly_not_ignorable;
+pub use spelling::explicitly_not_ignorable;
 pub use traits::{EnumerationId, Secret};
 
 /// The number that identifies an API in a request header.

@@ -1,19 +1,16 @@
-//! Schemas of record keys and values: Avro, Protocol Buffers and JSON Schema.
+//! Plans for record keys and values, from the schemas that `kafkascope_record_schemas` reads.
 //!
 //! Each schema becomes a [`Plan`](crate::protocol::Plan), so that its fields reach visitors like those of Kafka's own
 //! messages.
 
-mod avro;
-pub(crate) mod connect;
+mod avro_plan;
 pub mod framing;
 pub mod logical;
 mod lookups;
-pub mod proto;
 pub(crate) mod proto_folder;
 mod proto_plan;
-pub mod registry;
 mod schema;
-pub(crate) mod schemaless;
+pub mod schemaless;
 mod tally;
 
 pub use lookups::{Failure, FailureKind, Lookups, Patience, Query};

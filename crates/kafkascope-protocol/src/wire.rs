@@ -11,6 +11,7 @@ pub mod batch;
 mod bytes;
 pub mod frame;
 mod number;
+pub(crate) mod write;
 
 pub use bytes::Bytes;
 

@@ -1,4 +1,6 @@
 //! Forwards one connection, with a thread for each direction.
+//!
+//! That keeps TLS simple, and leaves back pressure to TCP. Only responses that may be changed are held back.
 
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::net::{Shutdown, TcpStream};

@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use kafkascope_os::trust::{Algorithms, Roots};
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
-use kafkascope_trust::{Algorithms, Roots};
 use rustls::pki_types::{CertificateDer, UnixTime};
 
 use super::address::Address;

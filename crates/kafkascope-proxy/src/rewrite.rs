@@ -1,4 +1,6 @@
 //! The only changes to what the proxy forwards: the addresses of brokers, and the versions of the APIs that have them.
+//!
+//! Responses are edited at the decoder's spans instead of being encoded again, so unknown tags survive.
 
 use std::collections::HashMap;
 use std::io::{self, Write};

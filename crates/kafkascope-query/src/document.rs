@@ -2,7 +2,7 @@
 //!
 //! A report defines the [`Columns`] of a table, applies them to its rows, and puts the [`Table`] into a [`Document`].
 //! Each format has one writer. Those of text, Markdown, JSON and CSV are in `kafkascope_formats::document`, that of
-//! HTML is in `kafkascope_report::html`, and the terminal UI has its own.
+//! HTML is in `kafkascope_pages::html`, and the terminal UI has its own.
 
 mod columns;
 mod link;

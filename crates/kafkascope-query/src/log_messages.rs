@@ -4,8 +4,8 @@
 
 use std::fmt::Write;
 
-use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Side};
+use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 use regex::{Captures, RegexBuilder};
 
 /// Maximum length of the text that is searched. Error messages are short.

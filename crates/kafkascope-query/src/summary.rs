@@ -15,17 +15,16 @@ mod token;
 use std::fmt::Write;
 use std::sync::LazyLock;
 
+use collector::payload::PayloadSummarizer;
+use collector::{Anomalies, Collected, Collector, PayloadStyle};
 use foldhash::HashMap;
 use kafkascope_base::units::{self, byte_count};
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Marks, Part, Span, Visitor, dissect};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
-use kafkascope_protocol::repair::Repairer;
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_protocol::wire::WireErrorKind;
+use kafkascope_repair::Repairer;
 use kafkascope_traffic::conversation::{Envelope, Message};
-
-use collector::payload::PayloadSummarizer;
-use collector::{Anomalies, Collected, Collector, PayloadStyle};
 use program::Program;
 use rule::Rule;
 pub use slot::write_text;

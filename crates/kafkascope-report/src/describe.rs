@@ -31,6 +31,7 @@ use kafkascope_formats::document::markdown;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
+use kafkascope_pages::html;
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
 pub use kafkascope_query::document::Scope;
 use kafkascope_query::document::{Document, Table};
@@ -44,7 +45,6 @@ pub(crate) use self::nodes::cluster_ids;
 pub(crate) use self::page::{table_lines, text};
 pub(crate) use self::sections::sections_about;
 pub(crate) use self::web::flows_html;
-use crate::html;
 
 type Ordered<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;
 type OrderedSet<T> = indexmap::IndexSet<T, foldhash::fast::RandomState>;

@@ -20,6 +20,7 @@ use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::scene::Scene;
 use kafkascope_models::stats::Intervals;
+use kafkascope_pages::html::{Contents, Subject};
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_query::filter::Matcher;
 
@@ -27,7 +28,6 @@ pub use self::live::{Alert, Key, News, QUIET, Round, Watching, uncited, watch};
 pub use self::owned::{Examination, diagnostic, examine};
 pub use self::text::{explain, list};
 use crate::describe::{self, Facts, Scope};
-use crate::html::{Contents, Subject};
 use crate::verdict::Results;
 pub use crate::verdict::{Baseline, Only, Verdict};
 

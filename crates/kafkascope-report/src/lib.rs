@@ -1,4 +1,4 @@
-//! Writes what is known about a whole capture: findings, descriptions, statistics, comparisons and web pages.
+//! Writes what is known about a whole capture: findings, descriptions, statistics and comparisons.
 //!
 //! Its work isn't done per message, so it is optimized for size, which compiles twice as fast.
 //!
@@ -10,10 +10,7 @@ pub mod describe;
 pub mod diff;
 pub mod events;
 pub mod findings;
-pub mod html;
-pub mod message;
 pub mod pasted;
-pub mod reference_page;
 mod settings;
 pub mod stats;
 mod verdict;

@@ -6,8 +6,8 @@
 
 pub mod capture;
 pub mod conversation;
-pub mod dumps;
 mod holds;
+pub mod other_protocols;
 pub mod packet_tree;
 pub mod pcapng;
 pub mod reading;

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
 use kafkascope_index::{Indexer, MessageIndex};
+use kafkascope_pages::pasted::{Hints, MAX_INPUT, may_be_input};
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_report::pasted::{Hints, MAX_INPUT, may_be_input};
 use kafkascope_traffic::capture::{Captures, OpenError, OpenOptions, Opened, Reread, expand_folders, open_input};
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;

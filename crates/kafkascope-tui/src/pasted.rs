@@ -9,10 +9,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::{self, counted};
+use kafkascope_pages::pasted;
+use kafkascope_pages::pasted::{FindError, Found, Hints, Item};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, Tree, Verdict};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::row::{Cell, Row, RowBuilder};
-use kafkascope_report::pasted::{self, FindError, Found, Hints, Item};
+use kafkascope_report::pasted::violations;
 use kafkascope_traffic::capture::{Names, OpenError};
 use kafkascope_traffic::conversation::{Envelope, Message, MessageKind};
 use kafkascope_traffic::stream::ConnectionId;
@@ -82,7 +84,7 @@ impl<'p> Pasted<'p> {
         cancelled: &Arc<AtomicBool>,
     ) -> anyhow::Result<Self> {
         let mut collector = Collector::new(decoding, cancelled);
-        match pasted::find(input, hints, decoding, &mut |found| collector.add(found)) {
+        match pasted::find(input, hints, decoding, violations, &mut |found| collector.add(found)) {
             Err(FindError::Receiver(_)) if collector.has_overflowed => {
                 let text = format!("only the first {MAX_ITEMS} messages are listed; `kafkascope explain` prints all");
                 collector.notes.push(Note::warning(&text));

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use kafkascope_slice::Level;
+use kafkascope_formats::slice::Level;
 
 use crate::clock::Clock;
 use crate::departure::Departure;

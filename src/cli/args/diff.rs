@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use kafkascope_report::diff::DiffFormat;
+use kafkascope_pages::diff::DiffFormat;
 
 /// Arguments of `diff`.
 #[derive(Debug, Args)]

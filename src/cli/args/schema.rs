@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use kafkascope_registry::Location;
+use kafkascope_config::registry::Location;
 
 use super::values::location;
 use crate::cli::formats::SchemaDiffFormat;

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use clap::builder::{OsStringValueParser, TypedValueParser};
-use kafkascope_registry::Location;
+use kafkascope_config::registry::Location;
 
 use super::shared::DECODING;
 

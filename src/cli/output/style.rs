@@ -4,8 +4,8 @@ use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::list::TimeFormat;
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_protocol::render::tree_text::TreeOptions;
 use kafkascope_query::zone::Zone;
+use kafkascope_render::tree_text::TreeOptions;
 
 use crate::cli::args::Color;
 use crate::cli::terminal::Device;

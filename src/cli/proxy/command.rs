@@ -11,13 +11,13 @@ use kafkascope_base::units;
 use kafkascope_findings::{Severity, Thresholds};
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_os::process;
+use kafkascope_pages::html::Contents;
 use kafkascope_protocol::values::Patience;
 use kafkascope_proxy::client_config::{ClientConfig, Redirect};
 use kafkascope_proxy::command::{ClientCommand, Redirected};
 use kafkascope_proxy::tap::Feed;
 use kafkascope_report::describe::Scope;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only, Verdict};
-use kafkascope_report::html::Contents;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
 

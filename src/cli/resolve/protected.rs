@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use kafkascope_config::Config;
+use kafkascope_config::registry::Location;
 use kafkascope_config::values::ValueSettings;
 use kafkascope_protocol::protocol::schema_files;
-use kafkascope_registry::Location;
 
 use crate::cli::args::{Command, CommandLine, SchemaCommand};
 use crate::cli::topics;
@@ -25,7 +25,7 @@ pub(super) fn files(line: &CommandLine, captures: &[PathBuf], shows_records: boo
         Command::Explain(explain) => inputs.extend(explain.source().map(Path::to_owned)),
         Command::Encode(encode) => inputs.push(encode.source().to_owned()),
         Command::Proxy(proxy) => inputs.extend(proxy.client_config.iter().chain(&proxy.session.baseline).cloned()),
-        Command::Live(live) => inputs.extend(live.session.baseline.clone()),
+        Command::Live(arguments) => inputs.extend(arguments.session.baseline.clone()),
         Command::Check(check) => inputs.extend(check.baseline.clone()),
         Command::Schema(SchemaCommand::Diff { what, .. }) => {
             // Files can be given with a version: `draft.json:3`.

@@ -5,14 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::bail;
-use kafkascope_registry::download::Download;
-use kafkascope_registry::{Limits, Location};
+use kafkascope_config::registry::Location;
 
 use crate::cli::args::FetchArgs;
 use crate::cli::context::Context;
 use crate::cli::exit::End;
 use crate::cli::terminal::log;
 use crate::cli::{interruption, values};
+use crate::registry::Limits;
+use crate::registry::download::Download;
 
 /// Number of skipped schemas that are named.
 const MAX_NAMED: usize = 10;

@@ -7,7 +7,7 @@ use kafkascope_protocol::protocol::{
     ApiKey, Catalog, Element, EnumerationId, Field, Plan, Prefix, Schema, SchemaField, SchemaKind, Side, Struct, Type,
     VersionNote, VersionRange,
 };
-use kafkascope_protocol::render::schema_text::write_schema_and_history;
+use kafkascope_render::schema_text::write_schema_and_history;
 
 use super::lookup::{self, Query, Style, joined, newest, schema_for};
 use super::{codes, history};

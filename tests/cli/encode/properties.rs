@@ -4,12 +4,12 @@ use kafkascope::encode::message_from_json;
 use kafkascope::protocol::{ApiKey, Catalog, Side};
 use kafkascope_formats::ndjson::{PastedMessage, write_pasted};
 use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout};
-use kafkascope_testing::{hex, oracle, step};
+use kafkascope_testing::{hex, oracle};
 use serde_json::{Value, json};
 
 /// Frames of the oracle, with their JSON.
 fn samples(catalog: &Catalog) -> impl Iterator<Item = (Vec<u8>, Value)> {
-    oracle().iter().step_by(step(3)).map(|sample| {
+    oracle().iter().map(|sample| {
         let key = ApiKey(sample.at("api_key").int().unwrap() as i16);
         let version = sample.at("version").int().unwrap() as i16;
         let side = if sample.at("type").text() == Some("request") { Side::Request } else { Side::Response };

@@ -2,9 +2,9 @@
 
 use kafkascope::encode_request;
 use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
 use serde_json::json;
 
-use crate::capture::Capture;
 use crate::kafkascope;
 
 const PRIVATE: &str = "made-up-password";

@@ -6,12 +6,13 @@ use std::process::Command;
 use jiff::Timestamp;
 use kafkascope::conversation::Options;
 use kafkascope::protocol::Catalog;
+use kafkascope_testing::encapsulation::{ip_packets, pcapng_of_nanoseconds};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{port, project_path, read, report};
 use tempfile::TempDir;
 
 use super::variants::{by_position, compare};
-use crate::encapsulation::{ip_packets, pcapng_of_nanoseconds};
-use crate::json::Json;
-use crate::support::{decode, port, project_path, read, report};
+use crate::decoded::decode;
 
 const SECOND: i128 = 1_000_000_000;
 const HOUR: i128 = 3600 * SECOND;

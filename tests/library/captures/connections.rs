@@ -7,8 +7,7 @@ use kafkascope::conversation::{
     ConnectionEvent, ConnectionEventKind, Message, MessageReader, MessageSink, Options, TLS,
 };
 use kafkascope::protocol::{Catalog, Side};
-
-use crate::support::{project_path, read};
+use kafkascope_testing::{project_path, read};
 
 #[derive(Default)]
 struct Events(Vec<ConnectionEvent>);

@@ -1,7 +1,7 @@
 //! Payloads that are decoded with information from other messages: SASL tokens, and group metadata in old versions.
 
-use crate::json::Json;
-use crate::support::{export, lines, project_path, read};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{export, lines, project_path, read};
 
 /// The SASL tokens in a capture: connection, mechanism, decoded token.
 fn tokens(name: &str) -> Vec<(i64, String, Json)> {

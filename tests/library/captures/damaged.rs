@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::fs::File;
 
 use kafkascope::capture::CaptureReader;
-
-use crate::compare::{Extent, difference};
-use crate::json::Json;
-use crate::support::{export, is_header_only, port, project_path, read, report};
+use kafkascope_testing::compare::{Extent, difference};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{export, is_header_only, port, project_path, read, report};
 
 /// Client port, direction and correlation id, which are unique in these captures.
 type Key = (i64, String, Option<i64>);

@@ -3,13 +3,12 @@
 use kafkascope::capture::PacketCounters;
 use kafkascope::conversation::Options;
 use kafkascope::protocol::Catalog;
-
-use crate::encapsulation::{
+use kafkascope_testing::encapsulation::{
     Block, COMPRESSIONS, LINKS, TUNNELS, ethernet, fragments, ip_packets, ipv4, modified_pcap, pcap, pcap_of, pcapng,
     snoop, vlan,
 };
-use crate::json::Json;
-use crate::support::{self, project_path, read, step};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{project_path, read};
 
 /// Decodes an undamaged capture. Messages have no packet numbers.
 fn decode(catalog: &Catalog, capture: Vec<u8>) -> (Vec<Json>, PacketCounters) {
@@ -20,7 +19,7 @@ fn decode(catalog: &Catalog, capture: Vec<u8>) -> (Vec<Json>, PacketCounters) {
 
 /// Decodes merged captures. Also returns the number of errors while reading.
 fn decode_merged(catalog: &Catalog, files: Vec<Vec<u8>>, options: Options) -> (Vec<Json>, PacketCounters, usize) {
-    let decoded = support::decode(catalog, files, options, &[]);
+    let decoded = crate::decoded::decode(catalog, files, options, &[]);
     assert_eq!(decoded.streams.conflicting_overlaps, 0);
     (without(&decoded.messages, &["packets"]), decoded.packets, decoded.damages)
 }
@@ -212,7 +211,7 @@ fn nested_tunnels() {
     for base in Base::all(&catalog) {
         for (outer_name, outer) in TUNNELS {
             base.assert_same(&catalog, outer_name, base.rewritten(1, &|_, ip| vec![ethernet(&outer(ip))]));
-            for (inner_name, inner) in TUNNELS.into_iter().step_by(step(3)) {
+            for (inner_name, inner) in TUNNELS {
                 let name = format!("{inner_name} in {outer_name}");
                 base.assert_same(&catalog, &name, base.rewritten(101, &|_, ip| vec![outer(&inner(ip))]));
             }

@@ -4,11 +4,12 @@ use std::sync::LazyLock;
 
 use kafkascope::conversation::Options;
 use kafkascope::protocol::Catalog;
+use kafkascope_testing::encapsulation::{ip_packets, pcapng_of_nanoseconds};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{project_path, read};
 
-use crate::encapsulation::{ip_packets, pcapng_of_nanoseconds};
+use crate::decoded::Decoded;
 use crate::indexing::{Input, compare};
-use crate::json::Json;
-use crate::support::{self, Decoded, project_path, read};
 
 static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
 const MILLISECOND: i64 = 1_000_000;
@@ -30,7 +31,7 @@ fn file(packets: &[Packet]) -> Vec<u8> {
 }
 
 fn decode(captures: &[&[Packet]]) -> Decoded {
-    support::decode(&CATALOG, captures.iter().map(|packets| file(packets)).collect(), Options::default(), &[])
+    crate::decoded::decode(&CATALOG, captures.iter().map(|packets| file(packets)).collect(), Options::default(), &[])
 }
 
 /// All that doesn't depend on the numbers of packets, and on `ignored`.
@@ -85,7 +86,7 @@ fn real_captures_through_nat_have_each_message_once() {
         ("tests/data/capture-files/docker0.pcap.gz", 2),
         ("tests/data/capture-files/nflog.pcap.gz", 0),
     ] {
-        let decoded = support::decode(&CATALOG, vec![read(&project_path(name))], Options::default(), &[]);
+        let decoded = crate::decoded::decode(&CATALOG, vec![read(&project_path(name))], Options::default(), &[]);
         let (responses, requests): (Vec<_>, Vec<_>) =
             decoded.messages.iter().partition(|message| message.at("request").int().is_some());
         let requests = requests.iter().map(|request| {

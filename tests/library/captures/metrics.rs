@@ -1,9 +1,8 @@
 //! Client metrics (KIP-714) in captures.
 
+use kafkascope_testing::json::Json;
 use kafkascope_testing::metrics::{is_same, samples};
-
-use crate::json::Json;
-use crate::support::{export, project_path};
+use kafkascope_testing::{export, project_path};
 
 /// Compares captured pushes with the metrics that the broker passed to its plugin.
 #[test]

@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use kafkascope::conversation::Message;
 use kafkascope::index::MessageBuffer;
 use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_testing::project_path;
 
 use crate::indexing::{Input, build_index};
-use crate::support::project_path;
 
 /// The first two seconds of a capture of one of three brokers, whose clients have been running for minutes.
 const RUNNING_BROKER: &str = "running-broker.pcap.gz";

@@ -2,11 +2,10 @@
 
 use std::path::Path;
 
+use kafkascope_testing::encapsulation::{Block, block, ip_packets, pcap, pcapng};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{export, lines, port, project_path, read};
 use tempfile::TempDir;
-
-use crate::encapsulation::{Block, block, ip_packets, pcap, pcapng};
-use crate::json::Json;
-use crate::support::{export, lines, port, project_path, read};
 
 const BROKER: [u8; 4] = [10, 0, 0, 9];
 

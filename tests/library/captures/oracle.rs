@@ -6,11 +6,12 @@ use kafkascope::conversation::Options;
 use kafkascope::dissect::{DecodeOptions, dissect, fit_request, fit_response};
 use kafkascope::output::json::{JsonWriter, close_bracket};
 use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::compare::{Extent, difference};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{hex, oracle, report};
 
-use crate::capture::pcapng;
-use crate::compare::{Extent, difference};
-use crate::json::Json;
-use crate::support::{decode, hex, oracle, report};
+use crate::decoded::decode;
 
 #[test]
 fn json_matches_kafkas_converters() {

@@ -3,11 +3,10 @@
 use std::io::Cursor;
 
 use kafkascope::capture::{CaptureReader, Captures, Reread};
+use kafkascope_testing::encapsulation::{Block, ip_packets, modified_pcap, pcapng};
+use kafkascope_testing::{project_path, read};
 use pcap_parser::traits::PcapNGPacketBlock;
 use pcap_parser::{Block as NgBlock, NameRecordType, PcapBlockOwned, PcapError};
-
-use crate::encapsulation::{Block, ip_packets, modified_pcap, pcapng};
-use crate::support::{project_path, read};
 
 /// Time in nanoseconds, captured bytes, original length.
 type Packet = (i128, Vec<u8>, u32);

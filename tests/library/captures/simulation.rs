@@ -6,17 +6,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use fastrand::Rng;
 use kafkascope::conversation::Options;
 use kafkascope::protocol::Catalog;
-
-use crate::compare::{Extent, difference};
-use crate::encapsulation::{ip_packets, pcap};
-use crate::json::Json;
-use crate::support::{self, is_header_only, key_log, port, project_path, read, report, step, thoroughness};
+use kafkascope_testing::compare::{Extent, difference};
+use kafkascope_testing::encapsulation::{ip_packets, pcap};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{is_header_only, key_log, port, project_path, read, report, thoroughness};
 
 /// A timestamp and an IP packet.
 type Packet = ([u8; 8], Vec<u8>);
 
 fn decode(catalog: &Catalog, packets: impl IntoIterator<Item = Packet>, log: &[u8]) -> Vec<Json> {
-    let decoded = support::decode(catalog, vec![pcap(101, packets)], Options::default(), log);
+    let decoded = crate::decoded::decode(catalog, vec![pcap(101, packets)], Options::default(), log);
     assert_eq!(decoded.damages, 0);
     decoded.messages
 }
@@ -278,7 +277,7 @@ fn split_reordered_and_duplicated_segments() {
 /// Checks the capture without single packets, without ranges, and without random packets.
 fn check_losses(base: &Base, catalog: &Catalog, times: usize, problems: &mut Vec<String>) {
     let count = base.packets.len();
-    for packet in (1..=count).step_by(step(4)) {
+    for packet in 1..=count {
         base.check_without(catalog, &BTreeSet::from([packet]), problems);
     }
     for round in 0..thoroughness() {
@@ -319,7 +318,7 @@ fn captures_can_start_anywhere() {
     let catalog = Catalog::builtin();
     let mut problems = Vec::new();
     for base in Base::all(&catalog) {
-        for first in (1..base.packets.len()).step_by(step(3)) {
+        for first in 1..base.packets.len() {
             base.check_without(&catalog, &(1..=first).collect(), &mut problems);
         }
     }

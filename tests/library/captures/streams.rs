@@ -7,10 +7,10 @@ use kafkascope::capture::{CaptureReader, PacketCounters, Segments};
 use kafkascope::stream::{
     Close, Connection, ConnectionId, Counters, Direction, End, Gap, GapCause, Origin, Reassembler, StreamSink,
 };
+use kafkascope_testing::encapsulation::{ip_packets, pcap};
+use kafkascope_testing::project_path;
 
 use super::damaged::Lost;
-use crate::encapsulation::{ip_packets, pcap};
-use crate::support::project_path;
 
 /// The streams of a capture.
 #[derive(Default)]

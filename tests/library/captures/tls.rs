@@ -8,9 +8,8 @@ use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::protocol::{Catalog, Side};
 use kafkascope::stream::{KeyLog, TlsCounters};
-
-use crate::encapsulation::pcap_records;
-use crate::support::{key_log, project_path, report, step};
+use kafkascope_testing::encapsulation::pcap_records;
+use kafkascope_testing::{key_log, project_path, report};
 
 /// A decrypted message.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,7 +102,7 @@ fn tolerates_missing_packets() {
         }
         let (header, packets) = pcap_records(&pcap);
         let mut undecrypted = 0;
-        for lost in (0..packets.len()).step_by(step(4)) {
+        for lost in 0..packets.len() {
             let kept = packets.iter().enumerate().filter(|(number, _)| *number != lost).map(|(_, packet)| &packet[..]);
             let remaining = [&header[..]].into_iter().chain(kept).collect::<Vec<_>>().concat();
             let (found, counters, damage) = decode(&catalog, &remaining, &log);
@@ -253,7 +252,7 @@ fn tls_1_3_can_start_at_any_packet() {
         let from = |start: usize| [&header[..], &packets[start..].concat()].concat();
         let (mut whole, ..) = decode(&catalog, &from(0), log);
         whole.sort_by_key(|message| message.packets.clone());
-        for start in (1..packets.len()).step_by(step(3)) {
+        for start in 1..packets.len() {
             let (found, ..) = decode(&catalog, &from(start), log);
             let mut ends = BTreeMap::new();
             for message in &whole {

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::json::Json;
-use crate::support::{export, port, project_path, report};
+use kafkascope_testing::json::Json;
+use kafkascope_testing::{export, port, project_path, report};
 
 /// Identifies a message: client port, direction, stream offset, and the number of previous messages at that offset.
 pub(crate) type Position = (i64, String, i64, usize);

@@ -3,10 +3,10 @@
 use fastrand::Rng;
 use kafkascope::index::Step;
 use kafkascope::protocol::{Catalog, Side};
+use kafkascope_testing::encapsulation::pcap_records;
+use kafkascope_testing::{capture_path, read, sample_path, thoroughness};
 
-use crate::encapsulation::pcap_records;
-use crate::indexing::{Input, build_index, capture, compare};
-use crate::support::{capture_path, read, thoroughness};
+use crate::indexing::{Input, build_index, compare};
 
 /// Sets the clock back or forward from a packet on, by less or more than packets are sorted.
 fn step_clock(records: &mut [Vec<u8>], random: &mut Rng) {
@@ -56,7 +56,7 @@ fn rereads_messages_despite_clock_steps_and_losses() {
     let catalog = Catalog::builtin();
     let seeds = 30 * u64::from(thoroughness());
     for name in ["44-java-txn-lost.pcap", "44-java-none.pcap", "44-kafkajs-gzip.pcap"] {
-        let pcap = read(&capture(name));
+        let pcap = read(&sample_path(name));
         for seed in 0..seeds {
             println!("{name} with seed {seed}");
             verify(&catalog, disturbed(&pcap, seed));

@@ -9,8 +9,9 @@ use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::Options;
 use kafkascope::index::{Indexer, MessageBuffer, MessageIndex};
 use kafkascope::protocol::Catalog;
+use kafkascope_testing::sample_path;
 
-use crate::indexing::{Input, build_index, capture};
+use crate::indexing::{Input, build_index};
 
 /// A pipe whose reads return the chunks as they were sent.
 struct Pipe(Receiver<Vec<u8>>);
@@ -33,7 +34,7 @@ pub(super) fn wait_for(condition: impl Fn() -> bool) {
 
 #[test]
 fn messages_appear_with_their_last_packet() {
-    let path = capture("44-java-none.pcap");
+    let path = sample_path("44-java-none.pcap");
     let catalog = Catalog::builtin();
     let bytes = std::fs::read(&path).unwrap();
     // The position in the file after the last byte of each message.
@@ -80,7 +81,7 @@ fn messages_appear_with_their_last_packet() {
 
 #[test]
 fn messages_are_readable_while_indexing() {
-    let path = capture("28-zk.pcap");
+    let path = sample_path("28-zk.pcap");
     let catalog = Catalog::builtin();
     let index = MessageIndex::new(&catalog);
     std::thread::scope(|scope| {
@@ -105,7 +106,7 @@ fn messages_are_readable_while_indexing() {
 
 #[test]
 fn indexer_can_be_cancelled_and_reports_damage() {
-    let path = capture("44-java-none.pcap");
+    let path = sample_path("44-java-none.pcap");
     let catalog = Catalog::builtin();
     let index = MessageIndex::new(&catalog);
     let captures = Captures::open([&path], Reread::Yes).unwrap();

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use kafkascope::capture::{Captures, Reread};
 use kafkascope::index::{MessageBuffer, MessageIndex};
 use kafkascope::protocol::{Catalog, Side};
+use kafkascope_testing::heartbeats::{Files, heartbeats};
 use tempfile::{TempDir, tempdir};
 
-use crate::common::heartbeats::{Files, heartbeats};
 use crate::indexing::{Input, build_index, compare};
 
 const RING: Files = Files { count: 120, rounds: 1, is_compressed: false };
@@ -32,6 +32,8 @@ const MISHAPS: [(Mishap, &str); 5] = [
 
 fn write(files: Files) -> (TempDir, Vec<PathBuf>) {
     let folder = tempdir().unwrap();
+    // These tests run side by side, and macOS permits only 256 open files by default.
+    kafkascope_os::process::raise_file_limit();
     let paths = files.write(folder.path());
     (folder, paths)
 }

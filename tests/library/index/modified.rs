@@ -5,14 +5,15 @@ use std::io::{Seek, SeekFrom, Write};
 
 use kafkascope::index::{IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope::protocol::{Catalog, Side};
+use kafkascope_testing::sample_path;
 
-use crate::indexing::{Input, build_index, capture};
+use crate::indexing::{Input, build_index};
 
 /// Indexes a copy of a capture in a temporary folder.
 fn index_copy(catalog: &Catalog) -> (MessageIndex<'_>, std::path::PathBuf, tempfile::TempDir) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("copy.pcap");
-    std::fs::copy(capture("44-java-none.pcap"), &path).unwrap();
+    std::fs::copy(sample_path("44-java-none.pcap"), &path).unwrap();
     (build_index(catalog, &Input::Files(vec![path.clone()])), path, folder)
 }
 

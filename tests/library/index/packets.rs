@@ -8,11 +8,12 @@ use kafkascope::protocol::{Catalog, Side};
 use kafkascope_index::packets::{PacketRow, PacketSelection};
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
+use kafkascope_testing::capture::Capture;
+use kafkascope_testing::sample_path;
 use kafkascope_traffic::packet_tree::Kind;
 use tempfile::TempDir;
 
-use crate::common::capture::Capture;
-use crate::common::indexing::{Input, build_index, capture};
+use crate::indexing::{Input, build_index};
 
 fn rows(index: &MessageIndex<'_>) -> Vec<PacketRow> {
     let numbers: Vec<u64> = (1..=index.packet_count()).collect();
@@ -32,7 +33,7 @@ fn packets_and_messages_lead_to_each_other() {
         "44-kafkajs-tls13-chacha.pcap",
         "44-kafkapython-tls12-cbc.pcap",
     ] {
-        let index = build_index(&catalog, &Input::Files(vec![capture(name)]));
+        let index = build_index(&catalog, &Input::Files(vec![sample_path(name)]));
         let (rows, mut buffer) = (rows(&index), MessageBuffer::default());
         for number in 1..=index.len() {
             let message = index.message(number, &mut buffer).unwrap();
@@ -71,8 +72,8 @@ fn a_packet_takes_at_most_16_bytes() {
         (Input::Files(vec![path.clone()]), 0),
         (Input::Files(vec![path.clone(), path]), 0),
         (Input::Pipe(packed), 0),
-        (Input::Files(vec![capture("28-zk.pcap")]), 1000),
-        (Input::Files(vec![capture("44-kafkajs-tls13-chacha.pcap")]), 1500),
+        (Input::Files(vec![sample_path("28-zk.pcap")]), 1000),
+        (Input::Files(vec![sample_path("44-kafkajs-tls13-chacha.pcap")]), 1500),
     ] {
         let index = build_index(&catalog, &input);
         let (status, memory) = (index.status(), index.packet_memory() as u64);
@@ -85,7 +86,7 @@ fn a_packet_takes_at_most_16_bytes() {
 #[test]
 fn selections_in_ranges_add_up() {
     let catalog = Catalog::builtin();
-    let index = build_index(&catalog, &Input::Files(vec![capture("44-java-txn.pcap")]));
+    let index = build_index(&catalog, &Input::Files(vec![sample_path("44-java-txn.pcap")]));
     let (rows, end) = (rows(&index), index.packet_count() + 1);
     let stream = |row: &PacketRow| row.tcp.as_ref().unwrap().stream;
     let expected: Vec<u64> = rows.iter().filter(|row| stream(row) == stream(&rows[49])).map(|row| row.number).collect();

@@ -12,11 +12,11 @@ use std::time::{Instant, UNIX_EPOCH};
 use kafkascope_formats::capture_notes::{contents, snap_length};
 use kafkascope_index::{Indexer, MessageIndex, Status};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_testing::sample_path;
 use kafkascope_traffic::capture::{Captures, Flow, InputDescription, OpenOptions, Opened, Reread, open_input};
 use kafkascope_traffic::conversation::Options;
 
 use super::live::wait_for;
-use crate::common::indexing::capture;
 
 const STREAM: InputDescription = InputDescription { flow: Flow::Stream, can_be_read_again: false };
 /// The length of a pcap file's header.
@@ -27,7 +27,7 @@ fn options() -> OpenOptions {
 }
 
 fn read(name: &str) -> Vec<u8> {
-    fs::read(capture(name)).unwrap()
+    fs::read(sample_path(name)).unwrap()
 }
 
 fn gzip(bytes: &[u8]) -> Vec<u8> {
@@ -67,7 +67,7 @@ fn files_are_finite_unless_followed() {
     let folder = tempfile::tempdir().unwrap();
     let compressed = folder.path().join("a.pcap.gz");
     fs::write(&compressed, gzip(&read("44-java-none.pcap"))).unwrap();
-    for path in [capture("44-java-none.pcap"), compressed, folder.path().to_owned()] {
+    for path in [sample_path("44-java-none.pcap"), compressed, folder.path().to_owned()] {
         for (follow, flow) in [(false, Flow::Finite), (true, Flow::Stream)] {
             let paths = std::slice::from_ref(&path);
             let options = OpenOptions { follow, stop: Arc::new(true.into()), ..options() };
@@ -100,7 +100,7 @@ fn a_recent_packet_makes_a_stream_also_beside_a_file() {
     let now = UNIX_EPOCH.elapsed().unwrap().as_secs() as u32;
     bytes[HEADER..HEADER + 4].copy_from_slice(&now.to_le_bytes());
     let mut captures = captures(pipe(&bytes[..4000], &options()).0);
-    captures.add_file(&capture("tour.pcapng"), Reread::No).unwrap();
+    captures.add_file(&sample_path("tour.pcapng"), Reread::No).unwrap();
     captures.peek_time().unwrap();
     assert_eq!(captures.description(), STREAM);
 }
@@ -144,7 +144,7 @@ fn other_input_keeps_all_its_bytes() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, &expected).unwrap();
         let path = file.path().to_owned();
-        assert!(open_input(&[capture("tour.pcapng"), path.clone()], &options()).is_err());
+        assert!(open_input(&[sample_path("tour.pcapng"), path.clone()], &options()).is_err());
         let (piped, _) = pipe(&expected, &options());
         for opened in [piped, open_input(&[path], &options()).unwrap()] {
             let Opened::Other { mut bytes, .. } = opened else { panic!("taken for a capture") };

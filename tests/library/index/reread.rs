@@ -4,11 +4,11 @@ use std::io::Write;
 
 use kafkascope::index::{MessageBuffer, Step};
 use kafkascope::protocol::{Catalog, Side};
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::encapsulation::{COMPRESSIONS, TUNNELS, fragments, ip_packets, pcap, pcap_records};
+use kafkascope_testing::{key_log, sample_path};
 
-use crate::capture::pcapng;
-use crate::encapsulation::{COMPRESSIONS, TUNNELS, fragments, ip_packets, pcap, pcap_records};
-use crate::indexing::{Input, build_index, capture, compare};
-use crate::support::key_log;
+use crate::indexing::{Input, build_index, compare};
 
 #[test]
 fn indexes_several_captures() {
@@ -19,7 +19,7 @@ fn indexes_several_captures() {
         &["44-java-txn.pcap", "44-java-txn-lost.pcap", "44-mss-librdkafka-shuffled.pcap"],
         &["44-java-none.pcap", "44-java-none.pcap"],
     ] {
-        assert!(compare(&catalog, &Input::Files(names.iter().map(|name| capture(name)).collect())) > 10);
+        assert!(compare(&catalog, &Input::Files(names.iter().map(|name| sample_path(name)).collect())) > 10);
     }
 }
 
@@ -28,7 +28,7 @@ fn reading_ahead_gives_the_same_messages() {
     let catalog = Catalog::builtin();
     // Larger than the window, and with the same offsets in several files.
     for names in [&["tour.pcapng"][..], &["44-java-none.pcap", "44-mss-librdkafka-shuffled.pcap", "44-java-txn.pcap"]] {
-        let index = build_index(&catalog, &Input::Files(names.iter().map(|name| capture(name)).collect()));
+        let index = build_index(&catalog, &Input::Files(names.iter().map(|name| sample_path(name)).collect()));
         let (mut plain, mut ahead) = (MessageBuffer::default(), MessageBuffer::sequential());
         for number in (1..=index.len()).chain((1..=index.len()).rev()).chain((1..=index.len()).step_by(7)) {
             let [expected, found] = [&mut plain, &mut ahead].map(|buffer| index.message(number, buffer).unwrap());
@@ -44,7 +44,7 @@ fn reading_ahead_gives_the_same_messages() {
 fn rereads_piped_captures() {
     let catalog = Catalog::builtin();
     for name in ["44-java-none.pcap", "44-mss-librdkafka-ng-interfaces.pcapng", "44-snaplen96-java.pcap"] {
-        assert!(compare(&catalog, &Input::Pipe(std::fs::read(capture(name)).unwrap())) > 10);
+        assert!(compare(&catalog, &Input::Pipe(std::fs::read(sample_path(name)).unwrap())) > 10);
     }
 }
 
@@ -78,7 +78,7 @@ fn damaged(pcap: &[u8], seed: u64) -> Vec<u8> {
 fn rereads_tunnels_fragments_and_compressed_captures() {
     let catalog = Catalog::builtin();
     for name in ["44-kafkajs-gzip.pcap", "44-java-ipv6.pcap"] {
-        let path = capture(name);
+        let path = sample_path(name);
         let bytes = std::fs::read(&path).unwrap();
         let packets = (1..).zip(ip_packets(&bytes)).flat_map(|(number, (time, ip))| {
             // Packets alternate: unchanged, in a tunnel, in a fragmented tunnel.
@@ -105,7 +105,7 @@ fn rereads_tunnels_fragments_and_compressed_captures() {
 fn rereads_damaged_captures() {
     let catalog = Catalog::builtin();
     for name in ["44-java-none.pcap", "44-mss-librdkafka.pcap", "28-zk.pcap", "44-java-sasl-plain.pcap"] {
-        let pcap = std::fs::read(capture(name)).unwrap();
+        let pcap = std::fs::read(sample_path(name)).unwrap();
         for seed in 0..4 {
             compare(&catalog, &Input::Pipe(damaged(&pcap, seed)));
         }
@@ -117,7 +117,7 @@ fn rereads_damaged_tls_captures() {
     let catalog = Catalog::builtin();
     for name in ["44-kafkajs-tls13-chacha.pcap", "44-kafkapython-tls12-cbc.pcap", "44-sarama-tls12-aes256gcm-rsa.pcap"]
     {
-        let path = capture(name);
+        let path = sample_path(name);
         let log = key_log(&path).unwrap();
         let pcap = std::fs::read(path).unwrap();
         assert!(compare(&catalog, &Input::WithKeys(pcap.clone(), log.clone())) > 30);
@@ -130,7 +130,7 @@ fn rereads_damaged_tls_captures() {
 #[test]
 fn iterates_in_both_directions() {
     let catalog = Catalog::builtin();
-    let index = build_index(&catalog, &Input::Files(vec![capture("28-zk.pcap")]));
+    let index = build_index(&catalog, &Input::Files(vec![sample_path("28-zk.pcap")]));
     assert!(index.len() > 300);
     let all: Vec<_> = (1..=index.len()).map(|number| index.entry(number).unwrap()).collect();
     let connection = all[40].connection;

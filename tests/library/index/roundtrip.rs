@@ -6,22 +6,22 @@ use kafkascope::capture::{CaptureReader, LinkType, Time, segment};
 use kafkascope::index::MessageIndex;
 use kafkascope::output::pcapng::{Resolution, WrittenPacket, interface, packet, section_header};
 use kafkascope::protocol::{ApiKey, Catalog};
+use kafkascope_testing::encapsulation::ip_packets;
+use kafkascope_testing::sample_path;
 use serde_json::Value;
 
-use crate::encapsulation::ip_packets;
-use crate::indexing::{Input, build_index, capture};
-use crate::roundtrip::{save, to_json};
-use crate::support::step;
+use crate::indexing::{Input, build_index};
+use crate::saving::{save, to_json};
 
 /// Bytes after a gap are saved as well.
 #[test]
 fn saves_bytes_after_gaps() {
     let catalog = Catalog::builtin();
-    let path = capture("28-zk.pcap");
+    let path = sample_path("28-zk.pcap");
     let packets: Vec<_> = ip_packets(&std::fs::read(path).unwrap()).into_iter().map(|(_, packet)| packet).collect();
     let mut with_bytes_after_gap = 0;
     let long = (0..packets.len()).filter(|at| packets[*at].len() > 200);
-    for truncated in long.step_by(step(4)) {
+    for truncated in long {
         // Only the headers of one packet were captured.
         let mut file = Vec::new();
         section_header(&mut file, None, None);
@@ -54,7 +54,7 @@ fn saves_bytes_after_gaps() {
 fn saves_selected_messages() {
     let catalog = Catalog::builtin();
     for name in ["tour.pcapng", "44-java-none.pcap", "44-java-ipv6.pcap", "39-sarama-sasl-v0-scram.pcap"] {
-        let path = capture(name);
+        let path = sample_path(name);
         let original = build_index(&catalog, &Input::Files(vec![path]));
         let entries: Vec<_> = (1..=original.len()).filter_map(|number| original.entry(number)).collect();
         let mut selections: HashMap<_, Vec<u64>> = HashMap::new();
@@ -94,7 +94,7 @@ fn remove_topic_names(value: &mut Value) {
 #[test]
 fn saved_file_is_valid_pcapng() {
     let catalog = Catalog::builtin();
-    let path = capture("tour.pcapng");
+    let path = sample_path("tour.pcapng");
     let original = build_index(&catalog, &Input::Files(vec![path]));
     let file = save(&original, 1..=original.len());
 

@@ -7,11 +7,19 @@
     clippy::missing_panics_doc,
     reason = "a test fails by panicking"
 )]
+#![allow(clippy::cast_sign_loss, clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 #![allow(missing_docs, clippy::return_self_not_must_use, reason = "only tests use it")]
 
-mod captures;
+pub mod capture;
+pub mod compare;
+pub mod encapsulation;
+mod export;
+pub mod heartbeats;
+pub mod http_server;
 pub mod json;
 pub mod metrics;
+mod recordings;
+mod trials;
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -20,23 +28,14 @@ use std::sync::LazyLock;
 use flate2::read::GzDecoder;
 use serde::de::DeserializeOwned;
 
-pub use self::captures::{capture_path, listed_captures};
+pub use self::export::{export, is_header_only, key_log, key_log_option, port};
 use self::json::Json;
+pub use self::recordings::{capture_path, listed_captures, sample_path};
+pub use self::trials::{random_trials, thoroughness};
 
 /// A path in the repository.
 pub fn project_path(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().join(path)
-}
-
-/// The factor for the number of random cases, from `KAFKASCOPE_THOROUGH` (default: 1). Above 1, tests don't skip any
-/// cases.
-pub fn thoroughness() -> u32 {
-    std::env::var("KAFKASCOPE_THOROUGH").map_or(1, |number| number.parse().expect("KAFKASCOPE_THOROUGH is a number"))
-}
-
-/// The step size for tests that only try a sample of their cases: `usual`, or 1 in thorough runs.
-pub fn step(usual: usize) -> usize {
-    if thoroughness() > 1 { 1 } else { usual }
 }
 
 /// A text in all encodings and with all line ends.

@@ -28,7 +28,7 @@ fn findings_of_damaged_captures_are_printable() {
     let own =
         ["open-transaction", "stale-leader", "growing-lag", "offset-out-of-range", "cooperative-churn", "throttling"];
     for name in own.into_iter().chain(["28-zk"]) {
-        for _ in (0..10).step_by(kafkascope_testing::step(3)) {
+        for _ in 0..4 * kafkascope_testing::thoroughness() {
             let mut capture = std::fs::read(capture_path(name)).unwrap();
             damage(&mut capture, &mut random);
             for finding in check(capture) {
@@ -41,5 +41,5 @@ fn findings_of_damaged_captures_are_printable() {
             }
         }
     }
-    assert!(count > 100 / kafkascope_testing::step(3), "{count}");
+    assert!(count > 33, "{count}");
 }

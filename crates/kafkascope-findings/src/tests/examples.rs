@@ -192,7 +192,7 @@ fn every_threshold_has_an_effect() {
 /// The filter of a finding hides most of the messages that its rule depends on.
 #[test]
 fn a_filter_selects_findings_without_changing_them() {
-    for info in infos().iter().step_by(kafkascope_testing::step(4)) {
+    for info in infos() {
         let [capture, _] = examples(info.name);
         let all = check(capture.clone());
         let Some(own) = all.iter().find(|it| it.info.name == info.name && !it.evidence.is_empty()) else { continue };

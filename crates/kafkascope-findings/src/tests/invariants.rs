@@ -9,7 +9,7 @@ use kafkascope_models::scene::Connectivity;
 use kafkascope_models::scene::Description;
 use kafkascope_protocol::dissect::Decoders;
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_testing::{capture_path, listed_captures, read, report, step, thoroughness};
+use kafkascope_testing::{capture_path, listed_captures, read, report};
 
 use super::{Link, Scenario, analyze_files};
 use crate::{Severity, Thresholds};
@@ -72,10 +72,8 @@ static RECORDINGS: LazyLock<Vec<Recording>> = LazyLock::new(|| {
     let rows = ["Provoked problems", "First finding"].map(listed_captures);
     let paths = rows.iter().flatten().map(|row| capture_path(&row[0]));
     let all = paths.map(|path| Recording { bytes: read(&path), path, said: OnceLock::new() });
-    // Of the large ones, this has findings that rest on the round trip of a handshake.
-    let is_sampled = |it: &Recording| it.bytes.len() < 400_000 || it.path.ends_with("no-wscale.pcap.gz");
     let is_pcap = |it: &Recording| matches!(word(&it.bytes), 0xa1b2_c3d4 | 0xa1b2_3c4d);
-    all.filter(|it| is_pcap(it) && (thoroughness() > 1 || is_sampled(it))).collect()
+    all.filter(is_pcap).collect()
 });
 
 /// Compares each recording with a changed copy of it.
@@ -85,7 +83,7 @@ fn compare(
 ) {
     assert!(RECORDINGS.len() > 40, "{}", RECORDINGS.len());
     let mut wrong = Vec::new();
-    for Recording { path, bytes, said: whole } in RECORDINGS.iter().step_by(step(2)) {
+    for Recording { path, bytes, said: whole } in RECORDINGS.iter() {
         let whole = whole.get_or_init(|| said(vec![bytes.clone()]));
         let changed = said(change(&Pcap::new(bytes), &mut fastrand::Rng::with_seed(0)));
         if !holds(path, whole, &changed) {
@@ -149,7 +147,7 @@ fn another_clock_changes_nothing() {
             all.map(|delays| [50, 95, 100].map(|percent| delays.percentile(percent))).collect::<Vec<_>>()
         })
     };
-    for shift in [300, -300].into_iter().step_by(step(2)) {
+    for shift in [300, -300] {
         compare(is_the_same, |pcap, _| {
             let mut file = pcap.header.to_vec();
             for packet in &pcap.packets {

@@ -2,19 +2,16 @@
 
 use std::collections::HashMap;
 use std::io::Cursor;
-use std::num::NonZeroUsize;
 
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
-use kafkascope_pipeline::{self as pipeline, CaptureInput, Input, Report, Selection};
+use kafkascope_pipeline::{self as pipeline, CaptureInput, Input, Report};
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::capture::{Captures, Reread};
-use kafkascope_traffic::conversation::Options;
-use kafkascope_traffic::stream::KeyLog;
 
 use crate::{Checked, Finding, Thresholds, Unexamined};
 
@@ -76,17 +73,10 @@ pub(crate) fn run<'p>(
         captures.add_stream("test", Cursor::new(capture), Reread::No).unwrap();
     }
     let input = CaptureInput {
-        captures,
-        catalog,
-        options: Options::default(),
-        keys: KeyLog::default(),
-        topics: kafkascope_protocol::dissect::TopicNames::default(),
-        selection: Selection::new(Vec::new(), None),
         filter,
-        jobs: NonZeroUsize::MIN,
         historian: Some(kafkascope_models::historian::new),
-        early_damage: Vec::new(),
         on_damage: Box::new(|damage| panic!("{damage}")),
+        ..CaptureInput::new(captures, catalog)
     };
     pipeline::run(Input::Captures(Box::new(input)), report).unwrap();
 }

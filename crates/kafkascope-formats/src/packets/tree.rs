@@ -5,9 +5,9 @@ use std::fmt::Write;
 use kafkascope_base::bits::mask_text;
 use kafkascope_index::packets::DecodedPacket;
 use kafkascope_protocol::dissect::Span;
-use kafkascope_protocol::render::json::member;
-use kafkascope_protocol::render::tree_text::write_span;
 use kafkascope_query::zone::Zone;
+use kafkascope_render::json::member;
+use kafkascope_render::tree_text::write_span;
 use kafkascope_traffic::packet_tree::{Kind, Node};
 
 use crate::hex_dump::dump_rows;

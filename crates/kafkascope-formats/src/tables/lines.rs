@@ -1,6 +1,6 @@
 //! Rows as lines of CSV or JSON. What the records of a batch have in common is only formatted once.
 
-use kafkascope_protocol::render::json::string;
+use kafkascope_render::json::string;
 
 use super::schema::Row;
 use super::{CellRef, TableFormat, TableLayout};

@@ -3,12 +3,12 @@
 use clap::ValueEnum;
 use kafkascope_protocol::dissect::DecodedValue;
 use kafkascope_protocol::protocol::{Catalog, Side};
-use kafkascope_protocol::render::json;
 use kafkascope_protocol::values::Tally;
 use kafkascope_query::document::{Cell, CellRef, ColumnType};
 use kafkascope_query::history::History;
 use kafkascope_query::names::code_name;
 use kafkascope_query::records::{Batch, Decoded, Record};
+use kafkascope_render::json;
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
 use super::message::References;

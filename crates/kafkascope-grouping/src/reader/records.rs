@@ -5,13 +5,13 @@ use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, DecodedValue, Format, Member, PlainRecord, RecordsOverview, SchemaValue, Value, Withheld,
     producer_ids,
 };
-use kafkascope_protocol::protocol;
-use kafkascope_protocol::render::{datum, json};
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
+use kafkascope_protocol::{datum, protocol};
 use kafkascope_query::filter::datum::{DatumMatcher, Receiver};
 use kafkascope_query::filter::record::{self, RecordHead};
 use kafkascope_query::filter::{BatchValue, Extent, Field, Getter, RecordGetter};
 use kafkascope_query::records::{self, Decoding, Found};
+use kafkascope_render::json;
 use kafkascope_traffic::conversation::Message;
 
 use super::Reader;

@@ -8,7 +8,7 @@ use kafkascope_protocol::dissect::{
     DecodeOptions, Node, NodeKind, Part, Scope, Tree, Value, dissect, fits_exactly, is_client_id,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
-use kafkascope_protocol::render::tree_formatter::TreeFormatter;
+use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_traffic::conversation::Message;
 
 /// A decoded message.

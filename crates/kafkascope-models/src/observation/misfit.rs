@@ -2,7 +2,7 @@
 
 use kafkascope_protocol::dissect::MessageLayout;
 use kafkascope_protocol::protocol::Plan;
-use kafkascope_protocol::repair::Diagnosis;
+use kafkascope_repair::Diagnosis;
 
 #[derive(Debug, Clone)]
 pub struct Misfit {

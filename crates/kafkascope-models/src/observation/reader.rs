@@ -8,22 +8,23 @@ use kafkascope_protocol::dissect::{
     Value, Visitor, dissect, topic_name, uuid_text,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Meaning, Plan, Side};
-use kafkascope_protocol::repair::{Repair, Repairer, is_suspect};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
 use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header, sized_record};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 use kafkascope_query::summary::Summarizer;
+use kafkascope_repair::{Repair, Repairer, is_suspect};
 use kafkascope_traffic::conversation::{Envelope, Message};
 
-use super::BatchIdentity;
 use super::enclosed::{self, Found};
 use super::fields::{FIELDS, command};
 use super::leaders::{LeaderReader, Validity};
 use super::step::{Framing, Step};
 use super::symbols::{Tag, UNNAMED};
-use super::{Batch, Carried, Fact, FactValue, Field, MAX_FACTS, Misfit, NONE, Needs, Observation, RowData, Symbol};
-use super::{EventType, METADATA_LOG, Shape, compacted, key_hash, outline, statements, validated, values};
+use super::{
+    Batch, BatchIdentity, Carried, EventType, Fact, FactValue, Field, MAX_FACTS, METADATA_LOG, Misfit, NONE, Needs,
+    Observation, RowData, Shape, Symbol, compacted, key_hash, outline, statements, validated, values,
+};
 
 /// Bytes of a batch that are examined for text.
 const SAMPLE: usize = 1024;

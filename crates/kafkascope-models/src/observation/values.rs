@@ -10,8 +10,9 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{Meaning, Side};
 use kafkascope_protocol::values::FailureKind;
 use kafkascope_protocol::values::framing::{Framing, RecordPart};
-use kafkascope_protocol::values::registry::{SchemaId, SchemaType};
-use kafkascope_protocol::wire::{self, batch::batch_header};
+use kafkascope_protocol::wire::batch::batch_header;
+use kafkascope_protocol::wire::{self};
+use kafkascope_record_schemas::registry::{SchemaId, SchemaType};
 use kafkascope_traffic::conversation::Message;
 
 use super::BatchIdentity;

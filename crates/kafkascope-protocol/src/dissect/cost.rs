@@ -7,7 +7,8 @@ use crate::protocol::{Field, Type};
 /// Longer contents are only examined this far.
 const SAMPLE: usize = 256;
 
-pub(crate) fn number(field: Option<&Field>, ty: Type, value: i64) -> Option<u32> {
+/// The cost of a number in a field.
+pub fn number(field: Option<&Field>, ty: Type, value: i64) -> Option<u32> {
     let bits = |number: u64| u64::BITS - number.leading_zeros();
     match value {
         0 | 1 if ty == Type::Bool => Some(1),
@@ -31,11 +32,13 @@ pub(crate) fn number(field: Option<&Field>, ty: Type, value: i64) -> Option<u32>
     }
 }
 
-pub(crate) fn length(length: Option<usize>) -> u32 {
+/// The cost of a length or count; `None` is null.
+pub fn length(length: Option<usize>) -> u32 {
     length.map_or(2, |length| 2 + usize::BITS - length.leading_zeros())
 }
 
-pub(crate) fn text(bytes: &[u8]) -> Option<u32> {
+/// The cost of the contents of a string.
+pub fn text(bytes: &[u8]) -> Option<u32> {
     let sample = bytes.get(..SAMPLE).unwrap_or(bytes);
     let is_cut = |error: std::str::Utf8Error| error.error_len().is_none() && sample.len() < bytes.len();
     let is_text = str::from_utf8(sample).map_or_else(is_cut, |_| true)
@@ -44,7 +47,7 @@ pub(crate) fn text(bytes: &[u8]) -> Option<u32> {
 }
 
 /// Bytes without a known structure.
-pub(crate) fn bytes(bytes: &[u8]) -> u32 {
+pub fn bytes(bytes: &[u8]) -> u32 {
     let (sample, rest) = bytes.split_at(bytes.len().min(SAMPLE));
     let cost = |byte: &u8| match byte {
         0 | 0xff => 1,
@@ -55,15 +58,17 @@ pub(crate) fn bytes(bytes: &[u8]) -> u32 {
 }
 
 /// Bytes after the last field. Zeros may be the unused end of a buffer, which can have any length.
-pub(crate) fn surplus(rest: &[u8]) -> u32 {
+pub fn surplus(rest: &[u8]) -> u32 {
     if is_padding(rest) { bytes(rest).min(length(Some(rest.len()))) } else { bytes(rest) }
 }
 
-pub(crate) fn is_padding(rest: &[u8]) -> bool {
+/// Whether surplus bytes look like padding.
+pub fn is_padding(rest: &[u8]) -> bool {
     rest.iter().all(|byte| *byte == 0)
 }
 
-pub(crate) fn opaque(bytes: &[u8]) -> u32 {
+/// The cost of bytes whose format is unknown.
+pub fn opaque(bytes: &[u8]) -> u32 {
     let zeros = bytes.iter().map(|byte| usize::from(*byte == 0)).sum::<usize>();
     match (bytes.first_chunk(), bytes.len()) {
         _ if zeros == bytes.len() => 4,
@@ -76,12 +81,12 @@ pub(crate) fn opaque(bytes: &[u8]) -> u32 {
 }
 
 /// The size and number of the complete batches at the start of some bytes.
-pub(crate) fn batches(records: &[u8]) -> (usize, usize) {
+pub fn batches(records: &[u8]) -> (usize, usize) {
     BatchInfo::batches(records).fold((0, 0), |(size, count), (_, batch)| (size + batch.len(), count + 1))
 }
 
 /// Records whose first `complete` bytes are batches. Responses may end within one.
-pub(crate) fn records(size: usize, complete: usize, is_request: bool) -> Option<u32> {
+pub fn records(size: usize, complete: usize, is_request: bool) -> Option<u32> {
     let partial = size - complete;
     (partial == 0 || !is_request)
         .then(|| times(complete, 1).saturating_add(times(partial, 9)) + 12 * u32::from(partial > 0))

@@ -6,12 +6,12 @@ use std::sync::{Arc, OnceLock};
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::counted;
+use kafkascope_record_schemas::registry::Registry;
 
 use super::format::{FORMATS, Format};
 use crate::protocol::Plan;
 use crate::values::framing::RecordPart;
 use crate::values::proto_folder::ProtoFolder;
-use crate::values::registry::Registry;
 use crate::values::{Failure, FailureKind, Lookups, Patience, Query, RecordSchema, Tally, schemaless};
 
 /// User-defined formats and schemas by topic, and a registry for the other topics. Clones share what they look up.

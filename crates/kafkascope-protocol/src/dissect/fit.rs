@@ -10,7 +10,7 @@ use crate::protocol::{ApiKey, Catalog, Plan, Side};
 
 /// `UNSUPPORTED_VERSION`: brokers respond with this error, encoded as version 0, to ApiVersions requests of an
 /// unsupported version (KIP-511).
-pub(crate) const UNSUPPORTED_VERSION: i16 = 35;
+pub const UNSUPPORTED_VERSION: i16 = 35;
 
 /// The layout of a message whose API and version are known.
 #[derive(Debug, Clone, Copy)]
@@ -146,7 +146,7 @@ impl<'p> ResponseLayouts<'p> {
     }
 
     /// Returns header and body of all responses. Of consecutive versions with the same layout, only the newest.
-    pub(crate) fn distinct(&self) -> impl Iterator<Item = (Option<&'p Plan>, &'p Plan)> {
+    pub fn distinct(&self) -> impl Iterator<Item = (Option<&'p Plan>, &'p Plan)> {
         let all = self.all();
         let next_is_same = all.iter().skip(1).map(|next| next.is_unchanged).chain([false]);
         let distinct = all.iter().zip(next_is_same).filter(|(_, is_same)| !is_same);

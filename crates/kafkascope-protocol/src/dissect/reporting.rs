@@ -147,8 +147,9 @@ pub(super) fn describe(member: Member<'_>) -> (String, String) {
     }
 }
 
+/// The path of a field as in JSON, such as `topics[0].name`.
 #[cold]
-pub(crate) fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {
+pub fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {
     let mut text = String::new();
     for member in path {
         match member {

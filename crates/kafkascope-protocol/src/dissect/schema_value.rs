@@ -5,6 +5,8 @@ mod reading;
 
 use std::fmt;
 
+use kafkascope_record_schemas::registry::{SchemaId, SchemaType};
+
 use self::layout::Piece;
 pub use self::reading::Reading;
 use self::reading::Shape;
@@ -16,7 +18,6 @@ use super::walk::{Halt, ValueBudget, Walker};
 use super::{Fault, FaultKind, Format, Inflated, Member, Part, Scope, Span, Value, ValueFault, Visitor, json_text};
 use crate::protocol::Struct;
 use crate::values::framing::{Framing, Marker};
-use crate::values::registry::{SchemaId, SchemaType};
 use crate::values::schemaless::is_schemaless;
 use crate::values::{Failure, FailureKind, RecordSchema, Tally};
 use crate::wire::{self, Bytes};

@@ -4,12 +4,12 @@ mod framings;
 mod layouts;
 
 use arrayvec::ArrayString;
+use kafkascope_record_schemas::registry::SchemaId;
 
 use super::decoders::{Decoders, Formats};
 use super::format::Format;
 use super::schema_value::layout::Candidates;
 use crate::values::framing::{RecordPart, SchemaHeader, message_header};
-use crate::values::registry::SchemaId;
 use crate::values::{Failure, FailureKind, Query, RecordSchema};
 
 /// What is known about the keys and values of a topic within one message.

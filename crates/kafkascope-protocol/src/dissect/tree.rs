@@ -289,7 +289,7 @@ impl<'p> Tree<'p> {
 
 impl Tree<'_> {
     /// Default limit: some hundred megabytes of nodes.
-    pub(crate) const MAX_NODES: usize = 1 << 22;
+    pub const MAX_NODES: usize = 1 << 22;
 }
 
 /// Iterator over the indices of a node's children.

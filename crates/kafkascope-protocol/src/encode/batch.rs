@@ -1,8 +1,9 @@
 //! Record batches of format 2 (KIP-98). Sources: `DefaultRecordBatch` and `DefaultRecord` in Apache Kafka.
 
 use super::compress::{compress, gzip};
-use super::write::{EncodeError, varlong};
+use super::write::EncodeError;
 use crate::dissect::Codec;
+use crate::wire::write::varlong;
 
 // The bits of the attributes. Legacy messages only have the first two parts.
 pub(super) const CODEC_BITS: i16 = 0x07;

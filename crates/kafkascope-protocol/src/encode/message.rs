@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::json::members::{Converted, Object, SECRET, bytes, integer, number, objects, wrong};
 use super::path::PathStep;
 use super::precision::has_witness;
-use super::reconcile::{Reconciler, check_keys};
+use super::reconcile::{PayloadJson, Reconciler, check_keys};
 use super::write::{EncodeError, invalid, mismatch, with_size};
 use crate::dissect::UNSUPPORTED_VERSION;
 use crate::protocol::{Api, ApiKey, Catalog, Plan, Side};
@@ -54,8 +54,9 @@ pub struct EncodedMessage {
 /// Encodes a message as `export` prints it, or one that only has `api`, `apiVersion`, `type` and some fields.
 ///
 /// `json` is completed on the way: for example, `header` gets the message's `correlationId` if it has none.
-pub fn message_from_json(catalog: &Catalog, json: &mut Value) -> Converted<EncodedMessage> {
-    let reconciler = Reconciler::new(catalog, has_witness(json));
+/// `payload_json` is needed to notice edits in the decoded form of a payload.
+pub fn exported_message(catalog: &Catalog, json: &mut Value, payload_json: PayloadJson) -> Converted<EncodedMessage> {
+    let reconciler = Reconciler::new(catalog, payload_json, has_witness(json));
     let result = match json {
         Value::Object(message) => encode_message(catalog, reconciler, message),
         _ => mismatch("a message as an object"),

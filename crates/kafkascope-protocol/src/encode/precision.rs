@@ -10,17 +10,18 @@ use serde_json::Value;
 const FIRST_AMBIGUOUS: u64 = 1 << 53;
 
 /// The smallest integer that no double can hold.
-pub(crate) const WITNESS: u64 = FIRST_AMBIGUOUS + 1;
+pub const WITNESS: u64 = FIRST_AMBIGUOUS + 1;
 
+/// Whether a double may have rounded the number.
 #[inline]
-pub(crate) fn is_large(number: i64) -> bool {
+pub fn is_large(number: i64) -> bool {
     number.unsigned_abs() >= FIRST_AMBIGUOUS
 }
 
 /// Whether a large integer has the digits of a double.
 #[cold]
 #[allow(clippy::cast_precision_loss, reason = "the loss is what is tested")]
-pub(crate) fn has_digits_of_double(number: i64) -> bool {
+pub fn has_digits_of_double(number: i64) -> bool {
     (number as f64).to_string() == number.to_string()
 }
 

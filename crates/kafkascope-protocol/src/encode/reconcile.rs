@@ -23,8 +23,12 @@ use crate::protocol::{ApiKey, Catalog, Field, FieldRole, Plan, Side, Struct, Top
 
 const UNKNOWN_TAGS: &str = "_unknownTaggedFields";
 
+/// Decodes a payload to the JSON object that `export` has for it. With a side, the payload is a message without its size.
+pub type PayloadJson = fn(&Catalog, &Plan, Option<Side>, &[u8]) -> Vec<u8>;
+
 pub(super) struct Reconciler<'c> {
     catalog: &'c Catalog,
+    payload_json: PayloadJson,
     /// The message shows that its numbers weren't rounded.
     is_precise: bool,
     /// The current values only explain the bytes of a payload, so they may be rounded or incomplete.
@@ -35,8 +39,8 @@ pub(super) struct Reconciler<'c> {
 }
 
 impl<'c> Reconciler<'c> {
-    pub(super) fn new(catalog: &'c Catalog, is_precise: bool) -> Self {
-        Self { catalog, is_precise, is_explanation: false, depth: 0, warnings: BTreeSet::new() }
+    pub(super) fn new(catalog: &'c Catalog, payload_json: PayloadJson, is_precise: bool) -> Self {
+        Self { catalog, payload_json, is_precise, is_explanation: false, depth: 0, warnings: BTreeSet::new() }
     }
 
     pub(super) fn warn(&mut self, text: impl Into<String>) {

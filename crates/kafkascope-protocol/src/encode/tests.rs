@@ -1,9 +1,9 @@
 use std::collections::BTreeSet;
 
-use super::write::{uvarint, varlong};
 use super::*;
 use crate::dissect::{self, MessageLayout};
 use crate::protocol::{ApiKey, Catalog, Side};
+use crate::wire::write::{uvarint, varlong};
 
 /// Examples from the Protocol Buffers encoding guide, which KIP-482 and record format 2 follow.
 #[test]

@@ -6,6 +6,7 @@ use thiserror::Error;
 
 use super::{Datum, Instance, Tagged, minimal};
 use crate::protocol::{ApiKey, Catalog, Field, Plan, Prefix, Side, Struct, StructId, Type};
+use crate::wire::write::{uvarint, varlong};
 
 /// An instance that can't be encoded.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -348,24 +349,6 @@ impl Writer<'_> {
         uvarint(&mut self.out, plus_one);
         Ok(())
     }
-}
-
-/// Encodes an unsigned variable-length integer (KIP-482).
-pub fn uvarint(out: &mut Vec<u8>, value: u32) {
-    uvarlong(out, value.into());
-}
-
-/// A zigzag-encoded signed integer, as in record format 2. A varint is the same with fewer bits.
-pub fn varlong(out: &mut Vec<u8>, value: i64) {
-    uvarlong(out, (value << 1 ^ value >> 63).cast_unsigned());
-}
-
-fn uvarlong(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        out.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
 }
 
 /// Encodes the minimal instance of a request or response, with an empty client id and correlation id 0. `None` if the

@@ -30,7 +30,7 @@ static VERSIONS: &str = include_str!("../../schemas/versions.tsv");
 static PAYLOADS: &str = include_str!("../../schemas/payloads.tsv");
 
 /// The highest API key and the highest version of any embedded request, to tell request headers from other bytes.
-pub(crate) static REQUEST_LIMITS: LazyLock<(i16, i16)> = LazyLock::new(|| Releases::parse(VERSIONS).request_limits());
+pub static REQUEST_LIMITS: LazyLock<(i16, i16)> = LazyLock::new(|| Releases::parse(VERSIONS).request_limits());
 
 /// All message schemas and the data that goes with them. Schema files are parsed on first use.
 #[derive(Debug)]

@@ -100,6 +100,11 @@ impl Struct {
     pub(crate) fn tag_of_other_version(&self, tag: u32) -> Option<&OtherTag> {
         self.other_tags.iter().find(|other| other.tag == tag)
     }
+
+    /// Whether only other versions have a tag, so that Kafka refuses it.
+    pub fn refuses_tag(&self, tag: u32) -> bool {
+        self.tag_of_other_version(tag).is_some()
+    }
 }
 
 /// A struct field in a [`Plan`].

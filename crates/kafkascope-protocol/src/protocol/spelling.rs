@@ -7,7 +7,7 @@ use super::catalog::MESSAGES;
 
 /// Paths of the fields with `"ignorable": false` in the embedded file of a message. A path starts with the name of the
 /// message or of a common struct.
-pub(crate) fn explicitly_not_ignorable(message: &str) -> Vec<String> {
+pub fn explicitly_not_ignorable(message: &str) -> Vec<String> {
     let text = MESSAGES.iter().find(|(name, _)| *name == message).map(|(_, text)| *text);
     let root: Value = text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
     let mut paths = Vec::new();

@@ -1,12 +1,12 @@
 //! What serializers put before the data, or into a header, to name its schema.
 
+use kafkascope_record_schemas::registry::SchemaId;
 use nom::Parser;
 use nom::branch::alt;
 use nom::combinator::verify;
 use nom::number::complete::{be_u8, be_u32, be_u64, be_u128, le_u64};
 use nom::sequence::preceded;
 
-use super::registry::SchemaId;
 use crate::wire::{self, Bytes, Parsed};
 
 /// How a key or value names its schema.

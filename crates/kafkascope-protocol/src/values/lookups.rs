@@ -8,10 +8,10 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use arrayvec::ArrayString;
+use kafkascope_record_schemas::registry::{Registry, SchemaId, SchemaType};
 
 pub use self::failure::{Failure, FailureKind};
 use self::fetch::Fetcher;
-use super::registry::{Registry, SchemaId, SchemaType};
 use super::schema::RecordSchema;
 
 /// A question to the registry.

@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::small_file;
 use kafkascope_base::sort::ColdSort;
+use kafkascope_record_schemas::proto::{Definitions, message_names};
 
 use super::RecordSchema;
-use super::proto::{Definitions, message_names};
 use crate::protocol::Plan;
 
 const MAX_FILES: usize = 1000;

@@ -1,6 +1,8 @@
 //! Turns the definitions of Protocol Buffers messages into a plan.
 
-use super::proto::{self, Definitions, FieldType};
+use kafkascope_record_schemas::proto;
+use kafkascope_record_schemas::proto::{Definitions, FieldType};
+
 use crate::protocol::{Encoding, Field, Form, Logical, Plan, Primitive, Semantic, StructId, Type, ValuePlanBuilder};
 
 /// Returns the plan, and the struct of each message.

@@ -7,11 +7,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::suggest::did_you_mean;
+use kafkascope_record_schemas::avro;
+use kafkascope_record_schemas::connect::Outline;
+use kafkascope_record_schemas::proto::Definitions;
+use kafkascope_record_schemas::registry::SchemaType;
 
-use super::connect::Outline;
-use super::proto::Definitions;
-use super::registry::SchemaType;
-use super::{Tally, avro, proto_plan};
+use super::avro_plan::{self, AvroPlan};
+use super::{Tally, proto_plan};
 use crate::protocol::{Form, Plan, Struct, StructId, Type, ValuePlanBuilder};
 
 /// A schema of keys or values.
@@ -52,17 +54,18 @@ struct Messages {
 impl RecordSchema {
     /// Compiles an Avro schema. Each of the `references` comes after those that it uses.
     pub fn avro(text: &str, references: &[&str]) -> Result<Self, String> {
-        avro::compile(text, references).map(Self::of_avro)
+        Self::of_avro(&avro::read(text, references)?)
     }
 
-    fn of_avro(avro::Avro { plan, root, unsized_root, fingerprint, last_of_list }: avro::Avro) -> Self {
+    fn of_avro(avro: &avro::Schema) -> Result<Self, String> {
+        let AvroPlan { plan, root, unsized_root } = avro_plan::compile(avro)?;
         let schema = Self::new(SchemaType::Avro, plan, unsized_root.or(Some(root)));
-        let choice = last_of_list.map(|last| {
-            let last = kafkascope_base::text::escaped(&last);
+        let choice = avro.last_of_list.as_deref().map(|last| {
+            let last = kafkascope_base::text::escaped(last);
             let text = format!("its list of types was read as a union; to select one type, add #NAME, as in #{last}");
             (text, AtomicBool::new(false))
         });
-        Self { fingerprint: Some(fingerprint), standard_root: unsized_root.and(Some(root)), choice, ..schema }
+        Ok(Self { fingerprint: Some(avro.fingerprint), standard_root: unsized_root.and(Some(root)), choice, ..schema })
     }
 
     /// Compiles Protobuf definitions. Without the name of a `message`, the data selects one, or it is the first.
@@ -121,7 +124,7 @@ impl RecordSchema {
 
     /// Reads an `.avsc` file, or the type in it with a `name`. Types that it doesn't define come from its folder.
     pub fn avro_file(path: &Path, name: Option<&str>) -> Result<Self, String> {
-        avro::compile_file(path, name).map(Self::of_avro)
+        Self::of_avro(&avro::read_file(path, name)?).map_err(|error| format!("{}: {error}", path.display()))
     }
 
     /// Reads a `.proto` file or a file of descriptors.
@@ -173,6 +176,7 @@ impl RecordSchema {
         self.plan.has_readable_form() || self.outline.is_some()
     }
 
+    /// The types of Kafka Connect in a JSON Schema.
     #[inline]
     pub(crate) fn outline(&self) -> Option<&Outline> {
         self.outline.as_ref()
@@ -227,7 +231,7 @@ impl RecordSchema {
 
 /// The messages of the main file, sorted by name.
 fn own_messages(definitions: &Definitions) -> Vec<usize> {
-    use super::proto::FieldType;
+    use kafkascope_record_schemas::proto::FieldType;
     let (mut own, mut next) = (definitions.top.clone(), 0);
     // A message that is nested in a map entry can have that entry as a field.
     let mut seen: HashSet<usize> = own.iter().copied().collect();

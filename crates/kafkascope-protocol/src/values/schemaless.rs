@@ -1,7 +1,8 @@
 //! Protobuf without a schema: a message that declares no fields, so that the wire format alone is decoded.
 
+use kafkascope_record_schemas::proto::Definitions;
+
 use super::RecordSchema;
-use super::proto::Definitions;
 use crate::protocol::{Plan, Struct};
 
 /// Full name of that message.
@@ -12,13 +13,13 @@ pub(crate) fn schema() -> Result<RecordSchema, String> {
     RecordSchema::protobuf(&Definitions::from_text("protobuf", text, &mut |_| Ok(None))?, Some(NAME))
 }
 
-/// Whether a message belongs to [`schema`].
+/// Whether a message belongs to the schema without fields.
 #[inline]
 pub(crate) fn is_schemaless(message: &Struct) -> bool {
     &*message.name == NAME
 }
 
-/// Whether a plan belongs to [`schema`].
-pub(crate) fn is_schemaless_plan(plan: &Plan) -> bool {
+/// Whether a plan belongs to the schema without fields.
+pub fn is_schemaless_plan(plan: &Plan) -> bool {
     plan.struct_named(NAME.as_bytes()).is_some()
 }

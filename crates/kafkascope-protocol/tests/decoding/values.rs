@@ -14,9 +14,9 @@ use kafkascope_base::text::is_unsafe;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders, Tree, dissect_records};
 use kafkascope_protocol::encode::{Record, RecordBatch};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
-use kafkascope_protocol::render::tree_formatter::TreeFormatter;
-use kafkascope_protocol::render::tree_text::{TreeOptions, write_tree};
+use kafkascope_render::json::{JsonWriter, close_bracket};
+use kafkascope_render::tree_formatter::TreeFormatter;
+use kafkascope_render::tree_text::{TreeOptions, write_tree};
 use kafkascope_testing::json::Json;
 use serde_json::Value;
 

@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 
 use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, InnerIvInit, KeyInit};
-use kafkascope_trust::der::{Der, OCTET_STRING, SEQUENCE};
+use kafkascope_os::trust::der::{Der, OCTET_STRING, SEQUENCE};
 use md5::{Digest as _, Md5};
 use pkcs5::pbes2::{self, Pbkdf2Prf};
 use pkcs5::{AlgorithmIdentifierRef, ObjectIdentifier};

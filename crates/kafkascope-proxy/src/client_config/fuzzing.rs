@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use kafkascope_trust::Roots;
-use kafkascope_trust::pem::Layout;
+use kafkascope_os::trust::Roots;
+use kafkascope_os::trust::pem::Layout;
 
 use super::contents::Store;
 use super::encryption::Budget;

@@ -1,7 +1,8 @@
 //! Reads the certificates and keys in PEM text.
 
-use kafkascope_trust::der::{Der, SEQUENCE};
-use kafkascope_trust::pem::{self, Layout, Sections};
+use kafkascope_os::trust::der::{Der, SEQUENCE};
+use kafkascope_os::trust::pem;
+use kafkascope_os::trust::pem::{Layout, Sections};
 
 use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 

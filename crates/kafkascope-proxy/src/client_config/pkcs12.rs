@@ -1,6 +1,6 @@
 //! Reads PKCS12 files (RFC 7292) that are protected by a password.
 
-use kafkascope_trust::der::{Der, EXPLICIT, IMPLICIT, OCTET_STRING, SEQUENCE, SET};
+use kafkascope_os::trust::der::{Der, EXPLICIT, IMPLICIT, OCTET_STRING, SEQUENCE, SET};
 use ring::hmac;
 
 use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};

@@ -1,9 +1,9 @@
 //! Certificates and private keys from a file in any supported format.
 
 use kafkascope_base::saved_text::Encoding;
-use kafkascope_trust::certificate::Certificate;
-use kafkascope_trust::der::{Der, SEQUENCE};
-use kafkascope_trust::pem::{BEGIN, Layout};
+use kafkascope_os::trust::certificate::Certificate;
+use kafkascope_os::trust::der::{Der, SEQUENCE};
+use kafkascope_os::trust::pem::{BEGIN, Layout};
 use rustls::pki_types::PrivateKeyDer;
 
 use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};

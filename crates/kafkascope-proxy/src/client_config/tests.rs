@@ -4,8 +4,8 @@ use std::fs;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope_trust::der::{EXPLICIT, INTEGER, OCTET_STRING, OID, SEQUENCE, encode};
-use kafkascope_trust::pem::Layout;
+use kafkascope_os::trust::der::{EXPLICIT, INTEGER, OCTET_STRING, OID, SEQUENCE, encode};
+use kafkascope_os::trust::pem::Layout;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::version::{TLS12, TLS13};
@@ -98,7 +98,7 @@ fn trusts_the_sections_of_pem_files_that_clients_trust() {
             fs::write(&path, file).unwrap();
             assert_has(&trusting("ssl.ca.location", &path), librdkafka);
             assert_has(&trusting("ssl.truststore.location", &path), java);
-            assert!(librdkafka != "ok" || kafkascope_registry::roots::read(&path).is_ok(), "{text}");
+            assert!(librdkafka != "ok" || kafkascope_os::trust::roots::read(&path).is_ok(), "{text}");
         }
     }
 }

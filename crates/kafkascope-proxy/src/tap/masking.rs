@@ -6,9 +6,9 @@
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
+use kafkascope_formats::slice::{Echoes, Level, Redactor};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_slice::{Echoes, Level, Redactor};
 use kafkascope_traffic::conversation::{Message, MessageAssembler, MessageSink, Options};
 use kafkascope_traffic::stream::{
     Close, Connection, ConnectionId, Direction, Extent, Gap, GapCause, Origin, StreamSink,

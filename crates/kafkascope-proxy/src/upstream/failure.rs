@@ -3,7 +3,8 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use kafkascope_trust::{self as trust, SUPPORTED_KEYS};
+use kafkascope_os::trust;
+use kafkascope_os::trust::SUPPORTED_KEYS;
 use rustls::{AlertDescription as Alert, Error};
 
 use super::identity::Choice;

@@ -3,8 +3,9 @@
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 
-use kafkascope_trust::certificate::Certificate;
-use kafkascope_trust::der::{self, BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
+use kafkascope_os::trust::certificate::Certificate;
+use kafkascope_os::trust::der;
+use kafkascope_os::trust::der::{BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
 use rustls::SignatureScheme;
 use rustls::client::ResolvesClientCert;
 use rustls::crypto::ring::sign::any_supported_type;

@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 use std::{fmt, mem};
 
-use kafkascope_trust::{self as trust, Trust};
+use kafkascope_os::trust;
+use kafkascope_os::trust::Trust;
 use rustls::client::Resumption;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, SupportedProtocolVersion};

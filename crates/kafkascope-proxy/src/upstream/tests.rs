@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 
-use kafkascope_trust::{Roots, Trust};
+use kafkascope_os::trust::{Roots, Trust};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, GeneralSubtree, IsCa,
     Issuer, KeyPair, NameConstraints, date_time_ymd,

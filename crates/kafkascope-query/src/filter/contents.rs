@@ -1,10 +1,11 @@
 //! Evaluates conditions on everything that a message contains, including records and payloads.
 
+use kafkascope_protocol::datum;
+use kafkascope_protocol::datum::{Scalar, Sink};
 use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, Fault, Format, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor,
 };
 use kafkascope_protocol::protocol::{self, Plan};
-use kafkascope_protocol::render::datum::{self, Scalar, Sink};
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
 use super::cursor::Cursor;

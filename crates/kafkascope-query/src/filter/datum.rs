@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use kafkascope_base::quantity::DURATIONS;
-use kafkascope_protocol::protocol;
-use kafkascope_protocol::render::datum::{self, Container, Forms, Name, Scalar, Sink};
+use kafkascope_protocol::datum::{Container, Forms, Name, Scalar, Sink};
 use kafkascope_protocol::values::framing::RecordPart;
+use kafkascope_protocol::{datum, protocol};
 
 use super::evaluation::Evaluation;
 use super::record::split_path;

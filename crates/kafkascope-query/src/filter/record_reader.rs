@@ -2,16 +2,18 @@
 
 use std::sync::Arc;
 
+use kafkascope_protocol::datum::may_be_envelope;
 use kafkascope_protocol::dissect::{
     self, BatchInfo, DecodeOptions, DecodedValue, Decoders, Fault, FaultKind, FaultSummary, Format, Member, Nesting,
     Part, PlainRecord, SchemaValue, Scope, Span, TopicNames, Value, Visitor, Withheld, dissect, uuid_text,
 };
 use kafkascope_protocol::protocol::{Field, Meaning, Plan, Side};
-use kafkascope_protocol::render::datum::may_be_envelope;
-use kafkascope_protocol::render::json::{self, JsonWriter};
 use kafkascope_protocol::values::Tally;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
-use kafkascope_protocol::wire::{self, batch::control_key};
+use kafkascope_protocol::wire::batch::control_key;
+use kafkascope_protocol::wire::{self};
+use kafkascope_render::json;
+use kafkascope_render::json::JsonWriter;
 use kafkascope_traffic::conversation::Message;
 
 use super::record::{RecordHead, part_of};

@@ -7,7 +7,7 @@ use kafkascope_protocol::dissect::{
     DecodeOptions, Member, MessageLayout, Scope, ShortName, Span, Value, Visitor, dissect, jwt_json,
 };
 use kafkascope_protocol::protocol::{Catalog, Side, Type};
-use kafkascope_protocol::render::token_text::{TokenText, string_member, token_text};
+use kafkascope_render::token_text::{TokenText, string_member, token_text};
 
 use super::slot::{MAX_TEXT, write_text};
 

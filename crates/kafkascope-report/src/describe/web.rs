@@ -7,6 +7,8 @@ mod plot;
 use std::io;
 
 use askama::Template;
+use kafkascope_pages::html;
+use kafkascope_pages::html::render;
 use kafkascope_query::document::{Document, Purpose, Section};
 
 use self::diagram::Diagram;
@@ -14,7 +16,6 @@ use self::plot::Plot;
 use super::facts::Facts;
 use super::ranking::{self, RankedTopic};
 use super::tables;
-use crate::html::{self, render};
 use crate::wording::cut_off;
 
 /// The plots that are shown at once, and after a click.

@@ -10,10 +10,10 @@ use kafkascope_models::analysis::Analysis;
 use kafkascope_models::model::Subject;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::scene::Scene;
+use kafkascope_pages::diff::DiffFormat;
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
 use kafkascope_query::filter::Matcher;
 
-use super::DiffFormat;
 use super::client::Client;
 use super::cluster::{self, Parts};
 use super::fact::Shared;

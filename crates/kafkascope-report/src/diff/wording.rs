@@ -8,11 +8,11 @@ mod names;
 mod rows;
 
 use kafkascope_base::units::amount;
+use kafkascope_pages::diff::DiffOptions;
+use kafkascope_pages::diff::page::{Page, Section};
 
-use super::DiffOptions;
 use super::comparison::Comparison;
 use super::findings::FindingChange;
-use super::page::{Page, Section};
 use super::snapshot::Snapshot;
 use crate::wording::listed;
 

@@ -4,6 +4,7 @@
 //! to the last one. For cited packets, it is indexed.
 
 mod packets;
+mod timeline;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,6 +20,8 @@ use kafkascope_formats::tree_text::with_formatter;
 use kafkascope_index::Replay;
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::EventType;
+use kafkascope_pages::html::messages::Section;
+use kafkascope_pages::html::{Contents, Focus, MAX_DISSECTIONS, page, render, table};
 use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_query::document::{self, Table};
@@ -26,12 +29,10 @@ use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
 
 use self::packets::CitedPacket;
+use super::html::timeline::{Period, Timeline};
 use super::{CheckOptions, documents};
 use crate::describe;
 use crate::events::{self, EventRow};
-use crate::html::messages::Section;
-use crate::html::timeline::{Period, Timeline};
-use crate::html::{Contents, Focus, MAX_DISSECTIONS, page, render, table};
 use crate::stats::{ConnectionKey, ConnectionTable, Digest, span};
 use crate::verdict::Results;
 

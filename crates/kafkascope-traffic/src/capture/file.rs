@@ -1,4 +1,6 @@
 //! Regular files that don't need a descriptor all the time, so that any number of them can be read together.
+//!
+//! A reopened file must still have the same first and last bytes, because rings reuse names and inodes.
 
 use std::collections::VecDeque;
 use std::fs::{self, File};

@@ -3,7 +3,6 @@
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::TopicNames;
-use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::{Catalog, Side};
 
 use super::connection::KafkaConnection;
@@ -12,6 +11,7 @@ use super::shared::{Counters, MessageSink, Options, Shared};
 use super::stream::Chunk;
 use super::undecided::{Decision, UndecidedConnection};
 use crate::capture::Names;
+use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink};
 
 /// Turns streams into messages.

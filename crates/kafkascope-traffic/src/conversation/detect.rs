@@ -290,5 +290,4 @@ fn evidence(catalog: &Catalog, plan: &Plan, frame: &[u8]) -> u64 {
 }
 
 #[cfg(test)]
-#[cfg(debug_assertions)]
 mod tests;

@@ -7,9 +7,8 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{ClientId, ClusterKey, Marks, MessageLayout, TopicList, TopicNames};
+use kafkascope_protocol::dissect::{ClientId, ClusterKey, Framed, Marks, MessageLayout, TopicList, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_protocol::render::tree_formatter::Framed;
 
 use super::timing::{Timing, Wait};
 use super::{Chunk, SharedBuffer};

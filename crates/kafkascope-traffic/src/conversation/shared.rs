@@ -9,7 +9,6 @@ use foldhash::{HashSet, HashSetExt};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::answer::Outliner;
 use kafkascope_protocol::dissect::{NameHistory, TopicNames};
-use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::{Catalog, Side};
 
 use self::order::Order;
@@ -26,6 +25,7 @@ use super::pool::Pool;
 use super::stream::{Chunk, Origins};
 use super::topics::TopicLearner;
 use crate::capture::Names;
+use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::stream::{Close, Connection, Direction, End, FirstClose, Traced};
 
 /// Receives the messages of a capture.

@@ -2,7 +2,6 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::RequestHead;
-use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start};
 
@@ -11,6 +10,7 @@ use super::detect::Detection;
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use crate::holds::Hold;
+use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::stream::{Connection, Direction, Gap, Origin};
 
 /// Buffers a connection until its protocol is detected.

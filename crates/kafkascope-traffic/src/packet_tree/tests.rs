@@ -1,4 +1,4 @@
-//! Tests with the packets in `samples.txt`. `tests/packet_headers.py` compares their fields with tshark.
+//! Tests with the packets in `samples.txt`. `tests/other_tools/packet_headers.py` compares their fields with tshark.
 
 use kafkascope_base::text::is_unsafe;
 

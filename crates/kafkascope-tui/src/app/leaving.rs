@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::{Key, Pressed};
-use kafkascope_slice::Level;
+use kafkascope_formats::slice::Level;
 
 use super::{App, Mode};
 use crate::departure::{Departure, Next, Typed};

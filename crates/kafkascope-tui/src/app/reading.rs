@@ -7,9 +7,9 @@ use std::sync::atomic::AtomicBool;
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_index::{Step, Wanted};
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind};
-use kafkascope_protocol::repair::Diagnosis;
-use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_repair::Diagnosis;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

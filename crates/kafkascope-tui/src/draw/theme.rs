@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kafkascope_config::screen::{Background, ColorDepth};
-use kafkascope_protocol::render::regions::Region;
+use kafkascope_render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};

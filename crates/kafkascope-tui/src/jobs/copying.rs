@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use kafkascope_base::units::counted;
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_report::message::decoded::DecodedMessage;
 
 use super::source::Source;
 use super::worker::JobContext;

@@ -1,6 +1,6 @@
 //! Decodes what is about to be shown.
 
-use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_pages::message::decoded::DecodedMessage;
 
 use super::source::Source;
 use super::worker::{Worker, Workers};

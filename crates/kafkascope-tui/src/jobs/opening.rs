@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, bail};
+use kafkascope_pages::pasted::{Hints, MAX_INPUT};
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_report::pasted::{Hints, MAX_INPUT};
 
 use super::task::OPENING;
 use super::worker::{Worker, Workers};

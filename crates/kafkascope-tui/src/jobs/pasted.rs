@@ -1,7 +1,7 @@
 //! Rows and searches for bytes without a capture. They are few and in memory, so one thread is enough.
 
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_report::message::decoded::DecodedMessage;
 
 use super::rows::ListedRow;
 use super::search::{CountJob, CountReply, Extent, SearchJob, SearchReply};

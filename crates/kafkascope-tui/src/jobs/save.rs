@@ -7,14 +7,14 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::json_document::JsonDocument;
+use kafkascope_formats::slice::Level;
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
-use kafkascope_formats::{exchanges, ndjson};
+use kafkascope_formats::{exchanges, ndjson, slice};
 use kafkascope_index::{IndexError, MessageIndex, Step};
 use kafkascope_os::files::Output;
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
-use kafkascope_slice::{self as slice, Level};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::messages::{MessageList, pipeline_input};

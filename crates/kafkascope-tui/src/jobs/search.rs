@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use kafkascope_index::scan::scan;
 use kafkascope_index::{MessageBuffer, MessageIndex, Step};
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_pipeline::{Part, Renderer, Report};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::row::{Row, RowBuilder};
-use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::conversation::Message;
 
 use super::messages::MessageList;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use kafkascope_index::MessageIndex;
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::values::FailureKind;
-use kafkascope_report::message::decoded::DecodedMessage;
 
 use super::source::Source;
 use super::worker::JobContext;

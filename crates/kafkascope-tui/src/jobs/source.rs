@@ -5,9 +5,9 @@ use std::sync::atomic::AtomicBool;
 
 use kafkascope_formats::ndjson::NdjsonWriter;
 use kafkascope_index::{MessageBuffer, MessageIndex, Step, Wanted};
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_report::message::decoded::DecodedMessage;
 
 use super::worker::{JobContext, Worker, Workers};
 use crate::pasted::{Entry, Pasted};

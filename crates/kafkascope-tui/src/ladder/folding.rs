@@ -1,7 +1,8 @@
 //! Hides the arrows that `list --fold` finds to be repeats, because they would hide everything else in a ladder.
 
 use foldhash::HashMap;
-use kafkascope_fold::{self as fold, Options, Selector, Stored};
+use kafkascope_grouping::fold;
+use kafkascope_grouping::fold::{Options, Selector, Stored};
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::row::Cell;

@@ -1,11 +1,11 @@
 //! Filter conditions and columns for selected messages and fields.
 
 use kafkascope_base::text::is_unsafe;
+use kafkascope_pages::message::decoded::DecodedMessage;
+use kafkascope_pages::message::node_path::field_path;
 use kafkascope_protocol::dissect::{NodeKind, Scope, TopicId, Value, uuid_text, value_of};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Field, Type};
 use kafkascope_query::filter::{entity_field, find_field, is_header_name, literal, pattern_of, quote};
-use kafkascope_report::message::decoded::DecodedMessage;
-use kafkascope_report::message::node_path::field_path;
 use kafkascope_traffic::conversation::Message;
 
 /// A field and its value, both as written in a filter.

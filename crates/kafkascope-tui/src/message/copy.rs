@@ -3,10 +3,10 @@
 use kafkascope_base::text::is_unsafe;
 use kafkascope_base::units::counted;
 use kafkascope_formats::tree_json;
+use kafkascope_pages::message::decoded::DecodedMessage;
+use kafkascope_pages::message::node_path;
+use kafkascope_pages::message::notation::Notation;
 use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Span, Value, uuid_text, value_of};
-use kafkascope_report::message::decoded::DecodedMessage;
-use kafkascope_report::message::node_path;
-use kafkascope_report::message::notation::Notation;
 
 use super::dissection::Dissection;
 

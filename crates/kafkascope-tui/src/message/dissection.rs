@@ -5,12 +5,12 @@ pub(crate) mod packet;
 
 use std::iter::successors;
 
+use kafkascope_pages::message::bits::Bits;
+use kafkascope_pages::message::contents::Piece;
+use kafkascope_pages::message::decoded::mistake::Mistake;
 use kafkascope_protocol::dissect::Span;
-use kafkascope_protocol::render::regions::Region;
-use kafkascope_protocol::render::tree_formatter::NodeLine;
-use kafkascope_report::message::bits::Bits;
-use kafkascope_report::message::contents::Piece;
-use kafkascope_report::message::mistake::Mistake;
+use kafkascope_render::regions::Region;
+use kafkascope_render::tree_formatter::NodeLine;
 
 use super::node_info::Info;
 

@@ -1,12 +1,12 @@
 //! Contents of the detail pane for a field: its meaning, its encoding, and where it was captured.
 
 use kafkascope_base::text::one_line;
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::{Member, NodeKind, Scope, Span, Value, value_of};
 use kafkascope_protocol::protocol::{Catalog, Code, Enumeration, Field, SchemaField, Side, Type};
-use kafkascope_protocol::render::encoding;
-use kafkascope_protocol::render::tree_formatter::NodeLine;
 use kafkascope_query::names::interface_label;
-use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_render::encoding;
+use kafkascope_render::tree_formatter::NodeLine;
 
 /// Labelled texts, the most important first.
 pub(crate) type Info = Vec<(&'static str, String)>;

@@ -3,10 +3,10 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::text::one_line;
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::{NodeKind, Span};
-use kafkascope_protocol::render::tree_formatter::TreeFormatter;
 use kafkascope_query::row::{Cell, Row};
-use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_traffic::conversation::Message;
 use regex::bytes::{Regex, RegexBuilder};
 

@@ -2,7 +2,7 @@
 //! bytes.
 
 use kafkascope_base::text::is_unsafe;
-use kafkascope_report::message::node_path::Segment;
+use kafkascope_pages::message::node_path::Segment;
 use serde::de::IgnoredAny;
 
 /// A text and where it comes from.

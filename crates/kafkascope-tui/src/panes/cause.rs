@@ -2,8 +2,8 @@
 
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::Verdict;
-use kafkascope_report::message::decoded::DecodedMessage;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use kafkascope_base::width::start;
 use kafkascope_config::action::Motion;
-use kafkascope_report::message::alignment::{MAX_PAIRS, Pair, align};
-use kafkascope_report::message::decoded::DecodedMessage;
+use kafkascope_pages::message::alignment::{MAX_PAIRS, Pair, align};
+use kafkascope_pages::message::decoded::DecodedMessage;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};

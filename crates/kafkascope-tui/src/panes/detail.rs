@@ -2,7 +2,7 @@
 
 use kafkascope_base::table::wrap;
 use kafkascope_protocol::dissect::Span;
-use kafkascope_protocol::render::tree_formatter::NodeLine;
+use kafkascope_render::tree_formatter::NodeLine;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

@@ -1,6 +1,6 @@
 //! The legend: which part of a message each color stands for.
 
-use kafkascope_protocol::render::regions::Region;
+use kafkascope_render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::symbols::line::HORIZONTAL;

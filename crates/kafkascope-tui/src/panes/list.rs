@@ -12,9 +12,9 @@ use kafkascope_formats::list::layout::{Canvas, Column, Ink, Layout, RowNames, Wi
 use kafkascope_formats::shorten::cut_end;
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_protocol::render::regions::Region;
 use kafkascope_query::row::{Cell, NO_RESPONSE, Row};
 use kafkascope_query::zone::Zone;
+use kafkascope_render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

@@ -1,8 +1,8 @@
 //! The menus that ask in which format messages are saved.
 
+use kafkascope_formats::slice::Level;
 use kafkascope_formats::tables::{Table, TableFormat};
 use kafkascope_formats::{ndjson, tree_json};
-use kafkascope_slice::Level;
 
 use super::menu::Menu;
 use crate::jobs::save::{Content, SaveFormat, Selection, help_of, name_of};

@@ -6,7 +6,7 @@ pub(crate) mod row;
 use std::collections::HashSet;
 
 use kafkascope_config::action::Motion;
-use kafkascope_report::message::bits::Bits;
+use kafkascope_pages::message::bits::Bits;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use kafkascope_index::Step;
+use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::Span;
-use kafkascope_report::message::decoded::DecodedMessage;
 use kafkascope_traffic::packet_tree::Kind;
 use unicode_width::UnicodeWidthStr;
 

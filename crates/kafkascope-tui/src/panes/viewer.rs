@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use kafkascope_base::units::byte_count;
 use kafkascope_config::action::Motion;
+use kafkascope_pages::message::decoded::DecodedMessage;
+use kafkascope_pages::message::node_path::node_in_value;
 use kafkascope_protocol::dissect::{DecodedValue, Span};
-use kafkascope_report::message::decoded::DecodedMessage;
-use kafkascope_report::message::node_path::node_in_value;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};

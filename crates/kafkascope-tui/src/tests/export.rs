@@ -6,10 +6,10 @@ use kafkascope_formats::ndjson::NdjsonWriter;
 use kafkascope_formats::tree_json;
 use kafkascope_index::MessageBuffer;
 use kafkascope_os::files::Replace;
+use kafkascope_pages::message::decoded::DecodedMessage;
+use kafkascope_pages::message::node_path;
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind, Value as FieldValue, value_of};
 use kafkascope_protocol::protocol::{Catalog, Side, Type};
-use kafkascope_report::message::decoded::DecodedMessage;
-use kafkascope_report::message::node_path;
 use kafkascope_traffic::conversation::MessageKind;
 use serde_json::Value;
 
@@ -176,8 +176,7 @@ fn finds_fields_in_json() {
             NdjsonWriter::new(decoding).message(&mut line, &message);
             let decoded = DecodedMessage::new(&message, decoding, &index, &Arc::default());
             // Parsing the JSON for every node of a long message would take too long.
-            let step = kafkascope_testing::step(1 + decoded.tree.nodes().len() / 30);
-            for (index, node) in (0..).zip(decoded.tree.nodes()).step_by(step) {
+            for (index, node) in kafkascope_testing::random_trials((0..).zip(decoded.tree.nodes()), 30) {
                 let json = node_path::find_json(&decoded, index, &line);
                 let path = node_path::path(&decoded, index);
                 let NodeKind::Value(member) = node.kind else {
@@ -227,9 +226,6 @@ fn secrets_are_never_copied() {
                 });
                 let Some((node, secret)) = secret.filter(|(_, secret)| secret.len() > 3) else { continue };
                 secrets += 1;
-                if secrets % kafkascope_testing::step(4) != 0 {
-                    continue;
-                }
                 let end = &secret[secret.len() - 4..];
                 let texts = [
                     String::from_utf8_lossy(end).into_owned(),

@@ -1,7 +1,7 @@
 //! Bytes without a capture, and opening them or another file from the UI.
 
-use kafkascope_report::message::notation::Notation;
-use kafkascope_report::pasted::Hints;
+use kafkascope_pages::message::notation::Notation;
+use kafkascope_pages::pasted::Hints;
 
 use super::*;
 use crate::Pasted;

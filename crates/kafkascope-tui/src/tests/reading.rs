@@ -1,6 +1,6 @@
 //! Reading values: what tree elements contain.
 
-use kafkascope_report::message::contents::{Piece, contents};
+use kafkascope_pages::message::contents::{Piece, contents};
 
 use super::{MONOCHROME, capture, with_ui};
 

@@ -1,10 +1,8 @@
 //! The view of records, and values with a schema in the viewer.
 
-use std::num::NonZeroUsize;
-
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::records::{self, RecordsFormat};
-use kafkascope_pipeline::{CaptureInput, Input, Selection};
+use kafkascope_pipeline::{CaptureInput, Input};
 use kafkascope_query::filter::{Filter, Matcher};
 use ratatui::buffer::Cell;
 use ratatui::style::Modifier;
@@ -23,17 +21,10 @@ fn printed(ui: &TestUi, path: &Path, filter: &str) -> Vec<String> {
         Matcher::new(Arc::new(filter), decoding)
     });
     let input = CaptureInput {
-        captures: Captures::open([path], Reread::No).unwrap(),
-        catalog,
-        options: conversation::Options::default(),
-        keys: kafkascope_traffic::stream::KeyLog::default(),
         topics: ui.app.index.topics(),
-        selection: Selection::new(Vec::new(), None),
         filter,
-        jobs: NonZeroUsize::MIN,
         historian: Some(kafkascope_models::historian::new),
-        early_damage: Vec::new(),
-        on_damage: Box::new(|_| {}),
+        ..CaptureInput::new(Captures::open([path], Reread::No).unwrap(), catalog)
     };
     let (options, mut out) = (FormatOptions::plain(decoding, Zone::utc()), Vec::new());
     records::write(Input::Captures(Box::new(input)), RecordsFormat::Text, &options, &mut out).unwrap();

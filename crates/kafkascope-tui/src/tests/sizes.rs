@@ -34,7 +34,7 @@ fn every_row_has_its_offset_at_every_width() {
     with_ui(&capture("tour.pcapng"), (80, 70), MONOCHROME, |ui| {
         for number in [280, 83, 324] {
             ui.press(&format!(r#"esc : "{number}" enter enter g g *"#));
-            for width in (80..=280).step_by(kafkascope_testing::step(23)) {
+            for width in 80..=280 {
                 ui.resize(width, 70);
                 ui.settle();
                 let (tree, text) = (ui.app.panes.areas.tree, ui.text());

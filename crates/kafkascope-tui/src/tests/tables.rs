@@ -20,7 +20,7 @@ const TABLES: [(&str, &str); 10] = [
 #[test]
 fn all_views_have_the_same_keys() {
     let folder = tempfile::tempdir().unwrap();
-    for (number, (keys, text)) in TABLES.into_iter().enumerate().step_by(kafkascope_testing::step(3)) {
+    for (number, (keys, text)) in TABLES.into_iter().enumerate() {
         with_ui(&capture("tour.pcapng"), (120, 30), MONOCHROME, |ui| {
             ui.press(&format!("{keys} G"));
             let (view, (row, rows)) = (ui.app.views.shown, ui.place());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kafkascope_base::table::{Align, wrap};
 use kafkascope_base::units::counted;
 use kafkascope_findings::{Checked, Finding, Severity};
-use kafkascope_protocol::render::regions::Region;
+use kafkascope_render::regions::Region;
 use kafkascope_report::findings::closing;
 use ratatui::style::{Modifier, Style};
 

@@ -2,9 +2,9 @@
 
 use std::io;
 
+use kafkascope_pages::html::schema_diff::{MessageDiff, SchemaDiff};
 use kafkascope_protocol::protocol::{Schema, SchemaField, VersionRange};
-use kafkascope_protocol::render::schema_text::write_schema;
-use kafkascope_report::html::schema_diff::{MessageDiff, SchemaDiff};
+use kafkascope_render::schema_text::write_schema;
 
 use super::report::{Report, Section};
 use super::subject::Message;

@@ -3,7 +3,7 @@
 use kafkascope_models::figure::{Figures, Filled};
 use kafkascope_models::model::Harm;
 use kafkascope_models::observation::Misfit;
-use kafkascope_protocol::repair::{Kind, Reception, Region};
+use kafkascope_repair::{Kind, Reception, Region};
 
 use super::violation::{self, Broken};
 use crate::prelude::*;
@@ -92,11 +92,10 @@ pub(super) fn add<'c>(
 mod tests {
     use kafkascope_protocol::encode::Datum;
     use kafkascope_protocol::protocol::ApiKey;
-
-    use crate::Finding;
-    use crate::Severity;
-    use crate::tests::{Link, Scenario, int, summaries, text};
     use kafkascope_query::codes::MEMBER_ID_REQUIRED;
+
+    use crate::tests::{Link, Scenario, int, summaries, text};
+    use crate::{Finding, Severity};
 
     /// Joins a group with this subscription.
     fn join(subscription: &[u8], error: i64) -> Vec<Finding> {

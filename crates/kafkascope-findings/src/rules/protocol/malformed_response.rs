@@ -2,7 +2,7 @@
 //!
 //! Records and the data of members are only passed on. A flaw in them is a note, and is left out if a request has one too.
 
-use kafkascope_protocol::repair::{Reception, Region};
+use kafkascope_repair::{Reception, Region};
 
 use super::malformed_request::{add, misfits};
 use crate::prelude::*;

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use foldhash::HashMap;
 use kafkascope_base::bounded::SmallTable;
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_protocol::repair::{Diagnosis, Kind, Reception, Region};
 use kafkascope_query::exchange::Exchange;
+use kafkascope_repair::{Diagnosis, Kind, Reception, Region};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
 
 use super::answers::has_other_subjects;

@@ -12,7 +12,7 @@ pub struct PlainRecord<'b> {
     /// Absolute timestamp in milliseconds.
     pub timestamp: i64,
     /// As on the wire. With `LogAppendTime`, it has no effect on the timestamp.
-    pub(crate) timestamp_delta: i64,
+    pub timestamp_delta: i64,
     /// The key, or null.
     pub key: Option<&'b [u8]>,
     /// The value, or null.

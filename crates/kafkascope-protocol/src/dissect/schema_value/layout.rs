@@ -83,7 +83,7 @@ pub(in crate::dissect) enum Times {
 
 impl Field {
     /// Whether it is a Unix time in ms in a layout of Kafka Streams or MirrorMaker.
-    pub(crate) fn is_layout_time(&self) -> bool {
+    pub fn is_layout_time(&self) -> bool {
         self.ty == Type::Int64 && self.is_in_value() && &*self.type_name == TIME
     }
 }

@@ -1,11 +1,12 @@
 //! How the bytes of a key or value are read: the framing that fits, and the type that it selects.
 
+use kafkascope_record_schemas::registry::SchemaType;
+
 use super::SchemaValue;
 use super::layout::RecordLayout;
 use crate::dissect::{Decoders, Fault, FaultKind, Format, Part, Span, Visitor};
 use crate::protocol::Struct;
 use crate::values::framing::{Framing, Marker, SchemaHeader, delimited, message_indexes, message_name, other_format};
-use crate::values::registry::SchemaType;
 use crate::values::{Failure, RecordSchema};
 use crate::wire::{self, Bytes};
 

@@ -19,14 +19,14 @@ const MAX_EXAMINED: usize = 4096;
 const KERBEROS: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
 
 /// Finds a token near the start of some bytes. Returns an offset in it that comes before any secret.
-pub(crate) fn find_token(bytes: &[u8]) -> Option<usize> {
+pub fn find_token(bytes: &[u8]) -> Option<usize> {
     let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);
     find_marker(bytes).or_else(|| Some(find_plain(bytes)?.separator))
 }
 
 /// Like [`find_token`], for bytes that claim to be something harmless. Names and numbers next to a mistake can resemble a
 /// token of PLAIN, which is no evidence unless the token has its own length before it.
-pub(crate) fn is_token(bytes: &[u8]) -> bool {
+pub fn is_token(bytes: &[u8]) -> bool {
     let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);
     if find_marker(bytes).is_some() {
         return true;

@@ -158,7 +158,7 @@ fn dialect(changes: Changes) -> Dialect {
 
 fn zigzag(value: i64) -> Vec<u8> {
     let mut bytes = Vec::new();
-    prost::encoding::encode_varint((value << 1 ^ value >> 63).cast_unsigned(), &mut bytes);
+    crate::wire::write::varlong(&mut bytes, value);
     bytes
 }
 

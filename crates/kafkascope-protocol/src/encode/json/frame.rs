@@ -9,7 +9,7 @@ use crate::encode::write::{EncodeError, encode, mismatch, with_size};
 use crate::encode::{Datum, Instance};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
 
-/// Encodes the members `header` and `body` of an object. Unlike [`message_from_json`](crate::encode::message_from_json),
+/// Encodes the members `header` and `body` of an object. Unlike [`exported_message`](crate::encode::exported_message),
 /// it ignores all other members and explanations, and doesn't compress batches.
 pub fn frame_from_json(catalog: &Catalog, key: ApiKey, side: Side, version: i16, json: &Value) -> Converted<Vec<u8>> {
     let unknown = || EncodeError::UnknownMessage { key, side, version };

@@ -3,11 +3,9 @@
 use serde_json::Value;
 
 use super::{UNKNOWN_TAGS, find_field};
-use crate::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload};
 use crate::encode::json::members::Object;
 use crate::encode::precision::looks_rounded;
-use crate::protocol::{Catalog, Plan, SchemaKind, Side};
-use crate::render::json::{JsonWriter, close_bracket};
+use crate::protocol::{Plan, SchemaKind, Side};
 
 /// The side of a message in an envelope. Other payloads have none, and their fields aren't in a `body`.
 pub(super) fn side_of(plan: &Plan) -> Option<Side> {
@@ -25,34 +23,20 @@ pub(super) fn has_keys_of(plan: &Plan, form: &Object) -> bool {
     keys.all(|key| key.starts_with('_') || find_field(plan, plan.top(), key).is_some())
 }
 
-/// Whether the bytes decode to this form.
-pub(super) fn explains(catalog: &Catalog, plan: &Plan, raw: &[u8], form: &Object) -> bool {
+/// Whether the JSON `text` that bytes decode to has this form.
+pub(super) fn explains(plan: &Plan, text: &[u8], form: &Object) -> bool {
     /// Parsed JSON takes much more memory than its text, so a long text must first be plausible.
     const LONG_TEXT: usize = 1 << 20;
-    let text = decode(catalog, plan, raw);
     if text.len() > LONG_TEXT && serde_json::to_vec(form).is_ok_and(|stated| stated.len() < text.len() / 4) {
         return false;
     }
-    let Ok(mut decoded) = serde_json::from_slice::<Object>(&text) else { return false };
+    let Ok(mut decoded) = serde_json::from_slice::<Object>(text) else { return false };
     if side_of(plan).is_none()
         && let Some(Value::Object(fields)) = decoded.remove("body")
     {
         decoded.extend(fields);
     }
     has_same_members(form, &decoded)
-}
-
-fn decode(catalog: &Catalog, plan: &Plan, raw: &[u8]) -> Vec<u8> {
-    let mut text = vec![b'{'];
-    let mut writer = JsonWriter::new(DecodeOptions { show_secrets: true, ..DecodeOptions::new(catalog) }, &mut text);
-    if let Some(side) = side_of(plan) {
-        dissect(&MessageLayout { has_size: false, ..MessageLayout::new(catalog, plan, side) }, raw, &mut writer);
-    } else {
-        dissect_payload(plan, raw, &mut writer);
-    }
-    drop(writer);
-    close_bracket(&mut text, b'}');
-    text
 }
 
 fn has_same_members(stated: &Object, decoded: &Object) -> bool {

@@ -133,7 +133,8 @@ impl Reconciler<'_> {
         }
         let mut plans = source.plans(self.catalog, &raw);
         plans.retain(|plan| has_keys_of(plan, form));
-        let Some(plan) = plans.iter().find(|plan| explains(self.catalog, plan, &raw, form)) else {
+        let decode = |plan: &Plan| (self.payload_json)(self.catalog, plan, side_of(plan), &raw);
+        let Some(plan) = plans.iter().find(|plan| explains(plan, &decode(plan), form)) else {
             return Err(contradiction(key, &plans));
         };
         if !is_encodable(plan) {

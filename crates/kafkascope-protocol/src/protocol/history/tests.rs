@@ -3,7 +3,6 @@ use std::collections::HashSet;
 use super::*;
 use crate::protocol::diff::{Change, Comparison};
 use crate::protocol::{Schema, SchemaField, Side};
-use crate::render::schema_text::write_annotated_schema;
 
 /// Words with capitals in texts that aren't fields, APIs or codes.
 const PROPER_NAMES: [&str; 4] = ["API", "ID", "ZooKeeper", "ListClientMetricsResources"];
@@ -173,20 +172,4 @@ fn drafts_only_keep_notes_that_apply() {
     // Version 2 is as released, but no longer the one that adds the field.
     let earlier = history(released.replace("\"2+\"", "\"1+\""));
     assert_eq!(earlier[1..], [unknown(1), VersionNote { since: Some("4.0".to_owned()), ..unknown(2) }]);
-}
-
-#[test]
-fn comments_precede_valid_versions() {
-    let catalog = Catalog::builtin();
-    let annotated = |name| {
-        let mut text = String::new();
-        write_annotated_schema(&mut text, catalog.schema(name).unwrap(), &catalog.history(name));
-        crate::protocol::parse_schema(name, &text).unwrap();
-        text
-    };
-    let text = annotated("DescribeConfigsRequest");
-    let end = "  // Version 4 becomes flexible.\n  // Version 0 was removed in Kafka 4.0.\n  \"validVersions\"";
-    assert!(text.contains(end), "{text}");
-    assert!(annotated("FetchResponse").contains("  // Versions 0-3 were removed in Kafka 4.0.\n"));
-    assert!(!annotated("OffsetCommitValue").contains("//"));
 }

@@ -4,11 +4,11 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use kafkascope_base::text::{escaped, sanitize};
+use kafkascope_record_schemas::proto::Definitions;
+use kafkascope_record_schemas::registry::{LookupError, Reference, Registered, Registry, SchemaType};
 
 use super::Question;
 use super::failure::{Failure, FailureKind};
-use crate::values::proto::Definitions;
-use crate::values::registry::{LookupError, Reference, Registered, Registry, SchemaType};
 use crate::values::schema::RecordSchema;
 
 /// Maximum size of a schema with its references, in bytes.

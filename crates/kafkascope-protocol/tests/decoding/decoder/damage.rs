@@ -2,7 +2,7 @@
 
 use kafkascope_protocol::dissect::FaultKind;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_testing::{step, thoroughness};
+use kafkascope_testing::thoroughness;
 use proptest::{prop_assert, prop_assert_eq};
 
 use super::support::{Check, Subject};
@@ -52,13 +52,13 @@ const SPECIAL: [u8; 10] = [0, 1, 2, 0x3f, 0x7e, 0x7f, 0x80, 0x81, 0xfe, 0xff];
 
 #[test]
 fn minimal_messages_with_each_byte_changed() {
+    let mut random = fastrand::Rng::with_seed(1);
     let catalog = Catalog::builtin();
     for subject in Subject::all(&catalog) {
         let bytes = subject.minimal();
-        let all: Vec<u8> = (0..=255).collect();
-        let values = if bytes.len() <= 24 && thoroughness() > 1 { &all[..] } else { &SPECIAL[..] };
         for place in 0..bytes.len() {
-            for &value in values.iter().skip(place % step(4)).step_by(step(4)) {
+            let random_values = std::iter::repeat_with(|| random.u8(..)).take(thoroughness() as usize - 1);
+            for value in SPECIAL.into_iter().chain(random_values) {
                 let mut corrupted = bytes.clone();
                 corrupted[place] = value;
                 let missing = if SPECIAL.contains(&value) { 1000 } else { 0 };

@@ -4,7 +4,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, FaultKind, NodeKind, Part, Tre
 use kafkascope_protocol::encode::Datum;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_testing::json::Json;
-use kafkascope_testing::{data, step, thoroughness};
+use kafkascope_testing::{data, thoroughness};
 
 use super::{blob, bytes, decode_payload, message, support};
 
@@ -54,7 +54,7 @@ fn each_byte_changed() {
     let catalog = Catalog::builtin();
     for (name, payload) in samples() {
         // Don't change the version at the start.
-        for place in (4..payload.len()).step_by(step(4)) {
+        for place in 4..payload.len() {
             for mask in [0x01, 0x06, 0x80] {
                 let mut corrupted = payload.clone();
                 corrupted[place] ^= mask;

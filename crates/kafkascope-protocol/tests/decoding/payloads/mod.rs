@@ -9,7 +9,7 @@ mod old_formats;
 use kafkascope_protocol::dissect::{DecodeOptions, Tree, dissect_payload, payload_plan};
 use kafkascope_protocol::encode::{self, Datum, Instance};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
-use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
+use kafkascope_render::json::{JsonWriter, close_bracket};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{data, hex as bytes};
 

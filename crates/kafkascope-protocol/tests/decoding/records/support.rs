@@ -7,7 +7,7 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::encode::{self, Datum, Header, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
-use kafkascope_protocol::render::json::{JsonWriter, close_bracket};
+use kafkascope_render::json::{JsonWriter, close_bracket};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{hex, oracle};
 

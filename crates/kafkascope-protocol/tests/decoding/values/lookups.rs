@@ -4,8 +4,8 @@ use std::sync::mpsc::{self, Receiver};
 use std::sync::{Arc, Mutex};
 
 use kafkascope_protocol::dissect::Decoders;
-use kafkascope_protocol::values::registry::{LookupError, Reference, Registered, Registry, SchemaId, SchemaType};
 use kafkascope_protocol::values::{FailureKind, Lookups, Patience, Query};
+use kafkascope_record_schemas::registry::{LookupError, Reference, Registered, Registry, SchemaId, SchemaType};
 
 use super::decode;
 

@@ -1,4 +1,4 @@
-//! The fields of Wireshark's display filters, with the meaning that they have there. `tests/wireshark.py` compares each
+//! The fields of Wireshark's display filters, with the meaning that they have there. `tests/other_tools/wireshark.py` compares each
 //! of them with tshark.
 //!
 //! Unlike our own fields, they are only about the bytes of one message: a response inherits nothing, conditions don't

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
 use kafkascope_base::units::amount;
+use kafkascope_pages::diff::SIDES;
+use kafkascope_pages::diff::page::Section;
 
 use super::names;
-use crate::diff::SIDES;
 use crate::diff::client::Client;
 use crate::diff::comparison::{Comparison, Subject};
 use crate::diff::matching::Work;
-use crate::diff::page::Section;
 use crate::diff::snapshot::Snapshot;
 use crate::wording::listed;
 

@@ -3,11 +3,11 @@
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::brief;
 use kafkascope_models::model::Library;
+use kafkascope_pages::diff::page::Row;
 
 use crate::diff::comparison::Subject;
 use crate::diff::fact::{Change, Kind};
 use crate::diff::findings::FindingChange;
-use crate::diff::page::Row;
 use crate::diff::value::{Reading, Set, Unit};
 use crate::settings;
 use crate::wording::{listed, number, size};

@@ -6,9 +6,9 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::packets::heading;
 use kafkascope_index::Replay;
 use kafkascope_index::packets::PacketDissector;
+use kafkascope_pages::html::{Contents, packet_dissection, shortened};
 
 use super::Entry;
-use crate::html::{Contents, packet_dissection, shortened};
 
 const MAX_TITLE: usize = 200;
 

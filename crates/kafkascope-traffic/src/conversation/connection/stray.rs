@@ -1,7 +1,6 @@
 //! Finds bytes between frames, which put a stream out of step.
 
 use kafkascope_protocol::dissect::{RequestHead, is_client_id};
-use kafkascope_protocol::other_protocols::{OtherProtocol, identify_protocol};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
@@ -10,6 +9,7 @@ use crate::conversation::ConnectionEventKind;
 use crate::conversation::client_id::StoredId;
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::stream::Chunk;
+use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::stream::Mark;
 
 /// How far the next message is looked for after bytes that only start like a frame.

@@ -229,7 +229,7 @@ fn continues_after_any_lost_segment() {
         let all = segments(&recording, 700);
         // TLS 1.2 needs both hello messages.
         let hellos = DIRECTIONS.map(|of| all.iter().position(|(direction, _)| *direction == of).unwrap());
-        for number in (0..all.len()).step_by(kafkascope_testing::step(3)) {
+        for number in 0..all.len() {
             let what = format!("{suite:?}, seed {seed}, segment {number} of {}", all.len());
             let mut segments = all.clone();
             lose(&mut segments[number]);

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use kafkascope_base::text::one_line;
+use kafkascope_pages::message::bits::{Bits, bits};
+use kafkascope_pages::message::contents::contents;
+use kafkascope_pages::message::decoded::DecodedMessage;
+use kafkascope_pages::message::decoded::mistake::Mistake;
+use kafkascope_pages::message::node_path;
 use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span};
 use kafkascope_protocol::protocol::SchemaKind;
-use kafkascope_protocol::render::encoding;
-use kafkascope_protocol::render::regions::Region;
-use kafkascope_protocol::render::tree_formatter::NodeLine;
-use kafkascope_report::message::bits::{Bits, bits};
-use kafkascope_report::message::contents::contents;
-use kafkascope_report::message::decoded::DecodedMessage;
-use kafkascope_report::message::mistake::Mistake;
-use kafkascope_report::message::node_path;
+use kafkascope_render::encoding;
+use kafkascope_render::regions::Region;
+use kafkascope_render::tree_formatter::NodeLine;
 
 use super::{Dissection, Look, Outline};
 use crate::message::copy;

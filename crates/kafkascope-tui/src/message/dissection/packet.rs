@@ -3,10 +3,10 @@
 use kafkascope_base::bits::mask_text;
 use kafkascope_base::text::sanitize;
 use kafkascope_index::packets::DecodedPacket;
+use kafkascope_pages::message::contents::Piece;
 use kafkascope_protocol::dissect::Span;
-use kafkascope_protocol::render::regions::Region;
-use kafkascope_protocol::render::tree_formatter::NodeLine;
-use kafkascope_report::message::contents::Piece;
+use kafkascope_render::regions::Region;
+use kafkascope_render::tree_formatter::NodeLine;
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
 
 use super::{Dissection, Look, Outline};

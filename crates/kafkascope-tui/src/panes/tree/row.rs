@@ -6,10 +6,10 @@
 use std::borrow::Cow;
 
 use kafkascope_base::width::{end, start};
+use kafkascope_pages::message::bits::Bits;
+use kafkascope_pages::message::contents::Piece;
 use kafkascope_protocol::dissect::Span;
-use kafkascope_protocol::render::tree_formatter::NodeLine;
-use kafkascope_report::message::bits::Bits;
-use kafkascope_report::message::contents::Piece;
+use kafkascope_render::tree_formatter::NodeLine;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 

@@ -5,8 +5,8 @@ use kafkascope_base::units::{self, counted};
 use kafkascope_base::width::width;
 use kafkascope_formats::shorten::ShortNames;
 use kafkascope_models::model::{Cause, GroupProtocol};
-use kafkascope_protocol::render::regions::Region;
 use kafkascope_query::row::Cell as Field;
+use kafkascope_render::regions::Region;
 use ratatui::style::Style;
 
 use crate::draw::theme::Theme;

@@ -13,10 +13,10 @@ use kafkascope_index::records::Run;
 use kafkascope_index::{MessageBuffer, MessageIndex};
 use kafkascope_models::model::Role;
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_protocol::render::regions::Region;
 use kafkascope_query::filter::{Field, RowFilter};
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_query::zone::Zone;
+use kafkascope_render::regions::Region;
 
 use crate::draw::theme::Theme;
 use crate::table::sheet::{Cell, Column, Row, Sheet, Source};

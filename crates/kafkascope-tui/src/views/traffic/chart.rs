@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_formats::time_format::{TimeFormat, interval_label};
 use kafkascope_index::histogram::{Bucket, Intervals};
-use kafkascope_protocol::render::regions::Region;
+use kafkascope_render::regions::Region;
 use ratatui::style::Style;
 use ratatui::symbols::block;
 

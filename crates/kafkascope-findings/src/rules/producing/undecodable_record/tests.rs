@@ -4,9 +4,8 @@ use std::sync::Arc;
 use kafkascope_protocol::dissect::{BatchInfo, Decoders};
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_protocol::values::registry::{
-    LookupError, Reference, Registered, Registry, SavedRegistry, SchemaId, SchemaType,
-};
+use kafkascope_record_schemas::registry::{LookupError, Reference, Registered, Registry, SchemaId, SchemaType};
+use kafkascope_record_schemas::saved_registry::SavedRegistry;
 
 use crate::tests::{Link, Scenario, int, summaries, text};
 use crate::{Finding, Severity, Unexamined};

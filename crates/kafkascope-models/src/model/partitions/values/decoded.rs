@@ -1,7 +1,7 @@
 //! The results of decoding the keys or the values of one topic, with the first records that have each defect.
 
 use arrayvec::ArrayVec;
-use kafkascope_protocol::values::registry::SchemaId;
+use kafkascope_record_schemas::registry::SchemaId;
 
 use super::seen::Sighting;
 use crate::model::{CitedField, Offset, Tally};

@@ -80,7 +80,7 @@ fn decrypts_every_whole_record_from_any_byte() {
         let recording = Scenario { updates: true, ..Scenario::new(suite) }.record();
         let (all, key_log) = (segments(&recording, 1460), decoys(3) + &recording.key_log);
         // The last response and the alerts remain.
-        for start in (1..length(&all, None) - 1100).step_by(97 * kafkascope_testing::step(16)) {
+        for start in kafkascope_testing::random_trials(1..length(&all, None) - 1100, 40) {
             let (rest, what) = (from_byte(&all, start), format!("{suite:?} from {start}"));
             let (found, counters) = decrypt_old(&rest, &key_log);
             assert_eq!(counters, decrypted(), "{what}");

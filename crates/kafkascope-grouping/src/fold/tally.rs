@@ -1,0 +1,326 @@
+//! Adds up the exchanges or events of a line. Durations are in nanoseconds.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+
+use foldhash::fast::RandomState;
+use indexmap::IndexMap;
+use kafkascope_base::spread::Spread;
+use kafkascope_base::time::Time;
+use kafkascope_base::units::{self, brief};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::summary::outline::Outline;
+use kafkascope_traffic::conversation::AnsweredRequest;
+
+use super::key::{Action, LineKey, Variant};
+use super::phrases::Phrases;
+use super::room::Room;
+use super::sample::Sample;
+use super::{Line, LineKind, Occurrence};
+
+/// Brokers that are told apart in a line.
+const MAX_BROKERS: usize = 16;
+/// Shorter parts of a latency, and smaller differences between latencies, aren't mentioned.
+const NOTICEABLE: i64 = 20 * Time::MILLISECOND;
+/// A longer gap is mentioned if it is also ten times as long as the pace.
+const MIN_PAUSE: i64 = 2 * Time::SECOND;
+/// Of fewer latencies, the median says little.
+const MANY: u64 = 8;
+/// Memory for a bucket of a [`Spread`].
+const BUCKET: usize = 40;
+
+/// All lines, in the order of their creation.
+#[derive(Debug, Default)]
+pub(crate) struct Tallies {
+    pub(crate) lines: IndexMap<LineKey, Tally, RandomState>,
+    pub(crate) room: Room,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Tally {
+    pub(crate) count: u64,
+    pub(crate) first: Occurrence,
+    pub(crate) last: Occurrence,
+    /// The last of its messages.
+    pub(crate) end: Time,
+    /// Its events last until then, so they have no pace.
+    lasts: bool,
+    /// For each broker: its last fetch that shows the watermark.
+    pub(crate) leads: BTreeMap<SocketAddr, Lead>,
+    /// The number of gaps between consecutive ones of the same client, and their sum.
+    gaps: u64,
+    gap_sum: i64,
+    /// The longest [`Sample::pause`] within its period.
+    longest_pause: i64,
+    latencies: Spread,
+    /// The parts of those latencies in which they make up more than half.
+    waited: Spread,
+    queued: Spread,
+    transfers: Spread,
+    pub(crate) longest_delay: i64,
+    pub(crate) brokers: BTreeSet<SocketAddr>,
+    versions: BTreeSet<i16>,
+    pub(crate) requests: Phrases,
+    responses: Phrases,
+    /// The numbers of its messages or packets, if they are kept.
+    pub(crate) members: Vec<u64>,
+}
+
+/// By how many offsets a watermark was ahead after a fetch. Later ones are greater.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Lead {
+    pub(crate) time: Time,
+    pub(crate) offsets: i64,
+}
+
+/// Something that happened to a connection.
+#[derive(Debug)]
+pub(crate) struct Happening {
+    pub(crate) key: LineKey,
+    pub(crate) at: Occurrence,
+    /// When it ended, if it lasted.
+    pub(crate) until: Option<Time>,
+    /// A packet that selects its connection.
+    pub(crate) packet: u64,
+    pub(crate) latency: Option<i64>,
+    pub(crate) subject: Outline,
+    pub(crate) result: Outline,
+}
+
+impl Tallies {
+    fn line(&mut self, key: LineKey) -> (&mut Tally, &mut Room) {
+        let has_room = self.lines.contains_key(&key) || self.room.take(4 * size_of::<Tally>());
+        let key = if has_room { key } else { key.overflow() };
+        (self.lines.entry(key).or_default(), &mut self.room)
+    }
+
+    pub(crate) fn add_exchange(&mut self, sample: &Sample, keeps_members: bool) {
+        let (tally, room) = self.line(sample.key);
+        if tally.count > 0 {
+            tally.longest_pause = tally.longest_pause.max(sample.pause);
+        }
+        tally.occur(sample.at);
+        if tally.brokers.len() < MAX_BROKERS {
+            tally.brokers.insert(sample.broker);
+        }
+        if let Some(offsets) = sample.lead
+            && tally.brokers.contains(&sample.broker)
+        {
+            let lead = Lead { time: sample.at.time, offsets };
+            let last = tally.leads.entry(sample.broker).or_insert(lead);
+            *last = lead.max(*last);
+        }
+        for half in sample.halves() {
+            tally.end = tally.end.max(half.link.time);
+            if keeps_members {
+                tally.members.push(half.link.number);
+            }
+        }
+        if let Some(request) = &sample.request {
+            tally.requests.add(&request.data.outline, room);
+            if tally.versions.len() < MAX_BROKERS {
+                tally.versions.extend(request.data.version);
+            }
+        }
+        match &sample.response {
+            // It lacks the rest of its values.
+            Some(response) if response.data.is_cut => {}
+            Some(response) => tally.responses.add(&response.data.outline, room),
+            None => sample.instead_of_response().iter().for_each(|outline| tally.responses.add(outline, room)),
+        }
+        if let Some(answered) = sample.answered() {
+            tally.add_times(answered, room);
+        }
+    }
+
+    pub(crate) fn add_happening(&mut self, happening: &Happening) {
+        let (tally, room) = self.line(happening.key);
+        tally.occur(happening.at);
+        if let Some(until) = happening.until {
+            tally.end = tally.end.max(until);
+            tally.lasts = true;
+        }
+        tally.requests.add(&happening.subject, room);
+        tally.responses.add(&happening.result, room);
+        tally.members.push(happening.packet);
+        if let Some(latency) = happening.latency {
+            add_time(&mut tally.latencies, latency, room);
+        }
+    }
+}
+
+fn add_time(spread: &mut Spread, nanoseconds: i64, room: &mut Room) {
+    // Without memory, the times are rounded down to powers of two, which need few buckets.
+    let nanoseconds = if room.is_exhausted { 1 << nanoseconds.max(1).ilog2() } else { nanoseconds };
+    if spread.add(nanoseconds, 1) {
+        room.charge(BUCKET);
+    }
+}
+
+impl Tally {
+    fn occur(&mut self, at: Occurrence) {
+        if self.count == 0 {
+            (self.first, self.last, self.end) = (at, at, at.time);
+        } else {
+            // An exchange that took very long may come late.
+            self.first = self.first.min(at);
+            self.last = self.last.max(at);
+            self.end = self.end.max(at.time);
+        }
+        self.count += 1;
+        self.count_gaps_as_one_client();
+    }
+
+    fn add_times(&mut self, answered: &AnsweredRequest, room: &mut Room) {
+        // Negative latencies come from the clocks of different captures.
+        let Some(latency) = answered.latency().filter(|latency| *latency >= 0) else { return };
+        add_time(&mut self.latencies, latency, room);
+        self.longest_delay = self.longest_delay.max(answered.delay().unwrap_or(0));
+        let parts = [
+            (&mut self.waited, answered.waited()),
+            (&mut self.queued, answered.queued()),
+            (&mut self.transfers, answered.transfer()),
+        ];
+        for (spread, part) in parts {
+            if let Some(part) = part.filter(|part| *part >= NOTICEABLE && *part > latency / 2) {
+                add_time(spread, part, room);
+            }
+        }
+    }
+
+    /// Adds a line of another client.
+    pub(crate) fn absorb(&mut self, other: Self) {
+        if self.count == 0 {
+            *self = other;
+            return;
+        }
+        self.count += other.count;
+        self.first = self.first.min(other.first);
+        self.last = self.last.max(other.last);
+        self.end = self.end.max(other.end);
+        self.gaps += other.gaps;
+        self.gap_sum = self.gap_sum.saturating_add(other.gap_sum);
+        self.longest_pause = self.longest_pause.max(other.longest_pause);
+        self.latencies.absorb(&other.latencies);
+        self.waited.absorb(&other.waited);
+        self.queued.absorb(&other.queued);
+        self.transfers.absorb(&other.transfers);
+        self.longest_delay = self.longest_delay.max(other.longest_delay);
+        self.brokers.extend(other.brokers);
+        self.versions.extend(other.versions);
+        self.requests.absorb(other.requests);
+        self.responses.absorb(other.responses);
+        self.members.extend(other.members);
+    }
+
+    /// Derives the pace from the count and the period.
+    pub(crate) fn count_gaps_as_one_client(&mut self) {
+        self.gaps = self.count.saturating_sub(1);
+        self.gap_sum = self.last.time.since(self.first.time);
+    }
+
+    pub(crate) fn pace(&self) -> Option<i64> {
+        (self.gaps >= 2 && !self.lasts).then(|| self.gap_sum / self.gaps.cast_signed())
+    }
+
+    pub(crate) fn median_latency(&self) -> Option<i64> {
+        self.latencies.percentile(50)
+    }
+
+    /// `client_brokers` is the number of brokers that the client talks to.
+    pub(crate) fn line(&self, key: LineKey, client_brokers: usize, catalog: &Catalog) -> Line {
+        let response = if self.responses.is_empty() {
+            "no answer yet".to_owned()
+        } else {
+            self.responses.response_text(&self.requests)
+        };
+        Line {
+            kind: key.action.kind(),
+            action: key.action.name(catalog).to_owned(),
+            count: self.count,
+            first: self.first,
+            last: if self.lasts { Occurrence { time: self.end, ..self.last } } else { self.last },
+            pace: self.pace(),
+            median_latency: self.median_latency(),
+            max_latency: self.latencies.percentile(100),
+            request: self.request_text(key.action),
+            response,
+            remarks: self.remarks(key, !key.is_routine() && client_brokers > self.brokers.len()).join(", "),
+            has_failed: key.outcome.has_failed(),
+            filter: None,
+        }
+    }
+
+    fn request_text(&self, action: Action) -> String {
+        let text = self.requests.request_text(action.is_fetch());
+        match action {
+            Action::UnknownApi => text,
+            // Only a response with a request has a latency. With acks=0, that request has a line of its own.
+            _ if self.requests.is_empty() && self.latencies.percentile(100).is_some() => {
+                "response not awaited".to_owned()
+            }
+            _ if self.requests.is_empty() => "request not captured".to_owned(),
+            // In a fetch session, requests leave out the partitions whose offsets are the same as before.
+            _ if text.is_empty() && action.is_fetch() => "no changes".to_owned(),
+            _ => text,
+        }
+    }
+
+    fn remarks(&self, key: LineKey, names_brokers: bool) -> Vec<String> {
+        let mut remarks = Vec::new();
+        let labels = [
+            (key.outcome.goes_back, "back to an earlier offset"),
+            (key.outcome.is_resend, "batches sent before"),
+            (key.variant == Variant::Large, "unusually large"),
+            (matches!(key.variant, Variant::Slow | Variant::SlowBroker(_)), "unusually slow"),
+            (key.variant == Variant::Overflow, "merged for lack of memory"),
+        ];
+        remarks.extend(labels.into_iter().filter(|(applies, _)| *applies).map(|(_, label)| label.to_owned()));
+        if key.action.kind() == LineKind::Connection {
+            return remarks;
+        }
+        if key.outcome.fate.is_lost() && !self.versions.is_empty() {
+            let versions: Vec<String> = self.versions.iter().map(|version| format!("v{version}")).collect();
+            remarks.push(versions.join("|"));
+        }
+        if names_brokers && self.brokers.len() <= 2 {
+            let brokers: Vec<String> = self.brokers.iter().map(ToString::to_string).collect();
+            remarks.push(format!("at {}", brokers.join("|")));
+        }
+        self.add_time_remarks(key, &mut remarks);
+        remarks
+    }
+
+    fn add_time_remarks(&self, key: LineKey, remarks: &mut Vec<String>) {
+        let latencies = self.latencies.count();
+        // If records ended a wait, nothing shows when they came.
+        let waited = (!key.outcome.has_records).then_some(("waited", &self.waited));
+        for (name, spread) in waited.into_iter().chain([("queued", &self.queued), ("transfer", &self.transfers)]) {
+            let Some(median) = spread.percentile(50) else { continue };
+            if spread.count() <= latencies / 2 {
+                continue;
+            }
+            let share = match spread.count() {
+                all if all == latencies => String::new(),
+                some => format!(" ({}×)", units::text(units::grouped, some)),
+            };
+            remarks.push(format!("{name} {}{share}", brief(median)));
+        }
+        if let Some((median, max)) = self.median_latency().zip(self.latencies.percentile(100)) {
+            // How long a fetch waits only says when records came.
+            let longest = if key.action.is_fetch() { self.longest_delay } else { max };
+            let factor = if latencies < MANY { 2 } else { 10 };
+            if longest > median.saturating_mul(factor).max(median.saturating_add(10 * NOTICEABLE)) {
+                remarks.push(format!("latency up to {}", brief(max)));
+            }
+        }
+        // Fetches with and without records take turns.
+        if let Some(pace) = self.pace()
+            && !key.action.is_fetch()
+            && matches!(key.variant, Variant::Phase(_))
+            && self.longest_pause >= MIN_PAUSE.max(pace.saturating_mul(10))
+        {
+            remarks.push(format!("pauses up to {}", brief(self.longest_pause)));
+        }
+    }
+}

@@ -1,0 +1,552 @@
+//! What a value did: it was constant, took a few values, rose, or moved in a range.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use kafkascope_base::sort::ColdSort;
+use kafkascope_base::units;
+use kafkascope_query::summary::outline::{Place, Sense};
+
+use super::room::Room;
+
+/// Values that are listed.
+const FEW: usize = 3;
+/// The same for advertised addresses, each of which may be the wrong one.
+const FEW_ADDRESSES: usize = 6;
+/// Different values that are counted.
+const MAX_DISTINCT: usize = 64;
+/// The same for the numbers of partitions, and for the partitions whose values are followed.
+pub(crate) const MAX_PARTITIONS: usize = 4096;
+/// Runs of partition numbers that are listed.
+const MAX_RUNS: usize = 6;
+/// A value has to occur this often to be called the commonest, or to stand still.
+const MIN_REPEATS: u64 = 5;
+/// An offset that has moved stands still if it is repeated this many times as often as any before it.
+const STANDSTILL_FACTOR: u64 = 3;
+
+/// Different values, with how often each one occurred.
+#[derive(Debug, Clone)]
+struct Distinct<T> {
+    /// Sorted. Once values were left out, the counts are lower bounds.
+    counts: Vec<(T, u64)>,
+    has_more: bool,
+    /// The position of the value that the next one without room competes with.
+    rival: usize,
+}
+
+impl<T> Default for Distinct<T> {
+    fn default() -> Self {
+        Self { counts: Vec::new(), has_more: false, rival: 0 }
+    }
+}
+
+impl<T: Ord + Clone> Distinct<T> {
+    /// `found` is the result of a binary search for the value.
+    #[inline]
+    fn add(&mut self, found: Result<usize, usize>, count: u64, make: impl FnOnce() -> Option<T>) {
+        match found {
+            Ok(position) => {
+                if let Some((_, known)) = self.counts.get_mut(position) {
+                    *known += count;
+                }
+            }
+            Err(_) if self.has_more => {}
+            Err(position) => match make() {
+                Some(value) => self.counts.insert(position, (value, count)),
+                None => self.has_more = true,
+            },
+        }
+    }
+
+    /// Lets a value without room compete with a counted one, so that a common value is found however late it appears.
+    /// As in the algorithm of Misra and Gries, counts only fall below the true ones.
+    fn compete(&mut self, position: usize, make: impl FnOnce() -> T) {
+        self.rival = (self.rival + 1) % self.counts.len().max(1);
+        let Some((_, count)) = self.counts.get_mut(self.rival) else { return };
+        if *count > 1 {
+            *count -= 1;
+            return;
+        }
+        self.counts.remove(self.rival);
+        self.counts.insert(position - usize::from(self.rival < position), (make(), 1));
+    }
+
+    fn absorb(&mut self, other: &Self, limit: usize) {
+        let had_more = std::mem::take(&mut self.has_more);
+        for (value, count) in &other.counts {
+            let found = self.counts.binary_search_by(|(known, _)| known.cmp(value));
+            let has_room = self.counts.len() < limit;
+            self.add(found, *count, || has_room.then(|| value.clone()));
+        }
+        self.has_more |= had_more || other.has_more;
+    }
+
+    /// The value that makes up more than half of all.
+    fn majority(&self, total: u64) -> Option<&T> {
+        let common = self.counts.iter().find(|(_, count)| *count >= MIN_REPEATS && *count > total / 2);
+        common.map(|(value, _)| value)
+    }
+}
+
+/// The values of a text.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Texts {
+    total: u64,
+    distinct: Distinct<Box<str>>,
+}
+
+impl Texts {
+    pub(crate) fn add(&mut self, sense: Sense, text: &str, room: &mut Room) {
+        self.total += 1;
+        let known = self.distinct.counts.len();
+        let found = self.distinct.counts.binary_search_by(|(known, _)| (**known).cmp(text));
+        self.distinct.add(found, 1, || {
+            let has_room = known < MAX_DISTINCT && room.take(text.len() + 64);
+            (has_room || known == 0).then(|| text.into())
+        });
+        // Names stay, because notes and the comparison of clients look them up.
+        if let Err(position) = found
+            && sense == Sense::Plain
+            && known == MAX_DISTINCT
+        {
+            self.distinct.compete(position, || text.into());
+        }
+    }
+
+    pub(crate) fn absorb(&mut self, other: &Self) {
+        self.total += other.total;
+        self.distinct.absorb(&other.distinct, MAX_DISTINCT);
+    }
+
+    pub(crate) fn is_constant(&self) -> bool {
+        self.distinct.counts.len() == 1 && !self.distinct.has_more
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
+        self.distinct.counts.iter().map(|(text, _)| &**text)
+    }
+
+    /// Writes `a|b|c`, or the commonest ones and the number of the others: `a|b|+5`.
+    pub(crate) fn write(&self, out: &mut String, sense: Sense) {
+        let count = self.distinct.counts.len();
+        if sense == Sense::Member && count > 1 {
+            let _ = write!(out, "({}{count} ids)", if self.distinct.has_more { "over " } else { "" });
+            return;
+        }
+        let (shown, others) = self.shown(sense);
+        let texts: Vec<&str> = shown.into_iter().chain(others.as_deref()).collect();
+        out.push_str(&texts.join(if sense == Sense::Port { " | " } else { "|" }));
+    }
+
+    /// The texts that are listed, and the number of the others: `+5`.
+    pub(crate) fn shown(&self, sense: Sense) -> (Vec<&str>, Option<String>) {
+        let Distinct { counts, has_more, .. } = &self.distinct;
+        let few = if sense == Sense::Port { FEW_ADDRESSES } else { FEW };
+        let mut shown: Vec<&(Box<str>, u64)> = counts.iter().collect();
+        if shown.len() > few || *has_more {
+            shown.cold_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+            shown.truncate(few - 1);
+        }
+        let others = match (counts.len() - shown.len(), has_more) {
+            (0, false) => None,
+            (others, false) => Some(format!("+{others}")),
+            (others, true) => Some(format!("+{} or more", others + 1)),
+        };
+        (shown.into_iter().map(|(text, _)| &**text).collect(), others)
+    }
+
+    /// The commonest of several values, unless they are names.
+    pub(crate) fn majority(&self, sense: Sense) -> Option<&str> {
+        if sense != Sense::Plain || self.distinct.counts.len() <= FEW {
+            return None;
+        }
+        self.distinct.majority(self.total).map(|text| &**text)
+    }
+}
+
+/// How a number has moved.
+#[derive(Debug, Clone, Copy, Default)]
+struct Series {
+    count: u64,
+    last: i64,
+    rises: u64,
+    falls: u64,
+    /// How often the last value has occurred in a row, and the most for any earlier value.
+    run: u64,
+    longest_run: u64,
+    /// The positions of its first and its last value among those of all partitions.
+    first_position: u64,
+    last_position: u64,
+}
+
+impl Series {
+    #[inline]
+    fn add(&mut self, number: i64, position: u64) {
+        if self.count == 0 {
+            self.first_position = position;
+        } else {
+            self.rises += u64::from(number > self.last);
+            self.falls += u64::from(number < self.last);
+        }
+        if number != self.last {
+            self.longest_run = self.longest_run.max(std::mem::take(&mut self.run));
+        }
+        self.run += 1;
+        self.count += 1;
+        self.last = number;
+        self.last_position = position;
+    }
+
+    /// Adds the series of another client.
+    fn absorb(&mut self, other: Self) {
+        self.count += other.count;
+        self.rises += other.rises;
+        self.falls += other.falls;
+        self.last = self.last.max(other.last);
+    }
+
+    fn changes(self) -> u64 {
+        self.rises + self.falls
+    }
+
+    /// `end` is the number of the values of all partitions.
+    fn stands_still(self, end: u64) -> bool {
+        let is_repeated = self.run >= MIN_REPEATS.max(self.longest_run.saturating_mul(STANDSTILL_FACTOR));
+        is_repeated && (self.changes() == 0 || !self.has_ended(end))
+    }
+
+    /// Whether its partition no longer occurs, as when another member of the group has taken it over.
+    fn has_ended(self, end: u64) -> bool {
+        let usual_distance = (self.last_position - self.first_position).div_ceil(self.count.max(2) - 1);
+        end - self.last_position > usual_distance.saturating_mul(MIN_REPEATS)
+    }
+}
+
+/// The values of a number.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Numbers {
+    min: i64,
+    max: i64,
+    all: Series,
+    distinct: Distinct<i64>,
+    /// Offsets, leaders and the like can only be compared within a partition.
+    places: BTreeMap<Place, Series>,
+    has_more_places: bool,
+    is_merged: bool,
+    /// After a merge: the series that stood still for a single client.
+    standstills: BTreeMap<Place, Series>,
+}
+
+impl Numbers {
+    pub(crate) fn add(&mut self, sense: Sense, number: i64, place: Option<Place>, room: &mut Room) {
+        let is_first = self.all.count == 0;
+        self.min = if is_first { number } else { self.min.min(number) };
+        self.max = if is_first { number } else { self.max.max(number) };
+        self.all.add(number, self.all.count);
+        if matches!(sense, Sense::Bytes | Sense::Nanoseconds | Sense::Age) {
+            return;
+        }
+        let known = self.distinct.counts.len();
+        let found = self.distinct.counts.binary_search_by_key(&number, |(known, _)| *known);
+        self.distinct.add(found, 1, || (is_first || known < limit(sense) && room.take(32)).then_some(number));
+        if let Err(position) = found
+            && sense != Sense::Partition
+            && known == MAX_DISTINCT
+        {
+            self.distinct.compete(position, || number);
+        }
+        if let (Some(place), Sense::Offset | Sense::Plain) = (place, sense) {
+            self.follow(place, number, room);
+        }
+    }
+
+    fn follow(&mut self, place: Place, number: i64, room: &mut Room) {
+        let position = self.all.count;
+        if let Some(series) = self.places.get_mut(&place) {
+            series.add(number, position);
+        } else if self.places.len() < MAX_PARTITIONS && room.take(96) {
+            self.places.entry(place).or_default().add(number, position);
+        } else {
+            self.has_more_places = true;
+        }
+    }
+
+    pub(crate) fn absorb(&mut self, other: &Self, sense: Sense) {
+        if !self.is_merged {
+            self.standstills = self.standstills().collect();
+        }
+        self.standstills.extend(other.standstills());
+        self.min = self.min.min(other.min);
+        self.max = self.max.max(other.max);
+        self.all.absorb(other.all);
+        self.distinct.absorb(&other.distinct, limit(sense));
+        for (place, series) in &other.places {
+            self.places.entry(*place).or_default().absorb(*series);
+        }
+        self.has_more_places |= other.has_more_places;
+        self.is_merged = true;
+    }
+
+    pub(crate) fn is_always(&self, number: i64) -> bool {
+        self.min == number && self.max == number
+    }
+
+    pub(crate) fn magnitude(&self) -> u64 {
+        self.min.unsigned_abs().max(self.max.unsigned_abs())
+    }
+
+    /// How it has moved, within each partition if it belongs to one. `None` if that isn't known.
+    fn movement(&self) -> Option<Series> {
+        if self.has_more_places {
+            return None;
+        }
+        if self.places.is_empty() {
+            return Some(self.all);
+        }
+        let mut sum = Series::default();
+        self.places.values().for_each(|series| sum.absorb(*series));
+        Some(sum)
+    }
+
+    /// Its ends, if it only ever moved in one direction.
+    fn trend(&self, sense: Sense) -> Option<[i64; 2]> {
+        let movement = self.movement().filter(|movement| movement.changes() > 0)?;
+        if !self.has_meaningful_order(sense, movement) {
+            return None;
+        }
+        if movement.falls == 0 {
+            return Some([self.min, self.max]);
+        }
+        let has_only_fallen = movement.rises == 0 && self.is_one_series() && !self.is_few();
+        has_only_fallen.then_some([self.max, self.min])
+    }
+
+    fn has_meaningful_order(&self, sense: Sense, movement: Series) -> bool {
+        match sense {
+            Sense::Offset => true,
+            _ if !self.is_one_series() => false,
+            // The elements of a list, such as the ids of brokers, aren't a rise.
+            Sense::Plain | Sense::Lead | Sense::Timestamp => {
+                let has_repeats = movement.count > movement.changes() + 1;
+                movement.changes() >= FEW as u64 || has_repeats
+            }
+            // A few sizes are often in order by chance.
+            _ => movement.changes() >= 2 * MIN_REPEATS,
+        }
+    }
+
+    /// Whether all values are of one client and one partition.
+    fn is_one_series(&self) -> bool {
+        self.places.len() <= 1 && !self.is_merged
+    }
+
+    fn is_few(&self) -> bool {
+        (1..=FEW).contains(&self.distinct.counts.len()) && !self.distinct.has_more
+    }
+
+    /// Writes `7`, `1|2|3`, `34→86` or `11…65`.
+    pub(crate) fn write(&self, out: &mut String, sense: Sense) {
+        if sense == Sense::Partition {
+            return self.write_runs(out);
+        }
+        match self.trend(sense) {
+            Some([first, last]) => write_pair(out, sense, first, "→", last),
+            None if self.is_few() => {
+                for (position, (number, _)) in self.distinct.counts.iter().enumerate() {
+                    out.extend([if position > 0 { "|" } else { "" }, &text(sense, *number)]);
+                }
+            }
+            None => write_pair(out, sense, self.min, "…", self.max),
+        }
+    }
+
+    fn write_runs(&self, out: &mut String) {
+        if self.distinct.has_more {
+            let _ = write!(out, "over {} of {}…{}", self.distinct.counts.len(), self.min, self.max);
+            return;
+        }
+        let numbers: Vec<i64> = self.distinct.counts.iter().map(|(number, _)| *number).collect();
+        write_partitions(out, &numbers);
+    }
+
+    /// What the range doesn't show: the commonest value, the last one, changes, or partitions that stand still.
+    pub(crate) fn notes(&self, sense: Sense, name_of: &dyn Fn(Place) -> String) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.min == self.max {
+            return notes;
+        }
+        if sense == Sense::Partition {
+            // One of two partitions always has the majority.
+            if self.distinct.counts.len() > 2 {
+                notes.extend(self.distinct.majority(self.all.count).map(|hot| format!("mostly partition {hot}")));
+            }
+            return notes;
+        }
+        let has_trend = self.trend(sense).is_some();
+        if let Some(common) = self.distinct.majority(self.all.count)
+            && (!self.is_few() || has_trend && sense == Sense::Offset)
+        {
+            notes.push(format!("mostly {}", text(sense, *common)));
+        }
+        let changes = self.movement().map_or(0, Series::changes);
+        match sense {
+            Sense::Lead if !has_trend && !self.is_merged && self.all.last > 0 => {
+                notes.push(format!("last {}", text(sense, self.all.last)));
+            }
+            Sense::Plain if !has_trend && !self.places.is_empty() && changes > 0 => {
+                notes.push(units::amount(changes, "change"));
+            }
+            Sense::Offset if changes > 0 => notes.extend(self.standstill(name_of)),
+            _ => {}
+        }
+        notes
+    }
+
+    /// The partitions whose value has never changed, or has stopped changing.
+    fn standstills(&self) -> impl Iterator<Item = (Place, Series)> {
+        let places = if self.is_merged { &self.standstills } else { &self.places };
+        let still = places.iter().filter(|(_, series)| self.is_merged || series.stands_still(self.all.count));
+        still.map(|(place, series)| (*place, *series))
+    }
+
+    /// Names the partition whose offset has stood still longest, and counts the others.
+    fn standstill(&self, name_of: &dyn Fn(Place) -> String) -> Option<String> {
+        let mut still: Vec<(Place, Series)> = self.standstills().collect();
+        still.cold_sort_by_key(|(_, series)| std::cmp::Reverse(series.run));
+        let mut still = still.into_iter();
+        let (place, series) = still.next()?;
+        let mut note = format!("{} stays at {}", name_of(place), series.last);
+        if series.changes() > 0 {
+            let _ = write!(note, " for the last {}×", units::text(units::grouped, series.run));
+        }
+        if self.is_merged {
+            note.push_str(" for one client");
+        }
+        Some(match still.count() {
+            0 => note,
+            1 => format!("{note}, and 1 more stands still"),
+            others => format!("{note}, and {others} more stand still"),
+        })
+    }
+}
+
+/// Writes ascending numbers as `0-2,5`.
+pub(crate) fn write_partitions(out: &mut String, numbers: &[i64]) {
+    let runs = numbers.chunk_by(|number, next| number.checked_add(1) == Some(*next));
+    if let [first, .., last] = numbers
+        && runs.clone().count() > MAX_RUNS
+    {
+        let _ = write!(out, "{} of {first}…{last}", numbers.len());
+        return;
+    }
+    for (position, run) in runs.enumerate() {
+        out.push_str(if position > 0 { "," } else { "" });
+        let _ = match run {
+            [first, last] => write!(out, "{first},{last}"),
+            [first, .., last] => write!(out, "{first}-{last}"),
+            [only] => write!(out, "{only}"),
+            [] => Ok(()),
+        };
+    }
+}
+
+fn limit(sense: Sense) -> usize {
+    if sense == Sense::Partition { MAX_PARTITIONS } else { MAX_DISTINCT }
+}
+
+pub(crate) fn text(sense: Sense, number: i64) -> String {
+    match sense {
+        Sense::Count | Sense::Lead => units::text(units::grouped, number.unsigned_abs()),
+        Sense::Bytes => units::text(units::bytes, number.unsigned_abs()),
+        Sense::Nanoseconds | Sense::Age => units::brief(number),
+        Sense::Timestamp => units::text(units::time, number),
+        _ => number.to_string(),
+    }
+}
+
+/// Writes two values, and their unit only once if it is the same.
+fn write_pair(out: &mut String, sense: Sense, first: i64, sign: &str, last: i64) {
+    let first = text(sense, first);
+    let last = text(sense, last);
+    if first == last {
+        return out.push_str(&first);
+    }
+    let first = match (first.split_once(' '), last.split_once(' ')) {
+        (Some((number, unit)), Some((_, last_unit))) if unit == last_unit => number,
+        _ => &first,
+    };
+    out.extend([first, sign, &last]);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each value comes with its partition.
+    fn described(sense: Sense, values: impl IntoIterator<Item = (i64, i64)>) -> String {
+        let mut numbers = Numbers::default();
+        for (partition, number) in values {
+            numbers.add(sense, number, Some(Place { topic: 0, partition }), &mut Room::default());
+        }
+        let mut text = String::new();
+        numbers.write(&mut text, sense);
+        [vec![text], numbers.notes(sense, &|place| format!("[{}]", place.partition))].concat().join("; ")
+    }
+
+    fn of_one(sense: Sense, values: &[i64]) -> String {
+        described(sense, values.iter().map(|number| (0, *number)))
+    }
+
+    #[test]
+    fn numbers_are_constant_few_rising_or_a_range() {
+        assert_eq!(of_one(Sense::Count, &[5, 5]), "5");
+        assert_eq!(of_one(Sense::Count, &[2000, 1, 2000]), "1|2,000");
+        assert_eq!(of_one(Sense::Offset, &[34, 34, 50, 86]), "34→86");
+        assert_eq!(of_one(Sense::Offset, &[34, 90, 50, 86]), "34…90");
+        assert_eq!(of_one(Sense::Count, &[9, 2, 2, 2, 2, 2, 1, 7]), "1…9; mostly 2");
+        assert_eq!(of_one(Sense::Bytes, &[2048, 1024, 1500]), "1.0…2.0 KiB");
+        assert_eq!(of_one(Sense::Bytes, &[2048, 100]), "100 B…2.0 KiB");
+        assert_eq!(of_one(Sense::Partition, &[7, 2, 0, 1, 9, 10]), "0-2,7,9,10");
+    }
+
+    #[test]
+    fn offsets_are_compared_within_their_partition() {
+        let moving = (0..10).flat_map(|step| [(0, 500 + step), (1, 22), (2, step)]);
+        assert_eq!(described(Sense::Offset, moving), "0→509; [1] stays at 22");
+        assert_eq!(described(Sense::Offset, [(0, 5), (1, 9), (0, 5), (1, 9)]), "5|9");
+        assert_eq!(described(Sense::Plain, [(0, 1), (1, 2), (0, 2), (1, 2)]), "1|2; 1 change");
+    }
+
+    #[test]
+    fn partition_that_stops_in_the_middle_is_named() {
+        let offsets = (0..200).flat_map(|step| [(0, 10 * step), (1, 10 * step.min(5))]);
+        assert_eq!(described(Sense::Offset, offsets), "0→1990; [1] stays at 50 for the last 195×");
+        let alone: Vec<i64> = (0..400).map(|step| step.min(70)).collect();
+        assert_eq!(of_one(Sense::Offset, &alone), "0→70; mostly 70; [0] stays at 70 for the last 330×");
+        // This one is taken away while it waits for records.
+        let both = (0..20).flat_map(|step| [(0, step), (1, step.min(10))]);
+        assert_eq!(described(Sense::Offset, both.chain((20..40).map(|step| (0, step)))), "0→39");
+        // This one has always paused for as long.
+        let rhythm: Vec<i64> = (0..100).map(|step| step / 10).collect();
+        assert_eq!(of_one(Sense::Offset, &rhythm), "0→9");
+    }
+
+    #[test]
+    fn many_texts_take_limited_memory_and_say_so() {
+        let mut texts = Texts::default();
+        let mut room = Room::default();
+        // The common one only appears when there is no room left.
+        for number in 0..1000 {
+            texts.add(Sense::Plain, &format!("key-{number}"), &mut room);
+            if number >= 100 {
+                texts.add(Sense::Plain, "hot", &mut room);
+                texts.add(Sense::Plain, "hot", &mut room);
+            }
+        }
+        let mut text = String::new();
+        texts.write(&mut text, Sense::Plain);
+        assert!(text.starts_with("hot|key-") && text.ends_with("|+63 or more"), "{text}");
+        assert!(texts.iter().is_sorted());
+        assert_eq!((texts.iter().count(), texts.majority(Sense::Plain)), (MAX_DISTINCT, Some("hot")));
+    }
+}

@@ -1,0 +1,113 @@
+//! Pairs pasted responses with the requests that precede them.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use kafkascope_paste::explain::{CutFrame, Frames};
+use kafkascope_paste::notation::frame_length;
+use kafkascope_protocol::dissect::{
+    MessageLayout, NullVisitor, RequestHead, Visitor, dissect, fit_request, fit_response, is_convincing,
+};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::wire;
+
+/// Requests without a response, by correlation id, and the id of the latest.
+#[derive(Debug, Default)]
+pub(super) struct Requests(HashMap<i32, (ApiKey, i16)>, Option<i32>);
+
+/// The API and version of a response to an earlier request.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Paired {
+    pub(super) call: (ApiKey, i16),
+    pub(super) has_size: bool,
+}
+
+impl Requests {
+    /// Splits a dump at responses to earlier requests and after its whole frames, and returns the parts with what is known of them.
+    pub(super) fn split(
+        &mut self,
+        catalog: &Catalog,
+        bytes: &[u8],
+        frames: Frames,
+    ) -> Vec<(Range<usize>, Option<Paired>)> {
+        let mut parts = Vec::new();
+        let (mut start, mut at) = (0, 0);
+        while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
+            let length = if at < frames.end { frame_length(rest).unwrap_or(rest.len()) } else { rest.len() };
+            let end = at + length;
+            let cut = if at == frames.end { frames.cut } else { None };
+            let paired = match cut {
+                Some(CutFrame::Stub) => None,
+                _ => self.add(catalog, rest.get(..length).unwrap_or(rest), cut),
+            };
+            if paired.is_some() || at == frames.end {
+                if start < at {
+                    parts.push((start..at, None));
+                }
+                parts.push((at..end, paired));
+                start = end;
+            }
+            at = end;
+        }
+        if start < bytes.len() {
+            parts.push((start..bytes.len(), None));
+        }
+        parts
+    }
+
+    /// Remembers a request, or finds the request of a response.
+    fn add(&mut self, catalog: &Catalog, frame: &[u8], cut: Option<CutFrame>) -> Option<Paired> {
+        if cut == Some(CutFrame::Request) {
+            let head = RequestHead::read(frame.get(4..)?)?;
+            self.remember(&head);
+            return None;
+        }
+        let is_sized = frame_length(frame).is_some_and(|length| length >= frame.len());
+        // The size may be missing.
+        let starts: &[usize] = if is_sized { &[4, 0] } else { &[0] };
+        // The size of a flawless request is no correlation id, even if an earlier request has that number.
+        let is_sized_request = frame_length(frame) == Some(frame.len()) && request(catalog, frame, 4, true).is_some();
+        let response_starts: &[usize] = if is_sized_request || cut.is_some() { &[4] } else { starts };
+        let answered = response_starts.iter().find_map(|start| {
+            let id = wire::read(frame.get(*start..)?, wire::int32)?;
+            Some((id, Paired { call: *self.0.get(&id)?, has_size: *start > 0 }))
+        });
+        let fits = |Paired { call: (key, version), has_size }: Paired| {
+            is_exact(key, &fit_response(catalog, key, version, frame, has_size, 0).layout, frame)
+        };
+        // A response with a small correlation id can also be a valid Produce request.
+        if !answered.is_some_and(|(_, paired)| fits(paired))
+            && let Some(head) = starts.iter().find_map(|start| request(catalog, frame, *start, answered.is_some()))
+        {
+            self.remember(&head);
+            return None;
+        }
+        // With a wrong correlation id, only the bytes show that it is the response.
+        let latest = self.1.take().and_then(|id| Some((id, Paired { call: *self.0.get(&id)?, has_size: is_sized })));
+        let (id, paired) = answered.or(latest.filter(|(_, paired)| is_sized && fits(*paired)))?;
+        self.0.remove(&id);
+        Some(paired)
+    }
+
+    fn remember(&mut self, head: &RequestHead<'_>) {
+        self.0.insert(head.correlation, (head.key, head.version));
+        self.1 = Some(head.correlation);
+    }
+}
+
+fn is_exact(key: ApiKey, layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
+    is_convincing(key, dissect::<dyn Visitor>(layout, frame, &mut NullVisitor))
+}
+
+/// Reads the header of a request that starts here, if it certainly is one. It may be truncated or malformed.
+fn request<'b>(catalog: &Catalog, frame: &'b [u8], start: usize, may_be_response: bool) -> Option<RequestHead<'b>> {
+    let head = RequestHead::read(frame.get(start..)?)?;
+    catalog.api_plan(head.key, Side::Request, head.version)?;
+    if !head.has_text_client_id() || head.correlation < 0 {
+        return None;
+    }
+    let fit = fit_request(catalog, head.key, head.version, frame, start > 0, 0);
+    // Responses with a small correlation id start like requests with API key 0.
+    let is_plausible = head.key.0 > 0 || head.client_id.is_some_and(|id| !id.is_empty());
+    (start > 0 && is_plausible && !may_be_response || is_exact(head.key, &fit.layout, frame)).then_some(head)
+}

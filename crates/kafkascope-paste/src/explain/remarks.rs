@@ -1,0 +1,204 @@
+//! Explains how the bytes were read, in complete sentences.
+
+use kafkascope_protocol::dissect::{
+    LayoutMatch, Marks, MessageLayout, NullVisitor, PayloadVersion, Visitor, dissect, dissect_payload, payload_version,
+};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_protocol::wire;
+use kafkascope_traffic::other_protocols;
+use kafkascope_traffic::other_protocols::OtherProtocol;
+
+use super::readings::{Form, Reading};
+use super::{Finding, Hint, Ranked};
+
+/// A possible reading of the bytes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Candidate {
+    /// Message type and version, as in `MetadataResponse v12`.
+    pub name: String,
+    /// Command line option that selects it.
+    pub option: String,
+}
+
+impl Candidate {
+    pub(super) fn new(catalog: &Catalog, reading: &Reading<'_>) -> Self {
+        let versioned = |plan: &Plan| format!("{} v{}", plan.name, plan.version);
+        match reading.finding {
+            Finding::Message { key, version, fit: LayoutMatch { layout, .. } } => {
+                let api = catalog.api(key).map_or("unknown", |api| &api.name);
+                let name = layout.body.map_or_else(|| format!("API {} {}", key.0, layout.side.as_str()), versioned);
+                let option = match layout.side {
+                    Side::Request => "--request".to_owned(),
+                    Side::Response => format!("--response-of {api}:{version}"),
+                };
+                Self { name, option }
+            }
+            Finding::Payload(plan) => {
+                Self { name: versioned(plan), option: format!("--as {}:{}", plan.name, plan.version) }
+            }
+            Finding::Records | Finding::Response(_) | Finding::Unknown => {
+                Self { name: "record batches".to_owned(), option: "--as record-batch".to_owned() }
+            }
+        }
+    }
+}
+
+/// Describes a guess: "probably" if the evidence is strong and nothing else is likely, otherwise "could be".
+pub(super) fn guess(candidates: &[Candidate], hint: &Hint, is_ambiguous: bool, is_probable: bool) -> String {
+    let name = |candidate: &Candidate| format!("{} ({})", candidate.name, candidate.option);
+    let names = |candidates: &[Candidate]| candidates.iter().map(name).collect::<Vec<_>>().join(", ");
+    match candidates {
+        _ if is_ambiguous => format!("could be one of many responses, such as {}", names(candidates)),
+        [best] => {
+            let how = if is_probable { "probably" } else { "could be" };
+            let advice = "; if not, use --response-of API[:VERSION], --request or --as NAME";
+            format!("{how} {}{}", best.name, if *hint == Hint::None { advice } else { "" })
+        }
+        [best, last] => format!("could be {} or {}", best.name, name(last)),
+        [best, others @ .., last] => format!("could be {}, {} or {}", best.name, names(others), name(last)),
+        [] => String::new(),
+    }
+}
+
+/// Explains everything about the reading that the user may not expect.
+pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, score): &Ranked<'_>) -> Vec<String> {
+    let form = match reading.form {
+        Form::DoubledSize => {
+            Some("the size occurs twice: the first one counts the second as part of the frame".to_owned())
+        }
+        Form::Misread(protocol) => Some(format!("this looks like {protocol}")),
+        Form::Truncated(missing) => Some(truncated(reading, bytes, missing)),
+        Form::Unsized if !score.is_exact && score.is_sound && reading.has_schema() => {
+            Some("the end of the message is missing".to_owned())
+        }
+        Form::Complete | Form::WrongSize | Form::Unsized => None,
+    };
+    let is_exact = score.is_exact && takes_all_bytes(reading, bytes);
+    let other = other_version(hint, reading)
+        .map(|(version, hinted)| format!("{} as version {version}, not as version {hinted}", how_it_fits(is_exact)));
+    let Finding::Message { key, version, fit } = reading.finding else {
+        return form.into_iter().chain(other.or_else(|| stated_version(reading, bytes))).collect();
+    };
+    let layout = other.or_else(|| version_remark(catalog, key, version, &fit, is_exact));
+    let is_header_certain = reading.form != Form::Unsized || score.is_exact;
+    let header = if is_header_certain { header_remark(catalog, &fit, is_exact) } else { None };
+    form.into_iter().chain(layout).chain(header).collect()
+}
+
+/// Returns the version of the reading and the one that the user gave, if they differ.
+pub(super) fn other_version(hint: &Hint, reading: &Reading<'_>) -> Option<(i16, i16)> {
+    let (version, hinted) = match (hint, reading.finding) {
+        (Hint::ResponseOf(_, hinted), Finding::Message { version, .. }) => (version, (*hinted)?),
+        (Hint::Payload(_, hinted), Finding::Payload(plan)) => (plan.version, (*hinted)?),
+        _ => return None,
+    };
+    (version != hinted).then_some((version, hinted))
+}
+
+/// Explains a payload that is read in another version than it states.
+fn stated_version(reading: &Reading<'_>, bytes: &[u8]) -> Option<String> {
+    let Finding::Payload(plan) = reading.finding else { return None };
+    let PayloadVersion::Version(stated) = payload_version(plan, bytes) else { return None };
+    (stated != i64::from(plan.version))
+        .then(|| format!("the data says version {stated}, but is decoded as version {}", plan.version))
+}
+
+/// A score only examines the first values of a large message.
+pub(super) fn takes_all_bytes(reading: &Reading<'_>, bytes: &[u8]) -> bool {
+    let outcome = match reading.finding {
+        Finding::Message { fit, .. } => {
+            let message = bytes.get(reading.start + if fit.layout.has_size { 4 } else { 0 }..).unwrap_or_default();
+            dissect::<dyn Visitor>(&MessageLayout { has_size: false, ..fit.layout }, message, &mut NullVisitor)
+        }
+        Finding::Payload(plan) => dissect_payload::<dyn Visitor>(plan, bytes, &mut NullVisitor),
+        _ => return false,
+    };
+    outcome.is_exact()
+}
+
+fn how_it_fits(is_exact: bool) -> &'static str {
+    if is_exact { "fits exactly" } else { "decodes best" }
+}
+
+fn truncated(reading: &Reading<'_>, bytes: &[u8], missing: u32) -> String {
+    let available = bytes.len() - reading.start - 4;
+    let size = available + missing as usize;
+    let name = match reading.finding {
+        Finding::Message { fit: LayoutMatch { layout, .. }, .. } => layout.body.map(|plan| (&plan.name, plan.version)),
+        _ => None,
+    };
+    let name = name.map_or_else(|| "message".to_owned(), |(name, version)| format!("{name} v{version}"));
+    format!("decoded as a truncated {name}: the size is {size}, but only {available} bytes follow")
+}
+
+/// Explains a response header of the wrong version.
+fn header_remark(catalog: &Catalog, fit: &LayoutMatch<'_>, is_exact: bool) -> Option<String> {
+    let version = |header: Option<&Plan>| header.map(|header| header.version);
+    let expected = version(catalog.header_for(fit.layout.body?, fit.layout.side));
+    let remark = match version(fit.layout.header) {
+        found if found == expected => return None,
+        None => "as a body without a header",
+        Some(0) => "without the tagged-field byte in the header: the sender used response header version 0",
+        Some(_) => "with a tagged-field byte in the header: the sender used response header version 1",
+    };
+    Some(format!("{} {remark}", how_it_fits(is_exact)))
+}
+
+/// Explains an unknown API or version.
+fn version_remark(
+    catalog: &Catalog,
+    key: ApiKey,
+    version: i16,
+    fit: &LayoutMatch<'_>,
+    is_exact: bool,
+) -> Option<String> {
+    let Some(api) = catalog.api(key) else {
+        return Some(format!(
+            "unknown API key {}, so the body is not decoded; use --schemas DIR to add schemas",
+            key.0
+        ));
+    };
+    let known = catalog.api_versions(key, fit.layout.side);
+    match (fit.assumed_version, fit.layout.body) {
+        (Some(assumed), _) if known.contains(version) => {
+            let verb = if is_exact { "matches" } else { "starts like" };
+            Some(format!("the header says version {version}, but the body {verb} version {assumed}"))
+        }
+        (Some(assumed), _) => Some(format!(
+            "{} version {version} is newer than the known versions ({known}); decoded as version {assumed}, which \
+             matches all bytes",
+            api.name
+        )),
+        (None, None) if fit.layout.marks.has(Marks::SEALED) => Some(format!(
+            "unknown {} version {version}; the body may hold a secret, so comparing it with the known versions \
+             ({known}) needs --show-secrets",
+            api.name
+        )),
+        (None, None) => Some(format!(
+            "unknown {} version {version}; none of the known versions ({known}) matches all bytes",
+            api.name
+        )),
+        (None, Some(_)) => None,
+    }
+}
+
+/// Explains bytes that match nothing.
+pub(super) fn unknown(bytes: &[u8]) -> Option<String> {
+    let size = wire::read(bytes, wire::int32)?;
+    // A small size and a correlation id read like the header of a Produce request.
+    let is_size =
+        matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::MissingSize { api_key: 0, .. }));
+    if let Some(problem) = other_protocols::explain_size(size, bytes).filter(|_| !is_size) {
+        return Some(problem);
+    }
+    let (size, available) = (usize::try_from(size).ok()?, bytes.len() - 4);
+    let why = match size {
+        _ if size == available => return None,
+        _ if size > available => "the frame is truncated",
+        _ => "there is more data after it",
+    };
+    Some(format!(
+        "the first four bytes may be a frame size of {size}, but {available} bytes follow: either {why}, or they are \
+         not a size"
+    ))
+}

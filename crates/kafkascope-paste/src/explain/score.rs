@@ -1,0 +1,262 @@
+//! Scores a reading by how much of the bytes it explains.
+
+#![allow(clippy::cast_possible_wrap, reason = "lengths are limited before they are weighed")]
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use kafkascope_protocol::dissect::{
+    DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
+    dissect_payload, is_convincing,
+};
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::wire::WireErrorKind;
+
+use super::Finding;
+use super::readings::Reading;
+
+/// How well a reading explains the bytes.
+#[derive(Debug, Clone, Copy)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+pub(super) struct Score {
+    /// Evidence in bits: roughly, how rarely random bytes would look this much like the message.
+    pub(super) bits: i32,
+    /// Nothing contradicts the layout, except that the end may be missing.
+    pub(super) is_sound: bool,
+    /// All bytes match the layout.
+    pub(super) is_exact: bool,
+    /// Number of strings that are text of the stated length. Other data hardly ever has one in the right place.
+    pub(super) names: u32,
+    /// Number of known codes other than 0 and -1, such as API keys.
+    pub(super) codes: u32,
+    /// Values are invalid, beyond what an unknown error code or two explain.
+    pub(super) is_odd: bool,
+    /// Some bytes are read as unknown tagged fields, which any bytes can be.
+    pub(super) has_unknown_tags: bool,
+    /// Hash of the names and positions of all values. Equal for versions that differ only in absent parts.
+    pub(super) fields: u64,
+}
+
+/// Later values of a message don't change the ranking.
+const MAX_VALUES: u32 = 2000;
+/// Added if the message ends where the bytes do.
+const EXACT_END: i32 = 30;
+/// Subtracted for bytes that contradict the layout.
+const CONTRADICTION: i32 = 30;
+
+/// Decodes the bytes once and weighs what is found.
+pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8]) -> Score {
+    // The size is part of the prior.
+    let has_size = matches!(reading.finding, Finding::Message { fit, .. } if fit.layout.has_size);
+    let start = reading.start + if has_size { 4 } else { 0 };
+    let bytes = bytes.get(start..).unwrap_or_default();
+    let mut evidence = Evidence {
+        catalog,
+        bytes,
+        missing: reading.missing(),
+        bits: reading.prior,
+        values: 0,
+        names: 0,
+        codes: 0,
+        doubts: 0,
+        contradictions: 0,
+        is_cut: false,
+        has_unknown_tags: false,
+        fields: DefaultHasher::new(),
+    };
+    start.hash(&mut evidence.fields);
+    let mut spare = 0;
+    let outcome = match &reading.finding {
+        Finding::Message { key, fit, .. } => {
+            (key.0, fit.layout.side == Side::Request).hash(&mut evidence.fields);
+            let outcome =
+                dissect::<dyn Visitor>(&MessageLayout { has_size: false, ..fit.layout }, bytes, &mut evidence);
+            if fit.layout.side == Side::Request && fit.assumed_version.is_none() && is_convincing(*key, outcome) {
+                spare = outcome.trailing;
+            }
+            outcome
+        }
+        Finding::Payload(plan) => {
+            plan.name.hash(&mut evidence.fields);
+            dissect_payload::<dyn Visitor>(plan, bytes, &mut evidence)
+        }
+        Finding::Response(_) | Finding::Records | Finding::Unknown => DecodeOutcome::default(),
+    };
+    let is_full = evidence.is_full();
+    let trailing = (outcome.trailing - spare).min(32) as i32;
+    let is_sound = evidence.contradictions == 0 && trailing == 0;
+    let is_exact = is_sound && !evidence.is_cut && (is_full || outcome.undecoded == 0);
+    let ending = match (is_exact, trailing) {
+        // More should follow according to the size.
+        (true, _) if !is_full && reading.missing().is_some_and(|missing| missing > 0) => -CONTRADICTION,
+        // A few bytes end in the right place by chance.
+        (true, _) => EXACT_END.min(3 * bytes.len().min(32) as i32),
+        (false, 0) => 0,
+        (false, _) => -CONTRADICTION / 2 - trailing,
+    };
+    let bits = evidence.bits - evidence.doubts + ending;
+    let is_odd = evidence.doubts >= CONTRADICTION;
+    Score {
+        bits,
+        is_sound,
+        is_exact,
+        names: evidence.names,
+        codes: evidence.codes,
+        is_odd,
+        has_unknown_tags: evidence.has_unknown_tags,
+        fields: evidence.fields.finish(),
+    }
+}
+
+struct Evidence<'b, 'p> {
+    catalog: &'p Catalog,
+    bytes: &'b [u8],
+    /// Number of bytes missing from the end; `None` if unknown.
+    missing: Option<u32>,
+    bits: i32,
+    values: u32,
+    names: u32,
+    codes: u32,
+    /// Evidence against the reading. Limited, so that a layout that fails early doesn't win by decoding less.
+    doubts: i32,
+    contradictions: u32,
+    /// The bytes end before the message does.
+    is_cut: bool,
+    has_unknown_tags: bool,
+    fields: DefaultHasher,
+}
+
+impl Evidence<'_, '_> {
+    /// Weighs a string, or the start of one that is cut. `span` includes its length.
+    fn text(&mut self, text: &[u8], span: Span, is_cut: bool) -> i32 {
+        const CHECKED: usize = 64;
+        let start = text.get(..CHECKED).unwrap_or(text);
+        let valid = match str::from_utf8(start) {
+            Ok(text) => text,
+            // The last character may continue after the checked part.
+            Err(error) if error.error_len().is_none() && (is_cut || start.len() < text.len()) => {
+                str::from_utf8(start.get(..error.valid_up_to()).unwrap_or_default()).unwrap_or_default()
+            }
+            Err(_) => return -CONTRADICTION,
+        };
+        let controls = valid.chars().filter(|char| char.is_control()).count() as i32;
+        // In the middle of a text, any character passes for the length of a compact string.
+        let is_binary = |at: u32| self.bytes.get(at as usize).map(|byte| !(b' '..=b'~').contains(byte));
+        let has_start = is_binary(span.start) == Some(true);
+        let has_end = is_binary(span.end()).unwrap_or(has_start);
+        let is_long_length = self.bytes.get(span.start as usize) == Some(&0);
+        if controls == 0 && !has_start && !has_end {
+            return 0;
+        }
+        self.names += u32::from(controls == 0 && valid.len() >= 3 && (is_long_length || has_end && !is_cut));
+        // Random bytes are text with a probability of about one half per byte.
+        (if is_cut { 0 } else { 6 }) + start.len() as i32 - 8 * controls
+    }
+
+    fn add(&mut self, bits: i32) {
+        self.bits += bits.max(0);
+        self.doubts = (self.doubts - bits.min(0)).min(CONTRADICTION);
+    }
+
+    /// Whether this many more bytes may follow the end of the input.
+    fn may_be_missing(&self, bytes: i64) -> bool {
+        /// Without a size, longer strings are unlikely to be the reason why the bytes end.
+        const LONG: i64 = 1 << 12;
+        bytes <= self.missing.map_or(LONG, i64::from)
+    }
+}
+
+impl<'p> Visitor<'p> for Evidence<'_, 'p> {
+    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+        // Empty arrays only differ in their names.
+        if let Scope::Array(Member::Field(field), ..) = scope {
+            field.name.hash(&mut self.fields);
+        }
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
+        self.values += 1;
+        (span.start, span.len).hash(&mut self.fields);
+        if let Some(field) = member.field() {
+            field.name.hash(&mut self.fields);
+        }
+        let bits = match value {
+            Value::Bool(_) if self.bytes.get(span.start as usize).is_some_and(|byte| *byte > 1) => -CONTRADICTION / 2,
+            Value::Bool(_) => 5,
+            Value::Int(code) => match member.enumeration() {
+                // Most bytes of a message are zeros.
+                _ if span.len == 1 && code == 0 => 0,
+                Some(id) if self.catalog.enumerations().label(id, code).is_some() => {
+                    self.codes += u32::from(code > 0);
+                    2 + span.len.min(4) as i32
+                }
+                Some(_) => -10,
+                None if code == 0 || code == -1 => 1,
+                None => 0,
+            },
+            Value::String(Some(text)) if !text.is_empty() => self.text(text, span, false),
+            Value::String(_) => 2,
+            Value::Bytes(Some(bytes)) if !bytes.is_empty() => 4,
+            _ => 0,
+        };
+        self.add(bits);
+    }
+
+    fn part(&mut self, part: Part<'_>, span: Span) {
+        let length = self.bytes.len() as u64 + u64::from(self.missing.unwrap_or(0));
+        self.bits += match part {
+            Part::ArrayLength { count: Some(count @ 1..), .. } if u64::from(count) > length => -CONTRADICTION / 2,
+            Part::ArrayLength { count: Some(1..), compact } => {
+                if compact {
+                    2
+                } else {
+                    10
+                }
+            }
+            Part::ArrayLength { .. } => 1,
+            Part::TaggedCount { count: 0, .. } => 3,
+            Part::TaggedCount { .. } => -2,
+            Part::UnknownTag(..) => -6,
+            _ => 0,
+        };
+        self.has_unknown_tags |= matches!(part, Part::UnknownTag(..));
+        if matches!(part, Part::ArrayLength { .. }) {
+            span.start.hash(&mut self.fields);
+        }
+    }
+
+    fn takes_follow_up_faults(&self) -> bool {
+        true
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        match fault.kind {
+            // Surplus bytes are scored by their number.
+            FaultKind::Surplus => {}
+            FaultKind::Wire(WireErrorKind::UnexpectedEnd { needed, available })
+                if self.may_be_missing(i64::from(needed) - i64::from(available)) =>
+            {
+                self.is_cut = true;
+            }
+            FaultKind::Wire(WireErrorKind::LengthTooLarge { length, available })
+                if self.may_be_missing(length - i64::from(available)) =>
+            {
+                self.is_cut = true;
+                if fault.ty.contains("string") && fault.span.buffer == 0 {
+                    let end = fault.span.end() as usize;
+                    let text = self.bytes.get(end.saturating_sub(available as usize)..end).unwrap_or_default();
+                    let bits = self.text(text, fault.span, true);
+                    self.add(bits);
+                }
+            }
+            kind if kind.is_limit() => {}
+            _ => {
+                self.contradictions += 1;
+                self.bits -= CONTRADICTION;
+            }
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.values >= MAX_VALUES
+    }
+}

@@ -1,0 +1,15 @@
+//! Avro schemas: <https://avro.apache.org/docs/1.12.0/specification/>.
+//!
+//! Only what determines the encoding is checked. Defaults, aliases and the spelling of names don't matter for reading
+//! data with the writer's schema, and registries accept schemas in which they are wrong.
+
+mod files;
+mod json;
+mod names;
+mod reader;
+mod schema;
+
+pub use self::files::read_file;
+pub use self::names::{in_field, in_reference};
+pub use self::reader::read;
+pub use self::schema::{Field, Primitive, Record, Schema, Type};

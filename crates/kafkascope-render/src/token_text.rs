@@ -1,0 +1,48 @@
+//! Unescaped text of SASL tokens.
+
+use std::borrow::Cow;
+
+use kafkascope_protocol::dissect::{DecodedValue, Format, jwt_json, sasl_name};
+use kafkascope_protocol::protocol::Type;
+use serde_json::Value;
+
+/// A field of a SASL token without its encoding.
+#[derive(Debug, PartialEq, Eq)]
+pub enum TokenText<'b> {
+    /// Text that may not be UTF-8.
+    Text(Cow<'b, [u8]>),
+    /// JSON on one line, with unsafe characters escaped. The order of keys and the digits of numbers are preserved.
+    Json(String),
+}
+
+/// Returns whether a type only occurs in SASL tokens.
+pub fn is_token_text(ty: Type) -> bool {
+    matches!(ty, Type::Text | Type::SaslName | Type::Json | Type::Jwt)
+}
+
+/// Decodes a field of a SASL token. Invalid JSON, JSON with duplicate keys and deeply nested JSON are returned as text.
+pub fn token_text(ty: Type, text: &[u8]) -> TokenText<'_> {
+    let json = match ty {
+        Type::SaslName => return TokenText::Text(sasl_name(text).into()),
+        Type::Json => str::from_utf8(text).ok().map(Cow::Borrowed),
+        Type::Jwt => jwt_json(text).map(Cow::Owned),
+        _ => None,
+    };
+    let Some(json) = json else { return TokenText::Text(text.into()) };
+    if let Some(DecodedValue::Json(json)) = Format::Json.decode(json.as_bytes()).value {
+        return TokenText::Json(json);
+    }
+    TokenText::Text(match json {
+        Cow::Borrowed(json) => json.as_bytes().into(),
+        Cow::Owned(json) => json.into_bytes().into(),
+    })
+}
+
+/// Returns a string member of a JSON object, such as the status of an error or the subject of a JWT.
+pub fn string_member(json: &str, name: &str) -> Option<String> {
+    let object: Value = serde_json::from_str(json).ok()?;
+    object.get(name).and_then(Value::as_str).map(str::to_owned)
+}
+
+#[cfg(test)]
+mod tests;
