@@ -1,4 +1,4 @@
-# Builds the files of a release (see CONTRIBUTING.md). For a tag, it attaches them to a draft; it publishes nothing.
+# Builds the files of a release (see .ci/README.md). For a tag, it attaches them to a draft; it publishes nothing.
 name: release
 
 on:

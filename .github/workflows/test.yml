@@ -24,11 +24,36 @@ env:
   CARGO_INCREMENTAL: 0
 
 jobs:
-  test:
+  linux:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-24.04, macos-latest, windows-latest]
+        script: [run, release]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update --component clippy,rustfmt
+      # Ubuntu 24.04 restricts them, and the tests of rootless containers need them.
+      - name: Allow user namespaces
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      # As root, the scripts install their packages, and the tests can capture. Ubuntu's Chromium is a snap, which can't
+      # read the pages in /tmp.
+      - name: Run .ci/${{ matrix.script }}
+        env:
+          SCRIPT: .ci/${{ matrix.script }}
+          CHROMIUM: /usr/bin/google-chrome
+        run: |
+          git config --global --add safe.directory "$PWD"
+          sudo -E env -u SUDO_UID -u SUDO_GID "PATH=$PATH" "HOME=$HOME" "$SCRIPT"
+
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     steps:
@@ -37,45 +62,9 @@ jobs:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
       # macOS has libpcap. On Windows, build.rs finds none, and builds without it.
-      - name: Install what the tests use
-        if: runner.os == 'Linux'
-        run: |
-          sudo apt-get update
-          sudo apt-get install -y jq libpcap-dev tcpdump tmux
       - run: cargo test --locked --no-fail-fast
-      # Ubuntu 24.04 restricts them, and the tests of rootless containers need them.
-      - name: Allow user namespaces
-        if: runner.os == 'Linux'
-        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      # Without root, `cargo test` has skipped these.
-      - name: Test live capture
-        if: runner.os == 'Linux'
-        env:
-          CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUNNER: sudo -E env -u SUDO_UID -u SUDO_GID
-          KAFKASCOPE_NO_SKIP: 1
-        run: "cargo test --locked --test cli -- live:: live_pid:: under_sudo"
 
-  lint:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update --component clippy,rustfmt
-      - name: Install libpcap
-        run: |
-          sudo apt-get update
-          sudo apt-get install -y libpcap-dev
-      - run: cargo fmt --all --check
-      - run: .ci/crates
-      - run: cargo clippy --locked --workspace --all-targets -- -D warnings
-      - run: cargo clippy --locked -p kafkascope --no-default-features -- -D warnings
-      - run: RUSTDOCFLAGS='-D warnings' cargo doc --locked --no-deps
-      - run: cargo package --locked
-      - run: .ci/scripts "$RUNNER_TEMP/tools"
-
-  real-broker:
+  packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -83,9 +72,4 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
-      - name: Install a client, and what the lab needs
-        run: |
-          sudo apt-get update
-          sudo apt-get install -y kcat maven openjdk-17-jdk-headless
-      - run: cargo build --locked
-      - run: .ci/proxy target/debug/kafkascope tools/lab/lab.py
+      - run: cargo package --locked

@@ -1,0 +1,54 @@
+# shellcheck shell=bash
+# What .ci/run and .ci/release share. Sourcing it changes to a copy of the repository with nothing next to it, because tests
+# must not need more. It sets `root` to the original, and `scratch` to a folder that is removed in the end.
+
+root=$PWD
+# Everything is built once, so incremental state doesn't pay off.
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$root/target} CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+# Fail tests instead of skipping them if a program or the right to capture is missing.
+export KAFKASCOPE_NO_SKIP=${KAFKASCOPE_NO_SKIP:-1}
+
+# Tests have their path compiled in, so it stays the same from run to run.
+scratch=${TMPDIR:-/tmp}/kafkascope-${0##*/}-$(printf '%s' "$root" | cksum | cut -d ' ' -f 1)
+rm -rf "$scratch"
+# Waits for what runs in the background, so that no broker is left running.
+trap 'wait; rm -rf "$scratch"' EXIT
+mkdir -p "$scratch/kafkascope"
+git ls-files -z --cached --others --exclude-standard |
+    tar -c --null --ignore-failed-read --files-from - | tar -x -C "$scratch/kafkascope"
+cd "$scratch/kafkascope" || exit
+
+# Runs a command between a heading and its processor time.
+step() {
+    printf '\n== [%d:%02d] %.150s\n' $((SECONDS / 60)) $((SECONDS % 60)) "$*" >&2
+    local TIMEFORMAT='-- %0R s; processor: %0U s user, %0S s system'
+    time "$@"
+}
+
+install_packages() { # Debian's names
+    if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then
+        echo "SKIPPED: installing $*, which needs root and apt-get"
+        return
+    fi
+    apt-get update -qq
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$@" >/dev/null
+}
+
+# Succeeds if a program is installed. Otherwise says what is skipped.
+has() { # program check
+    command -v "$1" >/dev/null || { echo "SKIPPED: $2: $1 is not installed" && false; }
+}
+
+# Starts a function in the background. `finish` prints its output, and fails if it did.
+declare -A jobs
+start() { # function
+    "$1" >"$scratch/$1.log" 2>&1 &
+    jobs[$1]=$!
+}
+
+finish() { # function
+    local status=0
+    wait "${jobs[$1]}" || status=$?
+    cat "$scratch/$1.log" >&2
+    return $status
+}
