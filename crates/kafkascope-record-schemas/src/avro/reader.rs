@@ -12,8 +12,8 @@ use super::schema::{Field, Primitive, Record, Schema, Type};
 use crate::connect;
 use crate::logical::{Logical, Semantic};
 
-/// Maximum number of fields in all records. A plan can't have more.
-const MAX_FIELDS: usize = 100_000;
+/// Maximum number of fields, branches and elements in all types. A plan can't have more.
+const MAX_MEMBERS: usize = 100_000;
 
 /// Reads a schema. `references` define the names that it uses, each after those that it uses itself.
 pub fn read(text: &str, references: &[&str]) -> Result<Schema, String> {
@@ -36,7 +36,7 @@ pub(super) struct Reader<'l> {
     canonical: String,
     /// The nesting of types, including those from other files.
     depth: usize,
-    field_count: usize,
+    members: usize,
     /// Reading failed because of an undefined name.
     pub(super) has_undefined_type: bool,
 }
@@ -48,7 +48,7 @@ impl<'l> Reader<'l> {
             names: HashSet::new(),
             canonical: String::new(),
             depth: 0,
-            field_count: 0,
+            members: 0,
             has_undefined_type: false,
         }
     }
@@ -98,6 +98,7 @@ impl<'l> Reader<'l> {
         self.canonical.push('[');
         let mut types = Vec::with_capacity(branches.len());
         for branch in branches {
+            self.count_member()?;
             self.separate(types.len());
             match self.read_type(branch, namespace)? {
                 Type::Union(_) => return Err("a union contains a union".into()),
@@ -153,10 +154,7 @@ impl<'l> Reader<'l> {
             let ty = required(field, "type").and_then(|ty| self.read_type(ty, namespace));
             let ty = ty.map_err(|error| in_field(own, error))?;
             self.canonical.push('}');
-            self.field_count += 1;
-            if self.field_count > MAX_FIELDS {
-                return Err(format!("more than {MAX_FIELDS} types and fields, which is the limit"));
-            }
+            self.count_member()?;
             let doc = field.get("doc").and_then(Value::as_str).map(str::to_owned);
             fields.push(Field { name: own.to_owned(), ty, doc });
         }
@@ -193,6 +191,7 @@ impl<'l> Reader<'l> {
         self.write(format_args!("{{\"type\":\"{kind}\",\"{key}\":"));
         let ty = self.read_type(required(object, key)?, namespace)?;
         self.canonical.push('}');
+        self.count_member()?;
         Ok(Box::new(ty))
     }
 
@@ -207,6 +206,15 @@ impl<'l> Reader<'l> {
         self.write(format_args!("{{\"name\":\"{name}\",\"type\":\"{kind}\","));
         self.names.insert(Rc::clone(&name));
         Ok(name)
+    }
+
+    /// Each member can add a long name to the canonical form, so the limit can't be left to the plan.
+    fn count_member(&mut self) -> Result<(), String> {
+        self.members += 1;
+        if self.members > MAX_MEMBERS {
+            return Err(format!("more than {MAX_MEMBERS} types and fields, which is the limit"));
+        }
+        Ok(())
     }
 
     fn separate(&mut self, index: usize) {
@@ -272,4 +280,16 @@ fn fingerprint(bytes: &[u8]) -> u64 {
     const EMPTY: u64 = 0xc15d_213a_a4d7_a795;
     let shift = |state: u64, _| state >> 1 ^ EMPTY & (state & 1).wrapping_neg();
     bytes.iter().fold(EMPTY, |state, byte| (0..8).fold(state ^ u64::from(*byte), shift))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn branches_count_towards_the_limit() {
+        let union = |branches| Value::from(vec!["int"; branches]).to_string();
+        assert!(read(&union(MAX_MEMBERS), &[]).is_ok());
+        assert!(read(&union(MAX_MEMBERS + 1), &[]).unwrap_err().starts_with("more than 100000 types"));
+    }
 }
