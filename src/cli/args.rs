@@ -66,6 +66,28 @@ impl CommandLine {
     pub(super) fn asks_for_fields(&self) -> bool {
         self.common.capture.filter.as_deref() == Some("help")
     }
+
+    /// Whether the result depends on no capture, schema or filter.
+    pub(super) fn prints_documentation(&self) -> bool {
+        match &self.command {
+            Command::Completions { .. } | Command::Man(_) => true,
+            Command::Check(check) if !check.reads_captures() => true,
+            _ => self.asks_for_fields(),
+        }
+    }
+
+    /// Whether the command accepts `-r` only because options can precede any command.
+    pub(super) fn ignores_files(&self) -> bool {
+        matches!(
+            self.command,
+            Command::Live(_)
+                | Command::Proxy(_)
+                | Command::Layout(_)
+                | Command::Schema(_)
+                | Command::Completions { .. }
+                | Command::Man(_)
+        )
+    }
 }
 
 /// Maximum width of the help, in columns.

@@ -17,7 +17,7 @@ pub(super) use self::style::Style;
 use super::exit::End;
 use super::file_type::FileType;
 use super::interruption;
-use super::terminal::{Device, Terminal};
+use super::terminal::Terminal;
 
 /// A file or stream that has passed the guards. Nothing is written before it is opened.
 #[derive(Debug)]
@@ -54,8 +54,9 @@ pub(super) enum Origin {
 
 impl Destination {
     /// Refuses to send binary data to a terminal, to write to an input, and to replace a file that can't be made again.
+    /// `-w` replaces no file at all, which [`RecordingFiles::create`] ensures in the same step as it creates one.
     fn new(path: Option<&Path>, file_type: FileType, origin: Origin, guards: &Guards) -> anyhow::Result<Self> {
-        if file_type.is_binary() && path.map_or(guards.terminal.stdout, Device::at).is_terminal() {
+        if file_type.is_binary() && guards.terminal.output_device(path).is_terminal() {
             let remedy = if origin == Origin::Recorded { "-w FILE" } else { "-o FILE or a pipe" };
             bail!("cannot write binary data to a terminal; use {remedy}");
         }

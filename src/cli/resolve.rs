@@ -38,6 +38,9 @@ pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<
     if line.common.capture.follow && captures != named {
         terminal.note("--follow doesn't read files that are added to a folder later");
     }
+    if !named.is_empty() && line.ignores_files() {
+        terminal.note("this command reads no file, so -r has no effect");
+    }
     // For `diff`, each folder is one side.
     let files = if matches!(line.command, Command::Diff(_)) { named } else { captures };
     Ok(Context { input: input(line, files, terminal)?, output, terminal })
@@ -88,6 +91,7 @@ fn target(line: &CommandLine, terminal: Terminal) -> Target {
 fn style(common: &Common, target: &Target, terminal: Terminal) -> Style {
     Style {
         device: if target.file().is_some() { Device::FileOrPipe } else { terminal.stdout },
+        reaches_terminal: terminal.output_device(target.file()).is_terminal(),
         color: common.color,
         is_verbose: common.verbose,
         time: common.capture.time,
@@ -98,11 +102,18 @@ fn style(common: &Common, target: &Target, terminal: Terminal) -> Style {
 
 fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow::Result<Input> {
     let Common { capture, config, .. } = &line.common;
+    // Options for decoding may come from an alias, and must not keep a user from the documentation.
+    let prints_documentation = line.prints_documentation();
+    let schemas = if prints_documentation { &[] } else { line.common.schemas.as_slice() };
     // Threads that aren't joined borrow the catalog and the decoders, so both last as long as the process.
-    let catalog: &Catalog = Box::leak(Box::new(catalog::load(&line.common.schemas, terminal)?));
-    let filter = if line.asks_for_fields() { None } else { filter::parse(capture, catalog)? };
+    let catalog: &Catalog = Box::leak(Box::new(catalog::load(schemas, terminal)?));
+    let filter = if prints_documentation { None } else { filter::parse(capture, catalog)? };
     let reads_records = shows_records(line, terminal) || filter.as_ref().is_some_and(Filter::looks_into_records);
-    let decoders = values::decoders(&line.common.values, config.as_deref(), reads_records, terminal)?;
+    let decoders = if prints_documentation {
+        Decoders::default()
+    } else {
+        values::decoders(&line.common.values, config.as_deref(), reads_records, terminal)?
+    };
     let decoders: &Decoders = Box::leak(Box::new(decoders));
     Ok(Input {
         files,

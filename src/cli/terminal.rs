@@ -44,6 +44,11 @@ impl Terminal {
         self.stdout == Device::FullTerminal
     }
 
+    /// What the file of `-o` leads to, or else standard output.
+    pub(super) fn output_device(self, file: Option<&Path>) -> Device {
+        file.map_or(self.stdout, Device::at)
+    }
+
     /// Writes a message unless `--quiet` is given.
     pub(super) fn note(self, text: &str) {
         if !self.is_quiet {
@@ -68,7 +73,7 @@ impl Device {
 
     /// What a path such as `/dev/tty` leads to.
     #[cfg(unix)]
-    pub(super) fn at(path: &Path) -> Self {
+    fn at(path: &Path) -> Self {
         use std::os::unix::fs::FileTypeExt;
 
         // Opening a named pipe would wait for its reader.
@@ -80,7 +85,7 @@ impl Device {
 
     /// What a path leads to. The names of Windows for its console aren't recognized.
     #[cfg(not(unix))]
-    pub(super) fn at(_: &Path) -> Self {
+    fn at(_: &Path) -> Self {
         Self::FileOrPipe
     }
 

@@ -136,3 +136,38 @@ fn messages_are_selected_by_number() {
         assert_refused(line, &folder.run(line), "cannot be used with");
     }
 }
+
+#[test]
+fn documentation_needs_no_valid_schemas_or_filters() {
+    let folder = Folder::new();
+    for (line, options) in [
+        ("completions bash", "--schemas missing"),
+        ("man", "--schemas missing"),
+        ("list -f help", "--schemas missing --decode avro:missing"),
+        ("check --list", "--decode avro:missing -f size=="),
+    ] {
+        assert_eq!(folder.stdout(&format!("{line} {options}")), folder.stdout(line), "{line}");
+    }
+}
+
+#[test]
+fn a_file_that_is_not_read_gets_a_note() {
+    let output = Folder::new().run("-r tour layout Metadata");
+    assert!(output.status.success());
+    assert_eq!(output.stderr, b"kafkascope: this command reads no file, so -r has no effect\n");
+}
+
+#[test]
+fn values_are_escaped_for_a_terminal_of_any_name_and_width() {
+    let folder = Folder::new();
+    let batches = r#"[{"records":[{"value":"A\u001b[31mB"}]}]"#;
+    let body = format!(r#"{{"topicData":[{{"name":"t","partitionData":[{{"records":{batches}}}]}}]}}"#);
+    let request = format!(r#"{{"api":"Produce","apiVersion":9,"type":"request","body":{body}}}"#);
+    fs::write(folder.path("produce.json"), request).unwrap();
+    folder.stdout("encode produce.json --format pcapng -o produce");
+    assert_eq!(folder.stdout("records produce --format value"), b"A\x1b[31mB\n");
+    for (options, width) in [("-q", 0), ("-o -", 80), ("-o /dev/fd/1", 80)] {
+        let shown = pty::output(folder.command(&format!("records produce --format value {options}")), width).stdout;
+        assert!(shown.contains(&b'B') && !shown.contains(&0x1b), "{options}: {}", shown.escape_ascii());
+    }
+}

@@ -29,6 +29,7 @@ impl fmt::Debug for Format {
 
 /// Options for all formats. Each format uses those that apply to it.
 #[derive(Debug, Clone)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct FormatOptions<'p> {
     /// How to decode records and nested payloads.
     pub decoding: DecodeOptions<'p>,
@@ -38,6 +39,8 @@ pub struct FormatOptions<'p> {
     pub time: TimeFormat,
     /// Width of the terminal; None for files and pipes.
     pub width: Option<usize>,
+    /// A terminal gets the text, even if its width is unknown. It would act on control characters.
+    pub reaches_terminal: bool,
     pub color: bool,
     /// Don't wrap notes. For records: show all of them.
     pub verbose: bool,
@@ -48,7 +51,16 @@ pub struct FormatOptions<'p> {
 impl<'p> FormatOptions<'p> {
     /// The options for a file: no colors, and no limit on the width.
     pub fn plain(decoding: DecodeOptions<'p>, zone: Zone) -> Self {
-        Self { decoding, zone, time: TimeFormat::default(), width: None, color: false, verbose: false, is_live: false }
+        Self {
+            decoding,
+            zone,
+            time: TimeFormat::default(),
+            width: None,
+            reaches_terminal: false,
+            color: false,
+            verbose: false,
+            is_live: false,
+        }
     }
 }
 

@@ -198,7 +198,7 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
                     add(tallies, &mut |out| match (value, value_decoded.whole()) {
                         (Contents::Null, _) => {}
                         (_, Some(DecodedValue::Json(json))) => out.extend_from_slice(json.as_bytes()),
-                        (_, whole) if self.options.width.is_some() => {
+                        (_, whole) if self.options.reaches_terminal => {
                             out.extend_from_slice(shown(value, whole).as_bytes());
                         }
                         (_, Some(DecodedValue::Text(text))) | (Contents::Text(text), None) => {

@@ -15,6 +15,8 @@ use crate::cli::terminal::Device;
 pub(crate) struct Style {
     /// Where results go. The file of `-o` counts as a file even if it is a terminal.
     pub(in crate::cli) device: Device,
+    /// A terminal gets the results, as standard output or by a name such as `/dev/tty`.
+    pub(crate) reaches_terminal: bool,
     pub(crate) color: Color,
     pub(crate) is_verbose: bool,
     /// None leaves the choice to the settings, or to the format.
@@ -53,6 +55,7 @@ impl Style {
             zone: self.zone.clone(),
             time: self.time.unwrap_or_default(),
             width: self.device.width(),
+            reaches_terminal: self.reaches_terminal,
             color: self.colors().enabled,
             verbose: self.is_verbose,
             is_live: false,
