@@ -125,6 +125,7 @@ impl<'p> Member<'p> {
     }
 
     /// Names for the codes of the value.
+    #[inline]
     pub fn enumeration(self) -> Option<EnumerationId> {
         match self {
             Self::Field(field) => field.enumeration,

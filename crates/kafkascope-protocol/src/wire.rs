@@ -248,6 +248,8 @@ fn signed_length<'a>(
 }
 
 /// A length and that many bytes. `None` for null.
+///
+/// A string has a [`length16`], and a compact string a [`length_compact`]. `dissect/primitive.rs` has the parser of each type.
 #[inline]
 pub fn sized<'a>(input: Bytes<'a>, length: impl Fn(Bytes<'a>) -> Parsed<'a, Length>) -> Parsed<'a, Option<&'a [u8]>> {
     match length(input)? {

@@ -162,6 +162,7 @@ impl Decoders {
     }
 
     /// Whether there are neither rules nor a registry.
+    #[inline]
     pub fn is_empty(&self) -> bool {
         self.rules.is_empty() && self.header_rules.is_empty() && self.lookups.is_none()
     }

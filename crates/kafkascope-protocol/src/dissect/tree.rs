@@ -85,6 +85,7 @@ pub enum NodeKind<'p> {
 
 impl<'p> NodeKind<'p> {
     /// The field or element that a node is the value of.
+    #[inline]
     pub fn member(self) -> Option<Member<'p>> {
         match self {
             Self::Value(member)
@@ -103,6 +104,7 @@ impl<'p> NodeKind<'p> {
 
 impl Node<'_> {
     /// Whether the node is a leaf. Leaves cover each byte of the frame exactly once.
+    #[inline]
     pub fn is_leaf(&self) -> bool {
         matches!(self.kind, NodeKind::Value(_) | NodeKind::Null(_) | NodeKind::Part(_))
     }
@@ -127,11 +129,13 @@ impl<'p> Tree<'p> {
     }
 
     /// All nodes in wire order, starting with the root.
+    #[inline]
     pub fn nodes(&self) -> &[Node<'p>] {
         &self.nodes
     }
 
     /// The bytes of a span. `frame` is the decoded frame.
+    #[inline]
     pub fn bytes<'b>(&'b self, frame: &'b [u8], span: Span) -> &'b [u8] {
         let inflated = (span.buffer as usize).checked_sub(1);
         let buffer = inflated.map_or(Some(frame), |index| self.buffers.get(index).map(Vec::as_slice));
@@ -139,6 +143,7 @@ impl<'p> Tree<'p> {
     }
 
     /// Decodes the value of a node. `None` if it has none.
+    #[inline]
     pub fn value<'b>(&'b self, frame: &'b [u8], node: &Node<'_>) -> Option<Value<'b>> {
         let NodeKind::Value(member) = node.kind else { return None };
         Some(match value_of(member.ty(), self.bytes(frame, node.span))? {
@@ -253,6 +258,7 @@ impl<'p> Tree<'p> {
     }
 
     /// Indices of a node's children.
+    #[inline]
     pub fn children(&self, index: usize) -> Children<'_, 'p> {
         let end = self.nodes.get(index).map_or(index, |node| index + node.descendants as usize);
         Children { nodes: &self.nodes, next: index + 1, end: end + 1 }
@@ -303,6 +309,7 @@ pub struct Children<'t, 'p> {
 impl Iterator for Children<'_, '_> {
     type Item = usize;
 
+    #[inline]
     fn next(&mut self) -> Option<usize> {
         if self.next >= self.end {
             return None;

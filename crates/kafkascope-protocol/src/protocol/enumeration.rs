@@ -69,6 +69,7 @@ impl Enumeration {
     }
 
     /// The name to print after a code. `None` for unknown codes and those listed as `quiet`.
+    #[inline]
     pub fn label(&self, code: i64) -> Option<&str> {
         if self.quiet.contains(&code) {
             return None;
@@ -97,6 +98,7 @@ impl Enumerations {
     }
 
     /// Looks up an enumeration by id.
+    #[inline]
     pub fn get(&self, id: EnumerationId) -> Option<&Enumeration> {
         self.list.get(usize::from(id.0)).map(Entry::enumeration)
     }
@@ -123,6 +125,7 @@ impl Enumerations {
     }
 
     /// The name to print after a value. For bit fields, a comma-separated list of the bits that are set.
+    #[inline]
     pub fn label(&self, id: EnumerationId, value: i64) -> Option<String> {
         let enumeration = self.get(id)?;
         if let Some(label) = enumeration.label(value) {

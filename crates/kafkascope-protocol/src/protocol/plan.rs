@@ -152,6 +152,7 @@ pub struct Field {
 
 impl Field {
     /// Name in JSON output, such as `throttleTimeMs`.
+    #[inline]
     pub fn key(&self) -> &str {
         self.json_key.get(1..self.json_key.len() - 2).unwrap_or_default()
     }

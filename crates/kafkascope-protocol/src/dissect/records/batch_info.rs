@@ -109,6 +109,7 @@ impl BatchInfo {
     }
 
     /// Compression codec.
+    #[inline]
     pub fn codec(self) -> Codec {
         Codec::from_attributes(self.attributes)
     }
@@ -130,6 +131,7 @@ impl BatchInfo {
     }
 
     /// Time in milliseconds from which the batch's tombstones may be removed, if the broker has set one (KIP-534).
+    #[inline]
     pub fn delete_horizon(self) -> Option<i64> {
         (self.magic >= 2 && self.attributes & 0x40 != 0).then_some(self.base_timestamp)
     }

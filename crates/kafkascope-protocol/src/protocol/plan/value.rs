@@ -167,6 +167,7 @@ impl Field {
     }
 
     /// Whether the field is the key or the value of a record.
+    #[inline]
     pub fn is_record_part(&self) -> bool {
         let name = self.path.strip_prefix("RecordBatch.Batches.Records.");
         matches!(name.or_else(|| self.path.strip_prefix("MessageSet.Messages.")), Some("Key" | "Value"))
