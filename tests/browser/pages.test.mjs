@@ -41,14 +41,7 @@ const PAGES = [
   ...Object.keys(COMMANDS).filter((name) => name.endsWith(".html")),
   ...inReference("index", "Fetch-v18", "StreamsGroupDescribe-v0", "Types", "RecordBatch"),
 ];
-// axe-core takes seconds for a large page, so by default it gets a small one of each kind.
-const AUDITED = process.env.KAFKASCOPE_THOROUGH
-  ? [...PAGES, ...inReference("Framing", "Headers", "Flexible", "MessageSet")]
-  : [
-      ...["small-show.html", "explain.html", "small-check.html", "diff.html", "drafts.html", "folder.html"],
-      "small-describe.html",
-      ...inReference("index", "BrokerHeartbeat-v2", "MessageSet"),
-    ];
+const AUDITED = [...PAGES, ...inReference("BrokerHeartbeat-v2", "Framing", "Headers", "Flexible", "MessageSet")];
 const PHONE = { viewport: { width: 360, height: 740 }, hasTouch: true };
 let browser;
 

@@ -1,5 +1,5 @@
-//! `stats --by FIELD`, the tables of members and transactions, and the sizes and ages of records. tests/other_tools/groupings.py
-//! compares the sums with SQL.
+//! `stats --by FIELD`, the tables of members and transactions, and the sizes and ages of records.
+//! `tests/other_tools/groupings.py` compares the sums with SQL.
 
 use std::collections::BTreeMap;
 use std::io::Write;

@@ -22,6 +22,7 @@ pub(crate) enum Input {
     Files(Vec<PathBuf>),
     Pipe(Vec<u8>),
     /// A pipe and a key log.
+    #[allow(dead_code, reason = "only tests/library uses it")]
     WithKeys(Vec<u8>, PathBuf),
 }
 

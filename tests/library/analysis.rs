@@ -1,6 +1,6 @@
 //! The feature `analysis`, used as other crates use it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::io::{Cursor, Read};
 
 use kafkascope::analysis::{Record, Role, Severity, check_exchange};
@@ -202,7 +202,7 @@ fn report_has_the_findings_and_the_description_of_the_program() {
 /// Each is taken out of its connection, so rules that need the rest must not fire.
 #[test]
 fn exchanges_of_real_clients_and_brokers_conform() {
-    let mut seen = HashMap::new();
+    let mut seen = HashSet::new();
     for entry in std::fs::read_dir(project_path("captures")).unwrap() {
         let path = entry.unwrap().path();
         if path.extension().is_none_or(|extension| extension != "pcap") {
@@ -213,13 +213,10 @@ fn exchanges_of_real_clients_and_brokers_conform() {
             let Some(request) = all.iter().find(|it| Some(it.number) == response.request && it.missing == 0) else {
                 continue;
             };
-            let count = seen.entry((request.decoded.api(), request.decoded.version())).or_insert(0);
-            *count += 1;
-            if *count <= 2 * kafkascope_testing::thoroughness() {
-                for answer in [Some(response.decoded.frame()), None] {
-                    let outcome = check_exchange(request.decoded.frame(), answer);
-                    assert!(outcome.is_ok(), "{} message {}: {outcome:?}", path.display(), request.number);
-                }
+            seen.insert((request.decoded.api(), request.decoded.version()));
+            for answer in [Some(response.decoded.frame()), None] {
+                let outcome = check_exchange(request.decoded.frame(), answer);
+                assert!(outcome.is_ok(), "{} message {}: {outcome:?}", path.display(), request.number);
             }
         }
     }

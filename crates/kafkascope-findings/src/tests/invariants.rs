@@ -99,7 +99,11 @@ fn is_the_same(_: &Path, whole: &Said, changed: &Said) -> bool {
 
 /// The warnings that a part of a capture may have although the whole doesn't: the capture, the finding, and why it is
 /// true of that part.
-const NEW_WARNINGS: &[(&str, &str, &str)] = &[];
+const NEW_WARNINGS: &[(&str, &str, &str)] = &[(
+    "sasl-to-plain-java-broker.pcap.gz",
+    "sasl-failure",
+    "without the start of the connection, the refused handshake may be a second one at a listener with SASL",
+)];
 
 fn claims_no_more(capture: &Path, whole: &Said, part: &Said) -> bool {
     let is_permitted =

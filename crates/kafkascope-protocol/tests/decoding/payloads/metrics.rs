@@ -38,7 +38,7 @@ fn keeps_unknown_fields() {
 #[test]
 fn decompresses_pushed_metrics() {
     let catalog = Catalog::builtin();
-    for (name, payload, expected) in samples().into_iter().take(4) {
+    for (name, payload, expected) in samples() {
         for codec in 0..5 {
             let metrics = compress(codec, &payload);
             let fields = [("compressionType", Datum::Int(codec.into())), ("metrics", blob(&metrics))];
