@@ -3,8 +3,7 @@
 # must not need more. It sets `root` to the original, and `scratch` to a folder that is removed in the end.
 
 root=$PWD
-# Everything is built once, so incremental state doesn't pay off.
-export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$root/target} CARGO_INCREMENTAL=0 CARGO_TERM_COLOR=never
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$root/target} CARGO_TERM_COLOR=never
 # Fail tests instead of skipping them if a program or the right to capture is missing.
 export KAFKASCOPE_NO_SKIP=${KAFKASCOPE_NO_SKIP:-1}
 

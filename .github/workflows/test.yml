@@ -20,8 +20,6 @@ defaults:
 env:
   # The `rust-version` of Cargo.toml. Newer releases have more lints.
   RUSTUP_TOOLCHAIN: "1.95"
-  # Everything is built once.
-  CARGO_INCREMENTAL: 0
 
 jobs:
   linux:
