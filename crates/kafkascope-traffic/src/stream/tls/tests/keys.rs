@@ -30,17 +30,22 @@ fn drops_oldest_secrets_at_limit() {
 
 #[test]
 fn limits_checks_of_growing_files() {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let mut keys = KeyLog::default();
-    keys.follow(file.path());
-    let start = std::time::Instant::now();
-    for _ in 0..100 {
+    // An attempt that was held up until the next interval shows nothing, and is repeated.
+    let (mut keys, _file) = loop {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut keys = KeyLog::default();
+        let start = std::time::Instant::now();
+        keys.follow(file.path());
+        for _ in 0..100 {
+            keys.check_files(false);
+        }
+        std::fs::write(file.path(), line(1)).unwrap();
         keys.check_files(false);
-    }
-    std::fs::write(file.path(), format!("CLIENT_RANDOM {} {}\n", "00".repeat(32), "5a".repeat(48))).unwrap();
-    keys.check_files(false);
-    // A very slow machine may reach the next interval.
-    assert!(keys.learned() == 0 || start.elapsed() >= std::time::Duration::from_millis(100));
+        if start.elapsed() < std::time::Duration::from_millis(100) {
+            break (keys, file);
+        }
+    };
+    assert_eq!(keys.learned(), 0);
     keys.check_files(true);
     assert_eq!(keys.learned(), 1);
 }
