@@ -23,6 +23,11 @@ pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<E
         ExportFormat::Table(format) => format,
     };
     let table = arguments.table.unwrap_or(Table::Messages);
+    if table == Table::Exchanges && !context.input.numbers.is_empty() {
+        context
+            .terminal
+            .note("-m reads only those messages, so an outcome may be wrong; for whole exchanges, use -f index=NUMBER");
+    }
     let catalog = context.input.catalog;
     let mut fields: Vec<FieldColumn> = Vec::new();
     for path in &arguments.columns {

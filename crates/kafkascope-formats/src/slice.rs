@@ -1,7 +1,7 @@
 //! Captures of selected messages that can be shared: without secrets or, if wanted, contents and names.
 //!
 //! 1. The secrets of all messages that usually have them are collected.
-//! 2. Each message is [redacted](redact) and written as synthetic packets to a temporary file. If that finds further
+//! 2. Each message is [redacted](Redactor) and written as synthetic packets to a temporary file. If that finds further
 //!    secrets, it is done again.
 //! 3. The file is read again. Redacting it once more must not change anything, and none of the secrets may be in it.
 //!    Messages that do change are left out. Only when nothing is left to withhold is the file copied to the output.
