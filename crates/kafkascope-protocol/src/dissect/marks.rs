@@ -36,7 +36,7 @@ impl Marks {
     /// A request with [`SecretEvidence`](super::SecretEvidence) of a secret in an unknown place. Its body is only decoded
     /// for visitors that show secrets.
     pub const SEALED: Self = Self::of(1 << 11);
-    /// A malformed message for which the [`RepairBudget`](kafkascope_repair::RepairBudget) has no search left.
+    /// A malformed message for which the `RepairBudget` has no search left.
     pub const UNSEARCHED: Self = Self::of(1 << 12);
     /// It is like one whose mistake doesn't change the values that the decoder reads.
     pub const READABLE: Self = Self::of(1 << 13);

@@ -14,7 +14,7 @@ pub enum Verdict {
     HarmlessFlaw,
     /// The capture lacks some of its bytes.
     Incomplete,
-    /// The sender made a mistake, at these bytes or before them. A [`Diagnosis`](kafkascope_repair::Diagnosis) says where.
+    /// The sender made a mistake, at these bytes or before them. A `Diagnosis` says where.
     Malformed(Span),
 }
 
