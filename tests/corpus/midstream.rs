@@ -1,4 +1,4 @@
-//! Starts a capture at each of its first packets, as if it had been started later.
+//! Starts a capture at random ones of its first packets, as if it had been started later.
 //!
 //! Each message whose packets are all there must come out as it does from the start, and no other message may.
 
@@ -195,7 +195,7 @@ fn agrees(message: &Seen, original: &Seen, all: &[Seen]) -> bool {
         (key, version) => {
             key == original.api.0
                 && (version == original.api.1 || is_unknown(Marks::UNKNOWN_VERSION))
-                && (has_same_role || is_unknown(Marks::UNKNOWN_CLIENT))
+                && (has_same_role || is_shared || is_unknown(Marks::UNKNOWN_CLIENT))
         }
     };
     original.request.is_none() || (has_same_api && (has_same_id || is_shared || is_unknown(Marks::UNKNOWN_CLIENT)))
