@@ -10,8 +10,8 @@ export KAFKASCOPE_NO_SKIP=${KAFKASCOPE_NO_SKIP:-1}
 # Tests have their path compiled in, so it stays the same from run to run.
 scratch=${TMPDIR:-/tmp}/kafkascope-${0##*/}-$(printf '%s' "$root" | cksum | cut -d ' ' -f 1)
 rm -rf "$scratch"
-# Waits for what runs in the background, so that no broker is left running.
-trap 'wait; rm -rf "$scratch"' EXIT
+# Waits for what runs in the background, so that no broker is left running, and prints what `finish` hasn't.
+trap 'wait; cat "$scratch"/*.log >&2 2>/dev/null || true; rm -rf "$scratch"' EXIT
 mkdir -p "$scratch/kafkascope"
 git ls-files -z --cached --others --exclude-standard |
     tar -c --null --ignore-failed-read --files-from - | tar -x -C "$scratch/kafkascope"
@@ -49,5 +49,6 @@ finish() { # function
     local status=0
     wait "${jobs[$1]}" || status=$?
     cat "$scratch/$1.log" >&2
+    rm "$scratch/$1.log"
     return $status
 }
