@@ -1,6 +1,6 @@
 //! The feature `analysis`, used as other crates use it.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io::{Cursor, Read};
 
 use kafkascope::analysis::{Record, Role, Severity, check_exchange};
@@ -203,6 +203,7 @@ fn report_has_the_findings_and_the_description_of_the_program() {
 #[test]
 fn exchanges_of_real_clients_and_brokers_conform() {
     let mut seen = HashSet::new();
+    let mut found = BTreeSet::new();
     for entry in std::fs::read_dir(project_path("captures")).unwrap() {
         let path = entry.unwrap().path();
         if path.extension().is_none_or(|extension| extension != "pcap") {
@@ -215,11 +216,16 @@ fn exchanges_of_real_clients_and_brokers_conform() {
             };
             seen.insert((request.decoded.api(), request.decoded.version()));
             for answer in [Some(response.decoded.frame()), None] {
-                let outcome = check_exchange(request.decoded.frame(), answer);
-                assert!(outcome.is_ok(), "{} message {}: {outcome:?}", path.display(), request.number);
+                if let Err(violations) = check_exchange(request.decoded.frame(), answer) {
+                    let capture = path.file_name().unwrap().display();
+                    let names: Vec<_> = violations.findings.iter().map(|finding| finding.name).collect();
+                    found.insert(format!("{capture} #{}: {}", request.number, names.join(", ")));
+                }
             }
         }
     }
+    // In a request for all topics, librdkafka writes the count as four bytes instead of one.
+    assert_eq!(Vec::from_iter(found), ["44-librdkafka-admin.pcap #12: malformed-request"]);
     assert!(seen.len() > 100, "{}", seen.len());
 }
 
