@@ -175,8 +175,8 @@ fn process(
     let is_json = output.style.has_json_summary;
     let text = summary::text(&summary, has_keys).filter(|_| !is_json);
     // With --topics, the report below knows better what to suggest.
-    let hint = filter.filter(|_| summary.no_match.is_some() && !input.topics.has_option());
-    let hint = hint.and_then(|filter| filter.topic_hint(&topics));
+    let needs_hint = summary.no_match.is_some() && !input.topics.has_option();
+    let hint = if needs_hint { filter.and_then(|filter| filter.topic_hint(&topics)) } else { None };
     let no_match =
         summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
     let look_ahead = topics::look_ahead_note(&topics, &summary);
