@@ -1,7 +1,6 @@
 //! Actions that keys can be bound to. One table has their keys, their names in the settings, and their help.
 //!
-//! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). Then update the tables
-//! in `docs/tui.md` with `KAFKASCOPE_BLESS=1 cargo test documentation_has_all_keys`.
+//! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). The help then lists it.
 
 /// Something that a key does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,6 +35,7 @@ pub enum Action {
     Filter,
     Include,
     Exclude,
+    Page,
     Zoom,
     CycleLayout,
     Narrower,
@@ -45,6 +45,8 @@ pub enum Action {
     Detail,
     NextBuffer,
     Repair,
+    Set,
+    Theme,
     HexWidth,
     Offsets,
     TimeFormat,
@@ -82,6 +84,7 @@ impl Action {
             self,
             Self::SelectRange
                 | Self::Repair
+                | Self::Page
                 | Self::Packet
                 | Self::FieldColumn
                 | Self::Stop
@@ -103,6 +106,7 @@ impl Action {
                 | Self::Stop
                 | Self::Start
                 | Self::TimeFormat
+                | Self::Theme
                 | Self::Mouse
                 | Self::Help
                 | Self::Redraw
@@ -270,8 +274,9 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Action::Toggle, "toggle", &["space"], "Fold or unfold; in the list: select several rows"),
             entry(Action::ToggleAll, "toggle-all", &["*"], "Fold or unfold everything below"),
             entry(Action::SelectRange, "select-range", &["V"], "Select a range of bytes, or of time in the traffic"),
-            entry(Action::NextBuffer, "next-buffer", &["b"], "Switch between the frame and decompressed data"),
+            entry(Action::NextBuffer, "next-buffer", &["b"], "Go from a batch to its decompressed bytes, or back"),
             entry(Action::Repair, "repair", &["R"], "Show a malformed message repaired, or as it was sent"),
+            entry(Action::Set, "set", &[], "Try another value, or other bytes, in a copy of the message"),
         ],
     ),
     (
@@ -288,6 +293,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
     (
         "Display",
         &[
+            entry(Action::Page, "page", &["L"], "Hide the list for tree and bytes at full height, or show it"),
             entry(Action::Zoom, "zoom", &["\\"], "Show only this pane, or all again"),
             entry(Action::CycleLayout, "layout", &["|"], "Change how the panes are arranged"),
             entry(Action::Narrower, "narrower", &["<"], "Make the tree narrower"),
@@ -300,6 +306,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Action::TimeFormat, "time-format", &["t"], "Time since the start, since the previous row, or of day"),
             entry(Action::Columns, "columns", &["C"], "Choose the columns of the list"),
             entry(Action::FieldColumn, "field-column", &["I"], "Show the selected field as a column, or remove it"),
+            entry(Action::Theme, "theme", &[], "Switch between the dark and the light theme"),
             entry(Action::Mouse, "mouse", &["M"], "Turn the mouse off to select text, or on again"),
         ],
     ),
@@ -323,7 +330,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
         "General",
         &[
             entry(Action::Help, "help", &["?", "f1"], "Show this help"),
-            entry(Action::Escape, "escape", &["esc"], "Go back; undo a search, zoom, selection, sort or filter"),
+            entry(Action::Escape, "escape", &["esc"], "Go back; undo a change, search, selection, sort or filter"),
             entry(Action::Redraw, "redraw", &["ctrl-l"], "Redraw the terminal"),
             entry(Action::Suspend, "suspend", &["ctrl-z"], "Suspend to the shell"),
             entry(Action::Cancel, "cancel", &["ctrl-c"], "Stop a search or other work; quit if there is none"),
@@ -333,7 +340,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
 ];
 
 /// What people come to do, and the actions that it takes. The help lists them.
-pub const TASKS: [(&str, &[(Action, &str)]); 17] = [
+pub const TASKS: [(&str, &[(Action, &str)]); 19] = [
     ("Find what went wrong", &[(Show(ViewKind::Findings), "findings"), (Action::NextProblem, "next error or fault")]),
     ("See what repeats", &[(Show(ViewKind::Folded), "fold the exchanges"), (Action::Open, "those of a line")]),
     ("Read a message", &[(Action::Open, "its fields"), (Action::NextPane, "its bytes"), (Action::Detail, "details")]),
@@ -341,6 +348,7 @@ pub const TASKS: [(&str, &[(Action, &str)]); 17] = [
         "Inspect bytes",
         &[(Action::GoTo, "go to 0x2a"), (Action::Detail, "read as int, varint"), (Action::SelectRange, "select")],
     ),
+    ("Try a change", &[(Action::Set, "a value or bytes"), (Action::Escape, "the original")]),
     (
         "Read records",
         &[(Show(ViewKind::Records), "all records"), (Action::View, "value"), (Action::NextMessage, "next one")],
@@ -364,8 +372,9 @@ pub const TASKS: [(&str, &[(Action, &str)]); 17] = [
     ("Copy or save", &[(Action::Copy, "a field"), (Action::Save, "messages as a capture, JSON or table")]),
     (
         "Get more room",
-        &[(Action::Zoom, "only this pane"), (Action::Wider, "wider tree"), (Action::Narrower, "wider bytes")],
+        &[(Action::Page, "hide the list"), (Action::Zoom, "only this pane"), (Action::Wider, "wider tree")],
     ),
+    ("Change the colors", &[(Action::Theme, "dark or light")]),
 ];
 
 /// The keys of a pane, the most useful first. The bottom line has the first ones, and the help starts with all of them.
@@ -373,7 +382,7 @@ type Hints<const N: usize> = [(Action, &'static str); N];
 
 /// They end the bottom line of every pane.
 pub const GENERAL_HINTS: Hints<3> = [(Action::GoTo, "more"), (Action::Help, "help"), (Action::Quit, "quit")];
-pub const LIST_HINTS: Hints<12> = [
+pub const LIST_HINTS: Hints<13> = [
     (Action::Open, "open"),
     (Action::Filter, "filter"),
     (Action::Search, "search"),
@@ -381,45 +390,52 @@ pub const LIST_HINTS: Hints<12> = [
     (Action::SideBySide, "side by side"),
     (Action::NextPane, "pane"),
     (Action::Save, "save"),
+    (Action::Page, "hide list"),
     (Action::SearchNext, "next match"),
     (Action::Pair, "pair"),
     (Action::Sort, "sort"),
     (Action::Toggle, "select"),
     (Action::Escape, "back"),
 ];
-pub const TREE_HINTS: Hints<13> = [
+pub const TREE_HINTS: Hints<16> = [
     (Action::Open, "unfold"),
     (Action::Search, "search"),
     (Action::NextPane, "bytes"),
     (Action::Escape, "list"),
+    (Action::Page, "hide list"),
     (Action::Detail, "details"),
     (Action::Copy, "copy"),
-    (Action::Zoom, "zoom"),
+    (Action::Set, "try a value"),
     (Action::View, "view"),
     (Action::ToggleAll, "unfold all"),
     (Action::NextProblem, "next error"),
     (Action::NextMessage, "next message"),
+    (Action::NextBuffer, "decompressed"),
+    (Action::Zoom, "zoom"),
     (Action::Include, "filter by value"),
     (Action::Packet, "packet"),
 ];
-pub const BYTES_HINTS: Hints<10> = [
+pub const BYTES_HINTS: Hints<12> = [
     (Action::Detail, "read as int, varint…"),
     (Action::Search, "search"),
     (Action::Escape, "list"),
     (Action::SelectRange, "select"),
     (Action::Copy, "copy"),
+    (Action::Set, "try bytes"),
     (Action::Packet, "packet"),
+    (Action::Page, "hide list"),
     (Action::Zoom, "zoom"),
     (Action::Offsets, "frame, stream or file"),
     (Action::NextBuffer, "decompressed"),
     (Action::HexWidth, "width"),
 ];
 /// While a range of bytes is selected.
-pub const RANGE_HINTS: Hints<4> = [
+pub const RANGE_HINTS: Hints<5> = [
     (Action::Move(Motion::Right), "extend"),
     (Action::Copy, "copy"),
     (Action::Escape, "clear"),
     (Action::Detail, "read as int, varint…"),
+    (Action::Set, "replace"),
 ];
 /// For all tables. Each view adds keys of its own.
 pub const TABLE_HINTS: Hints<6> = [

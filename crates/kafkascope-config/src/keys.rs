@@ -260,6 +260,14 @@ impl Keymap {
         self.keys_of(action).into_iter().next()
     }
 
+    /// What to type for an action: its first key or, for one that comes without a key, `:` and its name.
+    pub fn way_to(&self, action: Action) -> Option<String> {
+        self.key_of(action).or_else(|| {
+            let entry = super::action::all().find(|entry| entry.action == action && entry.keys.is_empty())?;
+            Some(self.key_of(Action::GoTo)? + entry.name)
+        })
+    }
+
     /// The keys of an action, as text.
     pub fn keys_of(&self, action: Action) -> Vec<String> {
         self.bindings.iter().filter(|(_, entry)| entry.action == action).map(|(keys, _)| keys.to_string()).collect()

@@ -1,6 +1,6 @@
 //! Writes encoded messages as a capture, with the times and addresses of their JSON if it has any.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 
@@ -11,6 +11,7 @@ use kafkascope_protocol::encode::{EncodeError, EncodedMessage};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_render::json_import::message_from_json;
 use kafkascope_traffic::capture::LinkType;
+use kafkascope_traffic::conversation::Envelope;
 use kafkascope_traffic::pcapng::{GeneratedTcp, PLACEHOLDER_COMMENT, Resolution, interface, section_header};
 use serde_json::{Value, json};
 
@@ -158,6 +159,16 @@ impl<'c> EncodedCapture<'c> {
         });
         Ok(message_from_json(self.catalog, &mut request)?.frame)
     }
+}
+
+/// A capture of one frame. A response gets a placeholder for its request.
+pub fn capture_of(catalog: &Catalog, envelope: &Envelope<'_>, frame: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
+    let MessageLayout { side, header, body, .. } = envelope.layout;
+    let api = header.and(body).and_then(|body| Some((ApiKey(body.api_key?), body.version)));
+    let mut message = EncodedMessage { frame, side, api, label: String::new(), warnings: BTreeSet::new() };
+    let mut capture = Vec::new();
+    EncodedCapture::new(catalog, &mut capture).write(&mut capture, &mut message, &json!({}))?;
+    Ok(capture)
 }
 
 impl Connection {

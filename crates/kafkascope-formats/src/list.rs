@@ -285,7 +285,9 @@ impl<'p> Report<'p> for ListReport<'_, 'p> {
     }
 
     fn renderer(&self) -> ListRenderer<'p> {
-        ListRenderer { table: self.writer.table.clone(), rows: RowBuilder::with_options(self.decoding) }
+        let table = self.writer.table.clone();
+        let rows = RowBuilder::with_options(self.decoding).with_topic_ids(table.is_for_terminal());
+        ListRenderer { table, rows }
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {

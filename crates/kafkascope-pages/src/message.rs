@@ -2,6 +2,7 @@
 
 pub mod alignment;
 pub mod bits;
+pub mod change;
 pub mod contents;
 pub mod decoded;
 pub mod dump;

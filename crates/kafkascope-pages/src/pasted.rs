@@ -7,6 +7,7 @@
 //! The bytes aren't turned into a capture, which would need invented times and addresses.
 
 mod conversation;
+mod edited;
 mod item;
 mod json;
 mod requests;

@@ -69,7 +69,7 @@ pub enum Finding<'p> {
 }
 
 /// One message of the input.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Explained<'p> {
     /// Offset of the first byte.
     pub start: usize,

@@ -23,6 +23,7 @@ mod write;
 
 pub use batch::{Record, RecordBatch};
 pub use collect::Collector;
+pub use compress::compress;
 pub use example::{example_frame, tagged_example_frame};
 pub use json::frame::frame_from_json;
 pub use json::from_json;
@@ -32,10 +33,10 @@ pub use minimal::minimal;
 pub use path::PathStep;
 pub use random::{RandomOptions, random, random_frame};
 pub use reconcile::PayloadJson;
-pub use write::{EncodeError, Header, encode, frame, frame_from_instances, minimal_frame, payload, prefix};
+pub use write::{EncodeError, Header, encode, frame, frame_from_instances, minimal_frame, payload, prefix, primitive};
 
 use crate::protocol::{Plan, Type};
-pub use crate::wire::write::{uvarint, varlong};
+pub use crate::wire::write::{uvarint, uvarlong, varlong};
 
 /// A value of any type. `None` is null.
 #[derive(Debug, Clone, PartialEq)]

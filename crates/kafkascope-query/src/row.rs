@@ -8,7 +8,7 @@ use itoa::Buffer;
 use kafkascope_base::text::sanitize;
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
-use kafkascope_protocol::dissect::{ClientId, DecodeOptions};
+use kafkascope_protocol::dissect::{ClientId, DecodeOptions, TopicNames, uuid_of};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{AnsweredRequest, MIN_WAIT, Message, MessageKind};
@@ -69,6 +69,8 @@ pub struct Row {
     /// Where the client's address starts in its cell. Of a loopback address, only the port is shown.
     address_start: u8,
     pub pace: Pace,
+    /// The ids of topics without a name in the errors and the summary, see [`RowBuilder::with_topic_ids`].
+    pub topic_ids: Vec<String>,
     text: String,
     /// Where each cell ends in the text.
     ends: [u32; CELLS],
@@ -108,6 +110,14 @@ impl Row {
         self.text.insert_str(end, &format!("{separator}{note}"));
         let added = (separator.len() + note.len()) as u32;
         self.ends.iter_mut().skip(Cell::Notes as usize).for_each(|end| *end += added);
+    }
+
+    /// A name or a member id can look like a topic id, so only those count that the summary has looked up in vain.
+    fn find_topic_ids(&mut self, topics: &TopicNames) {
+        let ends_word = |letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '-' | '_');
+        let words = [Cell::Errors, Cell::Summary].into_iter().flat_map(|cell| self.get(cell).split(ends_word));
+        let ids = words.filter(|word| uuid_of(word.as_bytes()).is_some_and(|id| topics.had_no_name(id)));
+        self.topic_ids = ids.map(str::to_owned).collect();
     }
 
     /// Replaces the text of a cell.
@@ -194,12 +204,20 @@ pub struct RowBuilder<'p> {
     /// Number of named hosts when the endpoints were cached.
     named_hosts: usize,
     shows_secrets: bool,
+    finds_topic_ids: bool,
 }
 
 impl<'p> RowBuilder<'p> {
     pub fn new(catalog: &'p Catalog) -> Self {
         let summarizer = Summarizer::new(catalog);
-        Self { catalog, summarizer, endpoints: HashMap::new(), named_hosts: 0, shows_secrets: false }
+        Self {
+            catalog,
+            summarizer,
+            endpoints: HashMap::new(),
+            named_hosts: 0,
+            shows_secrets: false,
+            finds_topic_ids: false,
+        }
     }
 
     /// A builder that shows implausible client ids if the options show secrets. Summaries never have secrets.
@@ -217,6 +235,12 @@ impl<'p> RowBuilder<'p> {
     #[must_use]
     pub fn with_short_members(self) -> Self {
         Self { summarizer: self.summarizer.with_short_members(), ..self }
+    }
+
+    /// Chooses whether to fill [`Row::topic_ids`], so that a terminal can shorten them.
+    #[must_use]
+    pub fn with_topic_ids(self, finds_topic_ids: bool) -> Self {
+        Self { finds_topic_ids, ..self }
     }
 
     pub fn row(&mut self, message: &Message<'_, 'p>) -> Row {
@@ -288,6 +312,9 @@ impl<'p> RowBuilder<'p> {
         }
         row.set(Cell::Notes, |text| text.push_str(summary.notes));
         row.is_faulty = summary.is_faulty;
+        if self.finds_topic_ids {
+            row.find_topic_ids(message.topics);
+        }
     }
 
     fn endpoints(&mut self, message: &Message<'_, 'p>) -> &Endpoints {

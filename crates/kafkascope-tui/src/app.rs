@@ -10,13 +10,14 @@ use std::time::Instant;
 use kafkascope_base::text::sanitize;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::Keymap;
-use kafkascope_config::screen::Arrangement;
+use kafkascope_config::screen::{Arrangement, Background};
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_index::{Forgotten, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use ratatui::layout::Rect;
 
+use self::changing::Changing;
 pub(crate) use self::dialogs::Mode;
 use self::drilling::Stop;
 use self::pasted::PastedPanes;
@@ -37,6 +38,7 @@ use crate::intake::Intake;
 use crate::jobs::copying::{self, CopyJob, CopyReply};
 use crate::jobs::decoders::Decoders;
 use crate::jobs::filter::{self, ActiveFilter};
+use crate::jobs::marking::Marking;
 use crate::jobs::opening::Opening;
 use crate::jobs::resent::Resent;
 use crate::jobs::save::Saver;
@@ -52,12 +54,15 @@ use crate::saving::Saves;
 use crate::views::{Readiness, View, ViewKind, Views};
 use crate::{Index, Options, Subject};
 
+mod changing;
 mod columns;
 mod dialogs;
 mod drilling;
+mod escaping;
 mod export;
 mod filtering;
 mod forgetting;
+mod inspecting;
 mod leaving;
 mod live;
 mod mouse;
@@ -85,7 +90,7 @@ pub(super) struct App {
     decoding: DecodeOptions<'static>,
     subject: Subject,
     keymap: Keymap,
-    theme: Theme,
+    pub(super) theme: Theme,
     pub(super) panes: Panes,
     pub(super) list: ListPane,
     pub(super) message: MessagePanes<'static>,
@@ -99,6 +104,8 @@ pub(super) struct App {
     trail: Vec<Stop>,
     scans: Scans,
     pub(super) search: Search,
+    marking: Marking,
+    changing: Changing,
     pub(super) filter: ActiveFilter,
     seen: Seen,
     resent: Resent,
@@ -198,6 +205,8 @@ impl App {
             trail: Vec::new(),
             scans: Scans::new(decoding, &workers),
             search: Search::new(&source, decoding, &workers),
+            marking: Marking::new(&workers),
+            changing: changing::worker(decoding, &workers),
             filter: ActiveFilter::new(filter),
             seen: Seen { worker: seen, values: SeenValues::default() },
             sorting: Sorting { worker: sorter, by: None, rows: BTreeSet::new() },
@@ -256,20 +265,18 @@ impl App {
         match action {
             Action::Show(view) => self.show(view),
             Action::Move(motion) => self.motion(motion),
-            Action::NextPane => self.panes.focus(self.panes.focus.next()),
-            Action::PreviousPane => self.panes.focus(self.panes.focus.next().next()),
+            Action::NextPane => self.panes.focus_next(true),
+            Action::PreviousPane => self.panes.focus_next(false),
             Action::Open if self.panes.focus != Pane::Tree => self.panes.focus(Pane::Tree),
             Action::Toggle if self.panes.focus == Pane::List => self.toggle_row(),
             Action::ToggleAll if self.panes.focus == Pane::List => self.panes.focus(Pane::Tree),
-            Action::Open if self.message.shown().is_some_and(|view| view.tree.is_leaf(&view.message)) => {
-                self.act(Action::View);
-            }
+            Action::Open => self.open_selected_node(),
             Action::View => self.view_value(),
             Action::SelectRange => self.toggle_range(),
             Action::SideBySide => self.show_exchange(),
             Action::Compare => self.compare_with_mark(),
             Action::Sort => self.sort(SortBy::next(self.sorting.by)),
-            Action::Open | Action::Toggle => {
+            Action::Toggle => {
                 if let Some(view) = self.message.shown_mut() {
                     view.tree.toggle(&view.message);
                 }
@@ -293,9 +300,13 @@ impl App {
             Action::PreviousInConnection => self.next_in_connection(Step::Backward),
             Action::SetMark => self.mode = Mode::Mark { go: false },
             Action::GoToMark => self.mode = Mode::Mark { go: true },
+            Action::Page => self.panes.toggle_page(),
+            Action::Theme => self.switch_theme(None),
+            Action::Set => self.ask_for_change(),
             Action::Zoom => self.panes.layout.zoomed = !self.panes.layout.zoomed,
             Action::CycleLayout => {
                 self.panes.layout.zoomed = false;
+                self.panes.layout.is_page = false;
                 let next = self.panes.layout.next(self.panes.areas.window());
                 self.panes.layout.arrangement = next;
                 self.notify(next.map_or("layout chosen by window size", Arrangement::name));
@@ -305,7 +316,7 @@ impl App {
             Action::Taller => self.report(|app| app.panes.heighten_list(50)),
             Action::Shorter => self.report(|app| app.panes.heighten_list(-50)),
             Action::Detail => self.panes.layout.detail = !self.panes.layout.detail,
-            Action::NextBuffer => self.next_buffer(),
+            Action::NextBuffer => self.switch_buffer(),
             Action::Repair => self.next_repair(),
             Action::HexWidth => self.next_hex_width(),
             Action::Offsets => {
@@ -405,37 +416,23 @@ impl App {
         self.notify(name);
     }
 
+    /// Switches to the theme for a background, or else to the other one.
+    fn switch_theme(&mut self, wanted: Option<Background>) {
+        if !self.theme.has_colors() {
+            return self.notify("colors are off, so there is only one theme");
+        }
+        let other = if self.theme.background == Background::Dark { Background::Light } else { Background::Dark };
+        self.theme.background = wanted.unwrap_or(other);
+        let name = if self.theme.background == Background::Dark { "dark" } else { "light" };
+        self.notify(format!(
+            "{name} theme; if your terminal is {name}, keep it with theme = \"{name}\" in the settings"
+        ));
+    }
+
     fn toggle_mouse(&mut self) {
         self.has_mouse = !self.has_mouse;
         self.effects.push(Effect::SetMouse(self.has_mouse));
         self.notify(if self.has_mouse { "mouse on" } else { "mouse off: select text as usual" });
-    }
-
-    /// Undoes the first of these that applies. Popups and prompts handle the key themselves.
-    fn escape(&mut self) {
-        if self.search.worker.is_busy() {
-            self.cancel();
-        } else if let Some(view) = self.message.shown_mut().filter(|view| view.hex.anchor.is_some()) {
-            view.hex.anchor = None;
-        } else if self.panes.layout.zoomed {
-            self.panes.layout.zoomed = false;
-        } else if self.panes.focus != Pane::List && !(self.views.shown.is_list() && self.trail.is_empty()) {
-            self.panes.focus(Pane::List);
-        } else if !self.sorting.rows.is_empty() {
-            self.sorting.rows.clear();
-        } else if self.sorting.by.is_some() {
-            self.sort(None);
-        } else if self.ascend() {
-        } else if self.filter.text.is_some() {
-            self.set_filter(None);
-        } else if self.views.shown == ViewKind::Exchanges && self.panes.focus == Pane::List {
-            self.show(ViewKind::Messages);
-        } else if self.panes.focus != Pane::List {
-            self.panes.focus(Pane::List);
-        } else if !self.search.forget_count() {
-            // This comes last, because going back from a message must not cost a save in the background.
-            self.cancel_save();
-        }
     }
 
     /// Stops the first work that is running, and returns whether there was any. Incomplete results are discarded,
@@ -456,6 +453,7 @@ impl App {
             self.opening.file.cancel();
             self.opening.paste.cancel();
             self.copying.cancel();
+            self.changing.cancel();
         } else if self.search.worker.is_busy() {
             self.search.worker.cancel();
         } else if self.reading.worker.is_busy() {
@@ -472,23 +470,6 @@ impl App {
             return false;
         }
         true
-    }
-
-    /// Starts to select bytes at the cursor, or clears the selection.
-    fn toggle_range(&mut self) {
-        let Some(view) = self.message.shown_mut() else { return };
-        view.hex.anchor = view.hex.anchor.xor(Some(view.hex.cursor));
-        self.panes.focus(Pane::Hex);
-    }
-
-    fn next_buffer(&mut self) {
-        let Some(view) = self.message.shown_mut() else { return };
-        if view.message.buffers() == 1 {
-            self.notify("this message has no compressed data");
-            return;
-        }
-        view.hex.next_buffer(&view.message);
-        view.sync_tree(self.panes.areas.tree.height);
     }
 
     /// Visible rows of the list.

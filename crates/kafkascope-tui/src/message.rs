@@ -3,7 +3,9 @@
 pub(crate) mod condition;
 pub(crate) mod copy;
 pub(crate) mod dissection;
+pub(crate) mod matches;
 pub(crate) mod node_info;
 pub(crate) mod pattern;
 pub(crate) mod readings;
+pub(crate) mod unsent;
 pub(crate) mod value_text;

@@ -15,6 +15,7 @@ pub(crate) mod live_line;
 pub(crate) mod menu;
 pub(crate) mod palette;
 pub(crate) mod save_dialog;
+pub(crate) mod scene;
 pub(crate) mod tree;
 pub(crate) mod view;
 pub(crate) mod viewer;

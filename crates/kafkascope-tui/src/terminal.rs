@@ -8,6 +8,7 @@ pub(crate) mod clipboard;
 #[cfg(any(not(unix), test))]
 #[cfg_attr(unix, allow(dead_code, reason = "the tests only check that it compiles"))]
 mod console;
+mod looks;
 mod modes;
 mod panics;
 mod screen;
@@ -28,7 +29,6 @@ use base64::engine::general_purpose::STANDARD;
 use crossterm::event::MouseEvent;
 use kafkascope_config::Config;
 use kafkascope_config::keys::Key;
-use kafkascope_config::screen::{Background, ColorDepth};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 
@@ -39,8 +39,7 @@ use self::screen::Screen;
 use self::signals::{SIGHUP, SignalHandler};
 #[cfg(unix)]
 use self::tty::Keyboard;
-use crate::draw::charset::Charset;
-use crate::draw::theme::{Theme, detect_background, detect_depth, query_background};
+use crate::draw::theme::Theme;
 
 /// Prepares signal handling. Call this before starting threads.
 pub fn prepare() {
@@ -106,7 +105,7 @@ impl Terminal {
         // Signals come first, because asking for the background color already makes the terminal raw.
         let signals = SignalHandler::start(send.clone()).context("cannot handle signals")?;
         let mut terminal = Self {
-            theme: detect_theme(config, colored),
+            theme: looks::detect_theme(config, colored),
             screen: Screen::default(),
             was_resized,
             has_mouse: config.mouse,
@@ -216,23 +215,6 @@ impl Drop for Terminal {
         self.panics.print();
         self.signals.set_returned();
     }
-}
-
-fn detect_theme(config: &Config, colored: bool) -> Theme {
-    let variable = |name: &str| std::env::var(name).ok();
-    let depth = match config.depth {
-        _ if !colored => ColorDepth::None,
-        Some(depth) => depth,
-        None => detect_depth(variable),
-    };
-    let background = match config.background {
-        Some(background) => background,
-        None if depth == ColorDepth::None => Background::Dark,
-        None => query_background().unwrap_or_else(|_| detect_background(variable)),
-    };
-    let mut theme = Theme::new(depth, background);
-    theme.charset = Charset::detect(variable);
-    theme
 }
 
 /// Whether the terminal has failed because it was closed.

@@ -321,7 +321,7 @@ fn every_byte_has_a_node_and_every_leaf_is_found_by_its_bytes() {
         for (node, found) in (0..).zip(decoded.tree.nodes()) {
             if found.is_leaf() && found.span.len > 0 {
                 assert_eq!(decoded.node_at(found.span.buffer, found.span.start), Some(node));
-                let mut pane = TreePane::new(&decoded);
+                let mut pane = TreePane::new(&decoded, 10);
                 pane.select(&decoded, node, 10);
                 assert_eq!(pane.selected(), node);
             }

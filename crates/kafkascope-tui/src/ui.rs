@@ -22,7 +22,6 @@ pub(crate) struct Ui {
     /// The document below pasted bytes. It goes on reading and saving.
     pub(crate) covered: Option<App>,
     options: Options,
-    theme: Theme,
     window: Rect,
     frames: Frames,
     /// The first panic of a worker.
@@ -40,7 +39,7 @@ impl Ui {
         now: Instant,
     ) -> Self {
         let app = App::new(&options, theme, index, first, window, now);
-        Self { app, covered: None, options, theme, window, frames: Frames::default(), internal_error: None }
+        Self { app, covered: None, options, window, frames: Frames::default(), internal_error: None }
     }
 
     /// Handles an event. This is the only way in which the UI changes.
@@ -75,7 +74,9 @@ impl Ui {
 
     /// Draws the window. Returns the position of the text cursor if there is one.
     pub(crate) fn draw(&self, buffer: &mut Buffer) -> Option<Position> {
-        self.app.draw(buffer).cursor
+        let frame = self.app.draw(buffer);
+        self.app.theme.finish(buffer);
+        frame.cursor
     }
 
     fn apps(&mut self) -> impl Iterator<Item = &mut App> {
@@ -111,6 +112,7 @@ impl Ui {
     fn change_document(&mut self, departure: Departure, now: Instant, effects: &mut Vec<Effect>) {
         if let Some(mut below) = self.covered.take() {
             below.has_mouse = self.app.has_mouse;
+            below.theme = self.app.theme;
             self.app = below;
             match departure.next {
                 Next::Nothing => self.app.take_over(departure.typed, departure.saved),
@@ -150,7 +152,7 @@ impl Ui {
         let mut options = Options { subject, filter: None, ..self.options.clone() };
         options.config.mouse = self.app.has_mouse;
         let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.index.jobs()));
-        App::new(&options, self.theme, Arc::new(index), FirstInput::Open(document), self.window, now)
+        App::new(&options, self.app.theme, Arc::new(index), FirstInput::Open(document), self.window, now)
     }
 }
 

@@ -474,7 +474,11 @@ impl Layout {
 pub struct RowNames {
     clients: ShortNames,
     brokers: ShortNames,
+    topic_ids: ShortNames,
 }
+
+/// Columns for a topic id without a name. All 22 would leave a summary no room for what happened to the topic.
+const SHORT_TOPIC_ID: usize = 9;
 
 impl RowNames {
     /// Adds the names in rows that are about to be drawn.
@@ -482,7 +486,14 @@ impl RowNames {
         self.clients.resize(layout.id_width());
         self.clients.add(rows.clone().map(|row| row.get(Cell::ClientId)));
         self.brokers.resize(layout.width(Column::Broker));
-        self.brokers.add(rows.map(|row| row.get(Cell::Broker)));
+        self.brokers.add(rows.clone().map(|row| row.get(Cell::Broker)));
+        self.learn_topic_ids(rows);
+    }
+
+    /// Adds the topic ids in rows of which only the summaries are drawn.
+    pub fn learn_topic_ids<'r>(&mut self, rows: impl Iterator<Item = &'r Row>) {
+        self.topic_ids.resize(SHORT_TOPIC_ID);
+        self.topic_ids.add(rows.flat_map(|row| &row.topic_ids).map(String::as_str));
     }
 
     /// Replaces the names in a row that don't fit into their columns.
@@ -496,6 +507,17 @@ impl RowNames {
         if (1..width(broker)).contains(&layout.width(Column::Broker)) {
             let short = self.brokers.get(broker).into_owned();
             row.to_mut().replace(Cell::Broker, &short);
+        }
+        self.shorten_topic_ids(row);
+    }
+
+    /// Replaces the ids of topics without a name in the errors and the summary of a row.
+    pub fn shorten_topic_ids(&self, row: &mut Cow<'_, Row>) {
+        for id in row.topic_ids.clone() {
+            for cell in [Cell::Errors, Cell::Summary] {
+                let text = row.get(cell).replace(&id, &self.topic_ids.get(&id));
+                row.to_mut().replace(cell, &text);
+            }
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use kafkascope_base::text::{display_text, one_line, sanitize};
 use kafkascope_base::units::{byte_count, counted};
-use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Scope, Value, uuid_text};
+use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Part, Scope, Value, uuid_text};
 
 use super::decoded::DecodedMessage;
 
@@ -38,6 +38,12 @@ pub fn contents(message: &DecodedMessage<'_>, node: u32, in_short: bool) -> Vec<
             line.fields(node, in_short);
         }
         _ if in_short => {}
+        Some(NodeKind::Scope(Scope::Frame)) => {
+            if let Some(NodeKind::Part(Part::Size(size))) = message.kind(node + 1) {
+                line.name("size=");
+                line.value(&size.to_string());
+            }
+        }
         Some(NodeKind::Scope(Scope::Array(_, _, Some(count)))) if count > 0 => {
             line.value(&counted(count.into(), "element", "elements"));
             line.elements(node);
@@ -126,12 +132,19 @@ impl Line<'_, '_> {
         // An error matters more than other fields.
         let in_short = in_short || !errors.is_empty();
         let start = self.pieces.len();
-        for child in message.tree.children(node as usize).take(MAX_FIELDS) {
+        let mut children = message.tree.children(node as usize).take(MAX_FIELDS).map(|child| child as u32);
+        while let Some(child) = children.next()
+            && self.length <= MAX_LENGTH
+        {
             let is_first = self.pieces.len() == start;
-            if self.length > MAX_LENGTH || in_short && !is_first {
-                break;
+            if let Some(address) = address_at(message, child) {
+                self.name(if is_first { "" } else { " at " });
+                self.value(&address);
+                // The address has the port.
+                children.next();
+            } else if is_first || !in_short && !self.says_nothing(child) {
+                self.field(child, is_first, in_short);
             }
-            self.field(child as u32, is_first, in_short);
         }
         if let [first, others @ ..] = errors
             && let Some(label) = message.describer().label_of(*first as usize)
@@ -143,6 +156,18 @@ impl Line<'_, '_> {
             if !others.is_empty() {
                 self.name(&format!(" and {} more", others.len()));
             }
+        }
+    }
+
+    /// Whether a field would only take the room of later ones: a flag that isn't set, or the id of a named topic.
+    fn says_nothing(&self, node: u32) -> bool {
+        match self.message.value(node) {
+            Some(Value::Bool(is_set)) => !is_set,
+            Some(Value::Uuid(_)) => {
+                let name = self.message.describer().label_of(node as usize);
+                name.is_some_and(|name| self.pieces.last() == Some(&Piece::Value(name)))
+            }
+            _ => false,
         }
     }
 
@@ -229,6 +254,17 @@ impl Line<'_, '_> {
     }
 }
 
+/// `host:port`, if a node is a host that its port follows. A response with an error may have an empty one.
+fn address_at(message: &DecodedMessage<'_>, host: u32) -> Option<String> {
+    let name = |node: u32| Some(&*message.kind(node)?.member()?.field()?.name);
+    if (name(host)?, name(host + 1)?) != ("Host", "Port") || message.content(host)?.is_empty() {
+        return None;
+    }
+    let port = short_value(message, host + 1)?;
+    let host = short_value(message, host)?;
+    Some(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
+}
+
 /// The beginning of a value without quotes, length and encoding. `None` if it's null.
 fn short_value(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
     let describer = message.describer();
@@ -263,6 +299,11 @@ fn short_binary(content: &[u8]) -> String {
 
 /// Text in one line. It's quoted if it could be mistaken for something else; binary data is hexadecimal.
 fn short_text(content: &[u8]) -> String {
+    as_text(content).unwrap_or_else(|| short_binary(content))
+}
+
+/// The beginning of a text in one line, without escaped quotes. `None` for binary data.
+pub fn as_text(content: &[u8]) -> Option<String> {
     let beginning = content.get(..MAX_LENGTH * 4).unwrap_or(content);
     let text = match std::str::from_utf8(beginning) {
         Ok(text) => text,
@@ -270,12 +311,12 @@ fn short_text(content: &[u8]) -> String {
         Err(error) if error.error_len().is_none() && beginning.len() < content.len() => {
             beginning.get(..error.valid_up_to()).and_then(|text| std::str::from_utf8(text).ok()).unwrap_or_default()
         }
-        Err(_) => return short_binary(content),
+        Err(_) => return None,
     };
     let has_control = |text: &str| text.chars().any(|letter| letter.is_control() && !letter.is_whitespace());
-    match text.trim() {
+    Some(match text.trim() {
         "" | "null" => display_text(beginning),
-        _ if has_control(text) => short_binary(content),
+        _ if has_control(text) => return None,
         _ => {
             // Indented JSON becomes one line.
             let line = if text.contains('\n') { one_line(text) } else { sanitize(text) };
@@ -283,5 +324,5 @@ fn short_text(content: &[u8]) -> String {
             let shown = end.or((beginning.len() < content.len()).then_some(line.len()));
             shown.map_or_else(|| line.clone(), |end| format!("{}…", line.get(..end).unwrap_or_default()))
         }
-    }
+    })
 }

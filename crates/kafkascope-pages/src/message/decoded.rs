@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Member, Node, NodeKind, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
+    DecodeOptions, Member, Node, NodeKind, Part, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_query::zone::Zone;
@@ -18,7 +18,8 @@ use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
 
 use self::mistake::Mistake;
-use crate::pasted::Item;
+use super::change::Differences;
+use crate::pasted::{Content, Item};
 
 /// A message with its tree, and the mapping between nodes and bytes.
 #[derive(Debug)]
@@ -46,10 +47,11 @@ pub struct DecodedMessage<'p> {
     pub mistake: Option<Mistake>,
     /// The message after each repair, unless it has withheld bytes.
     pub repaired: Vec<Arc<Self>>,
-    /// It is one of those.
-    pub is_repaired: bool,
+    pub variant: Variant<'p>,
     /// It isn't from a capture, so it has no packets and no position in a stream.
     pub is_pasted: bool,
+    /// What its bytes are read as.
+    pub(super) content: Content<'p>,
     topics: TopicNames,
     catalog: &'p Catalog,
     has_secrets: bool,
@@ -57,6 +59,19 @@ pub struct DecodedMessage<'p> {
     leaves: Vec<Vec<u32>>,
     /// Error codes other than 0.
     errors: Vec<u32>,
+    /// The nodes of faults, in order.
+    faults: Vec<u32>,
+    /// The nodes that span a decompressed buffer, in order.
+    inflated: Vec<u32>,
+}
+
+/// Whether the bytes of a message are those that were sent.
+#[derive(Debug)]
+pub enum Variant<'p> {
+    Sent,
+    Repaired,
+    /// It is a copy that the user has changed.
+    Changed(Differences<'p>),
 }
 
 impl<'p> DecodedMessage<'p> {
@@ -78,7 +93,7 @@ impl<'p> DecodedMessage<'p> {
             let heading = format!("#{} repaired: {}", message.index, repair.text());
             Some(Arc::new(Self {
                 heading,
-                is_repaired: true,
+                variant: Variant::Repaired,
                 ..Self::without_index(&repaired, decoding, &zone, cancelled)
             }))
         });
@@ -104,6 +119,8 @@ impl<'p> DecodedMessage<'p> {
         dissect(&message.layout, message.frame, &mut tree);
         let mut heading = String::new();
         kafkascope_formats::tree_text::heading(&mut heading, message, zone);
+        let content =
+            Content::Dumped { envelope: message.envelope, topics: message.topics.clone(), is_only_message: true };
         Self {
             number: message.index,
             side: message.side(),
@@ -114,7 +131,7 @@ impl<'p> DecodedMessage<'p> {
             chunks: message.chunks.to_vec(),
             names: message.names.clone(),
             topics: message.topics.clone(),
-            ..Self::of_tree(decoding.catalog, tree, message.frame.to_vec())
+            ..Self::of_tree(decoding.catalog, content, tree, message.frame.to_vec())
         }
     }
 
@@ -122,11 +139,11 @@ impl<'p> DecodedMessage<'p> {
     pub fn pasted(item: &Item<'p>, number: u64, decoding: DecodeOptions<'p>, cancelled: &Arc<AtomicBool>) -> Self {
         let catalog = decoding.catalog;
         let new_tree = || Tree::with_options(decoding).with_cancel(Arc::clone(cancelled));
-        let with_tree = |tree, frame| Self {
+        let with_tree = |content, tree, frame| Self {
             number,
             side: item.layout().map_or(Side::Response, |layout| layout.side),
             topics: item.topics().cloned().unwrap_or_default(),
-            ..Self::of_tree(catalog, tree, frame)
+            ..Self::of_tree(catalog, content, tree, frame)
         };
         let mut repaired = Vec::new();
         if let Some(diagnosed) = item.diagnosed.as_ref().filter(|diagnosed| !diagnosed.diagnosis.has_withheld) {
@@ -138,8 +155,8 @@ impl<'p> DecodedMessage<'p> {
                 repaired.push(Arc::new(Self {
                     title: layout_title(catalog, &layout, key, version),
                     heading: format!("#{number} repaired: {}", repair.text()),
-                    is_repaired: true,
-                    ..with_tree(tree, frame)
+                    variant: Variant::Repaired,
+                    ..with_tree(item.content.clone().with_layout(&layout), tree, frame)
                 }));
             }
         }
@@ -156,7 +173,7 @@ impl<'p> DecodedMessage<'p> {
             heading: format!("#{number} · {}", about.join(", ")),
             diagnosis: item.diagnosis().cloned(),
             repaired,
-            ..with_tree(tree, item.bytes.clone())
+            ..with_tree(item.content.clone(), tree, item.bytes.clone())
         }
         .with_mistake()
     }
@@ -171,9 +188,16 @@ impl<'p> DecodedMessage<'p> {
     }
 
     /// Maps the nodes of a tree to its bytes. Nothing else is known about them.
-    fn of_tree(catalog: &'p Catalog, tree: Tree<'p>, frame: Vec<u8>) -> Self {
+    fn of_tree(catalog: &'p Catalog, content: Content<'p>, tree: Tree<'p>, frame: Vec<u8>) -> Self {
         let mut leaves = vec![Vec::new(); tree.buffers().len() + 1];
+        let mut faults = Vec::new();
+        let mut inflated = Vec::new();
         for (number, node) in (0..).zip(tree.nodes()) {
+            match node.kind {
+                NodeKind::Fault(_) => faults.push(number),
+                NodeKind::Scope(Scope::Inflated(_)) => inflated.push(number),
+                _ => {}
+            }
             if node.is_leaf()
                 && node.span.len > 0
                 && let Some(leaves) = leaves.get_mut(node.span.buffer as usize)
@@ -204,14 +228,44 @@ impl<'p> DecodedMessage<'p> {
             diagnosis: None,
             mistake: None,
             repaired: Vec::new(),
-            is_repaired: false,
+            variant: Variant::Sent,
+            content,
             is_pasted: true,
             topics: TopicNames::default(),
             catalog,
             has_secrets,
             leaves,
             errors,
+            faults,
+            inflated,
         }
+    }
+
+    pub fn is_as_sent(&self) -> bool {
+        matches!(self.variant, Variant::Sent)
+    }
+
+    /// What the user has changed, if it is such a copy.
+    pub fn differences(&self) -> Option<&Differences<'p>> {
+        match &self.variant {
+            Variant::Changed(differences) => Some(differences),
+            Variant::Sent | Variant::Repaired => None,
+        }
+    }
+
+    /// `#20`, and what sets it apart from the message that was sent.
+    pub fn reference(&self) -> String {
+        let variant = match self.variant {
+            Variant::Sent => "",
+            Variant::Repaired => " repaired",
+            Variant::Changed(_) => " changed copy",
+        };
+        format!("#{}{variant}", self.number)
+    }
+
+    /// Its bytes on their own, for the JSON of a message that no capture has.
+    pub fn to_item(&self) -> Item<'p> {
+        Item::detached(self.content.clone(), self.frame.clone())
     }
 
     /// `MetadataRequest v12`.
@@ -251,6 +305,30 @@ impl<'p> DecodedMessage<'p> {
         let (frame, first) = (self.leaves.first()?, self.leaves.get(buffer as usize)?.first()?);
         let compressed = frame.get(frame.partition_point(|leaf| leaf < first).checked_sub(1)?)?;
         self.span(*compressed).map(|span| span.start)
+    }
+
+    /// The node that spans a decompressed buffer.
+    pub fn inflated_node(&self, buffer: u32) -> Option<u32> {
+        let is_before = |node: &u32| self.span(*node).is_some_and(|span| span.buffer < buffer);
+        let node = self.inflated.get(self.inflated.partition_point(is_before)).copied()?;
+        (self.span(node)?.buffer == buffer).then_some(node)
+    }
+
+    /// The first node of decompressed data in a node.
+    pub fn inflated_in(&self, node: u32) -> Option<u32> {
+        let first = self.inflated.get(self.inflated.partition_point(|inflated| *inflated < node)).copied()?;
+        (first <= node + self.tree.nodes().get(node as usize)?.descendants).then_some(first)
+    }
+
+    /// The leaf with the compressed bytes of a node of decompressed data.
+    pub fn compressed_node(&self, inflated: u32) -> Option<u32> {
+        let is_compressed = |node: &u32| matches!(self.kind(*node), Some(NodeKind::Part(Part::Compressed(_))));
+        (self.parent(inflated)?..inflated).rfind(is_compressed)
+    }
+
+    /// The nodes of its faults, in order.
+    pub fn faults(&self) -> &[u32] {
+        &self.faults
     }
 
     /// The captured chunk that contains a byte of the frame.
@@ -367,7 +445,6 @@ impl<'p> DecodedMessage<'p> {
     /// The next fault or error code after a node, or the last one before it. The same code as at the node doesn't
     /// count, and a known mistake stands for its fault.
     pub fn next_problem(&self, node: u32, forward: bool) -> Option<u32> {
-        let count = self.tree.nodes().len() as u32;
         let known = self.error_code(node);
         let is_problem = |node: &u32| match self.kind(*node) {
             _ if self.mistake.as_ref().is_some_and(|mistake| mistake.node == *node) => true,
@@ -376,7 +453,13 @@ impl<'p> DecodedMessage<'p> {
             Some(NodeKind::Value(_)) => self.is_failure(*node) && self.error_code(*node) != known,
             _ => false,
         };
-        if forward { (node + 1..count).find(is_problem) } else { (0..count.min(node)).rfind(is_problem) }
+        let mistake = self.mistake.as_ref().map(|mistake| mistake.node);
+        let lists = [&self.faults, &self.errors, mistake.as_slice()].map(|nodes| nodes.iter().copied()).into_iter();
+        if forward {
+            lists.filter_map(|nodes| nodes.filter(|other| *other > node).find(is_problem)).min()
+        } else {
+            lists.filter_map(|nodes| nodes.filter(|other| *other < node).rfind(is_problem)).max()
+        }
     }
 
     /// Whether a node is an error code of a response that isn't routine.

@@ -30,7 +30,7 @@ pub struct Item<'p> {
 }
 
 /// What the bytes of an item are.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Content<'p> {
     /// They were identified by themselves or by a hint. The finding is never [`Finding::Unknown`].
     Identified(Explained<'p>),

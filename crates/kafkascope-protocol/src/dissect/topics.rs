@@ -319,6 +319,12 @@ impl TopicNames {
         Self { shared: Arc::new(Shared { table, lists: RwLock::default(), ahead, report }), ..*self }
     }
 
+    /// Whether an id was looked up as that of a topic, and had no name then.
+    pub fn had_no_name(&self, id: TopicId) -> bool {
+        let report = self.report();
+        report.unnamed.contains(&id) || report.named_late.contains(&id)
+    }
+
     /// Number of ids that were looked up and still have no name.
     pub fn unnamed(&self) -> usize {
         self.report().unnamed.len()

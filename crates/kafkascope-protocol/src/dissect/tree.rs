@@ -34,10 +34,17 @@ pub struct Tree<'p> {
     readings: Vec<SchemaNode<'p>>,
     /// The nodes from which on a key or value has the types of another plan, sorted by index.
     switches: Vec<(usize, &'p Plan)>,
-    /// Nodes of records and of uncompressed legacy messages, in order.
-    records: Vec<u32>,
+    /// Records and uncompressed legacy messages, in order.
+    records: Vec<RecordNode>,
     /// Cancels decoding when set.
     cancel: Option<Arc<AtomicBool>>,
+}
+
+/// The node of a record, and the offset that its batch gives it.
+#[derive(Debug)]
+struct RecordNode {
+    index: u32,
+    offset: i64,
 }
 
 /// What is needed to decode a key or value again.
@@ -242,9 +249,20 @@ impl<'p> Tree<'p> {
                 && (node.span.buffer, node.span.start) == (0, batch_start)
         };
         let batch = self.nodes.iter().position(is_batch)?;
-        let first = self.records.partition_point(|node| (*node as usize) < batch);
-        let node = self.records.get(first + position as usize).copied()?;
+        let first = self.records.partition_point(|record| (record.index as usize) < batch);
+        let node = self.records.get(first + position as usize)?.index;
         Some(node).filter(|node| (*node as usize) < batch + self.subtree(batch).len())
+    }
+
+    /// The node of the first record.
+    pub fn first_record(&self) -> Option<u32> {
+        self.records.first().map(|record| record.index)
+    }
+
+    /// The offset of the record at a node, according to its batch. A producer's batches all start at 0.
+    pub fn record_offset(&self, node: u32) -> Option<i64> {
+        let position = self.records.binary_search_by_key(&node, |record| record.index).ok()?;
+        self.records.get(position).map(|record| record.offset)
     }
 
     /// All faults in wire order.
@@ -381,8 +399,8 @@ impl<'p> Visitor<'p> for Tree<'p> {
         self.push(if is_null { NodeKind::Null(member) } else { NodeKind::Value(member) }, span);
     }
 
-    fn record(&mut self, _: i64, _: i64) {
-        self.records.extend(self.open_scopes.last());
+    fn record(&mut self, offset: i64, _: i64) {
+        self.records.extend(self.open_scopes.last().map(|index| RecordNode { index: *index, offset }));
     }
 
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, span: Span) {

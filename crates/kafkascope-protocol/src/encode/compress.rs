@@ -11,7 +11,7 @@ use super::write::{EncodeError, invalid};
 use crate::dissect::Codec;
 
 /// Compresses the records of a batch, or the inner messages of a legacy message. `magic` is their format.
-pub(super) fn compress(codec: Codec, magic: u8, bytes: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
+pub fn compress(codec: Codec, magic: u8, bytes: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
     let compressed = match codec.0 {
         0 => Some(bytes),
         1 => Some(gzip(&bytes)),

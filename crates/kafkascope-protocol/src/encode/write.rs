@@ -250,54 +250,17 @@ impl Writer<'_> {
 
     fn value(&mut self, ty: Type, field: Option<&Field>, datum: &Datum) -> Written {
         match (ty, datum) {
-            (Type::Bool, Datum::Bool(value)) => self.out.push(u8::from(*value)),
-            (Type::Float64, Datum::Float(value)) => self.out.extend(value.to_be_bytes()),
-            (Type::Uuid, Datum::Uuid(bytes)) => self.out.extend(bytes),
-            (_, Datum::Int(number)) => return self.integer(ty, *number),
-            (Type::String, Datum::String(bytes)) => {
-                self.length16(bytes.as_deref())?;
-                self.out.extend(bytes.iter().flatten());
-            }
-            (Type::Bytes, Datum::Bytes(bytes)) | (Type::Records, Datum::Records(bytes)) => {
-                self.length32(bytes.as_ref().map(Vec::len))?;
-                self.out.extend(bytes.iter().flatten());
-            }
-            (Type::CompactString, Datum::String(bytes))
-            | (Type::CompactBytes, Datum::Bytes(bytes))
-            | (Type::CompactRecords, Datum::Records(bytes)) => {
-                self.length_compact(bytes.as_ref().map(Vec::len))?;
-                self.out.extend(bytes.iter().flatten());
-            }
-            (Type::Struct(id), Datum::Struct(instance)) => return self.structure(id, field, instance.as_ref()),
+            (Type::Struct(id), Datum::Struct(instance)) => self.structure(id, field, instance.as_ref()),
             (Type::Array(id), Datum::Array(elements)) => {
-                self.length32(elements.as_ref().map(Vec::len))?;
-                return self.elements(self.plan.element(id).ty, elements.iter().flatten());
+                length32(&mut self.out, elements.as_ref().map(Vec::len))?;
+                self.elements(self.plan.element(id).ty, elements.iter().flatten())
             }
             (Type::CompactArray(id), Datum::Array(elements)) => {
-                self.length_compact(elements.as_ref().map(Vec::len))?;
-                return self.elements(self.plan.element(id).ty, elements.iter().flatten());
+                length_compact(&mut self.out, elements.as_ref().map(Vec::len))?;
+                self.elements(self.plan.element(id).ty, elements.iter().flatten())
             }
-            _ => return mismatch(ty.as_str()),
+            _ => primitive(&mut self.out, ty, datum),
         }
-        Ok(())
-    }
-
-    fn integer(&mut self, ty: Type, number: i64) -> Written {
-        fn fit<T: TryFrom<i64>>(ty: Type, number: i64) -> Result<T, EncodeError> {
-            T::try_from(number).or_else(|_| mismatch(ty.as_str()))
-        }
-        match ty {
-            Type::Int8 => self.out.extend(fit::<i8>(ty, number)?.to_be_bytes()),
-            Type::Int16 => self.out.extend(fit::<i16>(ty, number)?.to_be_bytes()),
-            Type::Uint16 => self.out.extend(fit::<u16>(ty, number)?.to_be_bytes()),
-            Type::Int32 => self.out.extend(fit::<i32>(ty, number)?.to_be_bytes()),
-            Type::Uint32 => self.out.extend(fit::<u32>(ty, number)?.to_be_bytes()),
-            Type::Int64 => self.out.extend(number.to_be_bytes()),
-            Type::Varint => varlong(&mut self.out, fit::<i32>(ty, number)?.into()),
-            Type::Varlong => varlong(&mut self.out, number),
-            _ => return mismatch(ty.as_str()),
-        }
-        Ok(())
     }
 
     /// Nullable structs are preceded by a presence marker: an int8, or a uvarint in tagged fields.
@@ -322,33 +285,77 @@ impl Writer<'_> {
         }
         Ok(())
     }
+}
 
-    fn length16(&mut self, bytes: Option<&[u8]>) -> Written {
-        let length = match bytes.map(<[u8]>::len) {
-            None => -1,
-            Some(length) => i16::try_from(length).or_else(|_| too_long(length, 2))?,
-        };
-        self.out.extend(length.to_be_bytes());
-        Ok(())
+/// Appends a value of one of Kafka's types that is neither a struct nor an array.
+pub fn primitive(out: &mut Vec<u8>, ty: Type, datum: &Datum) -> Written {
+    match (ty, datum) {
+        (Type::Bool, Datum::Bool(value)) => out.push(u8::from(*value)),
+        (Type::Float64, Datum::Float(value)) => out.extend(value.to_be_bytes()),
+        (Type::Uuid, Datum::Uuid(bytes)) => out.extend(bytes),
+        (_, Datum::Int(number)) => return integer(out, ty, *number),
+        (Type::String, Datum::String(bytes)) => {
+            length16(out, bytes.as_deref())?;
+            out.extend(bytes.iter().flatten());
+        }
+        (Type::Bytes, Datum::Bytes(bytes)) | (Type::Records, Datum::Records(bytes)) => {
+            length32(out, bytes.as_ref().map(Vec::len))?;
+            out.extend(bytes.iter().flatten());
+        }
+        (Type::CompactString, Datum::String(bytes))
+        | (Type::CompactBytes, Datum::Bytes(bytes))
+        | (Type::CompactRecords, Datum::Records(bytes)) => {
+            length_compact(out, bytes.as_ref().map(Vec::len))?;
+            out.extend(bytes.iter().flatten());
+        }
+        _ => return mismatch(ty.as_str()),
     }
+    Ok(())
+}
 
-    fn length32(&mut self, length: Option<usize>) -> Written {
-        let length = match length {
-            None => -1,
-            Some(length) => i32::try_from(length).or_else(|_| too_long(length, 4))?,
-        };
-        self.out.extend(length.to_be_bytes());
-        Ok(())
+fn integer(out: &mut Vec<u8>, ty: Type, number: i64) -> Written {
+    fn fit<T: TryFrom<i64>>(ty: Type, number: i64) -> Result<T, EncodeError> {
+        T::try_from(number).or_else(|_| mismatch(ty.as_str()))
     }
+    match ty {
+        Type::Int8 => out.extend(fit::<i8>(ty, number)?.to_be_bytes()),
+        Type::Int16 => out.extend(fit::<i16>(ty, number)?.to_be_bytes()),
+        Type::Uint16 => out.extend(fit::<u16>(ty, number)?.to_be_bytes()),
+        Type::Int32 => out.extend(fit::<i32>(ty, number)?.to_be_bytes()),
+        Type::Uint32 => out.extend(fit::<u32>(ty, number)?.to_be_bytes()),
+        Type::Int64 => out.extend(number.to_be_bytes()),
+        Type::Varint => varlong(out, fit::<i32>(ty, number)?.into()),
+        Type::Varlong => varlong(out, number),
+        _ => return mismatch(ty.as_str()),
+    }
+    Ok(())
+}
 
-    fn length_compact(&mut self, length: Option<usize>) -> Written {
-        let plus_one = match length {
-            None => 0,
-            Some(length) => i32::try_from(length).or_else(|_| too_long(length, 5))?.cast_unsigned() + 1,
-        };
-        uvarint(&mut self.out, plus_one);
-        Ok(())
-    }
+fn length16(out: &mut Vec<u8>, bytes: Option<&[u8]>) -> Written {
+    let length = match bytes.map(<[u8]>::len) {
+        None => -1,
+        Some(length) => i16::try_from(length).or_else(|_| too_long(length, 2))?,
+    };
+    out.extend(length.to_be_bytes());
+    Ok(())
+}
+
+fn length32(out: &mut Vec<u8>, length: Option<usize>) -> Written {
+    let length = match length {
+        None => -1,
+        Some(length) => i32::try_from(length).or_else(|_| too_long(length, 4))?,
+    };
+    out.extend(length.to_be_bytes());
+    Ok(())
+}
+
+fn length_compact(out: &mut Vec<u8>, length: Option<usize>) -> Written {
+    let plus_one = match length {
+        None => 0,
+        Some(length) => i32::try_from(length).or_else(|_| too_long(length, 5))?.cast_unsigned() + 1,
+    };
+    uvarint(out, plus_one);
+    Ok(())
 }
 
 /// Encodes the minimal instance of a request or response, with an empty client id and correlation id 0. `None` if the

@@ -10,7 +10,8 @@ pub fn varlong(out: &mut Vec<u8>, value: i64) {
     uvarlong(out, (value << 1 ^ value >> 63).cast_unsigned());
 }
 
-fn uvarlong(out: &mut Vec<u8>, mut value: u64) {
+/// Encodes an unsigned variable-length integer of 64 bits, as in Protocol Buffers.
+pub fn uvarlong(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
         value >>= 7;

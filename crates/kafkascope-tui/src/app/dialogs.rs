@@ -7,6 +7,7 @@ use super::App;
 use crate::departure::Departure;
 use crate::draw::layout::Pane;
 use crate::input::command::Command;
+use crate::input::place::Offset;
 use crate::input::prompt::{Input, Prompt, Question};
 use crate::jobs::target::Target;
 use crate::message::condition::Condition;
@@ -37,6 +38,8 @@ pub(crate) enum Mode {
     SaveMenu,
     /// Asks for the format of the selected messages.
     Save(SaveDialog),
+    /// Asks for the format of a changed copy.
+    SaveCopyMenu,
     /// Asks whether to lose a live capture.
     Leave(Departure),
     /// Asks for the name of a file.
@@ -85,6 +88,7 @@ impl App {
                 }
             }
             (Mode::SaveMenu, Some(letter)) => self.select_messages(letter),
+            (Mode::SaveCopyMenu, Some(letter)) => self.save_copy(letter),
             (Mode::Save(dialog), Some(letter)) => self.select_format(dialog, letter),
             // Other keys close a menu.
             (_, None) => {}
@@ -145,6 +149,7 @@ impl App {
                 }
                 Err(error) => self.fail(error),
             },
+            Question::Value | Question::Bytes => self.change(text.trim()),
             Question::Filter => self.filter_in_place(|app| app.enter_filter(text.trim())),
             // These belong to a dialog of their own.
             Question::File | Question::LargeFile => {}
@@ -165,8 +170,11 @@ impl App {
                 self.show(ViewKind::Overview);
                 self.views.reports.go_to_table(heading);
             }
+            Ok(Command::Theme(background)) => self.switch_theme(Some(background)),
             Ok(Command::OpenFile(path)) => self.open_file(path),
-            Ok(Command::Place) if question == Question::Element => self.go_to_element(text),
+            Ok(Command::Place) if question == Question::Element && Offset::parse(text, false).is_none() => {
+                self.go_to_element(text)
+            }
             Ok(Command::Place) => {
                 self.reading.close();
                 self.submit_place(text.to_owned(), in_bytes);

@@ -14,6 +14,7 @@ use crate::jobs::messages::MessageList;
 use crate::jobs::save::{Content, SaveFormat, Selection};
 use crate::jobs::target::Target;
 use crate::message::copy::{Copied, MAX_CLIPBOARD, Source, copy, copy_menu};
+use crate::message::unsent::UnsentFormat;
 use crate::panes::save_dialog::{Choice, SaveDialog};
 use crate::panes::view::AnyView;
 use crate::saving::{Finished, Save};
@@ -48,6 +49,7 @@ impl App {
         }
         let Some(message) = self.message.view.as_ref().map(|view| Arc::clone(&view.message)) else { return };
         let what = match form {
+            'm' if !message.is_as_sent() => Copyable::Unsent(message, UnsentFormat::Ndjson),
             'm' if self.sorting.rows.is_empty() => Copyable::Message(message.number),
             'm' => Copyable::Selected(self.sorting.rows.iter().copied().collect()),
             _ => Copyable::Part { message, part: source, form },
@@ -95,6 +97,8 @@ impl App {
     /// Whether the menu has a letter in the shown view.
     pub(super) fn can_save(&self, letter: char) -> bool {
         match letter {
+            // The others would save the original, while the copy is on the screen.
+            _ if self.message.has_copy() => letter == 'm',
             't' => !self.views.shown.is_list(),
             'a' => self.list.len() > 0,
             's' | 'm' | 'e' | 'c' => self.views.shown.is_list() || self.views.opened.is_some(),
@@ -109,6 +113,10 @@ impl App {
         }
         if letter == 't' {
             return self.save_table();
+        }
+        if self.message.has_copy() {
+            self.mode = Mode::SaveCopyMenu;
+            return;
         }
         let Some(number) = self.selected() else { return };
         let some = |numbers| Some(Selection::Messages(MessageList::of(numbers)));
@@ -136,6 +144,14 @@ impl App {
         // Secrets that went through a proxy are only saved with `--show-secrets`.
         let allows_secrets = self.subject.proxy.is_none() || self.decoding.show_secrets;
         self.mode = Mode::Save(SaveDialog::new(selection, name, allows_secrets));
+    }
+
+    /// Saves a changed copy in the format with this letter.
+    pub(super) fn save_copy(&mut self, letter: char) {
+        let (Some(copy), Some(format)) = (self.message.message(), UnsentFormat::with_letter(letter)) else {
+            return self.notify(format!("the menu has no {letter}; nothing was saved"));
+        };
+        self.copying.start(CopyJob { what: Copyable::Unsent(Arc::clone(copy), format), is_file: true });
     }
 
     pub(super) fn select_format(&mut self, dialog: SaveDialog, letter: char) {

@@ -45,13 +45,15 @@ impl App {
         }
         match event.kind {
             _ if is_click => self.click(at),
+            MouseEventKind::Drag(MouseButton::Left) if self.drag_scrollbar(at) => {}
             MouseEventKind::Drag(MouseButton::Left) => {
                 self.select_to(at);
                 self.panes.drag_to(at);
                 self.list.columns.drag(at.x);
             }
             MouseEventKind::Up(_) => {
-                (self.panes.dragged, self.panes.selecting) = (None, None);
+                self.drag_scrollbar(at);
+                (self.panes.dragged, self.panes.selecting, self.panes.scrolling) = (None, None, None);
                 if let Some(column) = self.list.columns.release() {
                     // A second click restores the order of the capture.
                     self.sort(SortBy::of_column(column).filter(|by| self.sorting.by != Some(*by)));
@@ -72,7 +74,9 @@ impl App {
         } else if !areas.list.is_empty() && areas.tree_title.union(areas.hex_title).contains(at) {
             self.panes.dragged = Some(Border::BelowList).filter(|_| at.y == areas.list.bottom());
         }
-        if self.click_table(at) {
+        let has_scrollbar_here = |pane: &Pane| areas.scrollbar(*pane).contains(at) && self.scrollbar(*pane).is_some();
+        self.panes.scrolling = [Pane::List, Pane::Tree, Pane::Hex].into_iter().find(has_scrollbar_here);
+        if self.panes.scrolling.is_some() || self.click_table(at) {
             return;
         }
         let Some((pane, inside)) = self.panes.pane_at(at) else { return };
@@ -164,18 +168,34 @@ impl App {
             return view.table_mut().scroll(down, WHEEL.into());
         }
         let Some((pane, _)) = self.panes.pane_at(at).filter(|_| !self.is_covered()) else { return };
+        self.scroll_pane(pane, down, WHEEL.into());
+    }
+
+    /// Scrolls to where the mouse is on the dragged scrollbar. Returns false if none is dragged.
+    fn drag_scrollbar(&mut self, at: Position) -> bool {
+        // The tree's scrollbar is also the divider, which is meant once the mouse moves sideways.
+        if self.panes.dragged.is_some() && at.x != self.panes.areas.divider.x {
+            self.panes.scrolling = None;
+        }
+        let Some(pane) = self.panes.scrolling else { return false };
+        if let Some(scrollbar) = self.scrollbar(pane) {
+            let top = scrollbar.top_at(at.y, self.panes.areas.scrollbar(pane));
+            self.scroll_pane(pane, top > scrollbar.top, top.abs_diff(scrollbar.top));
+        }
+        true
+    }
+
+    fn scroll_pane(&mut self, pane: Pane, down: bool, rows: u64) {
         let (areas, hex) = (self.panes.areas, self.message.hex);
         self.following.stop();
         match (pane, self.message.shown_mut()) {
-            (Pane::List, _) => {
-                self.list.scroll.scroll(down, WHEEL.into(), self.list.len(), self.list_height());
-            }
+            (Pane::List, _) => self.list.scroll.scroll(down, rows, self.list.len(), self.list_height()),
             (Pane::Tree, Some(view)) => {
-                view.tree.scroll(down, WHEEL.into(), areas.tree.height);
+                view.tree.scroll(&view.message, down, rows, areas.tree.height);
                 view.sync_hex();
             }
             (Pane::Hex, Some(view)) => {
-                view.hex.scroll(down, WHEEL.into(), &view.message, areas.hex, hex);
+                view.hex.scroll(down, rows as u32, &view.message, areas.hex, hex);
                 view.sync_tree(areas.tree.height);
             }
             (_, None) => {}

@@ -219,10 +219,18 @@ impl App {
     fn go_to_offset(&mut self, offset: Offset) {
         let (has_fields, offsets) = (self.has_fields(), self.message.hex.offsets);
         let Some(view) = self.message.shown_mut().filter(|_| has_fields) else { return };
-        if let Err(error) = view.hex.go_to(&view.message, offset, offsets) {
+        let outcome = view.hex.go_to(&view.message, offset, offsets).or_else(|error| match offset {
+            // The tree beside decompressed data also has offsets in the frame.
+            Offset::Shown(label) => view.hex.go_to(&view.message, Offset::In(0, label), offsets).or(Err(error)),
+            _ => Err(error),
+        });
+        if let Err(error) = outcome {
             return self.fail(error);
         }
         view.sync_tree(self.panes.areas.tree.height);
+        if let (Offset::Shown(label), 1..) = (offset, view.hex.buffer) {
+            self.notify(format!("this is in the decompressed data; #0:{label:#06x} would be in the frame"));
+        }
         self.message.remember_field();
         self.following.stop();
         // Only this pane has a cursor on a byte.

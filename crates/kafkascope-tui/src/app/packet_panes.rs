@@ -10,6 +10,7 @@ use crate::draw::layout::Pane;
 const FOR_MESSAGES: &[Action] = &[
     Action::View,
     Action::Repair,
+    Action::Set,
     Action::NextBuffer,
     Action::SideBySide,
     Action::Compare,

@@ -8,6 +8,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::App;
+use super::escaping::Undo;
 use crate::draw::layout::Pane;
 use crate::draw::text::{Pen, keep_end};
 use crate::panes::columns::Columns;
@@ -93,7 +94,7 @@ impl App {
         self.pasted.was_in_list |= self.panes.focus == Pane::List && self.source.len() > 1;
         match action {
             Action::Escape if self.escape_closes_paste() => self.quit(),
-            Action::Save => {
+            Action::Save if !self.message.has_copy() => {
                 let key = self.keymap.keys_of(Action::Copy).into_iter().next().unwrap_or_else(|| "copy".to_owned());
                 self.notify(format!("saving messages needs a capture; {key} and a capital letter saves bytes or JSON"));
             }
@@ -104,10 +105,12 @@ impl App {
 
     /// Whether there is nothing else to undo.
     fn escape_closes_paste(&self) -> bool {
-        let has_range = self.message.shown().is_some_and(|view| view.hex.anchor.is_some());
-        let has_more = has_range || self.panes.layout.zoomed || self.search.worker.is_busy() || self.search.has_count();
-        let is_at_top = self.panes.focus == Pane::List || !self.pasted.was_in_list;
-        self.pasted.is_above && is_at_top && !has_more && self.sorting.rows.is_empty()
+        let is_at_top = match self.next_undo() {
+            None | Some(Undo::Save) => true,
+            Some(Undo::Focus) => !self.pasted.was_in_list && !self.search.has_count(),
+            Some(_) => false,
+        };
+        self.pasted.is_above && is_at_top
     }
 
     /// Adapts the keys of the bottom line.
@@ -116,7 +119,7 @@ impl App {
             return hints;
         }
         let mut own = Vec::new();
-        if self.message.original.as_ref().is_some_and(|message| !message.repaired.is_empty()) {
+        if self.message.unrepaired().is_some_and(|message| !message.repaired.is_empty()) {
             own.push((Action::Repair, "repair"));
         }
         if self.escape_closes_paste() {
@@ -124,7 +127,7 @@ impl App {
         }
         let applies = |(action, _): &(Action, &str)| {
             let is_replaced = own.iter().any(|(own_action, _)| own_action == action);
-            needs_capture(*action).is_none() && *action != Action::Save && !is_replaced
+            needs_capture(*action).is_none() && (*action != Action::Save || self.message.has_copy()) && !is_replaced
         };
         let others: Vec<_> = hints.into_iter().filter(applies).collect();
         [own, others].concat()

@@ -159,6 +159,15 @@ impl App {
         }
     }
 
+    /// Whether there is something to read at a leaf of the tree: its text, or the message of its error code.
+    pub(super) fn is_leaf_readable(&self) -> bool {
+        self.message.view.as_ref().is_some_and(|view| {
+            let node = view.tree.selected();
+            is_readable(&view.message, node)
+                || view.message.is_failure(node) && error_message(&view.message, node).is_some()
+        })
+    }
+
     /// Opens the same field in another element of the enclosing array: `7` for `records[7]`.
     pub(super) fn go_to_element(&mut self, text: &str) {
         let Some(view) = &self.message.view else { return };
@@ -170,9 +179,16 @@ impl App {
 
     fn open_value(&mut self, node: u32) {
         let height = self.panes.areas.tree.height;
+        let area = self.body_area();
         let Some(view) = &mut self.message.view else { return };
-        let Some(viewer) = Viewer::new(&view.message, node) else { return };
-        AnyView::select(view, node, height);
+        let Some(mut viewer) = Viewer::new(&view.message, node) else { return };
+        if view.tree.selected() != node {
+            AnyView::select(view, node, height);
+        }
+        viewer.lay_out(area);
+        if let (Some(pattern), Some(found)) = (self.search.marked(), view.hex.found()) {
+            viewer.continue_search(pattern, found);
+        }
         self.reading.viewer = Some(viewer);
         self.message.remember_field();
     }
@@ -243,7 +259,8 @@ impl App {
         let message = &self.message.view.as_ref()?.message;
         // Pasted bytes have their flaw in their notes, if there is room for those.
         let entry = self.source.pasted().and_then(|pasted| pasted.get(message.number));
-        let is_in_notes = entry.is_some_and(|entry| entry.flaw.is_some()) && !self.pasted.notes.is_empty();
+        let is_in_notes =
+            entry.is_some_and(|entry| entry.flaw.is_some()) && !self.pasted.notes.is_empty() && message.is_as_sent();
         if is_in_notes || self.message.packet.is_some() {
             return None;
         }
@@ -251,7 +268,7 @@ impl App {
     }
 
     pub(super) fn next_repair(&mut self) {
-        let Some(original) = self.message.original.clone() else { return };
+        let Some(original) = self.message.unrepaired().cloned() else { return };
         let repairs = original.diagnosis.as_ref().map(|it| it.repairs.as_slice());
         match repairs {
             Some([]) if original.diagnosis.as_ref().is_some_and(Diagnosis::is_unexplained) => {
@@ -267,6 +284,7 @@ impl App {
                     Some((position, repair)) => {
                         format!("repair {} of {}: {}", position + 1, repairs.len(), repair.text())
                     }
+                    None if self.message.has_copy() => "the copy as it was changed".to_owned(),
                     None => "the message as it was sent".to_owned(),
                 });
             }
@@ -282,6 +300,7 @@ impl App {
             action,
             Action::Help
                 | Action::Mouse
+                | Action::Theme
                 | Action::Redraw
                 | Action::Suspend
                 | Action::Cancel

@@ -7,6 +7,7 @@ mod status_bar;
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
 use kafkascope_config::action::{Action, GENERAL_HINTS};
+use kafkascope_protocol::dissect::Span;
 use kafkascope_query::filter::find_field;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
@@ -16,16 +17,22 @@ use ratatui::widgets::{Clear, Widget as _};
 use unicode_width::UnicodeWidthStr;
 
 pub(super) use self::status_bar::needs_status_line;
+use super::changing::extent_of_changes;
 use super::{App, Mode};
 use crate::draw::layout::{Areas, Pane};
+use crate::draw::scrollbar::Scrollbar;
 use crate::draw::text::{FOCUS_MARK, Pen, draw_title, draw_wrapped, keep_end};
 use crate::input::prompt::{Prompt, Question};
 use crate::message::condition::Condition;
 use crate::message::copy::copy_menu;
+use crate::message::pattern::{Match, Pattern};
+use crate::message::unsent::UnsentFormat;
 use crate::panes::buttons::{Buttons, Hint};
 use crate::panes::columns::Columns;
+use crate::panes::legend::Legend;
 use crate::panes::list::ListOptions;
 use crate::panes::menu::Menu;
+use crate::panes::scene::Scene;
 use crate::panes::{detail, inspector, palette};
 use crate::views::Readiness;
 
@@ -74,6 +81,11 @@ impl App {
             let line = if y == areas.divider.top() { HORIZONTAL_DOWN } else { VERTICAL };
             buffer.set_string(areas.divider.x, y, line, self.theme.faint());
         }
+        for pane in [Pane::List, Pane::Tree, Pane::Hex] {
+            if let Some(scrollbar) = self.scrollbar(pane) {
+                scrollbar.draw(areas.scrollbar(pane), buffer, self.theme);
+            }
+        }
         self.reading.draw(self.body_area(), buffer, self.theme, self.message.hex.offsets);
         let cursor = self.draw_bottom(&mut buttons, areas.bottom, buffer);
         Frame { cursor: self.draw_popup(buffer).or(cursor), buttons }
@@ -91,7 +103,7 @@ impl App {
         let has_focus = self.panes.focus == Pane::List;
         let context = self.view_context();
         let title = Rect { height: all.height.min(1), ..all };
-        draw_title(&view.titles(&context), 0, title, buffer, theme, has_focus);
+        draw_title(&view.titles(&context), title, buffer, theme, has_focus);
         let below =
             |above: Rect| Rect { y: above.bottom(), height: all.bottom().saturating_sub(above.bottom()), ..all };
         if view.table().is_blank() {
@@ -106,7 +118,7 @@ impl App {
         view.table().draw(buffer, theme, has_focus);
         let Some((title, lines)) = self.row_details() else { return };
         let area = below(view.table().area());
-        draw_title(&[title], 0, Rect { height: area.height.min(1), ..area }, buffer, theme, false);
+        draw_title(&[title], Rect { height: area.height.min(1), ..area }, buffer, theme, false);
         for (y, line) in (area.y + 1..area.bottom()).zip(lines) {
             let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
             for (text, style) in line {
@@ -129,6 +141,8 @@ impl App {
             counterpart: self.list.counterpart,
             marks: &self.navigation.marks,
             rows: &self.sorting.rows,
+            has_scrollbar: self.scrollbar(Pane::List).is_some(),
+            searched: self.search.marked().and_then(Pattern::regex),
         };
         self.list.draw(self.panes.areas.list, buffer, &options);
     }
@@ -165,8 +179,8 @@ impl App {
         let has_focus = |pane| self.panes.focus == pane;
         let options = self.message.hex;
         let Some(view) = self.message.shown() else {
-            draw_title(&["tree".to_owned()], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
-            draw_title(&["bytes".to_owned()], 0, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
+            draw_title(&["tree".to_owned()], areas.tree_title, buffer, theme, has_focus(Pane::Tree));
+            draw_title(&["bytes".to_owned()], areas.hex_title, buffer, theme, has_focus(Pane::Hex));
             if let Some(error) = self.message.error() {
                 let area = if areas.tree.is_empty() { areas.hex } else { areas.tree };
                 draw_wrapped(error, theme.warning(), area, buffer);
@@ -181,18 +195,20 @@ impl App {
             None => String::new(),
         };
         let room = usize::from(areas.tree_title.width).saturating_sub(hint.len() + 4);
-        let style = (theme, has_focus(Pane::Hex));
-        view.hex.draw_ruler(message, areas.ruler, buffer, options, style);
-        let mut legend = view.hex.draw(message, view.tree.selected(), areas.hex, buffer, options, style);
-        view.tree.draw(message, areas.tree, buffer, options.offsets, &mut legend, (theme, has_focus(Pane::Tree)));
+        let matches = self.marking.matches.as_ref();
+        let found = self.search.marked().and(view.hex.found());
+        let scene = Scene { message, selected: view.tree.selected(), matches, found, options, theme };
+        let mut legend = self.legend_of_marks(&scene);
+        view.hex.draw_ruler(&scene, areas.ruler, buffer, has_focus(Pane::Hex));
+        view.hex.draw(&scene, areas.hex, buffer, &mut legend, has_focus(Pane::Hex));
+        view.tree.draw(&scene, areas.tree, buffer, &mut legend, has_focus(Pane::Tree));
         if let Some(cause) = self.cause() {
             cause.draw(areas.cause, buffer, theme);
         }
         legend.draw(message, areas.legend, buffer, theme);
-        draw_title(&[view.tree_title(room)], 0, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
+        draw_title(&[view.tree_title(room)], areas.tree_title, buffer, theme, has_focus(Pane::Tree));
         Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());
-        let (names, at) = view.hex_titles(areas.hex_title.width.into());
-        draw_title(&names, at, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
+        draw_title(&[message.buffer_name(view.hex.buffer)], areas.hex_title, buffer, theme, has_focus(Pane::Hex));
         let is_list = self.panes.focus == Pane::List && self.views.shown.is_list();
         if is_list && areas.detail.height == 1 {
             self.list.draw_status(areas.detail, buffer, theme);
@@ -201,6 +217,34 @@ impl App {
         } else if !areas.detail.is_empty() {
             detail::draw(view, options.offsets, areas.detail, buffer, theme);
         }
+    }
+
+    /// A legend that counts the changed bytes and the matches.
+    fn legend_of_marks(&self, scene: &Scene<'_>) -> Legend {
+        let mut legend = Legend::default();
+        if let Some(extent) = self.message.message().and_then(|message| extent_of_changes(message)) {
+            legend.add_mark(&extent, self.theme.changed());
+        }
+        let at_cursor = Match { node: scene.selected, bytes: scene.found };
+        if let Some(count) = scene.matches.and_then(|matches| matches.describe(at_cursor)) {
+            let place =
+                |found: Span| format!(" at {}", scene.options.offsets.text(scene.message, found.buffer, found.start));
+            legend.add_mark(&(count + &scene.found.map(place).unwrap_or_default()), self.theme.matched());
+        }
+        legend
+    }
+
+    /// The scrollbar of a pane, if it needs one. A table draws its own.
+    pub(super) fn scrollbar(&self, pane: Pane) -> Option<Scrollbar> {
+        let areas = self.panes.areas;
+        let scrollbar = match (pane, self.message.shown()) {
+            _ if self.is_covered() => return None,
+            (Pane::List, _) if self.views.shown.is_list() => self.list.scroll.bar(self.list.len(), self.list_height()),
+            (Pane::Tree, Some(view)) => view.tree.scrollbar(areas.tree.height),
+            (Pane::Hex, Some(view)) => view.hex.scrollbar(&view.message, areas.hex, self.message.hex),
+            _ => return None,
+        };
+        scrollbar.is_needed().then_some(scrollbar)
     }
 
     /// Draws a prompt, the last notice, or the most important keys. Returns the position of the text cursor.
@@ -334,6 +378,9 @@ impl App {
                 Menu::new(title, conditions.iter().map(item))
             }
             Mode::TableCopyMenu => Menu::new("Copy", super::tabling::COPY_MENU),
+            Mode::SaveMenu if self.message.has_copy() => Menu::new("Save", [('m', "this changed copy")])
+                .with_note("return to the original to save captured messages"),
+            Mode::SaveCopyMenu => Menu::new("Save the changed copy", UnsentFormat::menu()),
             Mode::SaveMenu => Menu::new("Save", SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter))),
             Mode::Save(dialog) => dialog.menu(),
             _ => return None,

@@ -1,5 +1,7 @@
 //! Searching.
 
+use std::sync::Arc;
+
 use kafkascope_base::units::counted;
 
 use super::App;
@@ -11,25 +13,26 @@ use crate::panes::view::Destination;
 impl App {
     /// Searches for a new pattern, from the cursor on.
     pub(super) fn search_first(&mut self) {
-        let in_start = self.extent_from_cursor(true);
+        let in_start = self.extent_from_cursor();
         self.search(in_start, true);
     }
 
     /// Goes to the next match of the last pattern. In the list, that is in another message.
     pub(super) fn search_next(&mut self, forward: bool) {
-        let in_start = if self.panes.focus == Pane::List { Extent::Nothing } else { self.extent_from_cursor(forward) };
+        let in_start = if self.panes.focus == Pane::List { Extent::Nothing } else { self.extent_from_cursor() };
         self.search(in_start, forward);
     }
 
-    fn extent_from_cursor(&mut self, forward: bool) -> Extent {
+    fn extent_from_cursor(&mut self) -> Extent {
         let Some(view) = self.list.selected().and_then(|number| self.message.decoded(number)) else {
             return Extent::All;
         };
-        let node = view.tree.selected();
-        Extent::From(match self.panes.focus {
-            Pane::Hex => Spot { node, offset: view.hex.cursor },
-            Pane::List | Pane::Tree => Spot::beyond(node, forward),
-        })
+        Extent::From(Arc::clone(&view.message), Spot { node: view.tree.selected(), offset: view.hex.cursor })
+    }
+
+    /// Keeps the marks of matches current.
+    pub(super) fn mark_matches(&mut self) {
+        self.marking.update(self.message.message().zip(self.search.marked()));
     }
 
     fn search(&mut self, in_start: Extent, forward: bool) {
@@ -40,30 +43,40 @@ impl App {
         }
     }
 
+    fn announce_match(&mut self, has_wrapped: bool) {
+        self.search.count_matches(&self.list.messages);
+        self.notice = None;
+        if has_wrapped {
+            self.notify("search wrapped around");
+        }
+        // The focus stays unless the match would be invisible.
+        if self.panes.areas.tree.is_empty() && self.panes.areas.hex.is_empty() {
+            self.panes.focus(Pane::Tree);
+        }
+    }
+
     pub(super) fn take_search_replies(&mut self) {
         self.search.take_count();
         for reply in self.search.worker.replies() {
             match reply {
                 SearchReply::Progress(progress) => self.search.progress = progress,
                 SearchReply::Found { message, found, wrapped } => {
-                    self.search.count_matches(&self.list.messages);
-                    self.notice = None;
-                    if wrapped {
-                        self.notify("search wrapped around");
-                    }
+                    self.announce_match(wrapped);
                     self.message.destination = Some((message, Destination::Match(found)));
                     self.jump(message);
-                    let areas = self.panes.areas;
-                    self.message.go_to_destination(areas.tree.height);
-                    // The focus stays unless the match would be invisible.
-                    if areas.tree.is_empty() && areas.hex.is_empty() {
-                        self.panes.focus(Pane::Tree);
-                    }
+                    self.message.go_to_destination(self.panes.areas.tree.height);
+                }
+                SearchReply::FoundInShown { message, found, wrapped } => {
+                    self.announce_match(wrapped);
+                    self.message.show_match(&message, found, self.panes.areas.tree.height);
                 }
                 SearchReply::Problem { message, step } => self.go_to_problem(message, step),
                 SearchReply::NotFound { unreadable, partial } => {
                     let text = self.search.pattern.as_ref().map(|(text, _)| text.as_str()).unwrap_or_default();
                     let mut notice = format!("{text} not found");
+                    if self.message.has_copy() && self.panes.focus != Pane::List {
+                        notice.push_str(" in this copy");
+                    }
                     for (count, problem) in [(partial, "only searched in part"), (unreadable, "unreadable")] {
                         if count > 0 {
                             notice = format!("{notice}; {} {problem}", counted(count, "message", "messages"));

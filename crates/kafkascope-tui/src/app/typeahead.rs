@@ -63,6 +63,8 @@ impl App {
             Some("the pasted bytes")
         } else if self.copying.is_busy() {
             Some("the copy")
+        } else if self.changing.is_busy() {
+            Some("the change")
         } else {
             self.saves.departure().map(|_| "the save")
         }

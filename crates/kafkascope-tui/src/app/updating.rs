@@ -13,6 +13,7 @@ use super::{App, Mode};
 use crate::clock::Clock;
 use crate::draw::layout::Demands;
 use crate::event::Effect;
+use crate::panes::hex::MIN_DIGITS;
 use crate::panes::view::Destination;
 use crate::table::Table;
 
@@ -65,6 +66,7 @@ impl App {
         self.take_seen_values();
         self.take_search_replies();
         self.take_copied();
+        self.take_changed();
         self.take_saved();
         self.refresh_exchanges();
         self.take_comparison();
@@ -73,6 +75,7 @@ impl App {
         self.refresh_views();
         self.decode_selected();
         self.take_decoded();
+        self.mark_matches();
         self.lay_out();
     }
 
@@ -101,16 +104,32 @@ impl App {
 
     /// Gives each pane its area.
     pub(super) fn divide_window(&mut self) {
-        let list_height = self.source.pasted().map(|pasted| pasted.height(self.window));
+        let digits = self.message.shown().map_or(MIN_DIGITS, |view| {
+            let offsets = self.message.hex.offsets;
+            offsets.width(&view.message, 0).max(offsets.width(&view.message, view.hex.buffer))
+        });
         let demands = Demands {
-            status_line: list_height.is_none() && needs_status_line(self.window),
+            status_line: self.source.pasted().is_none() && needs_status_line(self.window),
             live_line: self.live_line().is_some(),
-            list_height,
+            list_height: self.needed_list_height(),
+            extra_digits: (digits - MIN_DIGITS) as u16,
             cause_lines: self.cause().map_or(0, |cause| cause.height(self.window.width)),
             hex_width: self.message.hex.width,
         };
         self.panes.resize(self.window, demands);
         self.lay_out_notes();
+    }
+
+    /// The rows that the list needs with its header, if it won't grow. The panes below it must not move with each message.
+    fn needed_list_height(&self) -> Option<u16> {
+        if let Some(pasted) = self.source.pasted() {
+            return Some(pasted.height(self.window));
+        }
+        let is_complete = self.intake.status().finished && !self.filter.is_filling;
+        if !is_complete || !self.views.shown.is_list() || self.list.len() == 0 {
+            return None;
+        }
+        u16::try_from(self.list.len() + 1).ok()
     }
 
     /// Lets the visible panes scroll and wrap for their areas, so that drawing has nothing to change.

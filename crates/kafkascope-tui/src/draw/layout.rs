@@ -12,7 +12,7 @@ pub(crate) enum Pane {
 }
 
 impl Pane {
-    pub(crate) fn next(self) -> Self {
+    fn next(self) -> Self {
         match self {
             Self::List => Self::Tree,
             Self::Tree => Self::Hex,
@@ -21,15 +21,19 @@ impl Pane {
     }
 }
 
-/// The default for a window size. If the user wants long rows of bytes, they may need the whole width.
-fn fitting_arrangement(window: Rect, hex_width: HexWidth) -> Arrangement {
-    let beside = match hex_width {
+/// The width from which the bytes are beside the tree. If the user wants long rows of bytes, they need more.
+fn width_for_beside(hex_width: HexWidth) -> u16 {
+    match hex_width {
         HexWidth::Fixed(16..) => ROW_OF_16.least_tree + ROW_OF_16.narrow,
         _ => NARROW_TREE + NARROW_HEX,
-    };
+    }
+}
+
+/// The default for a window size.
+fn fitting_arrangement(window: Rect, hex_width: HexWidth) -> Arrangement {
     match (window.width, window.height) {
         (..40, _) | (_, ..16) => Arrangement::Alone,
-        (width, _) if width >= beside => Arrangement::Beside,
+        (width, _) if width >= width_for_beside(hex_width) => Arrangement::Beside,
         (_, 34..) => Arrangement::Stacked,
         _ => Arrangement::Shared,
     }
@@ -48,6 +52,8 @@ pub(crate) struct Panes {
     pub(crate) dragged: Option<Border>,
     /// The pane in which the mouse is selecting a range.
     pub(crate) selecting: Option<Pane>,
+    /// The pane whose scrollbar the mouse is dragging.
+    pub(crate) scrolling: Option<Pane>,
 }
 
 /// A border between panes.
@@ -59,14 +65,40 @@ pub(crate) enum Border {
 
 impl Panes {
     pub(crate) fn new(layout: Layout) -> Self {
-        Self { layout, areas: Areas::default(), focus: Pane::List, lower: Pane::Tree, dragged: None, selecting: None }
+        Self {
+            layout,
+            areas: Areas::default(),
+            focus: Pane::List,
+            lower: Pane::Tree,
+            dragged: None,
+            selecting: None,
+            scrolling: None,
+        }
     }
 
     pub(crate) fn focus(&mut self, pane: Pane) {
         self.focus = pane;
-        if pane != Pane::List {
+        if pane == Pane::List {
+            self.layout.is_page = false;
+        } else {
             self.lower = pane;
         }
+    }
+
+    /// Gives the focus to the next or previous pane that the layout has.
+    pub(crate) fn focus_next(&mut self, is_forward: bool) {
+        let step = |pane: Pane| if is_forward { pane.next() } else { pane.next().next() };
+        let next = step(self.focus);
+        self.focus(if next == Pane::List && self.layout.is_page { step(next) } else { next });
+    }
+
+    /// Hides the list, or shows it again.
+    pub(crate) fn toggle_page(&mut self) {
+        if self.focus == Pane::List {
+            self.focus(Pane::Tree);
+        }
+        self.layout.is_page = !self.layout.is_page;
+        self.layout.zoomed = false;
     }
 
     pub(crate) fn resize(&mut self, window: Rect, demands: Demands) {
@@ -95,6 +127,9 @@ impl Panes {
     pub(crate) fn heighten_list(&mut self, by: i16) -> Result<(), &'static str> {
         if self.layout.arrangement(self.areas.window()) == Arrangement::Alone {
             return Err("only one pane is shown");
+        }
+        if self.layout.is_page {
+            return Err("the list is hidden");
         }
         let list = thousandths(self.areas.list.height, self.areas.panes_height());
         self.layout.list = Some(list.saturating_add_signed(by).clamp(50, 900));
@@ -128,6 +163,8 @@ pub(crate) struct Layout {
     pub(crate) arrangement: Option<Arrangement>,
     /// Only the focused pane is shown.
     pub(crate) zoomed: bool,
+    /// The tree and the bytes have the full height, as on a reference page.
+    pub(crate) is_page: bool,
     /// Height of the list in thousandths. `None`: chosen by the arrangement, whatever the message needs.
     pub(crate) list: Option<u16>,
     /// Width of the tree in thousandths. `None`: what the bytes leave.
@@ -149,6 +186,8 @@ pub(crate) struct Demands {
     /// The lines that say what is wrong with the shown message.
     pub(crate) cause_lines: u16,
     pub(crate) hex_width: HexWidth,
+    /// How many digits more than four the offsets of the shown message have.
+    pub(crate) extra_digits: u16,
 }
 
 /// Areas of the window. A pane's title is the line above it.
@@ -177,7 +216,7 @@ pub(crate) struct Areas {
 
 /// Window width from which field details have two columns.
 pub(crate) const TWO_COLUMNS: u16 = 100;
-/// Width of 8 bytes per row without their text, including the divider, and what that leaves of 80 columns.
+/// Width of 8 bytes per row without their text, including the divider and the scrollbar, and what that leaves of 80 columns.
 const NARROW_HEX: u16 = 30;
 const NARROW_TREE: u16 = 50;
 
@@ -189,7 +228,7 @@ struct RowWidth {
     tree: u16,
     /// What they leave for the tree if the user has asked for them.
     least_tree: u16,
-    /// Their width including the divider, and that with room for gaps or long offsets.
+    /// Their width including the divider and the scrollbar, and that with room for gaps.
     narrow: u16,
     wide: u16,
 }
@@ -197,9 +236,9 @@ struct RowWidth {
 /// They leave room for explanations.
 const ROW_OF_32: RowWidth = RowWidth { bytes: 32, tree: 130, least_tree: 48, narrow: 144, wide: 144 };
 /// They leave room for types and notes on the encoding.
-const ROW_OF_16: RowWidth = RowWidth { bytes: 16, tree: 78, least_tree: 46, narrow: 74, wide: 76 };
+const ROW_OF_16: RowWidth = RowWidth { bytes: 16, tree: 78, least_tree: 46, narrow: 74, wide: 77 };
 /// They leave room for most names and values. The tree shows the text of the bytes, too.
-const ROW_OF_8: RowWidth = RowWidth { bytes: 8, tree: 61, least_tree: 61, narrow: 39, wide: 41 };
+const ROW_OF_8: RowWidth = RowWidth { bytes: 8, tree: 61, least_tree: 61, narrow: 39, wide: 42 };
 
 /// Rows that the tree and the bytes keep, with their title, before the list gets more than a third.
 const LOWER_PANES: u16 = 8;
@@ -213,7 +252,15 @@ const MIN_HEIGHT_FOR_LIVE_LINE: u16 = 10;
 impl Layout {
     pub(crate) fn arrangement(&self, window: Rect) -> Arrangement {
         let fitting = fitting_arrangement(window, self.demands.hex_width);
-        if self.zoomed { Arrangement::Alone } else { self.arrangement.unwrap_or(fitting) }
+        if self.zoomed {
+            Arrangement::Alone
+        } else if !self.is_page {
+            self.arrangement.unwrap_or(fitting)
+        } else if window.width >= width_for_beside(self.demands.hex_width) {
+            Arrangement::Beside
+        } else {
+            Arrangement::Stacked
+        }
     }
 
     /// The next arrangement that looks different; `None` for the default, which comes after the last one.
@@ -260,7 +307,8 @@ impl Layout {
             (None, Some(needed)) => list.min(needed),
             _ => list,
         };
-        let (list, below) = split(panes, list.clamp(MIN_HEIGHT.min(max_list), max_list));
+        let list = if self.is_page { 0 } else { list.clamp(MIN_HEIGHT.min(max_list), max_list) };
+        let (list, below) = split(panes, list);
         areas.list = list;
         let below = areas.place_cause(below, self.demands.cause_lines);
         match arrangement {
@@ -273,7 +321,7 @@ impl Layout {
             Arrangement::Beside => {
                 let width = match self.tree {
                     Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
-                    None => tree_width(below.width, self.demands.hex_width),
+                    None => tree_width(below.width, self.demands.hex_width, self.demands.extra_digits),
                 };
                 let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
                 let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));
@@ -281,8 +329,6 @@ impl Layout {
                 areas.divider = divider;
                 areas.place(tree, Pane::Tree);
                 areas.place(hex, Pane::Hex);
-                // An empty column after the divider.
-                [areas.ruler, areas.hex] = [areas.ruler, areas.hex].map(|area| split_columns(area, 1).1);
             }
         }
         areas
@@ -290,8 +336,8 @@ impl Layout {
 }
 
 /// The width that the bytes leave for the tree. Its rows matter more than long rows of bytes, unless the user has asked
-/// for those.
-fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
+/// for those. A large message has as many bytes in a row as a small one.
+fn tree_width(window: u16, hex_width: HexWidth, extra_digits: u16) -> u16 {
     for row in [ROW_OF_32, ROW_OF_16, ROW_OF_8] {
         let tree = match hex_width {
             HexWidth::Auto => row.tree,
@@ -299,10 +345,10 @@ fn tree_width(window: u16, hex_width: HexWidth) -> u16 {
             HexWidth::Fixed(_) => row.least_tree,
         };
         if window >= tree + row.narrow {
-            return window.saturating_sub(row.wide).max(tree);
+            return window.saturating_sub(row.wide).max(tree).min(window - row.narrow - extra_digits);
         }
     }
-    window.saturating_sub(NARROW_HEX).max(window / 2)
+    window.saturating_sub(NARROW_HEX + extra_digits).max(window / 2)
 }
 
 impl Areas {
@@ -313,6 +359,16 @@ impl Areas {
 
     pub(crate) fn window(&self) -> Rect {
         self.status_bar.union(self.bottom).union(self.live)
+    }
+
+    /// The column of a pane's scrollbar. That of the tree lies on the divider, if there is one.
+    pub(crate) fn scrollbar(&self, pane: Pane) -> Rect {
+        let rows = match pane {
+            Pane::List => split(self.list, 1).1,
+            Pane::Tree => Rect { width: self.tree.width + self.divider.width, ..self.tree },
+            Pane::Hex => self.hex,
+        };
+        split_columns(rows, rows.width.saturating_sub(1)).1
     }
 
     /// Gives the cause up to a quarter of an area, and returns the rest.
@@ -353,9 +409,9 @@ mod tests {
 
     #[test]
     fn long_rows_of_bytes_give_way_to_the_tree() {
-        let trees = [80, 100, 120, 152, 200, 274].map(|window| tree_width(window, HexWidth::Auto));
-        assert_eq!(trees, [50, 61, 79, 78, 124, 130]);
-        assert_eq!(tree_width(120, HexWidth::Fixed(16)), 46);
+        let trees = [80, 100, 120, 152, 200, 274].map(|window| tree_width(window, HexWidth::Auto, 0));
+        assert_eq!(trees, [50, 61, 78, 78, 123, 130]);
+        assert_eq!(tree_width(120, HexWidth::Fixed(16), 0), 46);
     }
 
     #[test]
@@ -382,7 +438,8 @@ mod tests {
                     [(None, None, false), (Some(999), Some(999), true), (Some(0), Some(0), true)]
                 {
                     let demands = Demands { status_line: detail, live_line: detail, ..Demands::default() };
-                    let layout = Layout { arrangement, zoomed: false, list, tree, detail, demands };
+                    let layout =
+                        Layout { arrangement, zoomed: false, is_page: list == Some(0), list, tree, detail, demands };
                     let window = Rect::new(0, 0, width, height);
                     let areas = layout.areas(window, Pane::Tree, Pane::Tree);
                     let all = [

@@ -2,6 +2,8 @@
 
 use kafkascope_config::action::Motion;
 
+use super::scrollbar::Scrollbar;
+
 /// The cursor's row and the first visible row, counted from 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Scroll {
@@ -54,6 +56,10 @@ impl Scroll {
         self.top = if down { (self.top + rows).min(max_top) } else { self.top.saturating_sub(rows) };
         let last = (self.top + height.max(1) - 1).min(len.saturating_sub(1)).max(self.top);
         self.cursor = self.cursor.clamp(self.top, last);
+    }
+
+    pub(crate) fn bar(self, len: u64, visible: u64) -> Scrollbar {
+        Scrollbar { top: self.top, visible, len }
     }
 
     /// Scrolls so that the cursor is visible and no space is wasted after the end.

@@ -9,6 +9,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::symbols::line::{DOUBLE_HORIZONTAL, HORIZONTAL};
 use ratatui::widgets::{Block, Clear, Widget};
+use regex::bytes::Regex;
 use unicode_width::UnicodeWidthStr;
 
 use super::theme::Theme;
@@ -108,16 +109,9 @@ impl<'b> Pen<'b> {
 /// Marks the title of the focused pane. Linux console fonts have this character and double lines.
 pub(crate) const FOCUS_MARK: &str = "►";
 
-/// Draws a pane's title, `─ frame ───`, or `► frame ═══` if it has the focus. With several names, all but the one at
-/// `active` are faint.
-pub(crate) fn draw_title(
-    names: &[String],
-    active: usize,
-    area: Rect,
-    buffer: &mut Buffer,
-    theme: Theme,
-    has_focus: bool,
-) {
+/// Draws a pane's title, `─ frame ───`, or `► frame ═══` if it has the focus. With several names, all but the first
+/// are faint.
+pub(crate) fn draw_title(names: &[String], area: Rect, buffer: &mut Buffer, theme: Theme, has_focus: bool) {
     if area.is_empty() {
         return;
     }
@@ -131,10 +125,30 @@ pub(crate) fn draw_title(
             pen.put(line, theme.faint());
         }
         pen.skip(1);
-        pen.put(name, if at == active { style } else { theme.faint() });
+        pen.put(name, if at == 0 { style } else { theme.faint() });
         pen.skip(1);
     }
     pen.put(&line.repeat(pen.room().into()), theme.faint());
+}
+
+/// Gives a style to what a regular expression matches in a drawn line.
+pub(crate) fn mark_matches(regex: &Regex, line: Rect, style: Style, buffer: &mut Buffer) {
+    let mut text = String::new();
+    // The column of each byte of the text.
+    let mut columns = Vec::new();
+    let mut x = line.x;
+    while x < line.right()
+        && let Some(cell) = buffer.cell((x, line.y))
+    {
+        text.push_str(cell.symbol());
+        columns.resize(text.len(), x);
+        x += cell.symbol().width().max(1) as u16;
+    }
+    for found in regex.find_iter(text.trim_end().as_bytes()) {
+        for x in columns.get(found.range()).unwrap_or_default() {
+            buffer.set_style(Rect { x: *x, width: 1, ..line }, style);
+        }
+    }
 }
 
 /// Draws a text on as many lines of an area as it needs.

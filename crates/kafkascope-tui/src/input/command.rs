@@ -5,6 +5,7 @@ use std::path::Path;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::is_unsafe;
 use kafkascope_config::action::{self, Action};
+use kafkascope_config::screen::Background;
 
 use super::completion::Completion;
 use super::place::Offset;
@@ -19,6 +20,7 @@ pub(crate) enum Command<'t> {
     /// A table of the overview, by the title of its first column.
     Table(&'static str),
     OpenFile(&'t str),
+    Theme(Background),
     /// A message, a time, a correlation id or an offset.
     Place,
 }
@@ -39,7 +41,7 @@ const OPEN_HELP: &str = "Open the row; `open FILE` opens a capture or a file of 
 const AS_IN_VI: [(&str, Action); 4] =
     [("q!", Action::Quit), ("e", Action::Open), ("w", Action::Save), ("noh", Action::Escape)];
 /// Actions whose question can be answered in the same line.
-const TAKING_TEXT: [Action; 4] = [Action::Filter, Action::Search, Action::GoTo, Action::Help];
+const TAKING_TEXT: [Action; 5] = [Action::Filter, Action::Search, Action::GoTo, Action::Help, Action::Set];
 /// Fewer letters are in the help of nearly every name.
 const MIN_WORD: usize = 3;
 /// Entries of a folder that are read for completion. It happens at each key.
@@ -91,6 +93,11 @@ impl<'t> Command<'t> {
         match name.command {
             command if rest.is_empty() => Ok(command),
             Command::Run(Action::Open) => Ok(Self::OpenFile(rest)),
+            Command::Run(Action::Theme) => match rest {
+                "dark" => Ok(Self::Theme(Background::Dark)),
+                "light" => Ok(Self::Theme(Background::Light)),
+                _ => Err("the themes are dark and light".to_owned()),
+            },
             Command::Run(action) if TAKING_TEXT.contains(&action) => Ok(Self::Answer(action, rest)),
             _ => Err(format!("{} takes nothing after its name", name.word)),
         }

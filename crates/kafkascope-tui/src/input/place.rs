@@ -5,6 +5,8 @@ use kafkascope_index::{MessageIndex, Step};
 use kafkascope_query::filter::TimeRange;
 use kafkascope_query::zone::Zone;
 
+use crate::panes::hex::Offsets;
+
 /// What was entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Place {
@@ -35,26 +37,62 @@ impl Place {
 /// A byte of the selected message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Offset {
-    At(u64),
+    /// An offset in the bytes that are shown, whether those are the frame or decompressed data.
+    Shown(u64),
+    /// A buffer, and an offset in it.
+    In(u32, u64),
+    /// An offset in the stream or the file, however the panes count.
+    From(Offsets, u64),
     /// A distance from the cursor.
     By(i64),
 }
 
 impl Offset {
-    /// Parses `0x2a`, `+0x10` or `-4`. In the bytes pane also `2a` and `+4`, which elsewhere are a message and a time.
-    /// Distances are decimal, like the sizes of fields.
+    /// Parses an offset as it is printed: `0x2a`, `#2:0x2a`, `[0x002a, 4B]`, `(42)`, `offset 42`, `file offset 42`. Also
+    /// parses the distances `+0x10` and `-4`, and in the bytes pane `2a` and `+4`, which elsewhere are a message and a
+    /// time. Distances are decimal, like the sizes of fields.
     pub(crate) fn parse(text: &str, in_bytes: bool) -> Option<Self> {
-        let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
-        let (is_distance, is_backward) = (unsigned.len() < text.len(), text.starts_with('-'));
-        let (digits, radix) = match unsigned.strip_prefix("0x").or_else(|| unsigned.strip_prefix("0X")) {
-            Some(digits) => (digits, 16),
-            None if in_bytes || is_backward => (unsigned, if is_distance { 10 } else { 16 }),
-            None => return None,
-        };
-        let number = u64::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with('+'))?;
-        let distance = i64::try_from(number).unwrap_or(i64::MAX);
-        Some(if is_distance { Self::By(if is_backward { -distance } else { distance }) } else { Self::At(number) })
+        let plain = |offset| if in_bytes { Self::Shown(offset) } else { Self::In(0, offset) };
+        if let Some((words, digits)) = text.rsplit_once(' ')
+            && let Some(offset) = number(digits, 10)
+        {
+            return match words {
+                "offset" | "byte" => Some(plain(offset)),
+                "stream offset" => Some(Self::From(Offsets::Stream, offset)),
+                "file offset" => Some(Self::From(Offsets::File, offset)),
+                _ => None,
+            };
+        }
+        if let Some(digits) = text.strip_prefix('(') {
+            return number(digits.trim_end_matches(')'), 10).map(plain);
+        }
+        if let Some(place) = text.strip_prefix('[') {
+            return Self::parse(place.split([',', ']', '[']).next()?, false);
+        }
+        let text = text.split([',', '(']).next()?.trim_end();
+        if let Some((buffer, digits)) = text.split_once(':') {
+            // Without `#` or `0x`, it is a time.
+            let buffer = if is_hex(digits) { buffer.trim_start_matches('#') } else { buffer.strip_prefix('#')? };
+            return Some(Self::In(buffer.parse().ok()?, number(digits, 16)?));
+        }
+        let distance = |digits| number(digits, 10).map(|distance| i64::try_from(distance).unwrap_or(i64::MAX));
+        match text.split_at_checked(1)? {
+            ("-", digits) => Some(Self::By(-distance(digits)?)),
+            ("+", digits) if in_bytes || is_hex(digits) => distance(digits).map(Self::By),
+            _ if in_bytes || is_hex(text) => number(text, 16).map(plain),
+            _ => None,
+        }
     }
+}
+
+fn is_hex(text: &str) -> bool {
+    text.starts_with("0x") || text.starts_with("0X")
+}
+
+/// Parses a number without a sign. It has this radix unless it starts with `0x`.
+fn number(text: &str, radix: u32) -> Option<u64> {
+    let (digits, radix) = if is_hex(text) { (text.get(2..)?, 16) } else { (text, radix) };
+    if digits.starts_with('+') { None } else { u64::from_str_radix(digits, radix).ok() }
 }
 
 /// The first message at or after a time, if there is one. Messages are almost sorted by time.
@@ -78,11 +116,21 @@ mod tests {
 
     #[test]
     fn parses_offsets() {
-        use Offset::{At, By};
+        use Offset::{By, From, In, Shown};
         for (text, in_bytes, elsewhere) in [
-            ("0x2a", Some(At(42)), Some(At(42))),
-            ("0X2A", Some(At(42)), Some(At(42))),
-            ("20", Some(At(32)), None),
+            ("0x2a", Some(Shown(42)), Some(In(0, 42))),
+            ("0X2A", Some(Shown(42)), Some(In(0, 42))),
+            ("20", Some(Shown(32)), None),
+            ("0x002a (42)", Some(Shown(42)), Some(In(0, 42))),
+            ("(42)", Some(Shown(42)), Some(In(0, 42))),
+            ("offset 42", Some(Shown(42)), Some(In(0, 42))),
+            ("[0x002a,  4B]", Some(In(0, 42)), Some(In(0, 42))),
+            ("#2:0x01b8", Some(In(2, 440)), Some(In(2, 440))),
+            ("[#2:0x01b8, 8B]", Some(In(2, 440)), Some(In(2, 440))),
+            ("file offset 42", Some(From(Offsets::File, 42)), Some(From(Offsets::File, 42))),
+            ("18:33", None, None),
+            ("set 04", None, None),
+            ("e a.pcap", None, None),
             ("+16", Some(By(16)), None),
             ("+0x10", Some(By(16)), Some(By(16))),
             ("-10", Some(By(-10)), Some(By(-10))),

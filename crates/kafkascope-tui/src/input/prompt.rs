@@ -44,6 +44,10 @@ pub(crate) enum Question {
     Offset,
     /// The `:` line in the viewer, where a number is the index of an array element.
     Element,
+    /// The new value of the selected field, in a copy of the message.
+    Value,
+    /// The new bytes at the cursor, in such a copy.
+    Bytes,
     Search,
     Filter,
     File,
@@ -60,6 +64,8 @@ impl Question {
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Message | Self::Offset | Self::Element => ":",
+            Self::Value => "new value: ",
+            Self::Bytes => "new bytes in hex: ",
             Self::Search => "search: ",
             Self::Filter => "filter: ",
             Self::File => "save as: ",

@@ -35,8 +35,16 @@ pub(crate) enum Deferred {
 /// After this time the user has seen the wait, so keys that close something are meant to end it.
 const REACTION_TIME: Duration = Duration::from_millis(500);
 /// After these, letters may be text or a choice in a menu.
-const ASKING: [Action; 7] =
-    [Action::GoTo, Action::Search, Action::Filter, Action::Save, Action::Copy, Action::SetMark, Action::GoToMark];
+const ASKING: [Action; 8] = [
+    Action::GoTo,
+    Action::Set,
+    Action::Search,
+    Action::Filter,
+    Action::Save,
+    Action::Copy,
+    Action::SetMark,
+    Action::GoToMark,
+];
 
 impl Typeahead {
     pub(crate) fn is_empty(&self) -> bool {

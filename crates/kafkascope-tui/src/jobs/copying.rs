@@ -9,6 +9,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use super::source::Source;
 use super::worker::JobContext;
 use crate::message::copy::{self, Copied, node_json};
+use crate::message::unsent::{self, UnsentFormat};
 
 pub(crate) struct CopyJob {
     pub(crate) what: Copyable,
@@ -24,6 +25,8 @@ pub(crate) enum Copyable {
         form: char,
     },
     Message(u64),
+    /// A changed copy or a repair, as a whole.
+    Unsent(Arc<DecodedMessage<'static>>, UnsentFormat),
     /// The messages that the user has selected.
     Selected(Vec<u64>),
 }
@@ -42,9 +45,13 @@ pub(crate) fn render(
     let json = |number| source.json(number, decoding.impatient());
     let copied = match what {
         Copyable::Part { message, part, form } => {
-            let json = |node| Ok(node_json(&message, node, &json(message.number)?));
-            copy::copy(form, (&message, &format!("message-{}", message.number)), part, json, is_file)
+            let json = |node| {
+                let whole = if message.is_as_sent() { json(message.number)? } else { unsent::json(&message, decoding) };
+                Ok(node_json(&message, node, &whole))
+            };
+            copy::copy(form, (&message, &unsent::file_stem(&message)), part, json, is_file)
         }
+        Copyable::Unsent(message, format) => format.render(&message, decoding).map_err(|error| error.to_string()),
         Copyable::Message(number) => json(number).map(|content| Copied {
             what: format!("message {number} as NDJSON"),
             file_name: format!("message-{number}.ndjson"),

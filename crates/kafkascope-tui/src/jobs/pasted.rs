@@ -6,7 +6,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use super::rows::ListedRow;
 use super::search::{CountJob, CountReply, Extent, SearchJob, SearchReply};
 use super::worker::JobContext;
-use crate::message::pattern::{Match, Pattern, Spot};
+use crate::message::pattern::{Match, Pattern};
 use crate::pasted::Pasted;
 
 pub(crate) fn rows(pasted: &Pasted<'_>, numbers: &[u64]) -> Vec<ListedRow> {
@@ -22,12 +22,9 @@ pub(crate) fn search<'p>(
     context: &JobContext<'_, SearchReply>,
 ) {
     let mut searcher = Searcher { pasted, decoding, pattern: &job.pattern, forward: job.forward, context, partial: 0 };
-    let in_start = match job.in_start {
-        Extent::All => searcher.find(job.start, None),
-        Extent::From(spot) => searcher.find(job.start, Some(spot)),
-        Extent::Nothing => None,
-    };
-    if let Some(found) = in_start {
+    if matches!(job.in_start, Extent::All)
+        && let Some(found) = searcher.find(job.start)
+    {
         return context.reply(SearchReply::Found { message: job.start, found, wrapped: false });
     }
     searcher.partial = 0;
@@ -35,7 +32,7 @@ pub(crate) fn search<'p>(
     for step in (1..=count).take_while(|_| !context.is_cancelled()) {
         let row = if job.forward { (first + step) % count } else { (first + count - step) % count };
         let Some(message) = job.messages.number(row) else { break };
-        if let Some(found) = searcher.find(message, None) {
+        if let Some(found) = searcher.find(message) {
             let wrapped = if job.forward { message <= job.start } else { message >= job.start };
             return context.reply(SearchReply::Found { message, found, wrapped });
         }
@@ -53,7 +50,7 @@ pub(crate) fn count<'p>(
 ) {
     let mut searcher = Searcher { pasted, decoding, pattern: &job.pattern, forward: true, context, partial: 0 };
     let numbers = (1..=pasted.len()).take_while(|_| !context.is_cancelled());
-    let all: Vec<u64> = numbers.filter(|number| searcher.find(*number, None).is_some()).collect();
+    let all: Vec<u64> = numbers.filter(|number| searcher.find(*number).is_some()).collect();
     context.reply(CountReply { count: all.len() as u64, all: Some(all) });
 }
 
@@ -68,8 +65,8 @@ struct Searcher<'a, 'p, R> {
 }
 
 impl<R> Searcher<'_, '_, R> {
-    /// The next match in an item. One that only its row has counts for the root.
-    fn find(&mut self, number: u64, from: Option<Spot>) -> Option<Match> {
+    /// The first match in an item. One that only its row has counts for the root.
+    fn find(&mut self, number: u64) -> Option<Match> {
         let entry = self.pasted.get(number)?;
         if let Pattern::Correlation(id) = self.pattern
             && entry.exchange.is_none_or(|exchange| exchange.correlation != *id)
@@ -79,7 +76,7 @@ impl<R> Searcher<'_, '_, R> {
         let cancelled = &self.context.cancelled;
         let decoded = DecodedMessage::pasted(&entry.item, number, self.decoding, cancelled);
         self.partial += u64::from(decoded.is_partial());
-        let is_in_row = from.is_none() && self.pattern.matches_row(&entry.row);
-        self.pattern.find(&decoded, from, self.forward, cancelled).or(is_in_row.then_some(Match::ROOT))
+        let is_in_row = self.pattern.matches_row(&entry.row);
+        self.pattern.find(&decoded, None, self.forward, cancelled).or(is_in_row.then_some(Match::ROOT))
     }
 }

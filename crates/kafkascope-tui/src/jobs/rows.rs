@@ -42,7 +42,7 @@ pub(crate) struct Builder<'p> {
 
 impl<'p> Builder<'p> {
     pub(crate) fn new(decoding: DecodeOptions<'p>, zone: Zone) -> Self {
-        let short = RowBuilder::with_options(decoding).with_short_members();
+        let short = RowBuilder::with_options(decoding).with_short_members().with_topic_ids(true);
         Self { short, full: RowBuilder::with_options(decoding), decoding, zone }
     }
 

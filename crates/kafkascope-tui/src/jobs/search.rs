@@ -33,6 +33,7 @@ pub(crate) struct Search {
 impl Search {
     pub(crate) fn new(source: &Source, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
         let worker = source.worker(workers, "searching", move |source, job, context| match (job, source) {
+            (Sought::Match(job), _) if let Some(reply) = search_shown(&job, &context.cancelled) => context.reply(reply),
             (Sought::Match(job), Source::Capture(index)) => search(index, decoding, &job, context),
             (Sought::Match(job), Source::Pasted(bytes)) => pasted::search(bytes, decoding, &job, context),
             (Sought::Problem(job), source) => {
@@ -110,6 +111,13 @@ impl Search {
         (is_current && of.1 == listed.len()).then(|| format!("{}{more} {noun}", matches.count))
     }
 
+    /// The pattern whose matches are marked: that of the last search, from its first match until the user ends it.
+    pub(crate) fn marked(&self) -> Option<&Pattern> {
+        let (text, pattern) = self.pattern.as_ref()?;
+        let is_counted = self.count.as_ref().is_some_and(|count| count.of.0 == *text);
+        (is_counted && !matches!(pattern, Pattern::Correlation(_))).then_some(pattern)
+    }
+
     pub(crate) fn has_count(&self) -> bool {
         self.count.is_some()
     }
@@ -162,24 +170,41 @@ pub(crate) struct SearchJob {
 }
 
 /// How much of the first message is searched before the others.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug)]
 pub(crate) enum Extent {
     All,
-    /// What is after this place, or before it when going backward.
-    From(Spot),
+    /// What is after a place in the shown message, or before it when going backward.
+    From(Arc<DecodedMessage<'static>>, Spot),
     Nothing,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) enum SearchReply {
     /// Number of messages searched so far.
     Progress(u64),
     /// A match. `wrapped` if the search continued at the other end of the list.
     Found { message: u64, found: Match, wrapped: bool },
+    /// A match in the shown message, which may be a repair or a changed copy.
+    FoundInShown { message: Arc<DecodedMessage<'static>>, found: Match, wrapped: bool },
     /// No match. Some messages couldn't be read, and some were only decoded in part because of a limit.
     NotFound { unreadable: u64, partial: u64 },
     /// The next message with a fault or error code in a direction, if there is one.
     Problem { message: Option<u64>, step: Step },
+}
+
+/// Searches the rest of the shown message, without decoding it again. `None` if the search goes on in other messages.
+fn search_shown(job: &SearchJob, cancelled: &AtomicBool) -> Option<SearchReply> {
+    let Extent::From(message, spot) = &job.in_start else { return None };
+    let find = |from| job.pattern.find(message, from, job.forward, cancelled);
+    if let Some(found) = find(Some(*spot)) {
+        return Some(SearchReply::FoundInShown { message: Arc::clone(message), found, wrapped: false });
+    }
+    // Leaving a copy would discard its changes.
+    message.differences()?;
+    Some(match find(None) {
+        Some(found) => SearchReply::FoundInShown { message: Arc::clone(message), found, wrapped: true },
+        None => SearchReply::NotFound { unreadable: 0, partial: message.is_partial().into() },
+    })
 }
 
 /// Finds the next match, continuing at the other end of the list until the whole start message was searched again.
@@ -191,14 +216,12 @@ pub(crate) fn search<'p>(
 ) {
     let SearchJob { pattern, start, in_start, forward, messages } = job;
     let (start, forward, cancelled) = (*start, *forward, &context.cancelled);
-    if !matches!(in_start, Extent::Nothing)
+    if matches!(in_start, Extent::All)
         && let Ok(message) = index.message(start, &mut MessageBuffer::default())
     {
-        let from = if let Extent::From(spot) = in_start { Some(*spot) } else { None };
         let decoded = DecodedMessage::new(&message, decoding, index, cancelled);
-        let found = if pattern.may_match(&message) { pattern.find(&decoded, from, forward, cancelled) } else { None };
-        // Only the first match in a message can be in its row.
-        let is_in_row = || from.is_none() && pattern.matches_row(&RowBuilder::new(index.catalog()).row(&message));
+        let found = if pattern.may_match(&message) { pattern.find(&decoded, None, forward, cancelled) } else { None };
+        let is_in_row = || pattern.matches_row(&RowBuilder::new(index.catalog()).row(&message));
         if let Some(found) = found.or_else(|| is_in_row().then_some(Match::ROOT)) {
             context.reply(SearchReply::Found { message: start, found, wrapped: false });
             return;

@@ -51,8 +51,8 @@ pub(crate) trait Dissection {
     /// The name of its type. The selected field stays from one to the next of the same type.
     fn type_name(&self) -> &str;
 
-    /// What buffer 0 is called. Further buffers have decompressed data.
-    fn bytes_name(&self) -> &'static str;
+    /// What a buffer is called. Those after 0 have decompressed data.
+    fn buffer_name(&self, number: u32) -> String;
 
     fn buffers(&self) -> u32 {
         1
@@ -86,6 +86,31 @@ pub(crate) trait Dissection {
     /// The nodes that are unfolded at first, besides the root.
     fn unfolded(&self) -> Vec<u32>;
 
+    /// The node that the first screen has to show: the mistake, or else the first error, or else the first record.
+    fn main_node(&self) -> Option<u32> {
+        self.faults().first().copied()
+    }
+
+    /// Whether a node is an element of an array, or a batch among others.
+    fn is_element(&self, _node: u32) -> bool {
+        false
+    }
+
+    /// The offset in its partition of the record at a node, if the message has it.
+    fn record_offset(&self, _node: u32) -> Option<i64> {
+        None
+    }
+
+    /// Whether a node is in the second record of its batch, or in the fourth, and so on.
+    fn is_in_other_record(&self, _node: u32) -> bool {
+        false
+    }
+
+    /// Whether the user has changed any byte of a range.
+    fn is_changed(&self, _span: Span) -> bool {
+        false
+    }
+
     fn name(&self, node: u32) -> String;
 
     fn line(&self, node: u32) -> NodeLine;
@@ -93,6 +118,11 @@ pub(crate) trait Dissection {
     fn look(&self, node: u32, is_unfolded: bool) -> Look;
 
     fn is_fault(&self, node: u32) -> bool;
+
+    /// The nodes of its faults, in order.
+    fn faults(&self) -> Vec<u32> {
+        (0..=self.outline(0).map_or(0, |root| root.descendants)).filter(|node| self.is_fault(*node)).collect()
+    }
 
     /// Where a malformed message goes wrong.
     fn mistake(&self) -> Option<&Mistake> {
@@ -158,12 +188,16 @@ impl dyn Dissection + '_ {
             .take_while(move |child| *child <= last)
     }
 
+    /// The nodes from the root down to a node.
+    pub(crate) fn lineage(&self, node: u32) -> Vec<u32> {
+        let mut nodes: Vec<u32> = successors(Some(node), |node| self.parent(*node)).collect();
+        nodes.reverse();
+        nodes
+    }
+
     /// The names from the root's child down to a node.
     pub(crate) fn path(&self, node: u32) -> Vec<String> {
-        let nodes = successors(Some(node), |node| self.parent(*node)).take_while(|node| *node != 0);
-        let mut names: Vec<String> = nodes.map(|node| self.name(node)).collect();
-        names.reverse();
-        names
+        self.lineage(node).into_iter().skip(1).map(|node| self.name(node)).collect()
     }
 
     /// The node with a path, or its closest ancestor that exists.
@@ -190,8 +224,8 @@ impl dyn Dissection + '_ {
 
     /// The first fault after a node, or the last one before it.
     pub(crate) fn next_fault(&self, node: u32, forward: bool) -> Option<u32> {
-        let is_fault = |node: &u32| self.is_fault(*node);
-        if forward { (node + 1..=self.descendants(0)).find(is_fault) } else { (0..node).rfind(is_fault) }
+        let mut faults = self.faults().into_iter();
+        if forward { faults.find(|fault| *fault > node) } else { faults.rfind(|fault| *fault < node) }
     }
 
     /// The bytes of a range, up to the first secret.

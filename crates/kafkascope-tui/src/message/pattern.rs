@@ -1,10 +1,11 @@
 //! Search patterns: text, bytes or a regular expression.
 
+use std::cmp;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::text::one_line;
 use kafkascope_pages::message::decoded::DecodedMessage;
-use kafkascope_protocol::dissect::{NodeKind, Span};
+use kafkascope_protocol::dissect::{NodeKind, Part, Span, Value};
 use kafkascope_query::row::{Cell, Row};
 use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_traffic::conversation::Message;
@@ -23,19 +24,21 @@ pub(crate) enum Pattern {
     Correlation(i32),
 }
 
+impl PartialEq for Pattern {
+    fn eq(&self, other: &Self) -> bool {
+        if let (Self::Correlation(id), Self::Correlation(other)) = (self, other) {
+            return id == other;
+        }
+        self.regex().map(Regex::as_str) == other.regex().map(Regex::as_str) && self.bytes() == other.bytes()
+    }
+}
+
 /// A place in a message. Matches are found in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Spot {
     pub(crate) node: u32,
     /// An offset in the buffer of the node.
     pub(crate) offset: u32,
-}
-
-impl Spot {
-    /// The place from which a search in this direction skips a whole node.
-    pub(crate) fn beyond(node: u32, forward: bool) -> Self {
-        Self { node, offset: if forward { u32::MAX } else { 0 } }
-    }
 }
 
 /// What a search has found in a message.
@@ -50,9 +53,9 @@ impl Match {
     /// A match of the message as a whole.
     pub(crate) const ROOT: Self = Self { node: 0, bytes: None };
 
-    fn spot(self, message: &DecodedMessage<'_>) -> Spot {
-        let span = self.bytes.or_else(|| message.span(self.node));
-        Spot { node: self.node, offset: span.map_or(0, |span| span.start) }
+    /// Whether it is after a place or before it. A match of a whole node is at each place in that node.
+    fn order(self, spot: Spot) -> cmp::Ordering {
+        Spot { node: self.node, offset: self.bytes.map_or(spot.offset, |bytes| bytes.start) }.cmp(&spot)
     }
 }
 
@@ -69,8 +72,8 @@ impl Pattern {
         let expression = text.strip_prefix('/').map(|rest| rest.strip_suffix('/').unwrap_or(rest));
         let ignore_case = expression.is_none() && !text.chars().any(char::is_uppercase);
         let source = expression.map_or_else(|| regex::escape(text), str::to_owned);
-        let mut builder = RegexBuilder::new(&source);
-        builder.case_insensitive(ignore_case).size_limit(1 << 20);
+        let mut builder = RegexBuilder::new(&format!("{}{source}", if ignore_case { "(?i)" } else { "" }));
+        builder.size_limit(1 << 20);
         let regex = builder.build().map_err(|error| {
             let error = error.to_string();
             let reason = error.lines().last().unwrap_or_default();
@@ -128,54 +131,86 @@ impl Pattern {
         forward: bool,
         cancelled: &AtomicBool,
     ) -> Option<Match> {
-        let is_cancelled = || cancelled.load(Ordering::Relaxed);
         let count = message.tree.nodes().len() as u32;
-        let mut nodes = match from {
-            None => 0..count,
-            Some(from) if forward => from.node + 1..count,
-            Some(from) => 0..from.node,
-        };
-        let node = if let Some(regex) = self.regex() {
-            let is_match = |node: &u32| is_cancelled() || matches(regex, message, *node);
-            if forward { nodes.find(is_match) } else { nodes.rfind(is_match) }
-        } else if matches!(self, Self::Correlation(_)) {
-            nodes.find(|node| message.name(*node).eq_ignore_ascii_case("correlation_id"))
+        let goes_on = |_: &u32| !cancelled.load(Ordering::Relaxed);
+        let ahead = if forward { cmp::Ordering::Greater } else { cmp::Ordering::Less };
+        let is_ahead = |found: &Match| from.is_none_or(|from| found.order(from) == ahead);
+        let in_node = |node| self.matches_in(message, node).filter(is_ahead);
+        if forward {
+            (from.map_or(0, |from| from.node)..count).take_while(goes_on).find_map(|node| in_node(node).next())
         } else {
-            None
+            let end = from.map_or(count, |from| from.node + 1);
+            (0..end).rev().take_while(goes_on).find_map(|node| in_node(node).last())
+        }
+    }
+
+    /// The matches that start in the bytes of a node, in order. Without any, its name or its value as shown may match.
+    pub(crate) fn matches_in<'a>(&'a self, message: &'a DecodedMessage<'_>, node: u32) -> impl Iterator<Item = Match> {
+        let mut as_text = self.regex().into_iter().flat_map(move |regex| text_in(regex, message, node)).peekable();
+        let mut as_bytes = self.bytes().into_iter().flat_map(move |bytes| bytes_in(bytes, message, node)).peekable();
+        let is_whole = as_text.peek().is_none() && as_bytes.peek().is_none() && self.matches_line(message, node);
+        let in_order = std::iter::from_fn(move || {
+            let next_text = as_text.peek().map_or(u32::MAX, |text| text.start);
+            // `33` matches the text 33 in both ways, which counts once.
+            as_bytes.next_if(|bytes| bytes.start == next_text);
+            as_bytes.next_if(|bytes| bytes.start < next_text).or_else(|| as_text.next())
+        });
+        in_order.map(Some).chain(is_whole.then_some(None)).map(move |bytes| Match { node, bytes })
+    }
+
+    /// Whether a node's name or value matches; for the root also the comments.
+    fn matches_line(&self, message: &DecodedMessage<'_>, node: u32) -> bool {
+        if let Self::Correlation(id) = self {
+            return message.value(node) == Some(Value::Int((*id).into())) && message.name(node) == "correlation_id";
+        }
+        let Some(regex) = self.regex() else { return false };
+        let line = TreeFormatter { is_brief: true, ..message.describer() }.line(node as usize);
+        let is_match = |text: &str| regex.is_match(text.as_bytes());
+        // The line of a value with a schema repeats its fields, in which the match has its own bytes.
+        let is_in_field = || {
+            let descendants = message.tree.nodes().get(node as usize).map_or(0, |node| node.descendants);
+            message.content(node).is_some()
+                && (node + 1..=node + descendants).any(|field| text_in(regex, message, field).next().is_some())
         };
-        let spot = |found: &Match| found.spot(message);
-        let is_ahead =
-            |found: &Match| from.is_none_or(|from| if forward { spot(found) > from } else { spot(found) < from });
-        let in_bytes = self.bytes().into_iter().flat_map(|wanted| occurrences(wanted, message));
-        let in_bytes = in_bytes.take_while(|_| !is_cancelled()).filter(is_ahead);
-        let candidates = in_bytes.chain(node.map(|node| Match { node, bytes: None }));
-        if forward { candidates.min_by_key(spot) } else { candidates.max_by_key(spot) }
+        is_match(&line.name)
+            || is_match(&line.value) && !is_in_field()
+            || message.element_name(node).is_some_and(|name| is_match(&name))
+            || node == 0 && message.comments.iter().any(|comment| is_match(&one_line(comment)))
     }
 }
 
-/// All places with these bytes, except those that overlap a secret.
-fn occurrences<'a>(wanted: &'a [u8], message: &'a DecodedMessage<'_>) -> impl Iterator<Item = Match> + 'a {
-    let len = wanted.len() as u32;
-    let in_buffer = move |buffer: u32| {
-        let starts = memchr::memmem::find_iter(message.buffer(buffer), wanted);
-        starts.map(move |start| Span { buffer, start: start as u32, len })
+/// Where the bytes of a leaf match as text. Numbers are matched as they are shown, and compressed data once it is
+/// decompressed.
+fn text_in<'a>(regex: &'a Regex, message: &'a DecodedMessage<'_>, node: u32) -> impl Iterator<Item = Span> {
+    let content = match message.kind(node) {
+        Some(NodeKind::Value(_)) if !message.is_secret(node) => message.content(node),
+        Some(NodeKind::Part(Part::UnknownTag(..) | Part::Undecoded(_) | Part::Trailing(_) | Part::Partial(_))) => {
+            Some(message.bytes(node))
+        }
+        _ => None,
     };
-    (0..message.buffers())
-        .flat_map(in_buffer)
-        .filter(|span| !message.overlaps_secret(span.buffer, span.start, span.len))
-        .filter_map(|span| Some(Match { node: message.node_at(span.buffer, span.start)?, bytes: Some(span) }))
+    content.zip(message.span(node)).into_iter().flat_map(|(content, span)| {
+        let start = span.end() - content.len() as u32;
+        let found = regex.find_iter(content).filter(|found| !found.is_empty());
+        found.map(move |found| Span { start: start + found.start() as u32, len: found.len() as u32, ..span })
+    })
 }
 
-/// Whether a node's name or value matches; for the root also the comments.
-fn matches(regex: &Regex, message: &DecodedMessage<'_>, node: u32) -> bool {
-    let line = TreeFormatter { is_brief: true, ..message.describer() }.line(node as usize);
-    let is_match = |text: &str| regex.is_match(text.as_bytes());
-    is_match(&line.name)
-        || is_match(&line.value)
-        || message.element_name(node).is_some_and(|name| is_match(&name))
-        || node == 0 && message.comments.iter().any(|comment| is_match(&one_line(comment)))
-        // The line only has the beginning of a long value.
-        || matches!(message.kind(node), Some(NodeKind::Value(_))) && regex.is_match(message.bytes(node))
+/// The places with these bytes that start in a leaf, except those that overlap a secret.
+fn bytes_in<'a>(wanted: &'a [u8], message: &'a DecodedMessage<'_>, node: u32) -> impl Iterator<Item = Span> {
+    let leaf = message.tree.nodes().get(node as usize).filter(|node| node.is_leaf());
+    let mut rest = leaf.map(|leaf| leaf.span);
+    let next = move || {
+        let span = rest?;
+        let buffer = message.buffer(span.buffer);
+        // A match may end in later fields.
+        let searched = buffer.get(span.start as usize..buffer.len().min(span.end() as usize + wanted.len() - 1))?;
+        let start = span.start + memchr::memmem::find(searched, wanted)? as u32;
+        let found = Span { start, len: wanted.len() as u32, ..span };
+        rest = span.end().checked_sub(found.end()).map(|len| Span { start: found.end(), len, ..span });
+        Some(found)
+    };
+    std::iter::from_fn(next).filter(|span| !message.overlaps_secret(span.buffer, span.start, span.len))
 }
 
 fn parse_bytes(digits: &str) -> Option<Vec<u8>> {

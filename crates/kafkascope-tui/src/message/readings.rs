@@ -19,8 +19,8 @@ pub(crate) fn numbers(bytes: &[u8]) -> [Reading; 6] {
         ("int16", integer::<2>(bytes)),
         ("int32", integer::<4>(bytes)),
         ("int64", integer::<8>(bytes)),
-        ("varint", sized(bytes, wire::uvarlong, |number| number.to_string())),
-        ("zigzag", sized(bytes, wire::varlong, |number| number.to_string())),
+        ("uvarint", sized(bytes, wire::uvarlong, |number| number.to_string())),
+        ("zigzag varint", sized(bytes, wire::varlong, |number| number.to_string())),
     ]
 }
 
@@ -97,10 +97,10 @@ mod tests {
             (&[0x96, 0x01], "int32", Err("needs 4 bytes")),
             (&[0, 0, 0x23, 0x84, 9], "int32", Ok("9092")),
             (&[0xff; 8], "int64", Ok("-1")),
-            (&[0x96, 0x01, 0x7f], "varint", Ok("150 (2 bytes)")),
-            (&[0x96], "varint", Err("needs more bytes")),
-            (&[0xff; 11], "varint", Err("varint exceeds 10 bytes")),
-            (&[0xff, 0xff, 0xff, 0xff, 0x0f], "zigzag", Ok("-2147483648 (5 bytes)")),
+            (&[0x96, 0x01, 0x7f], "uvarint", Ok("150 (2 bytes)")),
+            (&[0x96], "uvarint", Err("needs more bytes")),
+            (&[0xff; 11], "uvarint", Err("varint exceeds 10 bytes")),
+            (&[0xff, 0xff, 0xff, 0xff, 0x0f], "zigzag varint", Ok("-2147483648 (5 bytes)")),
             (b"\x03a\x1bc", "compact string", Ok(r#""a\x1b" (3 bytes)"#)),
             (&[0], "compact string", Ok("null (1 byte)")),
             (&[9, 1], "compact string", Err("length 8, but 1 left")),

@@ -12,6 +12,18 @@ pub(crate) struct ValueText {
     pub(crate) is_json: bool,
     /// Offsets in the text and in the bytes, in order. Between two of them, both advance alike.
     marks: Vec<(usize, usize)>,
+    /// The tokens of JSON, each with the offset in the text at which it ends.
+    tokens: Vec<(usize, Token)>,
+}
+
+/// The kinds of tokens in JSON.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Token {
+    Key,
+    String,
+    /// A number, `true`, `false` or `null`.
+    Literal,
+    Punctuation,
 }
 
 /// Deeper JSON isn't indented further, so that the text can't grow much.
@@ -27,7 +39,8 @@ impl ValueText {
             return None;
         }
         let is_json = source.trim_start().starts_with(['{', '[']) && serde_json::from_str::<IgnoredAny>(source).is_ok();
-        let mut text = Self { text: String::with_capacity(source.len()), is_json, marks: Vec::new() };
+        let mut text =
+            Self { text: String::with_capacity(source.len()), is_json, marks: Vec::new(), tokens: Vec::new() };
         if is_json {
             text.add_json(source, prefix);
         } else {
@@ -50,6 +63,11 @@ impl ValueText {
         let (text, source) = next.checked_sub(1).and_then(|mark| self.marks.get(mark)).copied().unwrap_or_default();
         let end = self.marks.get(next).map_or(self.text.len(), |(text, _)| *text);
         (text + (at - source.min(at))).min(end)
+    }
+
+    /// The token at an offset in the text, and where it ends. `None` unless the text is JSON.
+    pub(crate) fn token_at(&self, at: usize) -> Option<(usize, Token)> {
+        self.tokens.get(self.tokens.partition_point(|(end, _)| *end <= at)).copied()
     }
 
     /// Adds text that starts at an offset in the bytes.
@@ -88,6 +106,13 @@ impl ValueText {
                 }
             }
             self.add(token, at);
+            let kind = match first {
+                '"' if rest.starts_with(':') => Token::Key,
+                '"' => Token::String,
+                '{' | '}' | '[' | ']' | ',' | ':' => Token::Punctuation,
+                _ => Token::Literal,
+            };
+            self.tokens.push((self.text.len(), kind));
             match first {
                 '{' | '[' => {
                     depth += 1;

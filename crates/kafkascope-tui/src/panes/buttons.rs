@@ -19,10 +19,10 @@ pub(crate) struct Buttons {
     drawn: Vec<(Rect, Action)>,
 }
 
-/// The views that always have a tab. Another one has a tab while it is shown.
-const MAIN_VIEWS: [ViewKind; 4] = [ViewKind::Messages, ViewKind::Overview, ViewKind::Findings, ViewKind::Records];
-/// Columns for those tabs, the longest other one, and `: more`.
-pub(crate) const TABS_WIDTH: u16 = 70;
+/// The views that have a number as their key.
+const NUMBERED_VIEWS: usize = 9;
+/// Columns for the first four tabs, the longest other one, and `: more`.
+pub(crate) const TABS_WIDTH: u16 = 72;
 /// More keys in the bottom line would be more than anyone reads.
 const MAX_HINTS: usize = 10;
 
@@ -31,7 +31,7 @@ impl Buttons {
         self.drawn.iter().find(|(area, _)| area.contains(position)).map(|(_, action)| *action)
     }
 
-    /// Draws the tabs of the views. In a narrow area, only the shown view has one.
+    /// Draws the tabs of the views.
     pub(crate) fn draw_tabs(
         &mut self,
         shown: ViewKind,
@@ -40,10 +40,7 @@ impl Buttons {
         buffer: &mut Buffer,
         theme: Theme,
     ) {
-        let mut views = if area.width >= TABS_WIDTH { MAIN_VIEWS.to_vec() } else { Vec::new() };
-        if !views.contains(&shown) {
-            views.push(shown);
-        }
+        let views = views_with_tabs(shown, area.width);
         let tabs = views.into_iter().map(|view| (Action::Show(view), view.name())).chain([(Action::GoTo, "more")]);
         let mut pen = Pen::new(buffer, area);
         for (action, name) in tabs {
@@ -65,7 +62,7 @@ impl Buttons {
         pen: &mut Pen<'_>,
         theme: Theme,
     ) {
-        let with_key = |(action, text): &Hint| Some(Button { action: *action, key: keymap.key_of(*action)?, text });
+        let with_key = |(action, text): &Hint| Some(Button { action: *action, key: keymap.way_to(*action)?, text });
         let general: Vec<Button> = general.iter().filter_map(with_key).collect();
         let mut room = usize::from(pen.room()).saturating_sub(general.iter().map(Button::width).sum());
         let mut buttons = Vec::new();
@@ -82,6 +79,23 @@ impl Buttons {
             self.drawn.push((Rect { width: start.width - pen.room(), ..start }, action));
         }
     }
+}
+
+/// The first views, as many as fit, so that their numbers have no gaps. The shown view always has a tab.
+fn views_with_tabs(shown: ViewKind, width: u16) -> Vec<ViewKind> {
+    let tab_width = |name: &str| " 1  ".len() + name.len();
+    let mut room = usize::from(width).saturating_sub(tab_width("more") + tab_width(shown.name()));
+    let mut views = Vec::new();
+    for (view, name) in ViewKind::ALL.into_iter().take(NUMBERED_VIEWS) {
+        let needed = if view == shown { 0 } else { tab_width(name) };
+        let Some(left) = room.checked_sub(needed) else { break };
+        room = left;
+        views.push(view);
+    }
+    if !views.contains(&shown) {
+        views.push(shown);
+    }
+    views
 }
 
 struct Button {

@@ -305,8 +305,8 @@ impl<'p> Comparison<'p> {
         let (left_title, right_title) = columns(title);
         let left_name = self.title(&self.left, selected.and_then(|pair| pair.left), width);
         let right_name = self.title(&self.right, selected.and_then(|pair| pair.right), width);
-        draw_title(&[left_name], 0, Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
-        draw_title(&[right_name], 0, right_title, buffer, theme, false);
+        draw_title(&[left_name], Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
+        draw_title(&[right_name], right_title, buffer, theme, false);
         for (y, number) in (area.y..).zip(&rows) {
             let Some(pair) = self.pair(*number) else { continue };
             let line = Rect { y, height: 1, ..area };
@@ -329,6 +329,7 @@ impl<'p> Comparison<'p> {
                 theme.select_line(line, true, buffer);
             }
         }
+        self.scroll.bar(self.rows.len() as u64, area.height.into()).draw(area, buffer, theme);
     }
 }
 
@@ -372,13 +373,13 @@ fn draw_side(
     for (y, ((node, branch), place)) in (area.y..).zip(nodes.iter().zip(branches).zip(&places)) {
         let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
         let Some(node) = node else {
-            pen.put(&theme.charset.lines(guides.passing(branch)), theme.faint());
+            pen.put(&guides.passing(branch), theme.faint());
             continue;
         };
         if area.width >= MIN_WIDTH_FOR_OFFSETS {
             draw_place(place, &mut pen, theme);
         }
-        pen.put(&theme.charset.lines(guides.before(branch)), theme.faint());
+        pen.put(&guides.before(branch), theme.faint());
         draw_node(message, *node, branch.fold, &mut pen, theme);
     }
 }

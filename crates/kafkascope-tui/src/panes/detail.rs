@@ -62,7 +62,7 @@ pub(super) fn draw_path(message: &dyn Dissection, node: u32, area: Rect, buffer:
     let path = message.path(node).join(" / ");
     let path = if path.is_empty() { message.name(0) } else { path };
     let title = keep_end(&path, usize::from(area.width.saturating_sub(4)));
-    draw_title(&[title.into_owned()], 0, Rect { height: 1, ..area }, buffer, theme, false);
+    draw_title(&[title.into_owned()], Rect { height: 1, ..area }, buffer, theme, false);
 }
 
 /// Draws name, type, value and position of a node. Returns the width that they would need.

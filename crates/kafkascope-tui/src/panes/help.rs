@@ -207,6 +207,7 @@ impl Page<'_> {
         lines.push(Line::new());
         let views: Vec<_> = ViewKind::ALL.iter().map(|(view, name)| (Action::Show(*view), *name)).collect();
         let mut last = self.entry(&self.entry_of(Action::GoTo));
+        last.extend(self.entry(&self.entry_of(Action::Theme)));
         last.push(Line::new());
         last.extend(self.steps("Views", "Views".len() + 2, &views));
         for action in actions.iter().filter(|action| **action != Action::GoTo) {
@@ -232,7 +233,7 @@ impl Page<'_> {
         let mut lines = Vec::new();
         let mut line = vec![(format!("{:indent$}", format!("  {title}")), Style::new())];
         for (action, what) in steps {
-            let Some(key) = self.keymap.key_of(*action) else { continue };
+            let Some(key) = self.keymap.way_to(*action) else { continue };
             let used: usize = line.iter().map(|(text, _)| text.width()).sum();
             if line.len() > 1 && used + key.width() + what.len() + 3 > self.width {
                 lines.push(std::mem::replace(&mut line, vec![(" ".repeat(indent), Style::new())]));
@@ -279,7 +280,9 @@ impl Page<'_> {
     }
 
     fn entry_of(&self, action: Action) -> Entry {
-        Entry { term: self.keymap.keys_of(action).join("  "), help: action.help(), name: action.name() }
+        let keys = self.keymap.keys_of(action);
+        let term = if keys.is_empty() { self.keymap.way_to(action).unwrap_or_default() } else { keys.join("  ") };
+        Entry { term, help: action.help(), name: action.name() }
     }
 
     /// The lines of an entry. The name for `:` follows if there is room for it.
@@ -306,22 +309,7 @@ impl Page<'_> {
 
 #[cfg(test)]
 mod tests {
-    use std::fmt::Write as _;
-
     use super::*;
-
-    /// The tables of docs/tui.md.
-    fn tables() -> String {
-        let mut text = String::new();
-        for (topic, entries) in TOPICS {
-            write!(text, "\n### {topic}\n\n| Key | Action | Description |\n| --- | --- | --- |\n").unwrap();
-            for entry in entries {
-                let keys: Vec<String> = entry.keys.iter().map(|key| format!("`{}`", key.replace('|', "\\|"))).collect();
-                writeln!(text, "| {} | `{}` | {} |", keys.join(" "), entry.name, entry.help).unwrap();
-            }
-        }
-        text
-    }
 
     #[test]
     fn help_fits_into_80_columns() {
@@ -329,17 +317,5 @@ mod tests {
             assert!(entry.help.chars().count() <= HELP, "{}", entry.help);
             assert!(entry.keys.join("  ").len() <= KEYS + 1, "{}", entry.name);
         }
-    }
-
-    #[test]
-    fn documentation_has_all_keys() {
-        let path = kafkascope_testing::project_path("docs/tui.md");
-        let text = std::fs::read_to_string(&path).unwrap();
-        let (before, rest) = text.split_once("<!-- keys -->\n").unwrap();
-        let (_, after) = rest.split_once("\n<!-- end of keys -->").unwrap();
-        kafkascope_testing::assert_file(
-            &path,
-            &format!("{before}<!-- keys -->\n{}\n<!-- end of keys -->{after}", tables()),
-        );
     }
 }

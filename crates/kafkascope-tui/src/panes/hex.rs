@@ -1,16 +1,13 @@
 //! The hex pane: the bytes of a frame, of decompressed data or of a packet, colored by the part that they belong to.
 
+mod draw;
+
 use kafkascope_config::action::Motion;
 use kafkascope_config::screen::HexWidth;
 use kafkascope_protocol::dissect::Span;
-use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
-use ratatui::style::Style;
-use ratatui::symbols::line::VERTICAL;
 
-use super::legend::Legend;
-use crate::draw::text::Pen;
-use crate::draw::theme::Theme;
+use crate::draw::scrollbar::Scrollbar;
 use crate::input::place::Offset;
 use crate::message::dissection::Dissection;
 
@@ -30,6 +27,9 @@ pub(crate) struct HexPane {
     /// The last byte of a newly selected node, which is scrolled into view as far as the cursor allows.
     last_selected: Option<u32>,
 }
+
+/// The digits of an offset in a small message.
+pub(crate) const MIN_DIGITS: usize = 4;
 
 /// How the pane is drawn.
 #[derive(Debug, Clone, Copy, Default)]
@@ -77,6 +77,22 @@ impl Offsets {
         }
     }
 
+    /// The reverse of [`Offsets::label`].
+    fn find(self, message: &dyn Dissection, buffer: u32, label: u64) -> Option<u64> {
+        match self {
+            Self::Stream if buffer == 0 => label.checked_sub(message.stream_offset().unwrap_or(0)),
+            Self::File if buffer == 0 => message.offset_of(label),
+            _ => Some(label),
+        }
+    }
+
+    /// The number of digits that the offsets of a buffer need.
+    pub(crate) fn width(self, message: &dyn Dissection, buffer: u32) -> usize {
+        let last = (message.buffer(buffer).len() as u32).saturating_sub(1);
+        let width = |offset| self.digits(message, buffer, offset, MIN_DIGITS).len();
+        width(0).max(width(last))
+    }
+
     /// The offset as at least `width` hex digits, or as many question marks.
     pub(crate) fn digits(self, message: &dyn Dissection, buffer: u32, offset: u32, width: usize) -> String {
         self.label(message, buffer, offset).map_or_else(|| "?".repeat(width), |label| format!("{label:0width$x}"))
@@ -85,7 +101,7 @@ impl Offsets {
     /// Formats the offset of a byte: `0x002a`, or `#1:0x002a` in decompressed data.
     pub(crate) fn text(self, message: &dyn Dissection, buffer: u32, offset: u32) -> String {
         let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
-        format!("{name}0x{}", self.digits(message, buffer, offset, 4))
+        format!("{name}0x{}", self.digits(message, buffer, offset, MIN_DIGITS))
     }
 
     /// The heading of the offsets, if they don't count from the start of the shown buffer.
@@ -114,9 +130,14 @@ struct Grid {
 }
 
 impl Grid {
+    /// The empty columns before the offset.
+    fn margin(self) -> usize {
+        self.gap - 1
+    }
+
     /// Where the bytes start, and where the text does.
     fn starts(self) -> (usize, usize) {
-        let hex = self.digits + self.gap;
+        let hex = self.margin() + self.digits + self.gap;
         (hex, hex + columns(self.bytes) - 1 + self.gap)
     }
 
@@ -128,9 +149,9 @@ impl Grid {
 
 impl HexPane {
     fn grid(self, message: &dyn Dissection, area: Rect, options: HexOptions) -> Grid {
-        let last = (message.buffer(self.buffer).len() as u32).saturating_sub(1);
-        let width = |offset| options.offsets.digits(message, self.buffer, offset, 4).len();
-        let digits = width(last).max(width(0)).next_multiple_of(2);
+        let digits = options.offsets.width(message, self.buffer);
+        // The last column has the scrollbar.
+        let room = usize::from(area.width).saturating_sub(1);
         let wanted = match options.width {
             HexWidth::Fixed(bytes) => bytes,
             HexWidth::Auto => 32,
@@ -139,7 +160,7 @@ impl HexPane {
         [(32, true), (16, true), (8, true), (8, false), (4, true)]
             .into_iter()
             .flat_map(|(bytes, has_text)| [2, 1].map(|gap| Grid { bytes, digits, gap, has_text }))
-            .find(|grid| grid.bytes <= wanted && grid.width() <= area.width.into())
+            .find(|grid| grid.bytes <= wanted && grid.width() <= room)
             .unwrap_or(Grid { bytes: 4, digits, gap: 1, has_text: false })
     }
 
@@ -163,13 +184,9 @@ impl HexPane {
         self.found = Some(span);
     }
 
-    /// The bytes to highlight: a range, a match, or else those of the selected node.
-    fn highlighted(self, message: &dyn Dissection, selected: u32) -> Option<Span> {
-        let found = self.found.filter(|found| found.start == self.cursor);
-        // Highlighting all bytes wouldn't say anything.
-        let is_part =
-            |span: &Span| span.buffer == self.buffer && (span.len as usize) < message.buffer(self.buffer).len();
-        self.selection().or(found).or(message.span(selected).filter(is_part))
+    /// The match that the cursor is on.
+    pub(crate) fn found(self) -> Option<Span> {
+        self.found.filter(|found| (found.buffer, found.start) == (self.buffer, self.cursor))
     }
 
     /// The selected range, which includes the byte at the cursor.
@@ -182,8 +199,9 @@ impl HexPane {
         self.anchor.map(span)
     }
 
-    pub(crate) fn next_buffer(&mut self, message: &dyn Dissection) {
-        *self = Self { buffer: (self.buffer + 1) % message.buffers(), ..Self::default() };
+    pub(crate) fn scrollbar(self, message: &dyn Dissection, area: Rect, options: HexOptions) -> Scrollbar {
+        let rows = (message.buffer(self.buffer).len() as u32).div_ceil(self.bytes_per_row(message, area, options));
+        Scrollbar { top: self.top.into(), visible: area.height.into(), len: rows.into() }
     }
 
     pub(crate) fn apply(&mut self, message: &dyn Dissection, motion: Motion, area: Rect, options: HexOptions) {
@@ -217,20 +235,25 @@ impl HexPane {
     /// # Errors
     /// If there is no such byte.
     pub(crate) fn go_to(&mut self, message: &dyn Dissection, to: Offset, offsets: Offsets) -> Result<(), String> {
-        let offset = match (to, offsets) {
-            (Offset::By(distance), _) => u64::from(self.cursor).checked_add_signed(distance),
-            (Offset::At(offset), Offsets::Stream) if self.buffer == 0 => {
-                offset.checked_sub(message.stream_offset().unwrap_or(0))
-            }
-            (Offset::At(offset), Offsets::File) if self.buffer == 0 => message.offset_of(offset),
-            (Offset::At(offset), _) => Some(offset),
+        let (buffer, offset) = match to {
+            Offset::By(distance) => (self.buffer, u64::from(self.cursor).checked_add_signed(distance)),
+            Offset::Shown(label) => (self.buffer, offsets.find(message, self.buffer, label)),
+            Offset::In(buffer, label) => (buffer, offsets.find(message, buffer, label)),
+            Offset::From(origin, label) => (0, origin.find(message, 0, label)),
         };
-        let len = message.buffer(self.buffer).len() as u32;
+        if buffer >= message.buffers() {
+            return Err(format!("{} has no decompressed data #{buffer}", message.reference()));
+        }
+        let len = message.buffer(buffer).len() as u32;
         let Some(offset) = offset.filter(|offset| *offset < len.into()) else {
-            let [first, last] = [0, len.saturating_sub(1)].map(|offset| offsets.text(message, self.buffer, offset));
+            let offsets = if let Offset::From(origin, _) = to { origin } else { offsets };
+            let [first, last] = [0, len.saturating_sub(1)].map(|offset| offsets.text(message, buffer, offset));
             return Err(format!("no byte at this offset; {} has {first} to {last}", message.reference()));
         };
-        self.cursor = offset as u32;
+        // A range is extended, unless it is in another buffer.
+        let anchor = if buffer == self.buffer { self.anchor } else { None };
+        self.show(Span { buffer, start: offset as u32, len: 1 });
+        self.anchor = anchor;
         Ok(())
     }
 
@@ -263,25 +286,6 @@ impl HexPane {
         self.cursor = row.saturating_mul(grid.bytes).saturating_add(column.min(grid.bytes - 1)).min(last);
     }
 
-    /// Draws the distance of each column from the start of its row.
-    pub(crate) fn draw_ruler(
-        self,
-        message: &dyn Dissection,
-        area: Rect,
-        buffer: &mut Buffer,
-        options: HexOptions,
-        (theme, has_focus): (Theme, bool),
-    ) {
-        let grid = self.grid(message, area, options);
-        let mut pen = Pen::new(buffer, area);
-        pen.put(&format!("{:1$}", options.offsets.heading(message, self.buffer), grid.starts().0), theme.faint());
-        for column in 0..grid.bytes {
-            pen.skip(u16::from(column > 0) + u16::from(column > 0 && column % 8 == 0));
-            let is_at_cursor = has_focus && column == self.cursor % grid.bytes;
-            pen.put(&format!("{column:+>2x}"), if is_at_cursor { theme.heading() } else { theme.faint() });
-        }
-    }
-
     /// Scrolls so that the cursor is visible, and as much of a newly selected node as possible.
     fn reveal_cursor(&mut self, grid: Grid, len: u32, area: Rect) {
         let height = u32::from(area.height.max(1));
@@ -301,84 +305,5 @@ impl HexPane {
     /// Scrolls so that the cursor is visible in an area.
     pub(crate) fn lay_out(&mut self, message: &dyn Dissection, area: Rect, options: HexOptions) {
         self.reveal_cursor(self.grid(message, area, options), message.buffer(self.buffer).len() as u32, area);
-    }
-
-    /// Draws the visible rows, with a line before the first byte of each field, and `!` before a wrong one. Secrets are
-    /// masked. Returns the legend of their colors.
-    pub(crate) fn draw(
-        &self,
-        message: &dyn Dissection,
-        selected: u32,
-        area: Rect,
-        buffer: &mut Buffer,
-        options: HexOptions,
-        (theme, has_focus): (Theme, bool),
-    ) -> Legend {
-        let bytes = message.buffer(self.buffer);
-        let grid = self.grid(message, area, options);
-        let highlighted = self.highlighted(message, selected).map_or(0..0, |span| span.start..span.end());
-        let wrong = message.mistake().map(|mistake| mistake.bytes).filter(|span| span.buffer == self.buffer);
-        let wrong = wrong.map_or(0..0, |span| span.start..span.end());
-        let boundary = |at: u32, style: Style| {
-            if wrong.start == at && !wrong.is_empty() {
-                return ("!", theme.warning());
-            }
-            let field = message.node_at(self.buffer, at).and_then(|leaf| message.span(leaf));
-            (if field.is_some_and(|field| field.start == at) { VERTICAL } else { " " }, style)
-        };
-        let mut legend = Legend::default();
-        let mut style_of = |at: u32| {
-            let Some(leaf) = message.node_at(self.buffer, at) else { return Style::new() };
-            let region = message.region(leaf);
-            legend.add(region);
-            if has_focus && at == self.cursor {
-                theme.byte_cursor()
-            } else if wrong.contains(&at) {
-                theme.wrong_bytes()
-            } else if highlighted.contains(&at) {
-                theme.inverted(theme.region(region))
-            } else if message.is_doubtful(leaf) {
-                theme.faint()
-            } else {
-                theme.region_bytes(region)
-            }
-        };
-        let lines = bytes.chunks(grid.bytes as usize).zip(0..).skip(self.top as usize);
-        for (y, (line, row)) in (area.y..area.bottom()).zip(lines) {
-            let start = row * grid.bytes;
-            let cell = |(byte, at): (&u8, u32)| {
-                let secret = message.first_secret(Span { buffer: self.buffer, start: at, len: 1 });
-                (secret.is_none().then_some(*byte), style_of(at))
-            };
-            let cells: Vec<(Option<u8>, Style)> = line.iter().zip(start..).map(cell).collect();
-            let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
-            pen.put(&options.offsets.digits(message, self.buffer, start, grid.digits), theme.faint());
-            pen.skip(grid.gap as u16 - 1);
-            let (mark, mark_style) = boundary(start, theme.faint());
-            pen.put(mark, mark_style);
-            for (at, (byte, style)) in cells.iter().enumerate() {
-                pen.put(&byte.map_or("**".to_owned(), |byte| format!("{byte:02x}")), *style);
-                // The gap is highlighted if the bytes on both sides are.
-                let is_same = |next: &(_, Style)| next.1.bg == style.bg && next.1.add_modifier == style.add_modifier;
-                let Some(next) = cells.get(at + 1) else { break };
-                let gap = if is_same(next) { Style { fg: None, ..*style } } else { Style::new() };
-                pen.put(if (at + 1) % 8 == 0 { " " } else { "" }, gap);
-                let (mark, mark_style) = boundary(start + at as u32 + 1, theme.faint().patch(gap));
-                pen.put(mark, mark_style);
-            }
-            if !grid.has_text {
-                continue;
-            }
-            pen.skip((columns(grid.bytes) - columns(line.len() as u32) + grid.gap) as u16);
-            for (byte, style) in cells {
-                let letter = match byte {
-                    None => '*',
-                    Some(byte @ b' '..=b'~') => char::from(byte),
-                    Some(_) => '.',
-                };
-                pen.put(letter.encode_utf8(&mut [0; 4]), style);
-            }
-        }
-        legend
     }
 }

@@ -14,8 +14,8 @@ use crate::draw::theme::Theme;
 use crate::message::readings::{self, Reading};
 
 /// Width of the column with the numbers. A narrower pane has one column.
-const NUMBERS: u16 = 37;
-const TWO_COLUMNS: u16 = 64;
+const NUMBERS: u16 = 44;
+const TWO_COLUMNS: u16 = 71;
 
 pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mut Buffer, theme: Theme) {
     let (message, node) = (&view.message, view.tree.selected());

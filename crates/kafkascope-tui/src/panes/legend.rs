@@ -3,6 +3,7 @@
 use kafkascope_render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use ratatui::style::Style;
 use ratatui::symbols::line::HORIZONTAL;
 use unicode_width::UnicodeWidthStr;
 
@@ -14,6 +15,8 @@ use crate::message::dissection::Dissection;
 #[derive(Debug, Default)]
 pub(crate) struct Legend {
     regions: Vec<Region>,
+    /// What the marks on bytes mean, each in its style.
+    marks: Vec<(String, Style)>,
 }
 
 impl Legend {
@@ -23,14 +26,26 @@ impl Legend {
         }
     }
 
-    /// Draws the names in their colors, at the right of a line that closes the panes.
+    pub(crate) fn add_mark(&mut self, meaning: &str, style: Style) {
+        self.marks.push((format!(" {meaning} "), style));
+    }
+
+    /// Draws a line that closes the panes, with the marks at its left, and the regions that fit at its right.
     pub(crate) fn draw(&self, message: &dyn Dissection, area: Rect, buffer: &mut Buffer, theme: Theme) {
-        let shown = Region::ALL.into_iter().filter(|region| self.regions.contains(region));
-        let labels: Vec<(String, Region)> =
-            shown.map(|region| (format!(" {} ", message.region_name(region)), region)).collect();
-        let used: usize = labels.iter().map(|(label, _)| label.width()).sum();
         let mut pen = Pen::new(buffer, area);
-        pen.put(&HORIZONTAL.repeat(usize::from(area.width).saturating_sub(used)), theme.faint());
+        for (meaning, style) in &self.marks {
+            pen.put(HORIZONTAL, theme.faint());
+            pen.put(meaning, *style);
+        }
+        let mut room = usize::from(pen.room());
+        let mut labels = Vec::new();
+        for region in Region::ALL.into_iter().filter(|region| self.regions.contains(region)) {
+            let label = format!(" {} ", message.region_name(region));
+            let Some(left) = room.checked_sub(label.width()) else { break };
+            room = left;
+            labels.push((label, region));
+        }
+        pen.put(&HORIZONTAL.repeat(room), theme.faint());
         for (label, region) in labels {
             pen.put(&label, theme.region_bytes(region));
         }

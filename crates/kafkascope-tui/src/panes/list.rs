@@ -18,11 +18,12 @@ use kafkascope_render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
+use regex::bytes::Regex;
 
 use super::columns::Columns;
 use super::field_columns::Fields;
 use crate::draw::scroll::Scroll;
-use crate::draw::text::{FOCUS_MARK, Pen};
+use crate::draw::text::{FOCUS_MARK, Pen, mark_matches};
 use crate::draw::theme::Theme;
 use crate::jobs::exchanges::Exchange;
 use crate::jobs::messages::MessageList;
@@ -192,6 +193,7 @@ impl ListPane {
             self.summaries.extend(full_summary.map(|summary| (row.index, summary)));
             self.widths.grow_to(&row, 47);
             self.widths.grow(Column::Time, self.time_text(&row, None, start).len().min(18));
+            self.names.learn_topic_ids(std::iter::once(&row));
             self.rows.insert(row.index, row);
         }
     }
@@ -256,7 +258,7 @@ impl ListPane {
         let mut previous = row_before(self.scroll.top).and_then(|row| row.time);
         for (y, at) in (area.y + 1..area.bottom()).zip(self.scroll.top..) {
             let Some(Exchange { first: number, response }) = self.row(at) else { break };
-            let line = Rect { y, height: 1, ..area };
+            let line = Rect { y, height: 1, width: area.width.saturating_sub(options.has_scrollbar.into()), ..area };
             let mut canvas = PenCanvas { pen: Pen::new(buffer, line), theme, base: Style::new() };
             if let Some(row) = self.rows.get(&number) {
                 let time = self.time_text(row, previous, options.start);
@@ -279,7 +281,10 @@ impl ListPane {
                 let draw_fields = |canvas: &mut PenCanvas<'_>| self.fields.draw(canvas, &fields, number, response);
                 if self.exchanges.is_some() {
                     let response = response.and_then(|response| self.rows.get(&response));
-                    let response = response.map(|response| with_sort_key(response, None, options));
+                    let mut response = response.map(|response| with_sort_key(response, None, options));
+                    if let Some(response) = &mut response {
+                        self.names.shorten_topic_ids(response);
+                    }
                     let no_answer = options.index.outcome(number).instead_of_response();
                     draw_exchange(
                         &mut canvas,
@@ -309,6 +314,11 @@ impl ListPane {
                 theme.select_line(line, options.has_focus, buffer);
             } else if options.counterpart == Some(number) {
                 theme.relate_line(line, buffer);
+            }
+            if let Some(regex) = options.searched {
+                // Numbers, times and sizes aren't searched.
+                let summary = Rect { x: line.x + (layout.total() + mark_width) as u16, ..line };
+                mark_matches(regex, summary.intersection(line), theme.matched(), buffer);
             }
         }
     }
@@ -415,6 +425,10 @@ pub(crate) struct ListOptions<'a, 'p> {
     pub(crate) marks: &'a HashMap<char, u64>,
     /// Rows that the user has selected.
     pub(crate) rows: &'a BTreeSet<u64>,
+    /// The rows leave their last column to it.
+    pub(crate) has_scrollbar: bool,
+    /// The text to mark in the summaries.
+    pub(crate) searched: Option<&'a Regex>,
 }
 
 /// Draws a row of the list into a line of the terminal.

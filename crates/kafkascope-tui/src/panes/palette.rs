@@ -1,5 +1,6 @@
 //! The list above the `:` line: the names that fit what was typed, each with its key and a line of help.
 
+use kafkascope_config::action::Action;
 use kafkascope_config::keys::Keymap;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -25,7 +26,7 @@ pub(crate) fn draw(prompt: &Prompt, keymap: &Keymap, above: Rect, buffer: &mut B
     if completion.words.len() > count {
         titles.push(format!("{} more", completion.words.len() - count));
     }
-    draw_title(&titles, 0, Rect { height: height.min(1), ..area }, buffer, theme, false);
+    draw_title(&titles, Rect { height: height.min(1), ..area }, buffer, theme, false);
     let first = completion.selected.map_or(0, |selected| (selected + 1).saturating_sub(count));
     let rows: Vec<Row<'_>> =
         completion.words.iter().skip(first).take(count).map(|word| Row::new(word, prompt, keymap)).collect();
@@ -68,10 +69,15 @@ fn title(prompt: &Prompt) -> String {
     if let Some((word, _)) = prompt.text().split_once(' ')
         && let Ok(name) = find(word)
     {
-        return name.help.to_owned();
+        let help = match (name.command, prompt.question) {
+            (Command::Run(Action::Set), Question::Offset) => "Try these bytes at the cursor or for the range: 04 00",
+            (Command::Run(Action::Set), _) => "Try this value for the selected field: 5, \"orders\", null",
+            _ => name.help,
+        };
+        return help.to_owned();
     }
     let places = match prompt.question {
-        Question::Offset => "an offset in hex (2a), a distance (+4), or a message (#42)",
+        Question::Offset => "offset (2a; decimal: byte 42), distance (+4) or message (#42)",
         Question::Element => "the number of a record or element, from 0",
         _ => "a message (42), time (+1.2s), id (c42) or offset (0x2a)",
     };

@@ -1,77 +1,65 @@
 //! The tree pane: the fields of a message or packet.
 
+mod draw;
+mod first_screen;
 pub(crate) mod guides;
 pub(crate) mod row;
-
-use std::collections::HashSet;
+mod rows;
 
 use kafkascope_config::action::Motion;
 use kafkascope_pages::message::bits::Bits;
-use ratatui::buffer::Buffer;
-use ratatui::layout::Rect;
 
-use self::guides::{Branch, Fold, Guides};
-use super::hex::Offsets;
-use super::legend::Legend;
+use self::guides::Fold;
+use self::rows::{Row, Rows};
 use crate::draw::scroll::Scroll;
-use crate::draw::text::Pen;
-use crate::draw::theme::Theme;
+use crate::draw::scrollbar::Scrollbar;
 use crate::message::dissection::Dissection;
 
 /// The unfolded part of a tree, and the selected node.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct TreePane {
-    /// Nodes are numbered from top to bottom, so this is sorted.
-    rows: Vec<Row>,
-    unfolded: HashSet<u32>,
+    rows: Rows,
+    /// Its top row is the first one below the pinned ones.
     scroll: Scroll,
+    /// The ancestors of the top row that stay visible above it.
+    pinned: Vec<u32>,
+    /// Set until the user folds or unfolds something. So long, the rows are chosen again for another height.
+    first_screen: Option<FirstScreen>,
     /// The selected node was just unfolded, so what is in it is scrolled into view as far as the cursor allows.
     has_opened: bool,
 }
 
-/// A visible node, or one of the bits that it is unfolded into.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-struct Row {
-    node: u32,
-    bit: Option<u8>,
+/// The height that a tree was opened for, and the node that was selected then.
+#[derive(Debug, Clone, Copy)]
+struct FirstScreen {
+    height: u16,
+    /// `None` once something else has chosen a node, even the same one.
+    selected: Option<u32>,
 }
-
-impl Row {
-    fn of(node: u32) -> Self {
-        Self { node, bit: None }
-    }
-
-    fn bits(self, message: &dyn Dissection) -> Option<Bits> {
-        self.bit.and_then(|bit| message.bits(self.node).into_iter().nth(bit.into()))
-    }
-}
-
-/// Faults that a new tree is unfolded for.
-const INITIAL_FAULTS: usize = 3;
-/// In a narrower tree, the offsets would leave no room for names and values.
-const MIN_WIDTH_FOR_OFFSETS: u16 = 36;
 
 impl TreePane {
-    pub(crate) fn new(message: &dyn Dissection) -> Self {
-        let mut pane =
-            Self { rows: vec![Row::of(0)], unfolded: HashSet::new(), scroll: Scroll::default(), has_opened: false };
-        for node in [0].into_iter().chain(message.unfolded()).filter(|node| message.descendants(*node) > 0) {
-            pane.unfold(message, node);
-        }
-        let faults = std::iter::successors(message.next_fault(0, true), |fault| message.next_fault(*fault, true));
-        for fault in faults.take(INITIAL_FAULTS).chain(message.mistake().map(|mistake| mistake.node)) {
-            pane.reveal(message, fault);
-        }
-        pane
+    /// Opens a tree in a pane of this height, which is 0 while the pane is hidden.
+    pub(crate) fn new(message: &dyn Dissection, height: u16) -> Self {
+        let rows = first_screen::rows(message, height.into());
+        // The cursor only leaves the root if the pane is too low for both.
+        let is_below_pane = |main: &u32| height > 0 && rows.position(*main) >= height.into();
+        let selected = message.main_node().filter(is_below_pane).unwrap_or(0);
+        let scroll = Scroll { cursor: rows.position(selected).into(), top: 0 };
+        let first_screen = Some(FirstScreen { height, selected: Some(selected) });
+        Self { rows, scroll, pinned: Vec::new(), first_screen, has_opened: false }
+    }
+
+    fn len(&self) -> u64 {
+        self.rows.len().into()
     }
 
     fn row(&self) -> Row {
-        self.rows.get(self.scroll.cursor as usize).copied().unwrap_or_default()
+        self.rows.get(self.scroll.cursor as u32).unwrap_or_default()
     }
 
-    /// The number of the selected row.
-    pub(crate) fn cursor(&self) -> u64 {
-        self.scroll.cursor
+    /// The selected node, and the position of the selected bit in it.
+    pub(crate) fn cursor(&self) -> (u32, Option<u8>) {
+        (self.row().node, self.row().bit)
     }
 
     /// The selected node, or the one whose bits are selected.
@@ -80,187 +68,162 @@ impl TreePane {
     }
 
     pub(crate) fn selected_bits(&self, message: &dyn Dissection) -> Option<Bits> {
-        self.row().bits(message)
+        bits_of(message, self.row())
     }
 
-    /// Whether the selected node can't be unfolded.
-    pub(crate) fn is_leaf(&self, message: &dyn Dissection) -> bool {
-        !can_unfold(message, self.selected())
+    /// The state of the selected node.
+    pub(crate) fn fold(&self, message: &dyn Dissection) -> Fold {
+        self.rows.fold_of(message, self.selected())
+    }
+
+    /// Whether the selected node is unfolded with everything in it.
+    pub(crate) fn is_all_unfolded(&self, message: &dyn Dissection) -> bool {
+        self.rows.has_all_in(message, self.selected())
     }
 
     /// Selects a node and unfolds its ancestors.
     pub(crate) fn select(&mut self, message: &dyn Dissection, node: u32, height: u16) {
-        self.reveal(message, node);
-        let row = self.rows.binary_search(&Row::of(node)).unwrap_or_default();
-        self.scroll.jump(row as u64, self.rows.len() as u64, height.into());
+        if let Some(first) = &mut self.first_screen {
+            first.selected = None;
+        }
+        self.rows.reveal(message, node);
+        self.scroll.jump(self.rows.position(node).into(), self.len(), self.room(height));
     }
 
     pub(crate) fn apply(&mut self, message: &dyn Dissection, motion: Motion, height: u16) {
         let Row { node, bit } = self.row();
-        match motion {
-            Motion::Right if bit.is_some() || !can_unfold(message, node) => {}
-            Motion::Left if bit.is_some() => self.select(message, node, height),
-            Motion::Right if self.unfolded.contains(&node) => self.apply(message, Motion::Down, height),
-            Motion::Right => self.toggle(message),
-            Motion::Left if self.unfolded.contains(&node) => self.fold(message, node),
-            Motion::Left => {
-                if let Some(parent) = message.parent(node) {
-                    self.select(message, parent, height);
-                }
-            }
-            _ => self.scroll.apply(motion, self.rows.len() as u64, height.into()),
+        let fold = if bit.is_some() { Fold::Leaf } else { self.fold(message) };
+        match (motion, fold) {
+            (Motion::Right, Fold::Leaf) => {}
+            (Motion::Right, Fold::Unfolded) => self.apply(message, Motion::Down, height),
+            (Motion::Right, Fold::Folded | Fold::Abridged) => self.toggle(message),
+            (Motion::Left, Fold::Unfolded | Fold::Abridged) => self.refold(message, Rows::fold),
+            (Motion::Left, _) if bit.is_some() => self.select(message, node, height),
+            (Motion::Left, _) => self.select(message, message.parent(node).unwrap_or(node), height),
+            _ => self.scroll.apply(motion, self.len(), self.room(height)),
         }
     }
 
-    pub(crate) fn scroll(&mut self, down: bool, rows: u64, height: u16) {
-        self.scroll.scroll(down, rows, self.rows.len() as u64, height.into());
+    /// Scrolls without the cursor, which only moves to stay visible.
+    pub(crate) fn scroll(&mut self, message: &dyn Dissection, down: bool, rows: u64, height: u16) {
+        let top = if down { self.scroll.top + rows } else { self.scroll.top.saturating_sub(rows) };
+        self.set_top(message, top.min(self.len() - 1), height);
+        self.fill_pane(message, height);
+        let last = (self.scroll.top + self.room(height)).min(self.len()) - 1;
+        self.scroll.cursor = self.scroll.cursor.clamp(self.scroll.top, last);
     }
 
-    /// Selects the node in a visible row. Returns false if the row is empty.
-    pub(crate) fn click(&mut self, row: u16) -> bool {
-        let row = self.scroll.top + u64::from(row);
-        let exists = row < self.rows.len() as u64;
+    pub(crate) fn scrollbar(&self, height: u16) -> Scrollbar {
+        self.scroll.bar(self.len(), self.room(height))
+    }
+
+    /// Selects the node in a line of the pane. Returns false if the line is empty.
+    pub(crate) fn click(&mut self, line: u16) -> bool {
+        let position = match self.pinned.get(usize::from(line)) {
+            Some(ancestor) => self.rows.position(*ancestor).into(),
+            None => self.scroll.top + u64::from(line) - self.pinned.len() as u64,
+        };
+        let exists = position < self.len();
         if exists {
-            self.scroll.cursor = row;
+            self.scroll.cursor = position;
         }
         exists
     }
 
     pub(crate) fn toggle(&mut self, message: &dyn Dissection) {
-        let node = self.selected();
-        if self.unfolded.contains(&node) {
-            self.fold(message, node);
-        } else {
-            self.unfold(message, node);
-            self.has_opened = true;
+        if self.fold(message) == Fold::Unfolded {
+            return self.refold(message, Rows::fold);
         }
+        self.refold(message, Rows::unfold);
+        self.has_opened = true;
     }
 
-    /// Unfolds the selected node and everything in it, or folds it if that is already unfolded. Bits only unfold
-    /// at their own field.
+    /// Unfolds the selected node and everything in it, or folds it if that is already unfolded.
     pub(crate) fn toggle_all(&mut self, message: &dyn Dissection) {
+        // A small message opens unfolded. The keys that unfold any other one must not fold that one away.
+        let is_as_opened = self.first_screen.is_some();
+        let folds = self.is_all_unfolded(message) && !is_as_opened;
+        self.refold(message, if folds { Rows::fold_all } else { Rows::unfold_all });
+    }
+
+    /// Folds or unfolds the selected node.
+    fn refold(&mut self, message: &dyn Dissection, change: fn(&mut Rows, &dyn Dissection, u32)) {
         let node = self.selected();
-        let parents: Vec<u32> = (node..=node + message.descendants(node))
-            .filter(|at| *at == node || message.descendants(*at) > 0)
-            .collect();
-        let is_unfolded = parents.iter().all(|node| self.unfolded.contains(node));
-        self.fold(message, node);
-        if is_unfolded {
-            self.unfolded.retain(|at| !(node..=node + message.descendants(node)).contains(at));
-        } else {
-            self.unfolded.extend(parents.into_iter().filter(|parent| *parent != node));
-            self.unfold(message, node);
-        }
+        change(&mut self.rows, message, node);
+        // The cursor may have been on one of its bits.
+        self.scroll.cursor = self.rows.position(node).into();
+        self.first_screen = None;
     }
 
-    fn reveal(&mut self, message: &dyn Dissection, node: u32) {
-        let ancestors: Vec<u32> = std::iter::successors(message.parent(node), |node| message.parent(*node)).collect();
-        for node in ancestors.into_iter().rev() {
-            self.unfold(message, node);
-        }
-    }
-
-    fn unfold(&mut self, message: &dyn Dissection, node: u32) {
-        if !can_unfold(message, node) || !self.unfolded.insert(node) {
+    /// Scrolls so that the cursor, and what was just unfolded, are visible in a pane of this height.
+    pub(crate) fn lay_out(&mut self, message: &dyn Dissection, height: u16) {
+        if height == 0 {
             return;
         }
-        let Ok(row) = self.rows.binary_search(&Row::of(node)) else { return };
-        let mut rows = Vec::new();
-        let mut next = node;
-        while next <= node + message.descendants(node) {
-            rows.extend((next != node).then_some(Row::of(next)));
-            if self.unfolded.contains(&next) {
-                rows.extend((0..message.bits(next).len() as u8).map(|bit| Row { node: next, bit: Some(bit) }));
-                next += 1;
-            } else {
-                next += 1 + message.descendants(next);
-            }
-        }
-        let below = row + 1;
-        self.rows.splice(below..below, rows);
-    }
-
-    fn fold(&mut self, message: &dyn Dissection, node: u32) {
-        if self.unfolded.remove(&node) {
-            let end = node + message.descendants(node);
-            let first = self.rows.partition_point(|row| *row <= Row::of(node));
-            let last = self.rows.partition_point(|row| row.node <= end);
-            self.rows.drain(first..last);
-            // The cursor may have been on one of its bits.
-            self.scroll.cursor = first.saturating_sub(1) as u64;
-        }
-    }
-
-    /// Whether the root has been scrolled out of view.
-    pub(crate) fn is_scrolled(&self) -> bool {
-        self.scroll.top > 0
-    }
-
-    /// Scrolls so that the cursor, and what was just unfolded, are visible in an area.
-    pub(crate) fn lay_out(&mut self, message: &dyn Dissection, area: Rect) {
+        self.open_again_for(message, height);
+        let cursor = self.scroll.cursor;
+        let mut end = cursor + 1;
         if std::mem::take(&mut self.has_opened) {
-            let last = self.selected() + message.descendants(self.selected());
-            let end = self.rows.partition_point(|row| row.node <= last) as u64;
-            self.scroll.top = self.scroll.top.max(end.saturating_sub(area.height.into()));
+            end = self.rows.below(message, self.selected()).end.into();
         }
-        self.scroll.reveal_cursor(self.rows.len() as u64, area.height.into());
+        self.set_top(message, self.scroll.top.max(end.saturating_sub(height.into())).min(cursor), height);
+        while self.scroll.top < cursor && self.scroll.top + self.room(height) < end {
+            self.set_top(message, self.scroll.top + 1, height);
+        }
+        self.fill_pane(message, height);
     }
 
-    /// Draws the visible rows.
-    pub(crate) fn draw(
-        &self,
-        message: &dyn Dissection,
-        area: Rect,
-        buffer: &mut Buffer,
-        offsets: Offsets,
-        legend: &mut Legend,
-        (theme, has_focus): (Theme, bool),
-    ) {
-        let rows: Vec<Row> =
-            self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
-        let branches: Vec<Branch> = rows.iter().map(|row| self.branch(message, *row)).collect();
-        let guides = Guides::new(&branches, area.width);
-        // Bits have the place of their field.
-        let has_place = |row: &Row| row.bit.is_none() && area.width >= MIN_WIDTH_FOR_OFFSETS;
-        let nodes: Vec<Option<u32>> = rows.iter().map(|row| has_place(row).then_some(row.node)).collect();
-        let places = row::places(message, &nodes, offsets, area.width);
-        for (y, ((row, branch), place)) in (area.y..).zip(rows.iter().zip(&branches).zip(&places)) {
-            let line = Rect { y, height: 1, ..area };
-            let region = message.region(row.node);
-            legend.add(region);
-            let mut pen = Pen::new(buffer, line);
-            row::draw_place(place, &mut pen, theme);
-            pen.put(&theme.charset.lines(guides.before(branch)), theme.faint());
-            match row.bits(message) {
-                Some(bits) => row::draw_bits(&bits, theme.region(region), &mut pen, theme),
-                None => row::draw_node(message, row.node, branch.fold, &mut pen, theme),
-            }
-            if *row == self.row() {
-                theme.select_line(line, has_focus, buffer);
-            }
+    /// Chooses the rows for another height. Once the cursor has moved, a lower pane doesn't take any away.
+    fn open_again_for(&mut self, message: &dyn Dissection, height: u16) {
+        let Some(first) = self.first_screen else { return };
+        let selected = self.selected();
+        let has_moved = Some(selected) != first.selected;
+        if height == first.height || has_moved && height < first.height {
+            return;
+        }
+        *self = Self::new(message, height);
+        if has_moved {
+            self.select(message, selected, height);
         }
     }
 
-    fn branch(&self, message: &dyn Dissection, row: Row) -> Branch {
-        let last_below = |node: u32| node + message.descendants(node);
-        let mut continues = Vec::new();
-        let mut node = row.node;
-        while let Some(parent) = message.parent(node) {
-            continues.push(last_below(node) < last_below(parent));
-            node = parent;
+    /// Scrolls back while there is room after the last row.
+    fn fill_pane(&mut self, message: &dyn Dissection, height: u16) {
+        let shows_last_row =
+            |top: &u64| self.len() - top + self.ancestors_to_pin(message, *top, height).len() as u64 <= height.into();
+        if let Some(top) = (self.len().saturating_sub(height.into())..self.scroll.top).find(shows_last_row) {
+            self.set_top(message, top, height);
         }
-        continues.reverse();
-        let Some(bit) = row.bit else {
-            return Branch {
-                continues,
-                fold: Fold::new(can_unfold(message, row.node), self.unfolded.contains(&row.node)),
-            };
-        };
-        continues.push(usize::from(bit) + 1 < message.bits(row.node).len());
-        Branch { continues, fold: Fold::Leaf }
+    }
+
+    fn set_top(&mut self, message: &dyn Dissection, top: u64, height: u16) {
+        self.scroll.top = top;
+        self.pinned = self.ancestors_to_pin(message, top, height);
+    }
+
+    /// The lines of a pane below the pinned ones.
+    fn room(&self, height: u16) -> u64 {
+        u64::from(height).saturating_sub(self.pinned.len() as u64).max(1)
+    }
+
+    /// The ancestors of a row that say where it is. The title names the root, and an element is named after its array.
+    fn ancestors_to_pin(&self, message: &dyn Dissection, position: u64, height: u16) -> Vec<u32> {
+        let Some(row) = self.rows.get(position as u32) else { return Vec::new() };
+        let lineage = message.lineage(row.node);
+        let is_telling = |[parent, child]: &&[u32; 2]| *parent != 0 && !message.is_element(*child);
+        let mut ancestors: Vec<u32> = lineage.array_windows().filter(is_telling).map(|[parent, _]| *parent).collect();
+        if row.bit.is_some() {
+            ancestors.push(row.node);
+        }
+        // In a low pane, the elements stay longest: they have the topic, the partition and the batch.
+        while ancestors.len() > usize::from(height) * 2 / 5 {
+            ancestors.remove(ancestors.iter().position(|node| !message.is_element(*node)).unwrap_or(0));
+        }
+        ancestors
     }
 }
 
-fn can_unfold(message: &dyn Dissection, node: u32) -> bool {
-    message.descendants(node) > 0 || !message.bits(node).is_empty()
+fn bits_of(message: &dyn Dissection, row: Row) -> Option<Bits> {
+    let bit = row.bit?;
+    message.bits(row.node).into_iter().nth(bit.into())
 }

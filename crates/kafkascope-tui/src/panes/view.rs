@@ -20,8 +20,10 @@ use crate::message::pattern::Match;
 pub(crate) struct MessagePanes<'p> {
     /// The message. It keeps its selection while a packet is shown.
     pub(crate) view: Option<MessageView<'p>>,
-    /// The message as it was sent. The view may show a repair of it.
+    /// The message as it was sent. The view may show a repair or a changed copy of it.
     pub(crate) original: Option<Arc<DecodedMessage<'p>>>,
+    /// Set while the user tries changes.
+    trial: Option<Trial<'p>>,
     /// The message to show, which may still be being decoded.
     pub(crate) wanted: Option<u64>,
     /// Why the wanted message can't be read.
@@ -39,6 +41,13 @@ pub(crate) struct MessagePanes<'p> {
     packet_byte: Option<(u64, u32)>,
     field: Option<LastField>,
     packet_field: Option<LastField>,
+}
+
+/// A changed copy, and the view to return to.
+#[derive(Debug)]
+struct Trial<'p> {
+    copy: Arc<DecodedMessage<'p>>,
+    before: MessageView<'p>,
 }
 
 /// Type name and path of the field that was selected last. It's selected again in others of that type.
@@ -64,6 +73,8 @@ pub(crate) enum Destination {
 pub(crate) struct View<D: ?Sized> {
     pub(crate) tree: TreePane,
     pub(crate) hex: HexPane,
+    /// The buffer and the offset at which the cursor has last left decompressed data.
+    pub(crate) last_decompressed: Option<(u32, u32)>,
     /// As the last field, it lets any view be borrowed as an [`AnyView`].
     pub(crate) message: D,
 }
@@ -113,12 +124,13 @@ impl<'p> MessagePanes<'p> {
     pub(crate) fn show(&mut self, message: DecodedMessage<'p>, height: u16) {
         let message = Arc::new(message);
         let has_same_nodes = |shown: &DecodedMessage<'_>| {
-            shown.number == message.number && shown.tree.nodes().len() == message.tree.nodes().len()
+            shown.number == message.number
+                && (self.trial.is_some() || shown.tree.nodes().len() == message.tree.nodes().len())
         };
         match &mut self.view {
-            // It was decoded again for the name of a topic, which mustn't move the cursor or end a repair.
+            // It was decoded again for the name of a topic, which mustn't move the cursor or end a trial.
             Some(view) if self.original.as_deref().is_some_and(has_same_nodes) => {
-                if view.message.is_repaired {
+                if !view.message.is_as_sent() {
                     return self.go_to_destination(height);
                 }
                 view.message = Arc::clone(&message);
@@ -126,12 +138,15 @@ impl<'p> MessagePanes<'p> {
             view => *view = Some(View::new(Arc::clone(&message), self.field.as_ref(), height)),
         }
         self.original = Some(message);
+        self.trial = None;
         self.go_to_destination(height);
     }
 
     /// Removes the message.
     pub(crate) fn clear(&mut self) {
-        (self.view, self.original) = (None, None);
+        self.view = None;
+        self.original = None;
+        self.trial = None;
     }
 
     /// Whether [`MessagePanes::packet`] has changed since the last call.
@@ -159,7 +174,7 @@ impl<'p> MessagePanes<'p> {
     }
 
     /// The message at the cursor, and the offset in its frame. Decompressed data stands for the start of the compressed
-    /// bytes, and the headers of a packet for its first message. The bytes of a repair were never sent.
+    /// bytes, and the headers of a packet for its first message. The bytes of a repair or copy were never sent.
     pub(crate) fn message_byte(&self) -> Option<(u64, u32)> {
         if self.is_loading() {
             return None;
@@ -168,7 +183,7 @@ impl<'p> MessagePanes<'p> {
             let view = self.loaded.as_ref()?.1.as_ref().ok()?;
             return view.message.message_byte(view.hex.cursor);
         }
-        let View { message, hex, .. } = self.view.as_ref().filter(|view| !view.message.is_repaired)?;
+        let View { message, hex, .. } = self.view.as_ref().filter(|view| view.message.is_as_sent())?;
         Some((message.number, if hex.buffer == 0 { hex.cursor } else { message.compressed_start(hex.buffer)? }))
     }
 
@@ -179,12 +194,68 @@ impl<'p> MessagePanes<'p> {
             .is_some_and(|node| matches!(node.kind, Kind::Message { .. }))
     }
 
+    /// The message that the panes show, unless they show a packet.
+    pub(crate) fn message(&self) -> Option<&Arc<DecodedMessage<'p>>> {
+        if self.packet.is_some() { None } else { self.view.as_ref().map(|view| &view.message) }
+    }
+
+    /// The message whose repairs can be shown: the changed copy, or else the one that was sent.
+    pub(crate) fn unrepaired(&self) -> Option<&Arc<DecodedMessage<'p>>> {
+        self.trial.as_ref().map(|trial| &trial.copy).or(self.original.as_ref())
+    }
+
+    /// Whether a changed copy is shown, or a repair of one.
+    pub(crate) fn has_copy(&self) -> bool {
+        self.trial.is_some() && self.packet.is_none()
+    }
+
+    /// Shows a changed copy of the shown message, with the cursors where they are. If its nodes are nested in the same
+    /// way, the same ones stay unfolded.
+    pub(crate) fn show_copy(&mut self, copy: DecodedMessage<'p>, has_same_shape: bool, in_bytes: bool, height: u16) {
+        let Some(shown) = self.view.take_if(|view| view.message.number == copy.number) else { return };
+        let copy = Arc::new(copy);
+        let mut view = View::new(Arc::clone(&copy), None, height);
+        let any: &mut AnyView<'_> = &mut view;
+        any.hex = shown.hex;
+        if has_same_shape {
+            any.tree = shown.tree.clone();
+            any.sync_hex();
+        } else {
+            any.select(any.message.find(&AnyView::field(&shown).1), height);
+        }
+        if in_bytes {
+            let start = shown.hex.selection().map_or(shown.hex.cursor, |range| range.start);
+            any.select_byte(shown.hex.buffer, start, height);
+        }
+        self.view = Some(view);
+        self.trial = Some(Trial { copy, before: self.trial.take().map_or(shown, |earlier| earlier.before) });
+    }
+
+    /// Returns from a changed copy to the view before the first change.
+    pub(crate) fn discard_copy(&mut self) {
+        if let Some(Trial { mut before, .. }) = self.trial.take() {
+            before.hex.anchor = None;
+            self.view = Some(before);
+        }
+    }
+
+    /// Puts the cursor on a match in a message, unless a click has selected another one meanwhile.
+    pub(crate) fn show_match(&mut self, searched: &DecodedMessage<'p>, found: Match, height: u16) {
+        let identity = |message: &DecodedMessage<'_>| (message.reference(), message.tree.nodes().len());
+        if let Some(view) = &mut self.view
+            && identity(&view.message) == identity(searched)
+        {
+            AnyView::select_match(view, found, height);
+            self.remember_field();
+        }
+    }
+
     /// Shows the next repair of the message or, after the last, the message itself. Returns the repair's position.
     pub(crate) fn next_repair(&mut self, height: u16) -> Option<usize> {
-        let (message, original) = (&self.view.as_ref()?.message, self.original.as_ref()?);
+        let (message, original) = (&self.view.as_ref()?.message, self.unrepaired()?.clone());
         let position = original.repaired.iter().position(|it| Arc::ptr_eq(it, message)).map_or(0, |shown| shown + 1);
         let next = original.repaired.get(position);
-        self.view = Some(View::new(Arc::clone(next.unwrap_or(original)), self.field.as_ref(), height));
+        self.view = Some(View::new(Arc::clone(next.unwrap_or(&original)), self.field.as_ref(), height));
         next.is_some().then_some(position)
     }
 
@@ -193,7 +264,7 @@ impl<'p> MessagePanes<'p> {
         if let Some((number, Ok(view))) = &mut self.loaded
             && let Some((_, offset)) = self.packet_byte.take_if(|(packet, _)| packet == number)
         {
-            AnyView::select_byte(view, offset, height);
+            AnyView::select_byte(view, 0, offset, height);
             self.packet_field = Some(AnyView::field(view));
         }
         let (Some(view), Some(message)) = (&mut self.view, &self.original) else { return };
@@ -201,7 +272,8 @@ impl<'p> MessagePanes<'p> {
             return;
         };
         // Destinations are places in the message as it was sent.
-        if view.message.is_repaired {
+        if !view.message.is_as_sent() {
+            self.trial = None;
             *view = View::new(Arc::clone(message), self.field.as_ref(), height);
         }
         let view: &mut AnyView<'_> = view;
@@ -215,11 +287,8 @@ impl<'p> MessagePanes<'p> {
         };
         match (destination, node) {
             (_, None) => return,
-            (Destination::Byte(offset), _) => view.select_byte(offset, height),
-            (Destination::Match(Match { bytes: Some(bytes), .. }), Some(node)) => {
-                view.select(node, height);
-                view.hex.show_match(bytes);
-            }
+            (Destination::Byte(offset), _) => view.select_byte(0, offset, height),
+            (Destination::Match(found), _) => view.select_match(found, height),
             (_, Some(node)) => view.select(node, height),
         }
         self.field = Some(view.field());
@@ -229,8 +298,12 @@ impl<'p> MessagePanes<'p> {
     pub(crate) fn lay_out(&mut self, areas: &Areas) {
         let options = self.hex;
         if let Some(view) = self.shown_mut() {
+            let selected = view.tree.selected();
+            view.tree.lay_out(&view.message, areas.tree.height);
+            if view.tree.selected() != selected {
+                view.sync_hex();
+            }
             view.hex.lay_out(&view.message, areas.hex, options);
-            view.tree.lay_out(&view.message, areas.tree);
         }
     }
 
@@ -242,10 +315,15 @@ impl<'p> MessagePanes<'p> {
 
 impl<D: Dissection> View<D> {
     fn new(message: D, last: Option<&LastField>, height: u16) -> Self {
-        let mut view = Self { tree: TreePane::new(&message), hex: HexPane::default(), message };
+        let mut view =
+            Self { tree: TreePane::new(&message, height), hex: HexPane::default(), last_decompressed: None, message };
         let any: &mut AnyView<'_> = &mut view;
-        let path = last.filter(|(name, _)| name == any.message.type_name());
-        any.select(path.map_or(0, |(_, path)| any.message.find(path)), height);
+        match last {
+            Some((name, path)) if name == any.message.type_name() && !path.is_empty() => {
+                any.select(any.message.find(path), height);
+            }
+            _ => any.sync_hex(),
+        }
         view
     }
 }
@@ -255,40 +333,17 @@ impl AnyView<'_> {
         (self.message.type_name().to_owned(), self.message.path(self.tree.selected()))
     }
 
-    /// The title of the tree in at most `room` columns. If the tree is scrolled, it says where the selected node is.
+    /// The title of the tree in at most `room` columns.
     pub(crate) fn tree_title(&self, room: usize) -> String {
-        let (message, number) = (&self.message, self.message.reference());
-        let mut path = message.parent(self.tree.selected()).map(|parent| message.path(parent)).unwrap_or_default();
-        if !self.tree.is_scrolled() || path.is_empty() {
-            return message.titles().into_iter().find(|title| title.width() <= room).unwrap_or(number);
-        }
-        // An element is named after its array.
-        path.dedup_by(|element, array| {
-            let is_element = element.strip_prefix(array.as_str()).is_some_and(|rest| rest.starts_with('['));
-            if is_element {
-                std::mem::swap(element, array);
-            }
-            is_element
-        });
-        let title = |skipped: usize| {
-            let names = path.get(skipped..).unwrap_or_default().join(" / ");
-            format!("{number} {}{names}", if skipped > 0 { "… / " } else { "" })
-        };
-        (0..path.len()).map(title).find(|title| title.width() <= room).unwrap_or(number)
+        let mut titles = self.message.titles().into_iter();
+        titles.find(|title| title.width() <= room).unwrap_or_else(|| self.message.reference())
     }
 
-    /// The names of the buffers for a title of this width, and which of them is shown.
-    pub(crate) fn hex_titles(&self, width: usize) -> (Vec<String>, usize) {
-        let (shown, count) = (self.hex.buffer, self.message.buffers());
-        let name = |buffer: u32| {
-            let name =
-                if buffer == 0 { self.message.bytes_name().to_owned() } else { format!("decompressed #{buffer}") };
-            if buffer == shown && count > 1 { format!("[{name}]") } else { name }
-        };
-        // The shown buffer has to be visible, even if there are many.
-        let fits = |first: &u32| (*first..=shown).map(|buffer| name(buffer).len() + 3).sum::<usize>() <= width;
-        let first = (shown.saturating_sub(3)..shown).find(fits).unwrap_or(shown);
-        ((first..count).take(20).map(name).collect(), (shown - first) as usize)
+    fn select_match(&mut self, found: Match, height: u16) {
+        self.select(found.node, height);
+        if let Some(bytes) = found.bytes {
+            self.hex.show_match(bytes);
+        }
     }
 
     /// Selects a node in both panes.
@@ -297,10 +352,10 @@ impl AnyView<'_> {
         self.sync_hex();
     }
 
-    /// Selects a byte of the frame or packet in both panes, if there is one.
-    fn select_byte(&mut self, start: u32, height: u16) {
-        if (start as usize) < self.message.buffer(0).len() {
-            self.hex.show(Span { buffer: 0, start, len: 1 });
+    /// Selects a byte in both panes, if there is one.
+    pub(crate) fn select_byte(&mut self, buffer: u32, start: u32, height: u16) {
+        if (start as usize) < self.message.buffer(buffer).len() {
+            self.hex.show(Span { buffer, start, len: 1 });
             self.sync_tree(height);
         }
     }

@@ -1,5 +1,6 @@
 //! A viewer for long values: wrapped text, JSON indented, with its bytes.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use kafkascope_base::units::byte_count;
@@ -7,9 +8,10 @@ use kafkascope_config::action::Motion;
 use kafkascope_pages::message::decoded::DecodedMessage;
 use kafkascope_pages::message::node_path::node_in_value;
 use kafkascope_protocol::dissect::{DecodedValue, Span};
+use kafkascope_render::regions::Region;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::{Modifier, Style};
+use ratatui::style::Style;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthChar;
 
@@ -18,7 +20,7 @@ use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
 use crate::message::pattern::Pattern;
-use crate::message::value_text::{ValueText, json_path};
+use crate::message::value_text::{Token, ValueText, json_path};
 
 /// An open value.
 #[derive(Debug)]
@@ -78,7 +80,7 @@ impl<'p> Viewer<'p> {
         let decoded = message.describer().decoded(node as usize).and_then(|decoded| decoded.value);
         let decoded = decoded.map(|(DecodedValue::Text(text) | DecodedValue::Json(text))| text);
         let parent = message.parent(node).map(|parent| message.name(parent)).unwrap_or_default();
-        let name = format!("#{} {parent} {}", message.number, message.name(node));
+        let name = format!("{} {parent} {}", message.reference(), message.name(node));
         let shown = content.get(..MAX_CONTENT).unwrap_or(content);
         // The end may be in the middle of a character.
         let shown = match std::str::from_utf8(shown) {
@@ -158,6 +160,16 @@ impl<'p> Viewer<'p> {
         self.show_match().ok_or_else(|| format!("{name} not found in this value"))
     }
 
+    /// Takes over the search of the panes, at the match that has these bytes.
+    pub(crate) fn continue_search(&mut self, pattern: &Pattern, found: Span) {
+        let in_content = found.start.saturating_sub(self.span.start) as usize;
+        let start = self.text.as_ref().map_or(in_content, |text| text.target(in_content));
+        if self.search("", pattern).is_ok() {
+            self.current = self.matches.iter().position(|(at, _)| *at >= start).or(self.current);
+            self.show_match();
+        }
+    }
+
     /// Goes to the next or previous match.
     pub(crate) fn next_match(&mut self, forward: bool) -> Option<String> {
         let count = self.matches.len();
@@ -204,7 +216,7 @@ impl<'p> Viewer<'p> {
             let row = |start| Line { start, end: (start + usize::from(per_row)).min(len), indent: 0 };
             self.width = area.width;
             self.lines = match &self.text {
-                Some(text) => wrap(&text.text, usize::from(area.width).saturating_sub(1).max(1)),
+                Some(text) => wrap(&text.text, usize::from(area.width).saturating_sub(2).max(1)),
                 None => (0..len).step_by(per_row.into()).map(row).collect(),
             };
             self.scroll.cursor = self.lines.partition_point(|line| line.start <= at).saturating_sub(1) as u64;
@@ -221,7 +233,8 @@ impl<'p> Viewer<'p> {
     pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets) {
         Clear.render(area, buffer);
         let Parts { title, lines, bytes: mut bytes_area, per_row } = self.parts(area);
-        draw_title(std::slice::from_ref(&self.title), 0, title, buffer, theme, true);
+        draw_title(std::slice::from_ref(&self.title), title, buffer, theme, true);
+        self.scroll.bar(self.lines.len() as u64, lines.height.into()).draw(lines, buffer, theme);
         let selected = self.highlighted.map(|(_, range)| range).unwrap_or_default();
         if self.text.is_none() {
             return self.draw_bytes(
@@ -235,7 +248,7 @@ impl<'p> Viewer<'p> {
         self.draw_text(lines, buffer, theme);
         if bytes_area.x == area.x && bytes_area.height > 0 {
             let title = Rect { height: 1, ..bytes_area };
-            draw_title(&["bytes".to_owned()], 0, title, buffer, theme, false);
+            draw_title(&["bytes".to_owned()], title, buffer, theme, false);
             bytes_area = Rect { y: bytes_area.y + 1, height: bytes_area.height - 1, ..bytes_area };
         }
         // The selected bytes stay a few rows below the top.
@@ -270,12 +283,12 @@ impl<'p> Viewer<'p> {
                     break;
                 }
                 let (start, end) = ((*start).max(at), (*end).min(line.end));
-                let style = if self.current == Some(index) { theme.byte_cursor() } else { theme.selected_bytes() };
-                pen.put(text.text.get(at..start).unwrap_or_default(), Style::new());
+                let style = if self.current == Some(index) { theme.current_match() } else { theme.matched() };
+                draw_tokens(text, at..start, &mut pen, theme);
                 pen.put(text.text.get(start..end).unwrap_or_default(), style);
                 at = end.max(at);
             }
-            pen.put(text.text.get(at..line.end).unwrap_or_default(), Style::new());
+            draw_tokens(text, at..line.end, &mut pen, theme);
             if number == self.scroll.cursor {
                 buffer.set_style(Rect { width: 1, ..row }, theme.selection(true));
             }
@@ -301,14 +314,30 @@ impl<'p> Viewer<'p> {
             };
             for (at, byte) in bytes.iter().enumerate() {
                 pen.put(&format!("{byte:02x}"), style(at));
-                pen.put(" ", Style::new());
+                let is_in_band = at + 1 < bytes.len() && style(at) == style(at + 1);
+                pen.put(" ", if is_in_band { style(at) } else { Style::new() });
             }
             pen.skip((per_row - bytes.len() as u16) * 3 + 1);
             for (at, byte) in bytes.iter().enumerate() {
                 let letter = if matches!(byte, b' '..=b'~') { char::from(*byte) } else { '.' };
-                pen.put(letter.encode_utf8(&mut [0; 4]), style(at).remove_modifier(Modifier::UNDERLINED));
+                pen.put(letter.encode_utf8(&mut [0; 4]), style(at));
             }
         }
+    }
+}
+
+/// Draws a part of a text, and colors it if it is JSON.
+fn draw_tokens(text: &ValueText, mut part: Range<usize>, pen: &mut Pen<'_>, theme: Theme) {
+    while !part.is_empty() {
+        let (end, style) = match text.token_at(part.start) {
+            Some((end, Token::Key)) => (end, theme.region(Region::Header)),
+            Some((end, Token::String)) => (end, theme.region(Region::RequestBody)),
+            Some((end, Token::Literal)) => (end, theme.region(Region::RecordBatch)),
+            Some((end, Token::Punctuation)) => (end, Style::new()),
+            None => (part.end, Style::new()),
+        };
+        pen.put(text.text.get(part.start..end.min(part.end)).unwrap_or_default(), style);
+        part.start = end;
     }
 }
 

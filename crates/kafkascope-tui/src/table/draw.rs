@@ -279,6 +279,7 @@ impl Table {
                 theme.select_line(Rect { y, height: 1, ..self.area }, has_focus && is_selected, buffer);
             }
         });
+        self.scroll.bar(self.len(), self.page()).draw(self.area, buffer, theme);
     }
 
     /// Selects the row at a place of the window.

@@ -63,7 +63,7 @@ fn withheld_bytes_are_not_repaired() {
     with_pasted(login, (160, 45), |ui| {
         ui.press("R");
         assert_eq!(ui.notice(), "a repair could reveal withheld bytes; use --show-secrets");
-        assert!(!ui.app.message.view.as_ref().unwrap().message.is_repaired);
+        assert!(ui.app.message.view.as_ref().unwrap().message.is_as_sent());
     });
 }
 

@@ -5,8 +5,12 @@ use kafkascope_config::action::{
 };
 
 use crate::app::App;
+use crate::app::escaping::Undo;
+use crate::app::inspecting::{Opening, OtherBuffer, other_buffer};
 use crate::draw::layout::Pane;
+use crate::panes::buttons::Hint;
 use crate::panes::help;
+use crate::panes::tree::guides::Fold;
 use crate::views::ViewKind;
 use crate::views::target::Target;
 
@@ -33,19 +37,70 @@ impl App {
                 return [first, common, rest, others].concat();
             }
         };
-        let is_packet = self.views.shown == ViewKind::Packets;
-        let clears_filter = self.filter.text.is_some() && self.views.shown.is_list() && self.trail.is_empty();
-        let is_compressed = self.message.shown().is_some_and(|view| view.message.buffers() > 1);
-        let own =
-            own.iter().filter(|(action, _)| *action != Action::NextBuffer || is_compressed).map(|&(action, hint)| {
-                match action {
-                    Action::Escape if hint == "list" && clears_filter => (action, "clear filter"),
-                    Action::Packet if is_packet => (action, "message"),
-                    Action::NextMessage if is_packet => (action, "next packet"),
-                    _ => (action, hint),
-                }
-            });
-        self.pasted_hints(own.filter(|(action, _)| !self.is_for_messages(*action)).collect())
+        if self.reading.is_open() {
+            return own.to_vec();
+        }
+        let mut hints: Vec<Hint> = Vec::new();
+        for (action, usual) in self.timely_hints().into_iter().chain(own.iter().copied()) {
+            if !self.is_for_messages(action) && hints.iter().all(|(known, _)| *known != action) {
+                hints.extend(self.effect_of(action, usual).map(|effect| (action, effect)));
+            }
+        }
+        self.pasted_hints(hints)
+    }
+
+    /// The keys that matter more than usual because of what the user has just done.
+    fn timely_hints(&self) -> Vec<Hint> {
+        let mut hints = Vec::new();
+        if self.panes.focus == Pane::Tree {
+            hints.push((Action::Open, "unfold"));
+        }
+        if self.message.has_copy() {
+            hints.extend([(Action::Escape, "original"), (Action::Save, "save")]);
+        } else if self.panes.layout.is_page {
+            hints.extend([(Action::NextMessage, "next message"), (Action::PreviousMessage, "previous")]);
+        }
+        if self.search.marked().is_some() && self.message.packet.is_none() {
+            hints.push((Action::SearchNext, "next match"));
+        }
+        let is_in_compressed_batch = matches!(
+            self.message.view.as_ref().map(other_buffer),
+            Some(Ok(OtherBuffer::Compressed(_) | OtherBuffer::Decompressed { is_of_selected_batch: true, .. }))
+        );
+        if is_in_compressed_batch && self.panes.focus != Pane::List {
+            hints.push((Action::NextBuffer, "decompressed"));
+        }
+        hints
+    }
+
+    /// What an action would do now, in a word or two. `None` if it would do nothing.
+    fn effect_of(&self, action: Action, usual: &'static str) -> Option<&'static str> {
+        let layout = &self.panes.layout;
+        let is_packet = self.message.packet.is_some();
+        Some(match action {
+            Action::Open if self.panes.focus == Pane::Tree => match self.opening()? {
+                Opening::Toggle(Fold::Unfolded) => "fold",
+                Opening::Toggle(Fold::Abridged) => "unfold the rest",
+                Opening::Toggle(_) => "unfold",
+                Opening::UnfoldAll => "unfold all",
+                Opening::Read if is_packet => self.message.is_at_part_of_message().then_some("message")?,
+                Opening::Read => self.is_leaf_readable().then_some("read")?,
+            },
+            Action::Escape => self.next_undo()?.hint(),
+            Action::NextBuffer => match other_buffer(self.message.view.as_ref()?).ok()? {
+                OtherBuffer::Compressed(_) => "compressed",
+                OtherBuffer::Decompressed { .. } => "decompressed",
+            },
+            Action::Page if self.next_undo() == Some(Undo::Page) => return None,
+            Action::Page if layout.is_page => "show list",
+            Action::Zoom if layout.zoomed => "all panes",
+            Action::Detail if layout.detail => "hide details",
+            Action::SearchNext if self.panes.focus == Pane::List => "next that matches",
+            Action::Packet if is_packet => "message",
+            Action::Packet if self.message.has_copy() => return None,
+            Action::NextMessage if is_packet => "next packet",
+            _ => usual,
+        })
     }
 
     /// What the help starts with: the focused pane and its keys.
@@ -53,7 +108,11 @@ impl App {
         let (name, about) = match self.panes.focus {
             _ if self.reading.viewer.is_some() => ("value", "A long value, above its bytes."),
             _ if self.reading.is_open() => ("comparison", "Two messages, with matching fields in the same row."),
-            Pane::Tree => ("tree", "Each row is a field: its name, type and value, and [offset, length] of its bytes."),
+            Pane::Tree => (
+                "tree",
+                "Each row is a field: its name, type and value, and [offset, length] of its bytes. \
+                A row with ▹ hides its first fields.",
+            ),
             Pane::Hex => ("bytes", "The bytes, colored as in the legend. A line marks the first byte of each field."),
             Pane::List if self.views.shown == ViewKind::Messages => {
                 ("messages", "Each row is a request (→) or a response (←). ! marks faults and missing bytes.")

@@ -1,15 +1,17 @@
 //! A message in the panes.
 
+use std::iter::successors;
 use std::sync::Arc;
 
 use kafkascope_base::text::one_line;
+use kafkascope_base::units::byte_count;
 use kafkascope_pages::message::bits::{Bits, bits};
-use kafkascope_pages::message::contents::contents;
-use kafkascope_pages::message::decoded::DecodedMessage;
+use kafkascope_pages::message::contents::{as_text, contents};
 use kafkascope_pages::message::decoded::mistake::Mistake;
+use kafkascope_pages::message::decoded::{DecodedMessage, Variant};
 use kafkascope_pages::message::node_path;
-use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span};
-use kafkascope_protocol::protocol::SchemaKind;
+use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span, Value};
+use kafkascope_protocol::protocol::{SchemaKind, Side};
 use kafkascope_render::encoding;
 use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
@@ -23,23 +25,30 @@ const INITIAL_ROWS: usize = 40;
 
 impl Dissection for Arc<DecodedMessage<'_>> {
     fn reference(&self) -> String {
-        format!("#{}{}", self.number, if self.is_repaired { " repaired" } else { "" })
+        DecodedMessage::reference(self)
     }
 
     fn titles(&self) -> Vec<String> {
-        vec![self.heading.clone(), format!("{} {}", self.reference(), self.title.0)]
+        let short = format!("{} {}", self.reference(), self.title.0);
+        vec![self.heading.clone(), format!("{} {}", self.reference(), self.label()), short]
     }
 
     fn type_name(&self) -> &str {
         &self.title.0
     }
 
-    fn bytes_name(&self) -> &'static str {
-        match (self.is_repaired, self.is_pasted) {
-            (true, _) => "repaired frame",
-            (false, true) => "bytes",
-            (false, false) => "frame",
+    fn buffer_name(&self, number: u32) -> String {
+        // It starts like the offsets in this buffer, which it thereby explains.
+        if let Some(owner) = self.inflated_node(number).and_then(|inflated| self.parent(inflated)) {
+            return format!("#{number}: {} decompressed", self.name(owner));
         }
+        let name = match self.variant {
+            Variant::Repaired => "repaired frame",
+            Variant::Changed(_) => "changed copy",
+            Variant::Sent if self.is_pasted => "bytes",
+            Variant::Sent => "frame",
+        };
+        name.to_owned()
     }
 
     fn buffers(&self) -> u32 {
@@ -103,12 +112,54 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         unfolded
     }
 
+    fn main_node(&self) -> Option<u32> {
+        // A limit of the tree is no fault of the message.
+        let is_limit = |node: &u32| match self.kind(*node) {
+            Some(NodeKind::Fault(fault)) => self.tree.fault_at(fault).is_some_and(|fault| fault.kind.is_limit()),
+            _ => false,
+        };
+        let mistake = self.mistake.as_ref().map(|mistake| mistake.node);
+        mistake.or_else(|| self.next_problem(0, true).filter(|node| !is_limit(node))).or(self.tree.first_record())
+    }
+
+    fn is_element(&self, node: u32) -> bool {
+        matches!(self.kind(node).and_then(NodeKind::member), Some(Member::Element(..)))
+    }
+
+    fn record_offset(&self, node: u32) -> Option<i64> {
+        // The broker has yet to choose the offsets of produced records.
+        if self.side == Side::Request { None } else { self.tree.record_offset(node) }
+    }
+
+    fn is_in_other_record(&self, node: u32) -> bool {
+        let mut enclosing = successors(Some(node), |node| self.parent(*node));
+        let record = enclosing.find(|node| self.tree.record_offset(*node).is_some());
+        matches!(record.and_then(|record| self.kind(record)?.member()), Some(Member::Element(_, index)) if index % 2 == 1)
+    }
+
+    fn is_changed(&self, span: Span) -> bool {
+        self.differences().is_some_and(|differences| differences.touch(span))
+    }
+
+    fn faults(&self) -> Vec<u32> {
+        DecodedMessage::faults(self).to_vec()
+    }
+
     fn name(&self, node: u32) -> String {
         DecodedMessage::name(self, node)
     }
 
     fn line(&self, node: u32) -> NodeLine {
-        self.describer().line(node as usize)
+        let mut line = self.describer().line(node as usize);
+        // JSON is hard to read with a backslash before each quote.
+        if line.value.contains("\\\"")
+            && let Some(Value::String(Some(content)) | Value::Bytes(Some(content))) = self.value(node)
+            && matches!(content.trim_ascii(), [b'{', .., b'}'] | [b'[', .., b']'])
+            && let Some(json) = as_text(content)
+        {
+            line.value = format!("{} {json}", byte_count(content.len() as u64));
+        }
+        line
     }
 
     fn look(&self, node: u32, is_unfolded: bool) -> Look {

@@ -64,8 +64,8 @@ impl Dissection for Packet {
         "packet"
     }
 
-    fn bytes_name(&self) -> &'static str {
-        "packet"
+    fn buffer_name(&self, _: u32) -> String {
+        "packet".to_owned()
     }
 
     fn buffer(&self, _: u32) -> &[u8] {

@@ -5,6 +5,8 @@
 pub(crate) enum Fold {
     Leaf,
     Folded,
+    /// Its first children are hidden, so that a later one is on the first screen.
+    Abridged,
     Unfolded,
 }
 
@@ -36,11 +38,11 @@ pub(crate) struct Guides {
 }
 
 /// Columns that the lines leave for the text and the offset of a row, before they take half of the rest.
-const MIN_TEXT: usize = 32;
+const MIN_TEXT: usize = 46;
 /// Enough for the records of most messages, at one column per level.
 const MIN_COLUMNS: usize = 9;
 /// Levels that no visible row needs are only drawn while they leave this many of the columns for lines.
-const SPARE_COLUMNS: usize = 8;
+const SPARE_COLUMNS: usize = 4;
 
 impl Guides {
     /// Chooses the lines for the visible rows of a pane of this width.
@@ -84,6 +86,7 @@ fn mark(fold: Fold, of_leaf: char) -> char {
     match fold {
         Fold::Leaf => of_leaf,
         Fold::Folded => '▸',
+        Fold::Abridged => '▹',
         Fold::Unfolded => '▾',
     }
 }

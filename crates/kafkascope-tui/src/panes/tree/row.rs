@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use kafkascope_base::width::{end, start};
 use kafkascope_pages::message::bits::Bits;
-use kafkascope_pages::message::contents::Piece;
+use kafkascope_pages::message::contents::{Piece, as_text};
 use kafkascope_protocol::dissect::Span;
 use kafkascope_render::tree_formatter::NodeLine;
 use ratatui::style::Style;
@@ -32,6 +32,12 @@ const ALIGNED_ROW: u16 = 96;
 const AFTER_MASK: usize = 24;
 /// From this width, a pane has a column to spare after the offsets.
 const ROOMY_PANE: u16 = 60;
+/// With fewer columns, the word `offset` would take the place of a record's key.
+const ROOMY_RECORD: u16 = 40;
+/// Columns of a text's quote and ellipsis.
+const QUOTES: usize = 2;
+/// The row of a record's value has this many of its characters, however wide it is.
+const MAX_VALUE: usize = 60;
 
 /// Formats where the bytes of nodes are, as `[0x0004,  2B]`, so that the rows line up. A row without a node, a node
 /// without bytes of its own, and one that stands for some bits get an empty text.
@@ -62,23 +68,49 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, pen: &m
         let bits = Bits { mask, name: line.name, value: line.value, about: line.note };
         return draw_bits(&bits, name_style, pen, theme);
     }
-    match message.look(node, fold == Fold::Unfolded) {
+    match message.look(node, matches!(fold, Fold::Unfolded | Fold::Abridged)) {
         Look::Fault => return draw_fault(&line, pen, theme),
         Look::Wrong => {
             pen.put("! ", theme.warning());
             Field::fitting(&line, pen.room().into()).draw(theme.warning(), theme.warning(), pen, theme);
         }
         look if message.is_doubtful(node) => draw_doubtful(&line, &look, pen, theme),
-        Look::Contents(contents) => draw_contents(&line.name, name_style, &contents, pen, theme),
+        Look::Contents(mut contents) => {
+            if let Some(offset) = message.record_offset(node) {
+                let label = if pen.room() >= ROOMY_RECORD { "offset " } else { "@" };
+                contents.insert(0, Piece::Name(format!("{label}{offset} ")));
+            }
+            draw_contents(&line.name, name_style, &contents, pen, theme);
+        }
         Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
         Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
     }
     draw_explanation(&line.note, pen, theme);
 }
 
+/// Draws a field with the part of its text that has a match. Returns false, and draws nothing, if the ordinary row has
+/// the match or the value is no text.
+pub(super) fn draw_excerpt(message: &dyn Dissection, node: u32, found: Span, pen: &mut Pen<'_>, theme: Theme) -> bool {
+    let Some(field) = message.span(node) else { return false };
+    let name = message.name(node);
+    let room = usize::from(pen.room()).saturating_sub(name.width() + EQUALS.len() + QUOTES).min(MAX_VALUE) as u32;
+    let before = room.saturating_sub(found.len) / 2;
+    if found.end() <= field.start + room || found.start <= field.start + before || message.is_doubtful(node) {
+        return false;
+    }
+    let start = found.start - before;
+    let rest = message.bytes_in(Span { start, len: field.end().saturating_sub(start), ..field });
+    let continuations = rest.iter().take_while(|byte| matches!(byte, 0x80..0xc0)).count();
+    let Some(excerpt) = as_text(rest.split_at(continuations).1) else { return false };
+    pen.put(&name, theme.region(message.region(node)));
+    pen.put(EQUALS, theme.faint());
+    pen.put(&format!("…{excerpt}"), Style::new());
+    true
+}
+
 /// Draws a node that a mistake may have shifted, without colors. The question mark shows that in any terminal.
 fn draw_doubtful(line: &NodeLine, look: &Look, pen: &mut Pen<'_>, theme: Theme) {
-    let faint = theme.faint();
+    let faint = theme.doubtful();
     pen.put("? ", faint);
     let Look::Contents(contents) = look else {
         return Field::fitting(line, pen.room().into()).draw(faint, faint, pen, theme);

@@ -1,0 +1,22 @@
+//! What the tree and the bytes are drawn from.
+
+use kafkascope_protocol::dissect::Span;
+
+use super::hex::HexOptions;
+use crate::draw::theme::Theme;
+use crate::message::dissection::Dissection;
+use crate::message::matches::Matches;
+
+/// A message or packet, and what is marked in it.
+#[derive(Clone, Copy)]
+pub(crate) struct Scene<'a> {
+    pub(crate) message: &'a dyn Dissection,
+    /// The selected node.
+    pub(crate) selected: u32,
+    /// All that the current search finds in it, once that is known.
+    pub(crate) matches: Option<&'a Matches>,
+    /// The matching bytes at the cursor.
+    pub(crate) found: Option<Span>,
+    pub(crate) options: HexOptions,
+    pub(crate) theme: Theme,
+}

@@ -1,0 +1,101 @@
+//! Draws the visible rows of a tree, below their pinned ancestors.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use super::guides::{Branch, Fold, Guides};
+use super::rows::Row;
+use super::{TreePane, bits_of, row};
+use crate::draw::text::{Pen, mark_matches};
+use crate::message::dissection::Dissection;
+use crate::panes::legend::Legend;
+use crate::panes::scene::Scene;
+
+/// In a narrower tree, the offsets would leave no room for names and values.
+const MIN_WIDTH_FOR_OFFSETS: u16 = 36;
+
+impl TreePane {
+    pub(crate) fn draw(
+        &self,
+        scene: &Scene<'_>,
+        area: Rect,
+        buffer: &mut Buffer,
+        legend: &mut Legend,
+        has_focus: bool,
+    ) {
+        let Scene { message, theme, .. } = *scene;
+        let positions = (self.scroll.top as u32..).take(self.room(area.height) as usize);
+        let rows: Vec<Row> = positions.map_while(|position| self.rows.get(position)).collect();
+        let branches: Vec<Branch> = rows.iter().map(|row| self.branch(message, *row)).collect();
+        let guides = Guides::new(&branches, area.width);
+        let pinned = self.pinned.iter().map(|node| Row { node: *node, bit: None });
+        // Bits have the place of their field.
+        let place_of = |row: Row| (row.bit.is_none() && area.width >= MIN_WIDTH_FOR_OFFSETS).then_some(row.node);
+        let nodes: Vec<Option<u32>> = pinned.chain(rows.iter().copied()).map(place_of).collect();
+        let places = row::places(message, &nodes, scene.options.offsets, area.width);
+        let mut lines = area.rows().zip(&places);
+
+        for ((depth, ancestor), (line, place)) in (0..).zip(&self.pinned).zip(&mut lines) {
+            legend.add(message.region(*ancestor));
+            let mut pen = Pen::new(buffer, line);
+            row::draw_place(place, &mut pen, theme);
+            pen.skip(depth);
+            pen.put("▾ ", theme.faint());
+            row::draw_node(message, *ancestor, Fold::Unfolded, &mut pen, theme);
+            theme.relate_line(line, buffer);
+        }
+        for ((row, branch), (line, place)) in rows.iter().zip(&branches).zip(lines) {
+            legend.add(message.region(row.node));
+            let mut pen = Pen::new(buffer, line);
+            row::draw_place(place, &mut pen, theme);
+            pen.put(&guides.before(branch), theme.faint());
+            let text = pen.area_ahead();
+            draw_text(scene, *row, branch.fold, &mut pen);
+            if *row == self.row() {
+                theme.select_line(line, has_focus, buffer);
+            }
+            if row.bit.is_none() {
+                draw_marks(scene, row.node, branch.fold, text, buffer);
+            }
+        }
+    }
+
+    fn branch(&self, message: &dyn Dissection, row: Row) -> Branch {
+        let last_below = |node: &u32| node + message.descendants(*node);
+        let has_next_sibling = |[parent, child]: &[u32; 2]| last_below(child) < last_below(parent);
+        let mut continues: Vec<bool> = message.lineage(row.node).array_windows().map(has_next_sibling).collect();
+        let Some(bit) = row.bit else { return Branch { continues, fold: self.rows.fold_of(message, row.node) } };
+        continues.push(usize::from(bit) + 1 < message.bits(row.node).len());
+        Branch { continues, fold: Fold::Leaf }
+    }
+}
+
+fn draw_text(scene: &Scene<'_>, row: Row, fold: Fold, pen: &mut Pen<'_>) {
+    let Scene { message, theme, .. } = *scene;
+    if let Some(bits) = bits_of(message, row) {
+        return row::draw_bits(&bits, theme.region(message.region(row.node)), pen, theme);
+    }
+    if row.node == scene.selected
+        && let Some(found) = scene.found
+        && row::draw_excerpt(message, row.node, found, pen, theme)
+    {
+        return;
+    }
+    row::draw_node(message, row.node, fold, pen, theme);
+}
+
+/// Marks the matches in the text of a row, and puts `*` before it if it has changed bytes that no other row shows.
+fn draw_marks(scene: &Scene<'_>, node: u32, fold: Fold, text: Rect, buffer: &mut Buffer) {
+    let Scene { message, theme, .. } = *scene;
+    let descendants = message.descendants(node);
+    if let Some(matches) = scene.matches
+        && matches.has_any_in(node..=node + descendants)
+        && let Some(regex) = matches.pattern.regex()
+    {
+        mark_matches(regex, text, theme.matched(), buffer);
+    }
+    let is_innermost = fold != Fold::Unfolded || descendants == 0;
+    if is_innermost && !message.is_fault(node) && message.span(node).is_some_and(|span| message.is_changed(span)) {
+        Pen::new(buffer, Rect { x: text.x.saturating_sub(1), width: 1, ..text }).put("*", theme.changed());
+    }
+}

@@ -1,0 +1,62 @@
+//! How far a tree is unfolded when its message is opened.
+
+use super::guides::Fold;
+use super::rows::Rows;
+use crate::message::dissection::Dissection;
+
+/// Faults that a new tree is unfolded for.
+const INITIAL_FAULTS: usize = 3;
+/// Rows below the main node, for the next records or an error's message.
+const ROWS_AFTER: u32 = 2;
+
+/// The rows for a pane of this height. They have the [main node](Dissection::main_node) as near the top as it takes.
+pub(super) fn rows(message: &dyn Dissection, height: u32) -> Rows {
+    let mut rows = Rows::new();
+    if message.descendants(0) < height {
+        rows.unfold_all(message, 0);
+        return rows;
+    }
+    for node in [0].into_iter().chain(message.unfolded()).filter(|node| message.descendants(*node) > 0) {
+        rows.reveal(message, node);
+        rows.unfold(message, node);
+    }
+    if let Some(main) = message.main_node() {
+        rows.reveal(message, main);
+        if rows.len() > height && rows.position(main) + ROWS_AFTER >= height {
+            rows = abridged(message, main, height);
+        }
+    }
+    for fault in message.faults().into_iter().take(INITIAL_FAULTS) {
+        rows.reveal(message, fault);
+    }
+    // The header says more than the frame, which precedes it.
+    let parts: Vec<u32> = message.children(0).take(height as usize).collect();
+    for part in parts.into_iter().rev() {
+        let is_visible = rows.get(rows.position(part)).is_some_and(|row| row.node == part);
+        let fits = rows.len() + message.descendants(part) <= height;
+        if is_visible && fits && rows.fold_of(message, part) == Fold::Folded {
+            rows.unfold_all(message, part);
+        }
+    }
+    rows
+}
+
+/// Shows the way to a node, and of the fields before that way as many as leave the node on the screen.
+fn abridged(message: &dyn Dissection, main: u32, height: u32) -> Rows {
+    let mut rows = Rows::new();
+    let mut steps: Vec<[u32; 2]> = message.lineage(main).array_windows().copied().collect();
+    for [parent, child] in &steps {
+        rows.show_children_from(message, *parent, *child);
+    }
+    // The node's own siblings come first, and then the levels from the top.
+    if let Some(last) = steps.pop() {
+        steps.insert(0, last);
+    }
+    for [parent, child] in steps {
+        let hidden = message.children(parent).take_while(|sibling| *sibling < child).count() as u32;
+        if rows.position(main) + hidden + ROWS_AFTER < height {
+            rows.unfold(message, parent);
+        }
+    }
+    rows
+}
