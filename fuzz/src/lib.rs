@@ -1,6 +1,7 @@
 //! The fuzz targets. kafkascope's own tests also run them over the corpora, without a fuzzer.
 
 pub mod capture;
+pub mod change;
 pub mod encode;
 pub mod filter;
 pub mod frame;

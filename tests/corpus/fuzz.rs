@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Trial> {
     let targets: [(&str, Target); _] = [
         ("frame", targets::frame::run),
         ("repair", targets::repair::run),
+        ("change", targets::change::run),
         ("capture", targets::capture::run),
         ("packet", targets::packet::run),
         ("paste", targets::paste::run),

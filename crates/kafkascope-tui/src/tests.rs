@@ -28,17 +28,21 @@ use ratatui::style::{Color, Style};
 use self::shell::{Feed, TestUi};
 use super::draw::theme::Theme;
 use super::panes::tree::TreePane;
+use super::panes::view::MessageView;
 use super::{Document, FirstInput, InputControl, InputOptions, Options, Subject};
 
 mod bytes;
+mod changing;
 mod columns;
 mod commands;
 mod export;
 mod filter;
+mod first_screen;
 mod folded;
 mod forgetting;
 mod input;
 mod live;
+mod looks;
 mod navigation;
 mod panes;
 mod pasted;
@@ -47,6 +51,7 @@ mod reading;
 mod records;
 mod renaming;
 mod repairs;
+mod searching;
 mod shell;
 mod simulation;
 mod sizes;
@@ -76,6 +81,18 @@ fn read<'p>(catalog: &'p Catalog, capture: &Path) -> MessageIndex<'p> {
     let captures = Captures::open([capture], Reread::Yes).unwrap();
     Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false));
     index
+}
+
+/// All messages of a capture.
+fn decode_all(
+    capture: &Path,
+    decoding: DecodeOptions<'static>,
+) -> impl Iterator<Item = Arc<DecodedMessage<'static>>> + use<> {
+    let index = read(catalog(), capture);
+    let mut buffer = MessageBuffer::default();
+    (1..=index.len()).map(move |number| {
+        Arc::new(DecodedMessage::new(&index.message(number, &mut buffer).unwrap(), decoding, &index, &Arc::default()))
+    })
 }
 
 impl TestUi {
@@ -135,6 +152,18 @@ impl TestUi {
         String::from_utf8(text).unwrap()
     }
 
+    /// Types a line that may have quotes, and presses `Enter`.
+    fn enter(&mut self, line: &str) {
+        for letter in line.chars() {
+            self.key(Key::parse(&letter.to_string().replace(' ', "space")).unwrap());
+        }
+        self.press("enter");
+    }
+
+    fn shown(&self) -> &MessageView<'static> {
+        self.app.message.view.as_ref().unwrap()
+    }
+
     fn notice(&self) -> &str {
         self.app.notice.as_ref().map_or("", |notice| &notice.text)
     }
@@ -168,15 +197,20 @@ fn start_ui(options: &Options, capture: &Path, size: (u16, u16)) -> TestUi {
     TestUi::start(options, open(options, capture), size, MONOCHROME)
 }
 
-/// Runs a test with a capture. A `registry.json` beside it has the schemas of its records.
-fn with_ui<T>(capture: &Path, size: (u16, u16), theme: Theme, test: impl FnOnce(&mut TestUi) -> T) -> T {
-    let mut options = options();
-    options.subject.name = capture.file_name().unwrap().to_string_lossy().into_owned();
+/// How a capture is decoded. A `registry.json` beside it has the schemas of its records.
+fn decoding_of(capture: &Path) -> DecodeOptions<'static> {
+    let mut decoding = DecodeOptions::new(catalog());
     if let Ok(registry) = SavedRegistry::read(&capture.with_file_name("registry.json")) {
         let mut decoders = Decoders::default();
         decoders.set_registry(Arc::new(registry));
-        options.decoding.decoders = Some(Box::leak(Box::new(decoders)));
+        decoding.decoders = Some(Box::leak(Box::new(decoders)));
     }
+    decoding
+}
+
+fn with_ui<T>(capture: &Path, size: (u16, u16), theme: Theme, test: impl FnOnce(&mut TestUi) -> T) -> T {
+    let mut options = Options { decoding: decoding_of(capture), ..options() };
+    options.subject.name = capture.file_name().unwrap().to_string_lossy().into_owned();
     let mut ui = TestUi::start(&options, open(&options, capture), size, theme);
     ui.settle();
     test(&mut ui)
@@ -251,18 +285,22 @@ fn render(buffer: &Buffer) -> String {
                 styles.push(style);
                 styles.len() - 1
             });
-            row_letters.push(if at == 0 { ' ' } else { char::from(b'a' + (at - 1) as u8) });
+            row_letters.push(if at == 0 { ' ' } else { style_letter(at) });
         }
         writeln!(text, "{}", row.trim_end()).unwrap();
         writeln!(letters, "{}", row_letters.trim_end()).unwrap();
     }
     let mut out = format!("{text}-- styles\n{letters}");
     for (at, style) in styles.iter().enumerate().skip(1) {
-        let letter = char::from(b'a' + (at - 1) as u8);
+        let letter = style_letter(at);
         let color = |color: Option<Color>| color.map_or_else(|| "-".to_owned(), |color| format!("{color:?}"));
         writeln!(out, "{letter}: {} on {} {:?}", color(style.fg), color(style.bg), style.add_modifier).unwrap();
     }
     out
+}
+
+fn style_letter(number: usize) -> char {
+    ('a'..='z').chain('A'..='Z').nth(number - 1).unwrap()
 }
 
 /// Runs the keys of a file in `tests/screens` and returns its new content.

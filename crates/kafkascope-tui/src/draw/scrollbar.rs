@@ -54,8 +54,11 @@ impl Scrollbar {
     /// The top row for the mouse in a line of the window, on a bar in this area.
     pub(crate) fn top_at(self, y: u16, area: Rect) -> u64 {
         let last_line = area.height.saturating_sub(1).max(1);
-        u64::from(y.saturating_sub(area.y).min(last_line)) * self.len.saturating_sub(self.visible)
-            / u64::from(last_line)
+        match y.saturating_sub(area.y) {
+            // The pane knows best how many rows are visible at its end.
+            line if line >= last_line => self.len,
+            line => u64::from(line) * self.len.saturating_sub(self.visible) / u64::from(last_line),
+        }
     }
 }
 

@@ -215,9 +215,10 @@ impl TreePane {
         if row.bit.is_some() {
             ancestors.push(row.node);
         }
-        // In a low pane, the elements stay longest: they have the topic, the partition and the batch.
+        // In a low pane, the elements stay longest. Of those, the first two have the topic and the partition.
         while ancestors.len() > usize::from(height) * 2 / 5 {
-            ancestors.remove(ancestors.iter().position(|node| !message.is_element(*node)).unwrap_or(0));
+            let middle = ancestors.len().saturating_sub(2).min(2);
+            ancestors.remove(ancestors.iter().position(|node| !message.is_element(*node)).unwrap_or(middle));
         }
         ancestors
     }

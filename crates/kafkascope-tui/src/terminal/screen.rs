@@ -8,6 +8,8 @@ use crossterm::{execute, queue};
 use ratatui::backend::{Backend, CrosstermBackend};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
+use ratatui::style::Modifier;
+use unicode_width::UnicodeWidthStr;
 
 /// The largest area that is drawn, because a terminal can claim to have 65,535 columns and rows. An 8K display with a
 /// tiny font has 1536 x 480.
@@ -32,10 +34,25 @@ impl Screen {
             queue!(&mut out, Hide, Clear(ClearType::All))?;
             self.buffer = Buffer::empty(buffer.area);
         }
+        self.forget_second_halves(&buffer);
         CrosstermBackend::new(&mut out).draw(self.buffer.diff(&buffer).into_iter())?;
         *self = Self { buffer, cursor };
         let Some(Position { x, y }) = cursor else { return execute!(&mut out, Hide) };
         execute!(&mut out, MoveTo(x, y), Show)
+    }
+
+    /// Lets the cell after a replaced wide symbol be written again. It is blank in the buffer, but terminals that don't
+    /// join the two letters of a flag have the second one there.
+    fn forget_second_halves(&mut self, next: &Buffer) {
+        let mut follows_replaced = false;
+        for (shown, next) in self.buffer.content.iter_mut().zip(&next.content) {
+            let is_replaced = !shown.symbol().is_ascii() && shown != next && shown.symbol().width() > 1;
+            if follows_replaced {
+                // No frame has this modifier.
+                shown.modifier = Modifier::HIDDEN;
+            }
+            follows_replaced = is_replaced;
+        }
     }
 }
 
@@ -63,5 +80,7 @@ mod tests {
         assert!(show("same-new", None).starts_with("\x1b[1;6Hnew"));
         assert!(show("same-new", Some(Position::new(2, 0))).ends_with("\x1b[1;3H\x1b[?25h"));
         assert!(show("same-wider", None).contains("\x1b[2J\x1b[1;1Hsame-wider"));
+        show("🇩🇪x", None);
+        assert!(show("a x", None).starts_with("\x1b[1;1Ha \x1b"));
     }
 }

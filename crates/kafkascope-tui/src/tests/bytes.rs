@@ -23,7 +23,7 @@ fn offsets_work_from_every_pane() {
             ui.press(&format!(r#"{focus} : "0x2a" enter"#));
             ui.assert_shown(&["0x002a (42), byte 3 of 4 in ControllerId int32 = 1  [0x0028, 4B]"]);
             ui.press(r#": "+17" enter"#);
-            ui.assert_shown(&["0x003b (59), byte 1 of 4 in Port int32 = 9092", "as varint 0 (1 byte)"]);
+            ui.assert_shown(&["0x003b (59), byte 1 of 4 in Port int32 = 9092", "as uvarint 0 (1 byte)"]);
             ui.press(r#": "-60" enter"#);
             assert_eq!(ui.notice(), "no byte at this offset; #20 has 0x0000 to 0x0046");
         });
@@ -42,7 +42,12 @@ fn plus_is_still_a_time_outside_of_the_bytes() {
 fn details_read_the_bytes_at_the_cursor() {
     with_message_20(|ui| {
         ui.press(r#": "0x31" enter i"#);
-        ui.assert_shown(&["int8 10 ", "varint 10 (1 byte)", "zigzag 5 (1 byte)", r#"compact string "127.0.0.1""#]);
+        ui.assert_shown(&[
+            "int8 10 ",
+            "uvarint 10 (1 byte)",
+            "zigzag varint 5 (1 byte)",
+            r#"compact string "127.0.0.1""#,
+        ]);
         // One byte off: `23 84 00 00` instead of `00 00 23 84`.
         ui.press(r#": "3d" enter"#);
         ui.assert_shown(&["int16 9092 ", &format!("int32 {} ", 9092 << 16), "UUID (needs 16 bytes)"]);
@@ -60,9 +65,9 @@ fn all_offsets_change_at_once() {
         ui.press(r#": "0x2a" enter o o"#);
         ui.assert_shown(&[
             &format!("{cursor:#06x} ({cursor}), byte 3 of 4 in ControllerId int32 = 1  [{field:#06x}, 4B]"),
-            &format!("[{field:#06x},  4B] │"),
-            &format!("│ {:04x} ", start + 0x20),
-            "file  +0 +1",
+            &format!("[{field:#06x},  4B] "),
+            &format!("┃{:04x} ", start + 0x20),
+            "file +0 +1",
         ]);
         ui.press(&format!(r#": "{text:x}" enter v"#));
         ui.assert_shown(&[&format!("{text:06x}  31 32 37")]);

@@ -5,7 +5,7 @@ use crate::event::Event;
 use crate::terminal::Incoming;
 
 impl TestUi {
-    fn mouse(&mut self, kind: MouseEventKind, column: u16, row: u16) {
+    pub(super) fn mouse(&mut self, kind: MouseEventKind, column: u16, row: u16) {
         self.send(Event::Terminal(Incoming::Mouse(MouseEvent { kind, column, row, modifiers: KeyModifiers::NONE })));
     }
 

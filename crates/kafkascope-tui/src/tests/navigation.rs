@@ -66,7 +66,7 @@ fn reports_modified_captures_once() {
 fn marks_and_comments_are_listed() {
     with_copy(|ui, _| {
         let comment = ui.app.index.comments_before(1).unwrap().remove(0);
-        assert!(row(ui, "1").trim_end().ends_with(&format!("apache-kafka-java 4.4.0  # {comment}")));
+        assert!(row(ui, "1").trim_end_matches([' ', '┃']).ends_with(&format!("apache-kafka-java 4.4.0  # {comment}")));
         let number = ui.app.index.entries(0, Step::Forward).find(|entry| entry.has_faults).unwrap().index;
         ui.press(&format!(": \"{number}\" enter"));
         row(ui, &format!("{number}!"));
@@ -140,7 +140,7 @@ fn search_finds_all_matches_in_order() {
             ui.settle();
             let view = ui.app.message.view.as_ref().unwrap();
             let next = |node: Option<u32>| {
-                let from = node.map(|node| Spot::beyond(node, true));
+                let from = node.map(|node| Spot { node: node, offset: if true { u32::MAX } else { 0 } });
                 pattern.find(&view.message, from, true, &AtomicBool::new(false)).map(|found| found.node)
             };
             expected.extend(std::iter::successors(next(None), |node| next(Some(*node))).map(|node| (number, node)));

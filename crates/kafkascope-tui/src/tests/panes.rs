@@ -65,8 +65,8 @@ fn packet_takes_the_place_of_the_message() {
         show_packet(ui, 7);
         ui.assert_shown(&[
             "packet 7",
-            "▸ IPv4 a to b",
-            "▸ Flags = 0x012",
+            "▾ IPv4 a to b",
+            "▾ Flags = 0x012",
             "#20 (part 2 of 2)",
             "** ** ** **",
             ".@P.user",

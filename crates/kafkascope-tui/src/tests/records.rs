@@ -120,7 +120,7 @@ fn highlighted(ui: &mut TestUi, text: &str) -> Vec<u8> {
     let buffer = &*buffer;
     let cells = (2..buffer.area.height - 1).flat_map(|y| (WIDTH - 65..WIDTH - 18).map(move |x| &buffer[(x, y)]));
     let digits: String = cells.filter(|cell| cell.modifier == Modifier::REVERSED).map(Cell::symbol).collect();
-    (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect()
+    kafkascope_testing::hex(&digits.replace(' ', ""))
 }
 
 /// Avro writes numbers and lengths as zigzag varints, and Protobuf as plain ones.

@@ -3,14 +3,13 @@
 use regex::Regex;
 
 use super::{MONOCHROME, capture, with_ui};
-use crate::draw::charset::Charset;
 
 /// Selects the key of a record, which is nested deeply.
 const TO_KEY: &str = r#": "280" enter / "key-" enter tab"#;
 
 #[test]
 fn bytes_are_beside_the_tree_from_80_columns() {
-    let key = Regex::new(r#"─ key bytes = 6 bytes "key-36" .*\[0x0082, +6B\] ?│"#).unwrap();
+    let key = Regex::new(r#"─ key bytes = 6 bytes "key-36" .*\[0x0082, +6B\] ?[│┃]"#).unwrap();
     for (size, bytes) in [
         ((80, 24), "0080│00│0c│6b 65 79 2d 33 36"),
         ((100, 30), "0080│00│0c│6b 65 79 2d 33 36 ..key-36"),
@@ -21,7 +20,7 @@ fn bytes_are_beside_the_tree_from_80_columns() {
             ui.press(TO_KEY);
             let text = ui.text();
             assert!(key.is_match(&text), "{text}");
-            assert!(text.lines().any(|line| line.trim_end().ends_with(bytes)), "{text}");
+            assert!(text.lines().any(|line| line.trim_end_matches([' ', '┃']).ends_with(bytes)), "{text}");
             ui.assert_shown(&[" RecordBatch  Record "]);
         });
     }
@@ -51,9 +50,9 @@ fn every_row_has_its_offset_at_every_width() {
 fn explanations_give_way_first() {
     for (width, expected) in [
         (200, "TransactionalId string = \"tx-p\" (compact, len+1=5)  Transactional ID (transactional.id)"),
-        (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)        [0x001c,   5B]"),
-        (100, "TransactionalId string = \"tx-p\"         [0x001c,   5B]"),
-        (80, "TopicData = 1 element           [0x0027, 379B]"),
+        (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)         [0x001c,   5B]"),
+        (100, "TransactionalId string = \"tx-p\"           [0x001c,   5B]"),
+        (80, "TopicData = 1 element             [0x0027, 379B]"),
     ] {
         with_ui(&capture("tour.pcapng"), (width, 35), MONOCHROME, |ui| {
             ui.press(r#": "280" enter"#);
@@ -75,31 +74,20 @@ fn result_of_an_exchange_is_on_the_first_screen() {
 }
 
 #[test]
-fn views_have_one_name_at_all_widths() {
-    for size in [(80, 24), (120, 35), (200, 50)] {
+fn tabs_are_numbered_without_gaps() {
+    for (size, more) in
+        [((80, 24), ""), ((120, 35), " 6 connections  7 traffic  8 records  9 events "), ((200, 50), "")]
+    {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
-            let tabs = " 1 messages  3 overview  4 findings  8 records ";
+            let tabs = " 1 messages  2 exchanges  3 overview  4 findings  5 ladder ";
             for keys in ["", "f \"joingroup\" enter", "4"] {
                 ui.press(keys);
-                assert!(ui.text().starts_with(&format!("{tabs} : more ")), "{}", ui.text());
+                assert!(ui.text().starts_with(&format!("{tabs}{more} : more ")), "{}", ui.text());
             }
-            ui.press("6");
-            assert!(ui.text().starts_with(&format!("{tabs} 6 connections  : more ")), "{}", ui.text());
-            ui.assert_shown(&["filter: joingroup"]);
+            ui.press("Z");
+            ui.assert_shown(&[" Z packets  : more ", "filter: joingroup"]);
         });
     }
-}
-
-#[test]
-fn tree_has_an_ascii_fallback() {
-    let mut theme = MONOCHROME;
-    theme.charset = Charset::Ascii;
-    with_ui(&capture("tour.pcapng"), (120, 35), theme, |ui| {
-        ui.press(r#": "280" enter"#);
-        ui.assert_shown(&["|-> Frame", "`-v ProduceRequest struct", "  |-- Acks int16 = -1 (all)"]);
-        ui.press("r");
-        assert!(!ui.text().contains(['▸', '▾', '├', '└']), "{}", ui.text());
-    });
 }
 
 /// Its partition has failed with `INVALID_RECORD`.

@@ -62,7 +62,7 @@ fn border_stays_where_it_is() {
     for size in [(80, 24), (120, 35), (200, 55)] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
             let mut borders = HashSet::new();
-            for keys in ["", "j", r#": "19" enter"#, r#": "280" enter"#, "tab *", r#"f "metadata" enter"#, "2 S"] {
+            for keys in ["", "j", r#": "19" enter"#, r#": "280" enter"#, "tab *", r#"f "-fetch" enter"#, "2 S"] {
                 ui.press(keys);
                 borders.insert(ui.text().chars().position(|letter| letter == '┬').unwrap());
             }

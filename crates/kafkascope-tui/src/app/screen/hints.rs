@@ -111,7 +111,7 @@ impl App {
             Pane::Tree => (
                 "tree",
                 "Each row is a field: its name, type and value, and [offset, length] of its bytes. \
-                A row with ▹ hides its first fields.",
+                +3 counts the fields that are hidden until you unfold the row.",
             ),
             Pane::Hex => ("bytes", "The bytes, colored as in the legend. A line marks the first byte of each field."),
             Pane::List if self.views.shown == ViewKind::Messages => {

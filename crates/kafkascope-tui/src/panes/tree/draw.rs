@@ -13,6 +13,8 @@ use crate::panes::scene::Scene;
 
 /// In a narrower tree, the offsets would leave no room for names and values.
 const MIN_WIDTH_FOR_OFFSETS: u16 = 36;
+/// In a narrower tree, an abridged row only has the number of its hidden children.
+const MIN_WIDTH_FOR_WORD: u16 = 70;
 
 impl TreePane {
     pub(crate) fn draw(
@@ -47,7 +49,13 @@ impl TreePane {
         for ((row, branch), (line, place)) in rows.iter().zip(&branches).zip(lines) {
             legend.add(message.region(row.node));
             let mut pen = Pen::new(buffer, line);
-            row::draw_place(place, &mut pen, theme);
+            if branch.fold == Fold::Abridged {
+                let hidden = self.rows.hidden_children(message, row.node).count();
+                let word = if area.width >= MIN_WIDTH_FOR_WORD { " hidden" } else { "" };
+                row::draw_place(&format!("+{hidden}{word} {place}"), &mut pen, theme);
+            } else {
+                row::draw_place(place, &mut pen, theme);
+            }
             pen.put(&guides.before(branch), theme.faint());
             let text = pen.area_ahead();
             draw_text(scene, *row, branch.fold, &mut pen);

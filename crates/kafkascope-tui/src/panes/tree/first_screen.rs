@@ -52,8 +52,8 @@ fn abridged(message: &dyn Dissection, main: u32, height: u32) -> Rows {
     if let Some(last) = steps.pop() {
         steps.insert(0, last);
     }
-    for [parent, child] in steps {
-        let hidden = message.children(parent).take_while(|sibling| *sibling < child).count() as u32;
+    for [parent, _] in steps {
+        let hidden = rows.hidden_children(message, parent).count() as u32;
         if rows.position(main) + hidden + ROWS_AFTER < height {
             rows.unfold(message, parent);
         }

@@ -89,6 +89,12 @@ impl Rows {
         }
     }
 
+    /// The children of a visible node before its first visible one.
+    pub(super) fn hidden_children(&self, message: &dyn Dissection, node: u32) -> impl Iterator<Item = u32> {
+        let shown = self.get(self.position(node) + 1).map_or(u32::MAX, |row| row.node);
+        message.children(node).take_while(move |child| *child < shown)
+    }
+
     /// Whether a visible node is unfolded, with all nodes in it. Their bits don't count.
     pub(super) fn has_all_in(&self, message: &dyn Dissection, node: u32) -> bool {
         let below = self.below(message, node);
@@ -110,10 +116,10 @@ impl Rows {
 
     /// Shows the children of a visible node from one of them on.
     pub(super) fn show_children_from(&mut self, message: &dyn Dissection, node: u32, first: u32) {
-        let below = self.below(message, node);
-        let shown = self.get(below.start).map_or(u32::MAX, |row| row.node);
-        let hidden = message.children(node).skip_while(|child| *child < first).take_while(|child| *child < shown);
-        self.replace(below.start..below.start, hidden.map(|child| Run::new(Row::of(child), 1)).collect());
+        let hidden = self.hidden_children(message, node).skip_while(|child| *child < first);
+        let runs = hidden.map(|child| Run::new(Row::of(child), 1)).collect();
+        let below = self.position(node) + 1;
+        self.replace(below..below, runs);
     }
 
     /// Shows all nodes in a visible node. Bits only unfold at their own field.
