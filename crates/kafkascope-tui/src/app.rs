@@ -424,9 +424,7 @@ impl App {
         let other = if self.theme.background == Background::Dark { Background::Light } else { Background::Dark };
         self.theme.background = wanted.unwrap_or(other);
         let name = if self.theme.background == Background::Dark { "dark" } else { "light" };
-        self.notify(format!(
-            "{name} theme; if your terminal is {name}, keep it with theme = \"{name}\" in the settings"
-        ));
+        self.notify(format!("{name} theme; for a {name} terminal, put theme = \"{name}\" into the settings"));
     }
 
     fn toggle_mouse(&mut self) {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kafkascope_base::units::counted;
 use kafkascope_os::files::{Readers, Replace};
 
 use super::{App, Mode};
@@ -13,7 +14,7 @@ use crate::jobs::copying::{CopyJob, CopyReply, Copyable};
 use crate::jobs::messages::MessageList;
 use crate::jobs::save::{Content, SaveFormat, Selection};
 use crate::jobs::target::Target;
-use crate::message::copy::{Copied, MAX_CLIPBOARD, Source, copy, copy_menu};
+use crate::message::copy::{Copied, MAX_CLIPBOARD, RAW_BYTES, Source, copy, copy_menu};
 use crate::message::unsent::UnsentFormat;
 use crate::panes::save_dialog::{Choice, SaveDialog};
 use crate::panes::view::AnyView;
@@ -41,7 +42,7 @@ impl App {
         if !copy_menu(source, self.message.packet.is_some()).iter().any(|(known, _)| *known == form) {
             return self.notify(format!("the menu has no {letter}; nothing was copied"));
         }
-        let is_file = letter != form;
+        let is_file = letter != form || form == RAW_BYTES;
         if let Some(number) = self.message.packet {
             let json = |_| Err("a packet has no JSON".to_owned());
             return self
@@ -74,7 +75,9 @@ impl App {
             let name = copied.file_name.clone();
             self.ask_file_name(Save::Content(Content::Copied(copied)), question, &name);
         } else {
-            let what = format!("{} ({})", copied.what, copied.size());
+            // A number of bytes would be taken for the size of the field.
+            let characters = String::from_utf8_lossy(&copied.content).chars().count() as u64;
+            let what = format!("{} ({})", copied.what, counted(characters, "character", "characters"));
             self.effects.push(Effect::Copy { what, content: copied.content });
         }
     }

@@ -225,6 +225,9 @@ impl App {
         if let Some(extent) = self.message.message().and_then(|message| extent_of_changes(message)) {
             legend.add_mark(&extent, self.theme.changed());
         }
+        if scene.message.mistake().is_some_and(|mistake| mistake.doubtful.len() > 1) {
+            legend.add_mark("? may be misread", self.theme.doubtful());
+        }
         let at_cursor = Match { node: scene.selected, bytes: scene.found };
         if let Some(count) = scene.matches.and_then(|matches| matches.describe(at_cursor)) {
             let place =
@@ -381,7 +384,8 @@ impl App {
             Mode::SaveMenu if self.message.has_copy() => Menu::new("Save", [('m', "this changed copy")])
                 .with_note("return to the original to save captured messages"),
             Mode::SaveCopyMenu => Menu::new("Save the changed copy", UnsentFormat::menu()),
-            Mode::SaveMenu => Menu::new("Save", SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter))),
+            Mode::SaveMenu => Menu::new("Save", SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter)))
+                .with_note("the copy menu saves raw bytes"),
             Mode::Save(dialog) => dialog.menu(),
             _ => return None,
         };

@@ -10,12 +10,16 @@ use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Span, Value, uu
 
 use super::dissection::Dissection;
 
+/// The form that no clipboard can hold.
+pub(crate) const RAW_BYTES: char = 'b';
+
 /// The copy menu.
-pub(crate) const COPY_MENU: [(char, &str); 9] = [
+pub(crate) const COPY_MENU: [(char, &str); 10] = [
     ('h', "hex"),
     ('v', "value"),
     ('p', "path"),
     ('j', "JSON, including everything below"),
+    (RAW_BYTES, "raw bytes, saved to a file"),
     ('r', "bytes as Rust code"),
     ('g', "bytes as Go code"),
     ('y', "bytes as Python code"),
@@ -122,6 +126,7 @@ pub(crate) fn copy(
     };
     match (form, source) {
         ('h', _) => code("hex", "hex", Notation::Hex),
+        (RAW_BYTES, _) => copied("bytes", "bin", source.bytes(message, &label)?.to_vec()),
         ('r', _) => code("Rust code", "rs", Notation::Rust),
         ('g', _) => code("Go code", "go", Notation::Go),
         ('y', _) => code("Python code", "py", Notation::Python),
@@ -191,7 +196,7 @@ pub(super) fn value(message: &DecodedMessage<'_>, node: u32) -> Result<Vec<u8>, 
         },
         Some(NodeKind::Fault(_)) => describer.line(node as usize).value,
         Some(NodeKind::Scope(_)) | None => {
-            return Err(format!("{name} has no value of its own; copy it as JSON (j) or hex (h)"));
+            return Err(format!("{name} has no value of its own; copy it as JSON (j), hex (h) or raw bytes (b)"));
         }
     };
     Ok(text.into_bytes())

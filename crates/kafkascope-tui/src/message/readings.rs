@@ -20,7 +20,7 @@ pub(crate) fn numbers(bytes: &[u8]) -> [Reading; 6] {
         ("int32", integer::<4>(bytes)),
         ("int64", integer::<8>(bytes)),
         ("uvarint", sized(bytes, wire::uvarlong, |number| number.to_string())),
-        ("zigzag varint", sized(bytes, wire::varlong, |number| number.to_string())),
+        ("varint", sized(bytes, wire::varlong, |number| format!("{number} by zigzag"))),
     ]
 }
 
@@ -100,7 +100,7 @@ mod tests {
             (&[0x96, 0x01, 0x7f], "uvarint", Ok("150 (2 bytes)")),
             (&[0x96], "uvarint", Err("needs more bytes")),
             (&[0xff; 11], "uvarint", Err("varint exceeds 10 bytes")),
-            (&[0xff, 0xff, 0xff, 0xff, 0x0f], "zigzag varint", Ok("-2147483648 (5 bytes)")),
+            (&[0xff, 0xff, 0xff, 0xff, 0x0f], "varint", Ok("-2147483648 by zigzag (5 bytes)")),
             (b"\x03a\x1bc", "compact string", Ok(r#""a\x1b" (3 bytes)"#)),
             (&[0], "compact string", Ok("null (1 byte)")),
             (&[9, 1], "compact string", Err("length 8, but 1 left")),

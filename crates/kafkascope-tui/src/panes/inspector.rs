@@ -13,17 +13,21 @@ use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
 use crate::message::readings::{self, Reading};
 
-/// Width of the column with the numbers. A narrower pane has one column.
-const NUMBERS: u16 = 44;
-const TWO_COLUMNS: u16 = 71;
+/// Width of the column with the numbers, in a wide pane. It has room for the longest varint.
+const NUMBERS: u16 = 46;
+/// That width if the other column needs the room. It has room for any int64.
+const FEW_NUMBERS: u16 = 32;
+/// A narrower pane has one column.
+const TWO_COLUMNS: u16 = 64;
 
 pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mut Buffer, theme: Theme) {
     let (message, node) = (&view.message, view.tree.selected());
-    // A range is read from its start, although the cursor is usually at its end.
+    // A range is read from its start, although the cursor is usually at its end, and no further than it goes.
     let span = view.hex.selection().unwrap_or(Span { buffer: view.hex.buffer, start: view.hex.cursor, len: 1 });
     let bytes = message.bytes_in(Span { len: u32::MAX, ..span });
     // Next to a secret, the reason why a type doesn't fit may be that its bytes are withheld.
     let ends_at_secret = span.start as usize + bytes.len() < message.buffer(span.buffer).len();
+    let bytes = if span.len > 1 { message.bytes_in(span) } else { bytes };
     let is_shown = |(_, value): &Reading| value.is_ok() || !ends_at_secret;
     let numbers: Vec<_> = readings::numbers(bytes).into_iter().filter(is_shown).collect();
     let line = message.line(node);
@@ -51,8 +55,9 @@ pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mu
     if area.width < TWO_COLUMNS {
         draw_readings(&[numbers, others].concat(), below, buffer, theme);
     } else {
-        draw_readings(&numbers, Rect { width: NUMBERS, ..below }, buffer, theme);
-        draw_readings(&others, Rect { x: area.x + NUMBERS, width: area.width - NUMBERS, ..below }, buffer, theme);
+        let width = (area.width / 3).clamp(FEW_NUMBERS, NUMBERS);
+        draw_readings(&numbers, Rect { width, ..below }, buffer, theme);
+        draw_readings(&others, Rect { x: area.x + width, width: area.width - width, ..below }, buffer, theme);
     }
 }
 

@@ -45,7 +45,7 @@ fn details_read_the_bytes_at_the_cursor() {
         ui.assert_shown(&[
             "int8 10 ",
             "uvarint 10 (1 byte)",
-            "zigzag varint 5 (1 byte)",
+            "varint 5 by zigzag (1 byte)",
             r#"compact string "127.0.0.1""#,
         ]);
         // One byte off: `23 84 00 00` instead of `00 00 23 84`.
@@ -71,6 +71,18 @@ fn all_offsets_change_at_once() {
         ]);
         ui.press(&format!(r#": "{text:x}" enter v"#));
         ui.assert_shown(&[&format!("{text:06x}  31 32 37")]);
+    });
+}
+
+#[test]
+fn raw_bytes_of_a_message_are_saved() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("frame");
+    with_message_20(|ui| {
+        ui.press("c b");
+        ui.enter(path.to_str().unwrap());
+        // The message is at this offset of the file.
+        assert_eq!(std::fs::read(&path).unwrap(), std::fs::read(capture("tour.pcapng")).unwrap()[0x3302..][..71]);
     });
 }
 

@@ -25,7 +25,7 @@ fn small_message_is_unfolded_with_its_header() {
 fn large_message_opens_on_its_fault_its_error_or_its_first_record() {
     for size in [(80, 24), (120, 35), (200, 50)] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
-            for (number, text) in [(280, "records[0] key-36"), (83, "records[0] "), (324, "= 29 (TOPIC"), (337, "! ")] {
+            for (number, text) in [(280, "[0] key-36"), (83, "[0] key-"), (324, "= 29 (TOPIC"), (337, "! ")] {
                 ui.enter(&format!(":{number}"));
                 let tree = ui.app.panes.areas.tree;
                 let rows: String = tree.positions().map(|position| ui.screen[position].symbol()).collect();
@@ -62,7 +62,7 @@ fn folded_rows_say_what_they_contain() {
 fn ancestors_stay_visible_and_can_be_clicked() {
     with_ui(&capture("tour.pcapng"), (80, 24), MONOCHROME, |ui| {
         ui.press(r#": "280" enter enter * G k k k k k"#);
-        ui.assert_shown(&["▾ TopicData[0] txn", " ▾ PartitionData[0] Index=", "  ▾ records[3] ", "┃"]);
+        ui.assert_shown(&["▾ TopicData[0] txn", "▾ PartitionData[0] Index=", "▾ records[3] ", "┃"]);
         ui.click("PartitionData[0]");
         assert_eq!(ui.copied("c p"), "topicData[0].partitionData[0]");
     });

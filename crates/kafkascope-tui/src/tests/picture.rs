@@ -108,7 +108,7 @@ fn pictures_are_up_to_date() {
     ] {
         let theme = Theme::new(ColorDepth::True, background);
         let picture = with_ui(&capture("commit-each.pcap.gz"), (124, 38), theme, |ui| {
-            ui.press(r#": "22" enter enter / "k0" enter"#);
+            ui.press(r#": "22" enter enter / "k1" enter"#);
             draw(&ui.screen, "kafkascope captures/commit-each.pcap.gz", colors)
         });
         kafkascope_testing::assert_file(&root().join("docs").join(name), &picture);

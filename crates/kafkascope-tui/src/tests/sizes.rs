@@ -52,7 +52,7 @@ fn explanations_give_way_first() {
         (200, "TransactionalId string = \"tx-p\" (compact, len+1=5)  Transactional ID (transactional.id)"),
         (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)         [0x001c,   5B]"),
         (100, "TransactionalId string = \"tx-p\"           [0x001c,   5B]"),
-        (80, "TopicData = 1 element             [0x0027, 379B]"),
+        (80, "TopicData = 1 element           [0x0027, 379B]"),
     ] {
         with_ui(&capture("tour.pcapng"), (width, 35), MONOCHROME, |ui| {
             ui.press(r#": "280" enter"#);

@@ -37,11 +37,10 @@ impl TreePane {
         let places = row::places(message, &nodes, scene.options.offsets, area.width);
         let mut lines = area.rows().zip(&places);
 
-        for ((depth, ancestor), (line, place)) in (0..).zip(&self.pinned).zip(&mut lines) {
+        for (ancestor, (line, place)) in self.pinned.iter().zip(&mut lines) {
             legend.add(message.region(*ancestor));
             let mut pen = Pen::new(buffer, line);
             row::draw_place(place, &mut pen, theme);
-            pen.skip(depth);
             pen.put("▾ ", theme.faint());
             row::draw_node(message, *ancestor, Fold::Unfolded, &mut pen, theme);
             theme.relate_line(line, buffer);

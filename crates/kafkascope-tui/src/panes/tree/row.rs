@@ -34,6 +34,8 @@ const AFTER_MASK: usize = 24;
 const ROOMY_PANE: u16 = 60;
 /// With fewer columns, the word `offset` would take the place of a record's key.
 const ROOMY_RECORD: u16 = 40;
+/// With fewer columns, a folded element only has its index as its name.
+const NARROW_ELEMENT: u16 = 22;
 /// Columns of a text's quote and ellipsis.
 const QUOTES: usize = 2;
 /// The row of a record's value has this many of its characters, however wide it is.
@@ -80,7 +82,10 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, pen: &m
                 let label = if pen.room() >= ROOMY_RECORD { "offset " } else { "@" };
                 contents.insert(0, Piece::Name(format!("{label}{offset} ")));
             }
-            draw_contents(&line.name, name_style, &contents, pen, theme);
+            // The row above has the name of the array.
+            let gives_way = fold == Fold::Folded && pen.room() < NARROW_ELEMENT && message.is_element(node);
+            let name = if gives_way { line.name.trim_start_matches(|letter| letter != '[') } else { &line.name };
+            draw_contents(name, name_style, &contents, pen, theme);
         }
         Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
         Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
