@@ -1,5 +1,7 @@
 //! One line per exchange: a request and its response.
 
+mod json;
+mod numbers;
 mod table;
 
 use std::io::{self, Write};
@@ -7,13 +9,15 @@ use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_base::width::width;
-use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary};
+use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed};
 use kafkascope_query::filter::Matcher;
 use kafkascope_query::row::{Cell, Pace, Row, RowBuilder};
 use kafkascope_traffic::conversation::{Event, Item, Message};
 
+use self::json::{ObjectWriter, Shape};
+use self::numbers::NumberedExchanges;
 use self::table::ExchangeTable;
 use super::format::{Format, FormatOptions};
 use super::list::layout::{Canvas, Column, Ink};
@@ -21,6 +25,7 @@ use super::list::lookahead::{Due, Lookahead};
 use super::list::{Line, ListOptions, Table};
 use super::shorten::cut_end;
 use super::tables::{RowReader, StoredRow, TableLayout};
+use super::tree_json;
 
 /// One line per request and response.
 pub static FORMAT: Format = Format {
@@ -33,6 +38,25 @@ pub static FORMAT: Format = Format {
         write(input, Destination::Lines(Box::new(writer)), options, out)
     },
 };
+
+static NDJSON: Format = Format {
+    name: "ndjson",
+    about: "One line of JSON per request and response",
+    has_exchanges: true,
+    write: |input, options, out| write(input, Destination::Json(Shape::HeaderAndBody), options, out),
+};
+
+static TREES: Format = Format {
+    name: "tree",
+    about: "One line of JSON per request and response, as nested nodes with byte ranges",
+    has_exchanges: true,
+    write: |input, options, out| write(input, Destination::Json(Shape::Tree), options, out),
+};
+
+/// The format whose lines have a request and its response, each in one of the [formats of `export`](super::EXPORT_FORMATS).
+pub fn json_format(of_messages: &Format) -> &'static Format {
+    if of_messages.name == tree_json::FORMAT.name { &TREES } else { &NDJSON }
+}
 
 /// Writes one row per request and response.
 pub fn write_table<'p>(
@@ -53,10 +77,15 @@ fn write<'p>(
 ) -> io::Result<Summary> {
     // They apply to exchanges instead of messages.
     let (left, matcher) = (input.take_count(), input.take_filter());
+    let numbers = NumberedExchanges::new(input.take_numbers());
     let filter = matcher.as_ref().map(|matcher| (matcher, ExchangeFilter::new(matcher.filter())));
     let (decoding, exchanges) = (options.decoding, InOrder::new(options.is_live));
-    let mut report = ExchangeReport { decoding, exchanges, filter, destination, left, text: Vec::new(), out };
+    let mut report = ExchangeReport { decoding, exchanges, numbers, filter, destination, left, text: Vec::new(), out };
     let mut summary = pipeline::run(input, &mut report)?;
+    if report.left == 0 {
+        // The rest of the capture, which wasn't read, may have the other numbers.
+        summary.unavailable = None;
+    }
     summary.limits.extend(report.exchanges.exchanges.limit());
     summary.no_match = matcher.as_ref().and_then(Matcher::explain_no_match).filter(|_| summary.messages.messages > 0);
     Ok(summary)
@@ -68,18 +97,21 @@ struct Summarized {
     /// Only one of these is filled, depending on the [`Destination`].
     row: Row,
     cells: StoredRow,
+    object: Box<[u8]>,
 }
 
 /// What exchanges are written as.
 enum Destination {
     Lines(Box<Writer>),
     Table(Box<ExchangeTable>),
+    Json(Shape),
 }
 
 /// Workers summarize messages, which are paired when they are merged.
 struct ExchangeReport<'o, 'p> {
     decoding: DecodeOptions<'p>,
     exchanges: InOrder<Summarized>,
+    numbers: NumberedExchanges,
     filter: Option<(&'o Matcher<'p>, ExchangeFilter<'o>)>,
     destination: Destination,
     /// Exchanges still to write.
@@ -93,6 +125,11 @@ impl ExchangeReport<'_, '_> {
     /// Writes the exchanges that are complete.
     fn write(&mut self) -> io::Result<()> {
         while let Some(item) = self.exchanges.pop() {
+            if let Listed::Exchange(exchange) = &item
+                && !self.numbers.accept(exchange)
+            {
+                continue;
+            }
             let matches = match (&self.filter, &item) {
                 (None, _) => true,
                 (Some((matcher, filter)), Listed::Exchange(exchange)) if filter.matches(exchange) => {
@@ -107,6 +144,10 @@ impl ExchangeReport<'_, '_> {
                     Destination::Lines(writer) if writer.table.is_for_terminal() => writer.held.push(item),
                     Destination::Lines(writer) => writer.item(&mut self.text, &item),
                     Destination::Table(table) => table.item(&item, self.out)?,
+                    Destination::Json(_) => {
+                        let has_reached_limit = self.exchanges.exchanges.limit().is_some();
+                        json::write_line(&item, has_reached_limit, &mut self.text, self.out)?;
+                    }
                 }
             }
             if self.text.len() >= pipeline::LARGE {
@@ -132,14 +173,22 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
         }
     }
 
+    fn unit(&self) -> Unit {
+        let has_log_offsets = matches!(self.destination, Destination::Json(Shape::HeaderAndBody));
+        if has_log_offsets { Unit::Exchanges } else { Unit::Messages }
+    }
+
     fn renderer(&self) -> ExchangeRenderer<'p> {
-        let cells = match &self.destination {
-            Destination::Lines(_) => None,
-            Destination::Table(table) => Some(RowReader::new(Arc::clone(&table.layout), self.decoding)),
+        let reader = match &self.destination {
+            Destination::Lines(_) => HalfReader::Row(Box::new(RowBuilder::with_options(self.decoding))),
+            Destination::Table(table) => {
+                HalfReader::Cells(Box::new(RowReader::new(Arc::clone(&table.layout), self.decoding)))
+            }
+            Destination::Json(shape) => HalfReader::Object(Box::new(ObjectWriter::new(*shape, self.decoding))),
         };
         ExchangeRenderer {
-            rows: RowBuilder::with_options(self.decoding),
-            cells,
+            reader,
+            numbers: self.numbers.clone(),
             links: LinkReader::new(true),
             filter: self.filter.as_ref().map(|(matcher, _)| matcher.for_thread()),
             // Faults of later messages would be counted as well.
@@ -183,7 +232,7 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
     }
 
     fn is_done(&self) -> bool {
-        self.left == 0
+        self.left == 0 || self.numbers.is_done()
     }
 
     fn finish(&mut self) -> io::Result<()> {
@@ -195,6 +244,7 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
                 writer.items(&mut self.text, &due);
             }
             Destination::Table(table) => table.finish(self.out)?,
+            Destination::Json(_) => {}
         }
         self.write_text()
     }
@@ -202,12 +252,18 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
 
 /// Summarizes messages on one thread.
 struct ExchangeRenderer<'p> {
-    rows: RowBuilder<'p>,
-    /// Reads the values for a table.
-    cells: Option<RowReader<'p>>,
+    reader: HalfReader<'p>,
+    numbers: NumberedExchanges,
     links: LinkReader<'p>,
     filter: Option<Matcher<'p>>,
     counts_faults: bool,
+}
+
+/// Reads what a [`Destination`] needs of a message.
+enum HalfReader<'p> {
+    Row(Box<RowBuilder<'p>>),
+    Cells(Box<RowReader<'p>>),
+    Object(Box<ObjectWriter<'p>>),
 }
 
 /// Messages, unanswered requests and comments in capture order.
@@ -233,26 +289,39 @@ impl<'p> Renderer<'p> for ExchangeRenderer<'p> {
         &mut self,
         message: &Message<'_, 'p>,
         part: &mut Events,
+        flush: &mut dyn FnMut(&mut Events),
+    ) -> FaultSummary {
+        self.rows(message, Rows::default(), part, flush)
+    }
+
+    fn rows(
+        &mut self,
+        message: &Message<'_, 'p>,
+        rows: Rows<'_>,
+        part: &mut Events,
         _: &mut dyn FnMut(&mut Events),
     ) -> FaultSummary {
         let mut data = Summarized::default();
-        let tally = if let Some(reader) = &mut self.cells {
-            let (cells, faults) = reader.stored(message);
-            data.cells = cells;
-            faults
-        } else {
-            data.row = self.rows.row(message);
-            FaultSummary { faulty: data.row.is_faulty, limited: false }
-        };
+        let mut tally = FaultSummary::default();
+        match &mut self.reader {
+            // Its link is still needed, to end its exchange and to recognize resends.
+            _ if !self.numbers.may_select(message) => {}
+            HalfReader::Row(builder) => {
+                data.row = builder.row(message);
+                tally.faulty = data.row.is_faulty;
+            }
+            HalfReader::Cells(reader) => (data.cells, tally) = reader.stored(message),
+            HalfReader::Object(writer) => (data.object, tally) = writer.object(message, rows.history),
+        }
         let mut link = self.links.read(message);
         if let Some(filter) = &mut self.filter {
             (link.conditions, link.elements) = filter.all(message);
         }
-        let size = data.row.size() + data.cells.size();
+        let size = data.row.size() + data.cells.size() + data.object.len();
         part.size += size_of::<Item<Half<Summarized>>>() + size;
         let half = Half { link, data, size };
         part.events.push(Item::Message(half));
-        if self.counts_faults { tally } else { FaultSummary::default() }
+        if self.counts_faults && self.numbers.selects(message) { tally } else { FaultSummary::default() }
     }
 
     fn event(&mut self, event: &Event, part: &mut Events) {

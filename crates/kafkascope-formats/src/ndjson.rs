@@ -7,9 +7,11 @@ use kafkascope_base::units;
 use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_query::filter::record::produced_offset;
+use kafkascope_query::history::History;
 use kafkascope_query::names::{interface_name, message_interfaces};
 use kafkascope_render::json::{
-    JsonScratch, JsonWriter, base64, close_bracket, integer, lossy_string, member, string, withheld,
+    JsonScratch, JsonWriter, RecordPlace, base64, close_bracket, integer, lossy_string, member, string, withheld,
 };
 use kafkascope_render::tree_formatter::WITHHELD_NOTE;
 use kafkascope_repair::{Diagnosis, Repairer};
@@ -39,7 +41,7 @@ impl<'p> Renderer<'p> for NdjsonWriter<'p> {
     ) -> FaultSummary {
         part.push(b'{');
         write_envelope(part, self.decoding, message);
-        self.rest(part, message, flush)
+        self.rest(part, message, None, flush)
     }
 }
 
@@ -67,15 +69,35 @@ impl<'p> NdjsonWriter<'p> {
         Renderer::message(self, message, out, &mut |_| ())
     }
 
+    /// Like [`Self::message`], with the offsets that the history has for produced records.
+    pub(crate) fn message_with_history(
+        &mut self,
+        out: &mut Vec<u8>,
+        message: &Message<'_, 'p>,
+        history: Option<&History>,
+    ) -> FaultSummary {
+        out.push(b'{');
+        write_envelope(out, self.decoding, message);
+        self.rest(out, message, history, &mut |_| ())
+    }
+
     /// Appends the members after the envelope, and ends the line. `flush` may take the output after each partition.
     pub(crate) fn rest(
         &mut self,
         out: &mut Vec<u8>,
         message: &Message<'_, 'p>,
+        history: Option<&History>,
         flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
         let decoding = self.decoding.with_topics(message.topics);
+        let log_offset = |place: RecordPlace| {
+            let base_offset = history?.batch(place.batch_start)?.offset?;
+            Some(produced_offset(base_offset, place.batch, place.offset, place.position))
+        };
         let mut writer = JsonWriter::with_scratch(decoding, out, &mut self.scratch).in_pieces(flush);
+        if history.is_some() && message.side() == Side::Request {
+            writer.add_log_offsets(&log_offset);
+        }
         dissect(&message.layout, message.frame, &mut writer);
         writer.note_withheld_bytes(WITHHELD_NOTE);
         writer.note_precision();

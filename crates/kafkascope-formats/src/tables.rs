@@ -1,4 +1,4 @@
-//! Tables with one row per message, exchange, record batch or record, for databases and spreadsheets.
+//! Tables with one row per message, exchange, record batch, record or field, for databases and spreadsheets.
 //!
 //! The columns are the same for every capture. To add one, add it to the table in `schema`.
 
@@ -134,6 +134,10 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
         if self.layout.table.has_records() { Unit::Records } else { Unit::Messages }
     }
 
+    fn searches_repairs(&self) -> bool {
+        self.layout.table == Table::Fields
+    }
+
     fn renderer(&self) -> TableRenderer<'o, 'p> {
         let reader = RowReader::new(Arc::clone(&self.layout), self.decoding);
         TableRenderer {
@@ -208,9 +212,9 @@ pub(crate) struct Rows {
     text: Vec<u8>,
     #[cfg(feature = "parquet")]
     columns: parquet::Columns,
-    /// The columns that can change in rows that continue the last batch.
+    /// The columns that can change in rows that continue the last one.
     #[cfg(feature = "parquet")]
-    of_record: Vec<usize>,
+    varying: Vec<usize>,
 }
 
 impl Rows {
@@ -220,11 +224,11 @@ impl Rows {
             return self.text.push(b'\n');
         }
         #[cfg(feature = "parquet")]
-        if row.continues_batch && self.columns.size() > 0 {
-            return self.columns.add(self.of_record.iter().map(|column| (*column, row.cell(*column))));
-        } else if layout.table == Table::Records {
-            self.of_record.clear();
-            self.of_record.extend((0..layout.table.columns().len()).filter(|column| row.is_of_record(*column)));
+        if row.continues_last && self.columns.size() > 0 {
+            return self.columns.add(self.varying.iter().map(|column| (*column, row.cell(*column))));
+        } else if matches!(layout.table, Table::Records | Table::Fields) {
+            self.varying.clear();
+            self.varying.extend((0..layout.table.columns().len()).filter(|column| row.is_varying(*column)));
         }
         self.add(layout, row.cells());
     }

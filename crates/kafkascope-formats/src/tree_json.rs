@@ -6,7 +6,9 @@ use kafkascope_pipeline::{LARGE, Renderer};
 use kafkascope_protocol::dissect::{
     DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Scope, Tree, Value, dissect, uuid_text,
 };
+use kafkascope_protocol::json_text::try_string;
 use kafkascope_render::json::{base64, close_bracket, float, integer, lossy_string, member, string, withheld};
+use kafkascope_render::leaf::wire_number;
 use kafkascope_render::token_text::{TokenText, is_token_text, token_text};
 use kafkascope_render::tree_formatter::{TreeFormatter, title};
 use kafkascope_repair::Repairer;
@@ -168,7 +170,12 @@ fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usiz
             Some(Value::Withheld(length)) => withheld(out, length),
             Some(Value::Int(value)) => integer(out, value),
             Some(Value::Uint(value)) => integer(out, value),
-            Some(Value::Bool(flag)) => out.extend_from_slice(if flag { b"true" } else { b"false" }),
+            Some(Value::Bool(flag)) => {
+                out.extend_from_slice(if flag { b"true" } else { b"false" });
+                if let [unusual @ 2..=u8::MAX] = bytes {
+                    write_wire(out, (*unusual).into());
+                }
+            }
             Some(Value::Float(value)) => float(out, value),
             Some(Value::Uuid(uuid)) => string(out, &uuid_text(uuid)),
             Some(Value::String(Some(text))) if is_token_text(member.ty()) => match token_text(member.ty(), text) {
@@ -181,28 +188,55 @@ fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usiz
                     base64(out, text);
                 }
             }
-            Some(Value::Bytes(Some(bytes)) | Value::Records(Some(bytes))) => base64(out, bytes),
+            Some(Value::Bytes(Some(bytes)) | Value::Records(Some(bytes))) => write_bytes(out, bytes),
             _ => out.extend_from_slice(b"null"),
         },
-        NodeKind::Part(Part::Size(size)) => integer(out, size),
-        NodeKind::Scope(Scope::Array(_, _, Some(count)))
-        | NodeKind::Part(
-            Part::TaggedCount { count, .. }
-            | Part::Tag(count)
-            | Part::TagSize(count)
-            | Part::FieldSize(count)
-            | Part::FieldKey { number: count, .. }
-            | Part::ArrayLength { count: Some(count), .. },
-        ) => integer(out, count),
-        NodeKind::Part(Part::Prefix(_, value)) => integer(out, value),
+        NodeKind::Scope(Scope::Array(_, _, Some(count))) => integer(out, count),
+        NodeKind::Part(part) if let Some(wire) = wire_number(part, bytes) => write_number(out, part, wire),
         NodeKind::Part(Part::Marker(marker, value)) if marker.is_number() => integer(out, value),
         NodeKind::Part(Part::Marker(..)) => string(out, formatter.line(index).value.trim_matches('"')),
         NodeKind::Part(Part::Delimiter(_)) => drop(lossy_string(out, bytes)),
         NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) if node.is_withheld => {
             withheld(out, node.span.len);
         }
-        NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) => base64(out, bytes),
+        // Without a schema, trees show a Protobuf field as a number if its wire type is one.
+        NodeKind::Part(Part::UnknownTag(..)) if let Ok(wire) = formatter.line(index).value.parse() => {
+            base64(out, bytes);
+            write_wire(out, wire);
+        }
+        NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) => write_bytes(out, bytes),
         NodeKind::Fault(_) => string(out, &formatter.line(index).value),
         _ => out.extend_from_slice(b"null"),
+    }
+}
+
+/// Appends what a length, count or key means, and the number on the wire if that differs.
+fn write_number(out: &mut Vec<u8>, part: Part<'_>, wire: i64) {
+    let meaning = match part {
+        Part::ArrayLength { count, .. } => count.map(i64::from),
+        Part::ByteLength { length: number, .. } | Part::FieldKey { number, .. } => Some(number.into()),
+        _ => Some(wire),
+    };
+    match meaning {
+        Some(number) => integer(out, number),
+        None => out.extend_from_slice(b"null"),
+    }
+    if meaning != Some(wire) {
+        write_wire(out, wire);
+    }
+}
+
+fn write_wire(out: &mut Vec<u8>, wire: i64) {
+    out.extend_from_slice(b",\"wire\":");
+    integer(out, wire);
+}
+
+/// Appends bytes in base64, and also as text if they are UTF-8.
+fn write_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    base64(out, bytes);
+    let end_of_value = out.len();
+    out.extend_from_slice(b",\"text\":");
+    if !try_string(out, bytes) {
+        out.truncate(end_of_value);
     }
 }

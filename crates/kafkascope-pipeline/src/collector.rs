@@ -53,7 +53,8 @@ impl<'q, 'p> Collector<'q, 'p> {
         new_historian: Option<NewHistorian>,
     ) -> io::Result<Self> {
         let demands = destination.demands();
-        let needs_history = matches!(demands.unit, Unit::Records | Unit::Partitions { needs_history: true });
+        let needs_history =
+            matches!(demands.unit, Unit::Records | Unit::Exchanges | Unit::Partitions { needs_history: true });
         if needs_history && new_historian.is_none() {
             return Err(io::Error::other("the offsets of records can't be found without a historian"));
         }
@@ -96,7 +97,7 @@ impl<'q, 'p> Collector<'q, 'p> {
         match &mut self.historian {
             Some(historian) => {
                 historian.event(&event, self.demands.unit != Unit::Records);
-                self.release(Patience::Full);
+                self.release(self.patience());
             }
             None => self.render_event(event),
         }
@@ -124,6 +125,11 @@ impl<'q, 'p> Collector<'q, 'p> {
     /// Whether messages wait for their history.
     pub(super) fn is_waiting(&self) -> bool {
         self.historian.as_ref().is_some_and(|historian| !historian.is_empty())
+    }
+
+    /// How long messages wait while packets keep coming.
+    fn patience(&self) -> Patience {
+        if self.demands.unit == Unit::Exchanges { Patience::Offsets } else { Patience::Full }
     }
 
     /// Renders the messages that have waited enough for their history.
@@ -268,7 +274,7 @@ impl<'p> MessageSink<'p> for Collector<'_, 'p> {
         let known = self.select(message);
         if let Some(historian) = &mut self.historian {
             historian.message(message, self.buffer.as_ref(), known);
-            self.release(Patience::Full);
+            self.release(self.patience());
         } else if let Some(known) = known {
             self.render(message, None, known, None);
         }

@@ -53,6 +53,11 @@ pub trait Report<'p> {
         Unit::Messages
     }
 
+    /// See [`Renderer::SEARCHES_REPAIRS`]. A report overrides this if it depends on its options.
+    fn searches_repairs(&self) -> bool {
+        Self::Renderer::SEARCHES_REPAIRS
+    }
+
     /// Creates the renderer of one thread.
     fn renderer(&self) -> Self::Renderer;
 
@@ -128,6 +133,8 @@ pub enum Unit {
     /// It gets all messages, because its models also learn from those that don't match. They have their history if
     /// `needs_history`.
     Partitions { needs_history: bool },
+    /// It gets all messages, and applies the filter itself. Their history has the offsets of produced batches.
+    Exchanges,
 }
 
 /// What is known about the partitions and records of a message.
@@ -214,6 +221,11 @@ impl<'p> Input<'_, 'p> {
     /// Removes the limit on the number of messages, for reports that count something else.
     pub fn take_count(&mut self) -> u64 {
         if let Self::Captures(input) = self { input.selection.take_count() } else { u64::MAX }
+    }
+
+    /// Removes the selection by numbers, for reports that apply it to exchanges.
+    pub fn take_numbers(&mut self) -> Vec<Numbers> {
+        if let Self::Captures(input) = self { input.selection.take_numbers() } else { Vec::new() }
     }
 
     /// Threads that render.

@@ -231,7 +231,7 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
             bits: self.worker.bits,
             has_workers: self.pool.workers() > 0,
             needs_transports: self.report.needs_transports(),
-            searches_repairs: <R::Renderer as Renderer<'p>>::SEARCHES_REPAIRS,
+            searches_repairs: self.report.searches_repairs(),
             period: self.report.period(),
         }
     }

@@ -20,6 +20,11 @@ impl Numbers {
         self.first
     }
 
+    /// `None` if the range has no end.
+    pub fn last(self) -> Option<u64> {
+        self.last
+    }
+
     pub fn contains(self, number: u64) -> bool {
         self.first <= number && self.last.is_none_or(|last| number <= last)
     }
@@ -63,6 +68,8 @@ impl fmt::Display for Numbers {
 pub struct Selection {
     /// Ranges of numbers; empty for all.
     numbers: Vec<Numbers>,
+    /// The ranges that the capture must have, even if a report has taken over the selection.
+    required: Vec<Numbers>,
     /// Number of messages still to select.
     left: u64,
     is_counted: bool,
@@ -76,13 +83,19 @@ const MAX_NAMED: usize = 8;
 impl Selection {
     /// Selects messages by number (all if `numbers` is empty), and of those the first `count`.
     pub fn new(numbers: Vec<Numbers>, count: Option<u64>) -> Self {
-        Self { numbers, left: count.unwrap_or(u64::MAX), is_counted: count.is_some(), seen: 0 }
+        let required = numbers.clone();
+        Self { numbers, required, left: count.unwrap_or(u64::MAX), is_counted: count.is_some(), seen: 0 }
     }
 
     /// Removes the limit on the number of messages, and returns it.
     pub fn take_count(&mut self) -> u64 {
         self.is_counted = false;
         std::mem::replace(&mut self.left, u64::MAX)
+    }
+
+    /// Selects all numbers from now on, and returns those that were selected.
+    pub(super) fn take_numbers(&mut self) -> Vec<Numbers> {
+        std::mem::take(&mut self.numbers)
     }
 
     /// Returns whether a message is selected by its number; to be called for every message, in order.
@@ -113,7 +126,7 @@ impl Selection {
 
     /// Which selected numbers the capture doesn't have, as an error message.
     pub fn missing(&self) -> Option<String> {
-        let missing: Vec<_> = self.numbers.iter().filter(|range| range.first > self.seen).collect();
+        let missing: Vec<_> = self.required.iter().filter(|range| range.first > self.seen).collect();
         if missing.is_empty() || self.left == 0 {
             return None;
         }

@@ -37,6 +37,8 @@ pub type NewHistorian = for<'p> fn(&'p Catalog) -> Box<dyn Historian<'p> + 'p>;
 pub enum Patience {
     /// Until all is known, in order.
     Full,
+    /// In order, until produced batches have their offsets. The ends of transactions aren't waited for.
+    Offsets,
     /// Only requests wait, for their responses.
     Live,
     None,

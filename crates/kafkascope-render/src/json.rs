@@ -4,6 +4,7 @@
 //! that start with `_`. Every entry is written with a trailing comma, which the closing bracket replaces.
 
 mod level;
+mod log_offsets;
 mod records;
 mod repeated;
 
@@ -22,6 +23,8 @@ use kafkascope_protocol::protocol::{EnumerationId, Field, Plan, Struct, TopicFie
 use kafkascope_protocol::values::framing::RecordPart;
 
 use self::level::{BatchLevel, Buffers, FieldOrder, Level, TopicName};
+use self::log_offsets::LogOffsets;
+pub use self::log_offsets::RecordPlace;
 use self::records::DecodedContents;
 use self::repeated::merge_repeated;
 use crate::token_text::{TokenText, is_token_text, token_text};
@@ -40,6 +43,7 @@ pub struct JsonWriter<'w, 'p> {
     payload: Option<&'p Plan>,
     /// The current batch.
     batch_info: Option<BatchInfo>,
+    log_offsets: Option<LogOffsets<'w>>,
     decoded: DecodedContents,
     /// The timestamp delta of the record that starts next.
     timestamp_delta: i64,
@@ -88,6 +92,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
             faults: Vec::new(),
             payload: None,
             batch_info: None,
+            log_offsets: None,
             decoded: DecodedContents::default(),
             timestamp_delta: 0,
             has_withheld_bytes: false,
@@ -526,7 +531,7 @@ impl<'w, 'p> JsonWriter<'w, 'p> {
 impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     #[allow(clippy::inline_always, reason = "the type of the scope is known where this is called")]
     #[inline(always)]
-    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+    fn enter(&mut self, scope: Scope<'p>, offset: u32) {
         let start = self.out.len();
         match scope {
             Scope::Message | Scope::Frame | Scope::Inflated(_) => {}
@@ -544,7 +549,12 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
                 self.open(start, b'[', None);
                 self.level.is_tagged = is_tagged(member);
             }
-            Scope::Batch(_, _, Nesting::TopLevel) => self.open(start, b'{', None),
+            Scope::Batch(_, _, Nesting::TopLevel) => {
+                if let Some(log_offsets) = &mut self.log_offsets {
+                    log_offsets.start_batch(offset);
+                }
+                self.open(start, b'{', None);
+            }
             Scope::Batch(_, _, Nesting::Inner) => {
                 // Only its record is written.
                 let batch = Some(BatchLevel::InnerMessage);
@@ -651,6 +661,7 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
     fn record(&mut self, offset: i64, timestamp: i64) {
         self.out.extend_from_slice(b"\"offset\":");
         self.wire_integer(offset);
+        self.write_log_offset(offset);
         self.out.extend_from_slice(b",\"timestamp\":");
         self.wire_integer(timestamp);
         if self.batch_info.is_some_and(BatchInfo::is_log_append_time) {
@@ -721,7 +732,7 @@ fn is_tagged(member: Member<'_>) -> bool {
 }
 
 /// Returns whether an array has the messages inside a compressed message.
-fn is_message_set(member: Member<'_>) -> bool {
+pub(crate) fn is_message_set(member: Member<'_>) -> bool {
     member.field().is_some_and(|field| &*field.path == "MessageSet.Messages")
 }
 

@@ -3,8 +3,10 @@
 //! This crate is a part of kafkascope, and has no stable API of its own.
 
 pub mod encoding;
+pub mod fields;
 pub mod json;
 pub mod json_import;
+pub mod leaf;
 mod node_line;
 pub mod regions;
 pub mod schema_text;

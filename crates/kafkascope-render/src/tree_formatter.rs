@@ -1,7 +1,6 @@
 //! Formats the nodes of a decoded tree: name, type, value and note. Used by text trees, JSON trees and the TUI.
 
 use std::fmt::Write;
-use std::sync::Arc;
 
 use kafkascope_base::text::{display_bytes, display_text, sanitize};
 use kafkascope_base::time::Time;
@@ -12,10 +11,9 @@ use kafkascope_protocol::dissect::{
     BatchInfo, Decoded, DecodedValue, Fault, Format, Inflated, Member, MessageLayout, Node, NodeKind, Part, Scope,
     TopicNames, Tree, Value, uuid_text,
 };
-use kafkascope_protocol::protocol::{
-    ApiKey, Catalog, Encoding, EnumerationId, Field, Plan, SchemaKind, Side, TopicField, Type,
-};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Encoding, EnumerationId, Field, Plan, SchemaKind, Side, Type};
 
+use crate::leaf::{Labels, PartTitle, is_header_field, value_type, wire_number};
 pub use crate::node_line::NodeLine;
 use crate::node_line::display_content;
 use crate::token_text::{TokenText, is_token_text, token_text};
@@ -139,14 +137,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             return NodeLine { name: member_name(member), ty: ty.as_str().to_owned(), value, note };
         }
         let text = value.map(|value| self.display(index, member, value, bytes)).unwrap_or_default();
-        let in_header = member.field().is_some_and(is_header_field);
-        let type_name = match (member, ty) {
-            (Member::Field(field), Type::String) if in_header && field.nullable => "nullable_string",
-            (Member::Field(field), Type::Struct(_)) => &field.type_name,
-            (_, Type::Value(..)) => value_lines::type_name(member),
-            _ => ty.as_str(),
-        };
-        let line = self.member_line(member, type_name, text);
+        let line = self.member_line(member, value_type(member), text);
         match value {
             Some(Value::Bytes(Some(content)))
                 if let Some(note) = schema_note(self.tree, self.frame, index, content) =>
@@ -158,7 +149,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     }
 
     fn display(&self, index: usize, member: Member<'p>, value: Value<'_>, bytes: &[u8]) -> String {
-        let label = value_lines::label(self.tree, index, member.ty(), value);
+        let label = written(|out| self.labels_at(index).write_logical(out, member, value));
         match value {
             Value::Int(number) if let Some(label) = &label => format!("{number} ({label})"),
             Value::Bytes(Some(content)) if let Some(label) = &label => format!("{label} ({})", wire_bytes(content)),
@@ -187,7 +178,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 self.with_label(member, i64::from(flag), text)
             }
             Value::Float(number) => format!("{number:?}"),
-            Value::Uuid(uuid) => match self.topic_name(member, uuid) {
+            Value::Uuid(uuid) => match self.labels().topic_name(member, uuid) {
                 Some(name) => format!("{} ({name})", uuid_text(uuid)),
                 None => uuid_text(uuid),
             },
@@ -224,98 +215,75 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
 
     /// Returns the name of a code. For API keys, this includes APIs of user-defined schemas.
     pub fn label(&self, id: EnumerationId, code: i64) -> Option<String> {
-        let enumerations = self.catalog.enumerations();
-        enumerations.label(id, code).or_else(|| {
-            enumerations.get(id).filter(|enumeration| enumeration.name == "ApiKey")?;
-            let key = i16::try_from(code).ok()?;
-            self.catalog.api(ApiKey(key)).map(|api| api.name.clone())
-        })
+        written(|out| self.labels().write_code(out, id, code))
+    }
+
+    fn labels(&self) -> Labels<'_> {
+        Labels { catalog: self.catalog, topics: self.topics, plan: None }
+    }
+
+    /// The labels for a node that may be in a record's key or value.
+    fn labels_at(&self, index: usize) -> Labels<'_> {
+        Labels { plan: self.tree.value_plan(index), ..self.labels() }
     }
 
     fn part(&self, index: usize, part: Part<'static>, leaf: &Node<'p>) -> NodeLine {
         let bytes = self.tree.bytes(self.frame, leaf.span);
-        let shown = |bytes: &[u8]| {
-            if bytes.is_empty() {
-                return "0 bytes".to_owned();
-            }
-            if leaf.is_withheld {
-                return withheld(leaf.span.len);
-            }
-            format!("{} {}", byte_count(bytes.len() as u64), display_bytes(bytes))
-        };
-        // The hint comes first, because the ends of long notes are cut off.
-        let unexplained = |name: &str, note: &str| {
-            let hint = if leaf.is_withheld && !bytes.is_empty() { WITHHELD_NOTE } else { "" };
-            let separator = if hint.is_empty() || note.is_empty() { "" } else { "; " };
-            line(name, "bytes", &shown(bytes), &[hint, separator, note].concat())
-        };
-        match part {
-            Part::Size(size) => line("size", "int32", &size.to_string(), "length of the rest of the message"),
-            Part::ArrayLength { count, compact } => {
-                let note = match count {
-                    None => "null array".to_owned(),
-                    Some(0) => "no elements follow".to_owned(),
-                    Some(1) if self.sample => "1 element in this example".to_owned(),
-                    Some(1) => "1 element follows".to_owned(),
-                    Some(count) => format!("{count} elements follow"),
-                };
-                if compact {
-                    let raw = count.map_or(0, |count| u64::from(count) + 1);
-                    line("length", "uvarint", &format!("{raw} (compact, n+1)"), &note)
-                } else {
-                    line("length", "int32", &count.map_or(-1, i64::from).to_string(), &note)
-                }
-            }
-            Part::ByteLength { length, compact } => {
-                let note = format!("{} follow", byte_count(length));
-                if compact {
-                    line("length", "uvarint", &format!("{} (compact, n+1)", u64::from(length) + 1), &note)
-                } else {
-                    line("length", "int32", &length.to_string(), &note)
-                }
-            }
-            Part::Compressed(codec) => {
-                line("compressed", "bytes", &shown(bytes), &format!("compressed with {}", codec.name()))
-            }
-            Part::Partial(_) => line(
-                "partial_batch",
-                "bytes",
-                &shown(bytes),
-                "start of a batch without its end; after a fetch's size limit, clients fetch it again",
-            ),
-            Part::Presence => {
-                let value = bytes.first().map(|byte| byte.cast_signed().to_string()).unwrap_or_default();
-                line("present", "int8", &value, "whether the struct is present or null")
-            }
-            Part::TaggedCount { count, header } => {
-                let owner = if header { "header" } else { "struct" };
-                line(
-                    "tagged_fields",
-                    "uvarint",
-                    &count.to_string(),
-                    &format!("count of optional fields that end the {owner}"),
-                )
-            }
-            Part::Tag(tag) => line("tag", "uvarint", &tag.to_string(), "number of the tagged field that follows"),
-            Part::TagSize(size) => line("size", "uvarint", &size.to_string(), "number of bytes in the tagged field"),
-            Part::FieldKey { number, wire } => {
-                let note = format!("field {number}, {}", wire.as_str());
-                line("key", "uvarint", &(u64::from(number) << 3 | u64::from(wire.code())).to_string(), &note)
-            }
-            Part::FieldSize(size) => line("size", "uvarint", &size.to_string(), "number of bytes in the field"),
+        let title = PartTitle::of(part, bytes);
+        let name = match part {
+            Part::Marker(marker, number) => return marker_line(self.tree, index, (marker, number), bytes),
             Part::UnknownTag(number, _) if let Some(plan) = self.tree.value_plan(index) => {
-                value_lines::unknown_field_line(self.tree, (index, plan), number, bytes)
+                return value_lines::unknown_field_line(self.tree, (index, plan), number, bytes);
             }
-            Part::UnknownTag(tag, _) => unexplained(&format!("tag_{tag}"), "tagged field that isn't in the schema"),
-            Part::Prefix(name, value) => {
-                let ty = if bytes.len() == 2 { "int16" } else { "uvarint" };
-                line(name, ty, &value.to_string(), "determines the format of the payload")
+            Part::UnknownTag(tag, _) => format!("{}_{tag}", title.name),
+            _ => title.name.to_owned(),
+        };
+        let value = match (part, wire_number(part, bytes)) {
+            (Part::ArrayLength { compact: true, .. } | Part::ByteLength { compact: true, .. }, Some(number)) => {
+                format!("{number} (compact, n+1)")
             }
-            Part::Marker(marker, number) => marker_line(self.tree, index, (marker, number), bytes),
-            Part::Delimiter(_) => line("mark", "bytes", &display_text(bytes), "separator in a token"),
-            Part::Trailing(_) => unexplained("trailing", "bytes after the end of the message"),
-            Part::Undecoded(_) => unexplained("undecoded", ""),
+            (_, Some(number)) => number.to_string(),
+            (Part::Delimiter(_), None) => display_text(bytes),
+            _ if bytes.is_empty() => "0 bytes".to_owned(),
+            _ if leaf.is_withheld => withheld(leaf.span.len),
+            _ => format!("{} {}", byte_count(bytes.len() as u64), display_bytes(bytes)),
+        };
+        let mut note = self.part_note(part);
+        let is_unexplained = matches!(part, Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_));
+        if is_unexplained && leaf.is_withheld && !bytes.is_empty() {
+            // The hint comes first, because the ends of long notes are cut off.
+            note = if note.is_empty() { WITHHELD_NOTE.to_owned() } else { format!("{WITHHELD_NOTE}; {note}") };
         }
+        NodeLine { name, ty: title.ty.to_owned(), value, note }
+    }
+
+    fn part_note(&self, part: Part<'_>) -> String {
+        let note = match part {
+            Part::Size(_) => "length of the rest of the message",
+            Part::ArrayLength { count, .. } => match count {
+                None => "null array",
+                Some(0) => "no elements follow",
+                Some(1) if self.sample => "1 element in this example",
+                Some(1) => "1 element follows",
+                Some(count) => return format!("{count} elements follow"),
+            },
+            Part::ByteLength { length, .. } => return format!("{} follow", byte_count(length)),
+            Part::Compressed(codec) => return format!("compressed with {}", codec.name()),
+            Part::Partial(_) => "start of a batch without its end; after a fetch's size limit, clients fetch it again",
+            Part::Presence => "whether the struct is present or null",
+            Part::TaggedCount { header: true, .. } => "count of optional fields that end the header",
+            Part::TaggedCount { header: false, .. } => "count of optional fields that end the struct",
+            Part::Tag(_) => "number of the tagged field that follows",
+            Part::TagSize(_) => "number of bytes in the tagged field",
+            Part::FieldKey { number, wire } => return format!("field {number}, {}", wire.as_str()),
+            Part::FieldSize(_) => "number of bytes in the field",
+            Part::UnknownTag(..) => "tagged field that isn't in the schema",
+            Part::Prefix(..) => "determines the format of the payload",
+            Part::Delimiter(_) => "separator in a token",
+            Part::Trailing(_) => "bytes after the end of the message",
+            Part::Marker(..) | Part::Undecoded(_) => "",
+        };
+        note.to_owned()
     }
 
     /// Explains a number in a batch or record: flags, absolute offset, timestamp, zigzag encoding.
@@ -356,12 +324,6 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         Some(self.tree.bytes(self.frame, batch.span))
     }
 
-    /// Returns the name of the topic whose id a field has.
-    fn topic_name(&self, member: Member<'p>, id: [u8; 16]) -> Option<Arc<str>> {
-        let is_topic = member.field().is_some_and(|field| field.topic == Some(TopicField::Id));
-        self.topics.filter(|_| is_topic)?.name(id)
-    }
-
     /// Decodes a record's key or value in the format of `--decode`, or with its schema.
     pub fn decoded(&self, index: usize) -> Option<Decoded> {
         if let Some(value) = self.tree.schema_value(self.frame, index) {
@@ -387,17 +349,16 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             NodeKind::Scope(Scope::Struct(_, of)) => return special_text(self.tree, self.frame, index, of),
             _ => return None,
         };
-        let code = match self.tree.value(self.frame, node)? {
-            value if matches!(member.ty(), Type::Value(..)) => {
-                return value_lines::label(self.tree, index, member.ty(), value);
-            }
-            Value::Int(code) => code,
-            Value::Bool(flag) => i64::from(flag),
-            Value::Uuid(id) => return self.topic_name(member, id).map(|name| name.to_string()),
-            _ => return None,
-        };
-        self.label(member.enumeration()?, code)
+        let value = self.tree.value(self.frame, node)?;
+        written(|out| self.labels_at(index).write(out, member, value))
     }
+}
+
+/// Returns what a function writes, unless that is nothing.
+fn written(write: impl FnOnce(&mut String)) -> Option<String> {
+    let mut text = String::new();
+    write(&mut text);
+    if text.is_empty() { None } else { Some(text) }
 }
 
 /// Returns the kind and version of a payload.
@@ -429,10 +390,6 @@ pub fn member_name(member: Member<'_>) -> String {
         Member::Field(field) => field.name.to_string(),
         Member::Element(element, index) => format!("{}[{index}]", element.name),
     }
-}
-
-fn is_header_field(field: &Field) -> bool {
-    field.path.starts_with("RequestHeader.") || field.path.starts_with("ResponseHeader.")
 }
 
 fn is_batch_field(field: &Field) -> bool {

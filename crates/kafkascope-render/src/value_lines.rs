@@ -2,16 +2,14 @@
 
 use kafkascope_base::text::{display_bytes, display_text, sanitize};
 use kafkascope_base::units::byte_count;
-use kafkascope_protocol::datum::{logical_text, schemaless, semantic_text};
-use kafkascope_protocol::dissect::{Decoders, Format, Member, NodeKind, Part, SchemaValue, Tree, Value, ValueProblem};
-use kafkascope_protocol::protocol::{Field, Logical, Plan, Type};
-use kafkascope_protocol::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_indexes, message_name};
-use kafkascope_protocol::values::logical;
-use kafkascope_protocol::values::logical::Text;
+use kafkascope_protocol::datum::schemaless;
+use kafkascope_protocol::dissect::{Decoders, Format, NodeKind, Part, SchemaValue, Tree, ValueProblem};
+use kafkascope_protocol::protocol::Plan;
+use kafkascope_protocol::values::framing::{Framing, Marker, SchemaHeader, likely_id, message_name};
 use kafkascope_protocol::values::schemaless::is_schemaless_plan;
 use kafkascope_protocol::wire;
-use kafkascope_record_schemas::registry::SchemaId;
 
+use crate::leaf::{PartTitle, declared_type, write_marker};
 use crate::node_line::{NodeLine, display_content};
 
 /// The line of a key or value whose fields follow.
@@ -88,93 +86,42 @@ pub(super) fn schema_note(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: &[
     Some(format!("the {} has schema {}{hint}", header.part.name(), header.id))
 }
 
-/// The symbol of an enum, or the text of a logical type.
-pub(super) fn label(tree: &Tree<'_>, index: usize, ty: Type, value: Value<'_>) -> Option<String> {
-    let is_time = || tree.nodes().get(index)?.kind.member()?.field().map(Field::is_layout_time);
-    let logical = match ty {
-        Type::Value(_, logical, _) => logical,
-        Type::Int64 if is_time()? => Logical::Timestamp(3),
-        _ => return None,
-    };
-    let mut text = Text::new();
-    if let Some(semantic) = tree.value_plan(index).and_then(|plan| plan.semantic(ty)) {
-        semantic_text(&mut text, semantic, value)?;
-        return Some(String::from_utf8_lossy(&text).into_owned());
-    }
-    match (logical, value) {
-        (Logical::None, Value::Int(number)) => tree.value_plan(index)?.symbols(ty)?.get(number).map(str::to_owned),
-        (Logical::Duration, Value::Bytes(Some(bytes))) => {
-            Some(logical::duration(bytes)?.map(|(unit, number)| format!("{number} {unit}")).join(", "))
-        }
-        _ => logical_text(&mut text, logical, value).map(|()| String::from_utf8_lossy(&text).into_owned()),
-    }
-}
-
 /// The line of a marker with these bytes.
 pub(super) fn marker_line(tree: &Tree<'_>, index: usize, (marker, number): (Marker, i64), bytes: &[u8]) -> NodeLine {
-    let line = |name: &str, ty: &str, value: String, note: &str| NodeLine {
-        name: name.to_owned(),
-        ty: ty.to_owned(),
-        value,
-        note: note.to_owned(),
-    };
-    let plain = number.to_string();
+    let mut value = String::new();
     match marker {
-        Marker::Magic => match number {
-            0 => line("magic", "int8", plain, "a schema id follows"),
-            1 => line("magic", "int8", plain, "a schema GUID follows"),
-            3 => line("magic", "int8", plain, "framing of AWS Glue"),
-            _ => line("magic", "bytes", format!("{number:04x}"), "Avro's single-object encoding"),
-        },
-        Marker::SchemaId => line("schema_id", &format!("int{}", bytes.len() * 8), plain, "id in the schema registry"),
-        Marker::Guid => {
-            let guid = bytes.try_into().map(|guid| SchemaId::Guid(guid).to_string()).unwrap_or_default();
-            line("schema_guid", "uuid", guid, "GUID in the schema registry")
+        Marker::MessageName => value = display_text(wire::read(bytes, message_name).unwrap_or_default()),
+        Marker::Branch if let Some(branch) = tree.nodes().get(index + 1).and_then(|next| next.kind.member()) => {
+            value = format!("{number} ({})", declared_type(branch));
         }
-        Marker::Compression => line("compression", "int8", plain, if number == 0 { "none" } else { "zlib" }),
-        Marker::Fingerprint => {
-            line("fingerprint", "fixed", format!("{:016x}", number.swap_bytes()), "CRC-64-AVRO of the schema")
-        }
-        Marker::MessageIndexes => {
-            let path = wire::read(bytes, message_indexes).map(|path| format!("{:?}", path.collect::<Vec<_>>()));
-            line("message_indexes", "[]varint", path.unwrap_or(plain), "position of the message in the schema")
-        }
-        Marker::MessageNumber => {
-            let position = wire::read(bytes, wire::uvarint).unwrap_or_default().to_string();
-            line("message_index", "uvarint", position, "position among the schema's messages, sorted by name")
-        }
-        Marker::MessageName => {
-            let name = display_text(wire::read(bytes, message_name).unwrap_or_default());
-            line("message_name", "string", name, "message in the schema")
-        }
-        Marker::Branch => {
-            let next = tree.nodes().get(index + 1).map(|node| node.kind).and_then(NodeKind::member);
-            let ty = next.map(|member| format!(" ({})", type_name(member))).unwrap_or_default();
-            line("branch", "long", plain + &ty, "selects a type of the union")
-        }
-        Marker::BlockCount => match number {
-            0 => line("count", "long", plain, "no more elements"),
-            ..0 => line("count", "long", plain, "elements in this block, negated because a size follows"),
-            _ => line("count", "long", plain, "elements in this block"),
-        },
-        Marker::Length => {
-            let ty = if wire::read(bytes, wire::int32).map(i64::from) == Some(number) { "int32" } else { "varint" };
-            let note = match number {
-                -2 => "the data is the same as that before",
-                -1 => "null",
-                _ => "number of bytes of the data",
-            };
-            line("length", ty, plain, note)
-        }
-        Marker::Format => line("format", "uint8", plain, "selects the layout"),
-        Marker::BlockSize => line("size", "long", plain, "number of bytes in the block"),
+        _ => write_marker(&mut value, marker, number, bytes),
     }
+    let PartTitle { name, ty } = PartTitle::of(Part::Marker(marker, number), bytes);
+    NodeLine { name: name.to_owned(), ty: ty.to_owned(), value, note: marker_note(marker, number).to_owned() }
 }
 
-/// The type of a field or element in a key or value.
-pub(super) fn type_name(member: Member<'_>) -> &str {
-    match member {
-        Member::Field(field) => &field.type_name,
-        Member::Element(element, _) => &element.name,
+fn marker_note(marker: Marker, number: i64) -> &'static str {
+    match (marker, number) {
+        (Marker::Magic, 0) => "a schema id follows",
+        (Marker::Magic, 1) => "a schema GUID follows",
+        (Marker::Magic, 3) => "framing of AWS Glue",
+        (Marker::Magic, _) => "Avro's single-object encoding",
+        (Marker::SchemaId, _) => "id in the schema registry",
+        (Marker::Guid, _) => "GUID in the schema registry",
+        (Marker::Compression, 0) => "none",
+        (Marker::Compression, _) => "zlib",
+        (Marker::Fingerprint, _) => "CRC-64-AVRO of the schema",
+        (Marker::MessageIndexes, _) => "position of the message in the schema",
+        (Marker::MessageNumber, _) => "position among the schema's messages, sorted by name",
+        (Marker::MessageName, _) => "message in the schema",
+        (Marker::Branch, _) => "selects a type of the union",
+        (Marker::BlockCount, 0) => "no more elements",
+        (Marker::BlockCount, ..0) => "elements in this block, negated because a size follows",
+        (Marker::BlockCount, _) => "elements in this block",
+        (Marker::Length, -2) => "the data is the same as that before",
+        (Marker::Length, -1) => "null",
+        (Marker::Length, _) => "number of bytes of the data",
+        (Marker::Format, _) => "selects the layout",
+        (Marker::BlockSize, _) => "number of bytes in the block",
     }
 }

@@ -1,4 +1,5 @@
-//! Rows as lines of CSV or JSON. What the records of a batch have in common is only formatted once.
+//! Rows as lines of CSV or JSON. What the records of a batch or the fields of a message have in common is only
+//! formatted once.
 
 use kafkascope_render::json::string;
 
@@ -12,7 +13,7 @@ pub(crate) struct LineWriter {
     is_json: bool,
     /// What comes before the value of each column.
     labels: Vec<Vec<u8>>,
-    /// The last row without the values of its record, and for each of these its position there and its column.
+    /// The last row without the values that vary, and for each of these its position there and its column.
     common: Vec<u8>,
     gaps: Vec<(usize, usize)>,
 }
@@ -41,14 +42,14 @@ impl LineWriter {
         let Self { is_json, labels, common, gaps } = self;
         let write =
             |out: &mut Vec<u8>, cell: &CellRef<'_>| if *is_json { write_json(out, cell) } else { write_csv(out, cell) };
-        if !row.continues_batch {
+        if !row.continues_last {
             common.clear();
             gaps.clear();
-            // A row without a record may be large, and isn't needed again.
-            let target = if row.table.has_records() { &mut *common } else { &mut *out };
+            // A row with a whole message may be large, and isn't needed again.
+            let target = if row.table.splits_messages() { &mut *common } else { &mut *out };
             for (column, label) in labels.iter().enumerate() {
                 target.extend_from_slice(label);
-                if row.is_of_record(column) {
+                if row.is_varying(column) {
                     gaps.push((target.len(), column));
                 } else {
                     write(target, &row.cell(column));

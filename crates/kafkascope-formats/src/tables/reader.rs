@@ -8,6 +8,8 @@ use kafkascope_pipeline::Rows;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::document::Cell;
 use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
+use kafkascope_render::fields::{FieldReader, FieldRow};
+use kafkascope_repair::Repairer;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 use memchr::memmem::Finder;
@@ -26,6 +28,8 @@ pub(crate) struct RowReader<'p> {
     decoding: DecodeOptions<'p>,
     references: ReferenceReader<'p>,
     json: NdjsonWriter<'p>,
+    leaves: FieldReader,
+    repairer: Repairer,
     /// The message as a line of JSON.
     line: Vec<u8>,
     connections: HashMap<ConnectionId, Addresses>,
@@ -41,6 +45,8 @@ impl<'p> RowReader<'p> {
             decoding,
             references: ReferenceReader::new(decoding.catalog),
             json: NdjsonWriter::new(decoding).without_repairs(),
+            leaves: FieldReader::default(),
+            repairer: Repairer::default(),
             line: Vec::new(),
             connections: HashMap::new(),
         }
@@ -62,15 +68,14 @@ impl<'p> RowReader<'p> {
         rows: Rows<'_>,
         add: &mut dyn FnMut(&Row<'_, 'p>),
     ) -> FaultSummary {
-        let Self { layout, decoding, references, json, line, connections } = self;
-        let has_rows_of_records = layout.table.has_records();
+        let Self { layout, decoding, references, json, leaves, repairer, line, connections } = self;
         let mut faults = FaultSummary::default();
         line.clear();
         if !layout.fields.is_empty() {
             faults = json.message(line, message);
-        } else if !has_rows_of_records {
+        } else if !layout.table.splits_messages() {
             line.push(b'{');
-            faults = json.rest(line, message, &mut |_| ());
+            faults = json.rest(line, message, None, &mut |_| ());
         }
         if connections.len() >= MAX_CONNECTIONS {
             connections.clear();
@@ -96,13 +101,22 @@ impl<'p> RowReader<'p> {
             history: rows.history,
             batch: &Batch::default(),
             record: &Record::default(),
+            leaf: &FieldRow::default(),
             tallies: &[],
-            continues_batch: false,
+            continues_last: false,
             is_plain: false,
             table: layout.table,
             fields: &fields,
         };
-        if has_rows_of_records {
+        if layout.table == Table::Fields {
+            let decoding = decoding.with_topics(message.topics);
+            let mut find_unreadable = || repairer.diagnose(decoding, &message.layout, message.frame)?.unreadable_from();
+            return leaves.read(decoding, &message.layout, message.frame, &mut find_unreadable, &mut |leaf| {
+                add(&Row { leaf, ..row });
+                row.continues_last = true;
+            });
+        }
+        if layout.table.has_records() {
             let wanted = if layout.table == Table::Records { Decoding::Wanted } else { Decoding::Unwanted };
             let mut last = None;
             return records::read(message, (*decoding, wanted), (rows.filter, rows.history), &mut |found| match (
@@ -112,8 +126,8 @@ impl<'p> RowReader<'p> {
                 (Found::Batch(batch), Table::Batches) => add(&Row { batch, ..row }),
                 (Found::Record(batch, record, tallies), Table::Records) => {
                     let is_plain = record.is_plain();
-                    let continues_batch = last.replace((batch.start, is_plain)) == Some((batch.start, is_plain));
-                    add(&Row { batch, record, tallies, continues_batch, is_plain, ..row });
+                    let continues_last = last.replace((batch.start, is_plain)) == Some((batch.start, is_plain));
+                    add(&Row { batch, record, tallies, continues_last, is_plain, ..row });
                 }
                 _ => {}
             });

@@ -8,6 +8,7 @@ use kafkascope_query::document::{Cell, CellRef, ColumnType};
 use kafkascope_query::history::History;
 use kafkascope_query::names::code_name;
 use kafkascope_query::records::{Batch, Decoded, Record};
+use kafkascope_render::fields::FieldRow;
 use kafkascope_render::json;
 use kafkascope_traffic::conversation::{AnsweredRequest, Message, MessageKind};
 
@@ -24,6 +25,8 @@ pub enum Table {
     Batches,
     /// One row per record
     Records,
+    /// One row per field, with its byte range
+    Fields,
 }
 
 /// A column.
@@ -40,7 +43,7 @@ pub(crate) struct Column {
 #[derive(Clone, Copy)]
 enum Varies {
     ByBatch,
-    ByRecord,
+    ByRow,
     /// It is the same for all [plain](Record::is_plain) records.
     UnlessPlain,
 }
@@ -64,10 +67,12 @@ pub(crate) struct Row<'r, 'p> {
     pub(super) history: Option<&'r History>,
     pub(super) batch: &'r Batch,
     pub(super) record: &'r Record,
+    pub(super) leaf: &'r FieldRow<'r>,
     /// Counters for the record's problems, incremented if the row is printed.
     pub(crate) tallies: &'r [&'r Tally],
-    /// The last row was another record of the same batch, and both or neither are plain.
-    pub(super) continues_batch: bool,
+    /// The last row was another record of the same batch, and both or neither are plain. Or it was another field of
+    /// the same message.
+    pub(super) continues_last: bool,
     pub(super) is_plain: bool,
     pub(super) table: Table,
     /// The values of the columns that the user has added.
@@ -95,12 +100,12 @@ impl<'r> Row<'r, '_> {
         }
     }
 
-    /// Whether the value of a column can change in rows that continue this one's batch.
+    /// Whether the value of a column can change in rows that continue this one.
     #[inline]
-    pub(super) fn is_of_record(&self, column: usize) -> bool {
+    pub(super) fn is_varying(&self, column: usize) -> bool {
         self.table.columns().get(column).is_some_and(|column| match column.varies {
             Varies::ByBatch => false,
-            Varies::ByRecord => true,
+            Varies::ByRow => true,
             Varies::UnlessPlain => !self.is_plain,
         })
     }
@@ -133,8 +138,8 @@ const fn of(side: Side, name: &'static str, ty: ColumnType, get: Getter) -> Colu
     Column { side: Some(side), ..column(name, ty, get) }
 }
 
-const fn of_record(name: &'static str, ty: ColumnType, get: Getter) -> Column {
-    Column { varies: Varies::ByRecord, ..column(name, ty, get) }
+const fn varying(name: &'static str, ty: ColumnType, get: Getter) -> Column {
+    Column { varies: Varies::ByRow, ..column(name, ty, get) }
 }
 
 const fn unless_plain(name: &'static str, ty: ColumnType, get: Getter) -> Column {
@@ -344,15 +349,15 @@ static RECORDS: &[Column] = &[
     column("type", ColumnType::Text, |row| text(row.message.side().as_str())),
     TOPIC,
     PARTITION,
-    of_record("offset", ColumnType::Int, |row| CellRef::int(row.record.offset)),
-    of_record("timestamp", ColumnType::Time, |row| CellRef::timestamp(row.record.timestamp)),
+    varying("offset", ColumnType::Int, |row| CellRef::int(row.record.offset)),
+    varying("timestamp", ColumnType::Time, |row| CellRef::timestamp(row.record.timestamp)),
     PRODUCER_ID,
     CODEC,
-    of_record("key", ColumnType::Text, |row| CellRef::text(row.record.key.as_text())),
-    of_record("value", ColumnType::Text, |row| CellRef::text(row.record.value.as_text())),
-    of_record("key_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.key.as_binary())),
-    of_record("value_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.value.as_binary())),
-    of_record("headers", ColumnType::Headers, |row| CellRef::Headers(&row.record.headers)),
+    varying("key", ColumnType::Text, |row| CellRef::text(row.record.key.as_text())),
+    varying("value", ColumnType::Text, |row| CellRef::text(row.record.value.as_text())),
+    varying("key_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.key.as_binary())),
+    varying("value_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.value.as_binary())),
+    varying("headers", ColumnType::Headers, |row| CellRef::Headers(&row.record.headers)),
     unless_plain("faults", ColumnType::Int, |row| CellRef::count(row.record.faults)),
     unless_plain("control", ColumnType::Text, |row| code(row, "ControlRecordType", row.record.control.map(Into::into))),
     ABORTED,
@@ -376,8 +381,27 @@ static RECORDS: &[Column] = &[
     FORWARDED,
 ];
 
+/// A message has hundreds of these rows, so they repeat as little of it as possible.
+static FIELDS: &[Column] = &[
+    MESSAGE,
+    API,
+    varying("path", ColumnType::Text, |row| text(row.leaf.path)),
+    varying("type", ColumnType::Text, |row| text(row.leaf.ty)),
+    varying("buffer", ColumnType::Int, |row| CellRef::Int(row.leaf.buffer.into())),
+    varying("offset", ColumnType::Int, |row| CellRef::Int(row.leaf.offset.into())),
+    varying("length", ColumnType::Int, |row| CellRef::Int(row.leaf.length.into())),
+    varying("hex", ColumnType::Text, |row| CellRef::text(row.leaf.hex)),
+    varying("value", ColumnType::Text, |row| CellRef::text(row.leaf.value)),
+    varying("label", ColumnType::Text, |row| CellRef::text(row.leaf.label)),
+];
+
 impl Table {
     /// Whether its rows are parts of messages.
+    pub(super) fn splits_messages(self) -> bool {
+        self.has_records() || self == Self::Fields
+    }
+
+    /// Whether its rows are batches or records.
     pub fn has_records(self) -> bool {
         matches!(self, Self::Batches | Self::Records)
     }
@@ -394,6 +418,7 @@ impl Table {
             Self::Exchanges => EXCHANGES,
             Self::Batches => BATCHES,
             Self::Records => RECORDS,
+            Self::Fields => FIELDS,
         }
     }
 }

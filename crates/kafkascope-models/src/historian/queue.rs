@@ -81,7 +81,7 @@ fn is_ready(item: &Item<Waiting<'_>>, patience: Patience) -> bool {
     let Item::Message(waiting) = item else { return true };
     match patience {
         Patience::Full => !waiting.awaits_response && waiting.open_batches == 0,
-        Patience::Live => !waiting.awaits_response,
+        Patience::Offsets | Patience::Live => !waiting.awaits_response,
         Patience::None => true,
     }
 }
@@ -120,7 +120,7 @@ impl<'p> Queue<'p> {
         match self.items.remove(&position)? {
             Item::Message(waiting) => {
                 self.size -= waiting.kept.size();
-                self.has_given_up |= waiting.awaits_response && patience == Patience::Full;
+                self.has_given_up |= waiting.awaits_response && patience != Patience::None;
                 for transaction in &waiting.transactions {
                     self.forget_batches_up_to(position.message, transaction);
                 }
@@ -137,13 +137,24 @@ impl<'p> Queue<'p> {
     fn next_to_leave(&self, patience: Patience) -> Option<Position> {
         // In live output, a request that waits doesn't hold up what comes after it.
         if patience == Patience::Live {
-            let (position, _) = self.items.iter().find(|(_, item)| is_ready(item, patience))?;
+            let (position, _) =
+                self.items.iter().find(|(_, item)| is_ready(item, patience) && !self.follows_waiting_request(item))?;
             return Some(*position);
         }
         let (position, oldest) = self.items.first_key_value()?;
         let distance = self.current.message.saturating_sub(position.message);
         let is_at_limit = self.size > MAX_SIZE || distance > MAX_DISTANCE;
         (is_at_limit || is_ready(oldest, patience)).then_some(*position)
+    }
+
+    /// Whether an item ends an exchange whose request is still here. A possible resend waits even after its response.
+    fn follows_waiting_request(&self, item: &Item<Waiting<'p>>) -> bool {
+        let request = match item {
+            Item::Message(waiting) => waiting.kept.message().request.map(|answered| answered.request),
+            Item::Event(Event::Unanswered(request, ..)) => Some(*request),
+            Item::Event(_) | Item::Comment(_) => None,
+        };
+        request.is_some_and(|request| self.items.contains_key(&Position::of_message(request)))
     }
 
     fn forget_batches_up_to(&mut self, message: u64, transaction: &TransactionKey) {

@@ -40,14 +40,19 @@ impl RecordHead {
         if side == Side::Response {
             return Some(self.offset);
         }
-        let base_offset = base_offset?;
-        Some(match batch {
-            Some(batch @ BatchInfo { magic: 2, .. }) => {
-                base_offset.wrapping_add(self.offset.wrapping_sub(batch.base_offset))
-            }
-            // Producers of legacy messages may send any offsets.
-            _ => base_offset.saturating_add_unsigned(position),
-        })
+        Some(produced_offset(base_offset?, batch, self.offset, position))
+    }
+}
+
+/// The offset in the log of the record at `position` in a produced batch, which the broker wrote at `base_offset`.
+#[inline]
+pub fn produced_offset(base_offset: i64, batch: Option<BatchInfo>, sent_offset: i64, position: u64) -> i64 {
+    match batch {
+        Some(batch @ BatchInfo { magic: 2, .. }) => {
+            base_offset.wrapping_add(sent_offset.wrapping_sub(batch.base_offset))
+        }
+        // Producers of legacy messages may send any offsets.
+        _ => base_offset.saturating_add_unsigned(position),
     }
 }
 
