@@ -4,7 +4,7 @@ mod common;
 mod describe;
 mod diff;
 mod encode;
-mod export;
+pub(super) mod export;
 mod live;
 mod packets;
 mod proxy;

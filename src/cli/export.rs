@@ -15,6 +15,7 @@ pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<E
     let is_table = arguments.table.is_some() || !arguments.columns.is_empty();
     let format = match arguments.format_for(context.output.file())? {
         ExportFormat::Messages(format) if !is_table => {
+            let format = if arguments.exchanges { exchanges::json_format(format) } else { format };
             return write(arguments, FormatTraits::of(format), &format.write, context);
         }
         ExportFormat::Messages(format) if format.name == "ndjson" => TableFormat::Ndjson,
@@ -22,12 +23,7 @@ pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<E
         ExportFormat::Table(_) if arguments.pretty => bail!("--pretty indents JSON; leave it out for CSV and Parquet"),
         ExportFormat::Table(format) => format,
     };
-    let table = arguments.table.unwrap_or(Table::Messages);
-    if table == Table::Exchanges && !context.input.numbers.is_empty() {
-        context
-            .terminal
-            .note("-m reads only those messages, so an outcome may be wrong; for whole exchanges, use -f index=NUMBER");
-    }
+    let table = arguments.table.unwrap_or(if arguments.exchanges { Table::Exchanges } else { Table::Messages });
     let catalog = context.input.catalog;
     let mut fields: Vec<FieldColumn> = Vec::new();
     for path in &arguments.columns {

@@ -9,6 +9,7 @@ use clap::{Arg, Command};
 use kafkascope_base::table::wrap;
 
 use super::args::EXAMPLES;
+use super::args::export::{SHAPES, SHAPES_HEADING};
 
 /// The size of the screen, without the line of the shell's next prompt.
 const WIDTH: usize = 80;
@@ -65,6 +66,7 @@ fn is_left_to_long_help(command: &str, option: &str) -> bool {
         "proxy" => {
             OF_SESSIONS.contains(&option) || matches!(option, "advertise" | "wait" | "records" | "export" | "duration")
         }
+        "export" => option == "columns",
         "check" => matches!(option, "broker" | "show_records" | "baseline" | "set" | "only"),
         _ => false,
     }
@@ -143,6 +145,10 @@ fn brief(name: &str, command: &Command) -> StyledStr {
     let offered: Vec<&Arg> = command.get_arguments().filter(is_offered).collect();
     let mut shown: Vec<&Arg> = offered.iter().copied().filter(is_in_brief).collect();
     shown.sort_by_key(|option| option.is_global_set());
+    if name == "export" {
+        page.heading(SHAPES_HEADING);
+        SHAPES.lines().for_each(|line| page.line(line));
+    }
     if command.has_subcommands() {
         page.heading("Commands");
         let subcommands = command.get_subcommands().filter(|subcommand| subcommand.get_name() != "help");

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::records::{self, RecordsFormat};
-use kafkascope_formats::{exchanges, list};
+use kafkascope_formats::{exchanges, list, ndjson};
 use kafkascope_grouping::FieldColumns;
 use kafkascope_live::{Clock, Relay, RelayState};
 use kafkascope_protocol::values::Patience;
@@ -99,6 +99,12 @@ impl<C: Control> InputControl for ShownSource<C> {
 impl<'a> Session<'a> {
     /// Reports invalid options before anything is started. From here on, a signal ends a session that prints.
     pub(super) fn prepare(arguments: &'a SessionArgs, context: &'a Context) -> anyhow::Result<Self> {
+        if arguments.records
+            && let Some(format) = arguments.export
+            && format.name != ndjson::FORMAT.name
+        {
+            bail!("records can't be written as {}; use --export without a format", format.name);
+        }
         let recording = Recording::prepare(arguments, context)?;
         let SessionArgs { check, describe, events, list, records, exchanges, export, .. } = *arguments;
         let columns = filter::columns(&arguments.fields, context.input.catalog)?;
@@ -258,7 +264,8 @@ impl<'a> Session<'a> {
         let recording = self.recording.as_ref();
         let Printing { watching, columns, keys, .. } = printing;
         let check: Write<'_> = &|input, options, out| recording::watch(recording, &watching, input, options, out);
-        let records: Write<'_> = &|input, options, out| records::write(input, RecordsFormat::Text, options, out);
+        let records_format = if arguments.export.is_some() { RecordsFormat::Ndjson } else { RecordsFormat::Text };
+        let records: Write<'_> = &|input, options, out| records::write(input, records_format, options, out);
         let describe: Write<'_> = &|input, options, out| describe::watch(input, &watching.thresholds, options, out);
         let lines: Write<'_> = &|input, options, out| match &columns {
             Some(columns) => list::fields::write(input, columns, options, out),
@@ -314,13 +321,13 @@ fn is_read_error(error: &OpenError) -> bool {
 
 /// The format of messages, unless findings or records are printed.
 fn lines(arguments: &SessionArgs) -> &'static Format {
-    arguments.export.unwrap_or(if arguments.events {
-        &events::FORMAT
-    } else if arguments.exchanges {
-        &exchanges::FORMAT
-    } else {
-        &list::FORMAT
-    })
+    match arguments.export {
+        Some(format) if arguments.exchanges => exchanges::json_format(format),
+        Some(format) => format,
+        None if arguments.events => &events::FORMAT,
+        None if arguments.exchanges => &exchanges::FORMAT,
+        None => &list::FORMAT,
+    }
 }
 
 fn traits(arguments: &SessionArgs) -> FormatTraits {

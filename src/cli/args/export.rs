@@ -14,7 +14,7 @@ use crate::cli::formats::Format as _;
 
 /// Arguments of `export`.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = format!("{SHAPES_HEADING}:\n{SHAPES}\n\n{EXAMPLES}"))]
 pub(crate) struct ExportArgs {
     #[command(flatten)]
     pub(super) files: Files,
@@ -30,9 +30,17 @@ pub(crate) struct ExportArgs {
     /// Write one indented JSON array instead of lines
     #[arg(long)]
     pub(crate) pretty: bool,
-    /// Write a table: messages, exchanges, batches or records
+    /// Write each request and its response in one line
     ///
-    /// For databases and spreadsheets: the columns are the same for every capture.
+    /// A line is {"request":{...},"response":{...}}, with null for a message that the capture doesn't have. Produced
+    /// records have the offset that the broker gave them in `_logOffset`. -m and -f select an exchange by either of its
+    /// messages. With CSV and Parquet, this is the same as --table exchanges.
+    #[arg(long, conflicts_with_all = ["table", "columns"])]
+    pub(crate) exchanges: bool,
+    /// Rows of messages, exchanges, batches, records or fields
+    ///
+    /// For jq, databases and spreadsheets: the columns are the same for every capture. A row of fields has message, api,
+    /// path, type, buffer, offset, length, hex, value and label. Its value is always text.
     #[arg(long, value_name = "TABLE", hide_possible_values = true)]
     pub(crate) table: Option<Table>,
     /// Add columns to the table: body.timeoutMs,mechanism
@@ -57,6 +65,15 @@ impl ExportArgs {
         }
     }
 }
+
+/// `export -h` starts with these lines, because the first choice is what a line should be.
+pub(crate) const SHAPES_HEADING: &str = "Shapes, each with one line of JSON per item";
+pub(crate) const SHAPES: &str = r#"  kafkascope export shop.pcapng                  messages: .index .api .body
+  kafkascope export shop.pcapng --exchanges      exchanges: .request .response
+  kafkascope export shop.pcapng --table records  records: .topic .offset .value
+  kafkascope export shop.pcapng --table fields   fields: .path .offset .hex
+  kafkascope export shop.pcapng --format tree    tree: nodes with byte ranges
+  kafkascope export shop.pcapng --table fields | jq 'select(.path=="body.acks")'"#;
 
 const EXAMPLES: &str = "Examples:
   kafkascope export shop.pcapng | jq .api              a line per message

@@ -31,10 +31,10 @@ pub(crate) struct SessionArgs {
           conflicts_with_all = ["export", "exchanges", "records", "check", "describe", "events"])]
     pub(crate) fields: Vec<String>,
     /// Print one line per request and response
-    #[arg(long, conflicts_with = "export")]
+    #[arg(long)]
     pub(crate) exchanges: bool,
     /// Print one line per record
-    #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check"])]
+    #[arg(long, conflicts_with_all = ["list", "exchanges", "check"])]
     pub(crate) records: bool,
     /// Report problems as soon as they are apparent
     ///
@@ -61,6 +61,8 @@ pub(crate) struct SessionArgs {
     #[arg(long, conflicts_with_all = ["export", "list", "exchanges", "check", "records", "describe"])]
     pub(crate) events: bool,
     /// Write messages as JSON
+    ///
+    /// With --exchanges or --records, it writes those instead, as `export --exchanges` and `export --table records` do.
     #[arg(long, value_name = "FORMAT", value_parser = message_format(), num_args = 0..=1, require_equals = true,
           default_missing_value = "ndjson")]
     pub(crate) export: Option<&'static Format>,

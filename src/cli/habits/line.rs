@@ -253,10 +253,9 @@ impl Line {
             });
             self.remarks.push(format!("`kafkascope {view}` comes closer, but needs a capture; save one with -w"));
         }
-        if is_json && self.take(&["--list", "--records", "--exchanges", "--events", "--check", "--describe"]).is_some()
-        {
+        if is_json && self.take(&["--list", "--events", "--check", "--describe"]).is_some() {
             self.remarks
-                .push("live, only messages are written as JSON; for the rest, save a capture with -w".to_owned());
+                .push("live, JSON has messages, exchanges or records; for the rest, save a capture with -w".to_owned());
         }
         match view {
             Some("show") => self.add("--export", Some("tree".to_owned())),
@@ -305,6 +304,7 @@ impl Line {
             }
             Some("list") if is_json && self.has(&["--fold"]) => format = Some("ndjson"),
             Some("show") if self.has(&["--packet"]) => format = Some("json"),
+            Some("export") if named.as_deref() == command => {}
             None | Some("list" | "open" | "export" | "show") => {
                 table = self.take(&["--exchanges"]).map(|_| "exchanges");
                 command = Some("export");

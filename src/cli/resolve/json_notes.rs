@@ -4,7 +4,7 @@ use std::path::Path;
 
 use kafkascope_pipeline::Numbers;
 
-use crate::cli::args::{Command, CommandLine, SchemaCommand};
+use crate::cli::args::{Command, CommandLine, SchemaCommand, SessionArgs};
 use crate::cli::file_type::content_extension;
 use crate::cli::terminal::{Terminal, log};
 
@@ -37,6 +37,7 @@ pub(super) fn note_lines(line: &CommandLine, file: Option<&Path>, terminal: Term
 fn lines_note(command: &Command) -> Option<String> {
     const WITH_JQ: &str = "pass them to `jq -s`";
     let (item, remedy) = match command {
+        Command::Export(export) if export.exchanges && !export.pretty => ("exchange", "add --pretty"),
         Command::Export(export) if !export.pretty => {
             (if export.table.is_some() { "row" } else { "message" }, "use `kafkascope export --pretty`")
         }
@@ -47,8 +48,19 @@ fn lines_note(command: &Command) -> Option<String> {
             [numbers] if numbers == Numbers::one(numbers.first()) => return None,
             _ => ("packet", WITH_JQ),
         },
-        Command::Live(_) | Command::Proxy(_) => ("message", WITH_JQ),
+        Command::Live(live) => (item_of(&live.session), WITH_JQ),
+        Command::Proxy(proxy) => (item_of(&proxy.session), WITH_JQ),
         _ => return None,
     };
     Some(format!("writing one line of JSON per {item} (NDJSON); for one document, {remedy}"))
+}
+
+fn item_of(session: &SessionArgs) -> &'static str {
+    if session.exchanges {
+        "exchange"
+    } else if session.records {
+        "record"
+    } else {
+        "message"
+    }
 }
