@@ -135,8 +135,6 @@ fn messages_are_selected_by_number() {
     for line in ["list tour -m 5 --exchanges", "list tour -m 5 --fold", "list tour -m 5 --events"] {
         assert_refused(line, &folder.run(line), "cannot be used with");
     }
-    let notes = String::from_utf8(folder.run("export tour -m 5 --table exchanges").stderr).unwrap();
-    assert!(notes.contains("an outcome may be wrong"), "{notes}");
 }
 
 #[test]

@@ -111,6 +111,7 @@ fn links_lead_to_files_and_headings() {
         "tests/data/README.md",
         ".ci/README.md",
         "benches/README.md",
+        "examples/spark/README.md",
         "crates/kafkascope-findings/src/rules/README.md",
         "crates/kafkascope-models/README.md",
     ];
@@ -140,4 +141,5 @@ fn explains_pasted_bytes_and_messages() {
 #[ignore = "needs DuckDB"]
 fn duckdb_prints_what_the_documentation_says() {
     check("docs/cookbook.md", true);
+    check("docs/export.md", true);
 }

@@ -149,6 +149,10 @@ fn captures() {
     let shown = check(&["show", path], b"");
     assert!(shown.contains("\\x1b[2J") && shown.contains("\\u{9b}31m") && shown.contains("\\u{202e}"), "{shown}");
     check(&["show", "--verbose", "--show-secrets", path], b"");
+    check(&["export", "--exchanges", path], b"");
+    for format in ["ndjson", "csv"] {
+        check(&["export", "--table", "fields", "--format", format, path], b"");
+    }
     for format in ["ndjson", "tree"] {
         let exported = check(&["export", "--show-secrets", "--format", format, path], b"");
         assert_eq!(exported.lines().count(), 10, "{exported}");

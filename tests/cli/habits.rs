@@ -80,6 +80,7 @@ fn all_ways_to_ask_for_json_work() {
         ("export --format=json @", "export @"),
         ("show -m 5 --json @", "export -m 5 @"),
         ("list --exchanges --json @", "export --table exchanges @"),
+        ("export --exchanges --json @", "export --exchanges @"),
         ("list --fold --json @", "list --fold --format ndjson @"),
         ("list --fold --fields acks -T json @", "list --fold --fields acks --format ndjson @"),
         ("list --events --json @", "describe --format json @"),

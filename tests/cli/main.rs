@@ -35,6 +35,7 @@ mod exchanges;
 mod explain;
 mod explain_dumps;
 mod explain_partial;
+mod export_shapes;
 mod fields;
 #[cfg(unix)]
 mod files;

@@ -146,6 +146,23 @@ fn metadata(client: &mut TcpStream, broker: &mut (impl Read + Write), nodes: &[(
 }
 
 #[test]
+fn writes_exchanges_and_records_as_json() {
+    let in_exchange = "/request/body/topicData/0/partitionData/0/records/0/records/0/_logOffset";
+    for (option, offset) in [("--exchanges", in_exchange), ("--records", "/offset")] {
+        let listener = Broker::bootstrap(None);
+        let mut proxy = Proxy::start(&[option, &format!("127.0.0.1:{}", listener.port)]);
+        let mut client = connect(proxy.port);
+        let mut broker = listener.accept();
+        let topic = json!({ "name": "t", "partitionData": [{ "records": [{ "records": [{ "value": "v" }] }] }] });
+        pass(&mut client, &mut broker, &request("Produce", 9, 1, &json!({ "acks": 1, "topicData": [topic] })));
+        let topic = json!({ "name": "t", "partitionResponses": [{ "baseOffset": 146 }] });
+        pass(&mut broker, &mut client, &response("Produce", 9, 1, &json!({ "responses": [topic] })));
+        let lines = proxy.stop(1);
+        assert_eq!(lines.iter().map(|line| line.pointer(offset)).collect::<Vec<_>>(), [Some(&json!(146))], "{option}");
+    }
+}
+
+#[test]
 fn leads_clients_to_each_broker_over_tls_and_shows_the_real_addresses() {
     let authority = Authority::new("Test CA");
     let tls = || Some(authority.server("localhost", 4000, true));

@@ -290,6 +290,7 @@ fn twins_have_the_same_messages() {
     assert_same_output(&[
         "export",
         "export --format tree",
+        "export --table fields",
         "list",
         "list --exchanges",
         "list --fold --format ndjson",

@@ -213,12 +213,19 @@ fn withholds_configurations_in_envelopes_and_the_metadata_log() {
     let capture = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/security/config-secrets.pcapng");
     // In the request, its envelope and the record.
     assert_eq!(stdout(&["show", "--show-secrets", capture]).matches("CANARY-azurekey").count(), 3);
-    for command in [&["show"][..], &["export"], &["export", "--table", "records"], &["slice"]] {
+    for command in [
+        &["show"][..],
+        &["export"],
+        &["export", "--table", "records"],
+        &["export", "--table", "fields"],
+        &["export", "--exchanges"],
+        &["slice"],
+    ] {
         let output = crate::kafkascope(command).arg(capture).assert().success().get_output().stdout.clone();
         let output = String::from_utf8_lossy(&output);
         assert!(output.len() > 1000, "{command:?}");
-        // As text, and in base64 at each alignment.
-        for canary in ["CANARY", "Q0FOQVJZ", "NBTkFSW", "DQU5BUl"] {
+        // As text, in hex, and in base64 at each alignment.
+        for canary in ["CANARY", "43414e415259", "Q0FOQVJZ", "NBTkFSW", "DQU5BUl"] {
             assert!(!output.contains(canary), "{command:?} has {canary}");
         }
     }

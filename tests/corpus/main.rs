@@ -4,6 +4,7 @@
 #![cfg(test)]
 #![allow(clippy::cast_possible_wrap, reason = "lengths and counts in tests are small")]
 
+mod agreement;
 mod batches;
 mod counts;
 mod encoding;
@@ -42,6 +43,7 @@ fn main() -> ExitCode {
     let is_own = named.is_none();
     let folder = named.map_or_else(|| project_path("captures"), PathBuf::from);
     let mut captures = find(&folder);
+    let mut tests: Vec<Trial> = captures.iter().map(|capture| agreement::test(capture, &[])).collect();
     if is_own {
         // The compressed ones are the manual's incidents, which have their own tests.
         captures.retain(|path| path.extension().is_some_and(|extension| extension != "gz"));
@@ -68,8 +70,9 @@ fn main() -> ExitCode {
         let whole = trial(name, move || check(&path, is_own, &totals));
         [whole, later, observed, encoded]
     };
-    let mut tests: Vec<Trial> = captures.into_iter().flat_map(test).collect();
+    tests.extend(captures.into_iter().flat_map(test));
     if is_own {
+        tests.extend(agreement::other_tests());
         tests.extend(fuzz::tests());
         tests.push(history::test());
     }
