@@ -180,7 +180,10 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
 
     fn renderer(&self) -> ExchangeRenderer<'p> {
         let reader = match &self.destination {
-            Destination::Lines(_) => HalfReader::Row(Box::new(RowBuilder::with_options(self.decoding))),
+            Destination::Lines(lines) => {
+                let rows = RowBuilder::with_options(self.decoding).with_topic_ids(lines.table.is_for_terminal());
+                HalfReader::Row(Box::new(rows))
+            }
             Destination::Table(table) => {
                 HalfReader::Cells(Box::new(RowReader::new(Arc::clone(&table.layout), self.decoding)))
             }
@@ -393,9 +396,10 @@ impl Writer {
         let notes = join(notes);
         let mark = if notes.is_empty() { " " } else { "!" };
         let latency = response.map_or(("", Pace::Normal), |half| (half.row.get(Cell::Latency), half.row.pace));
+        let answer = response.map(|half| self.table.fit_summary(&half.row));
         let mut line = Line::new(out, &self.table.options);
         self.table.layout.draw_columns(&mut line, row, &time, mark, ("→ ", Ink::Request), latency);
-        describe(&mut line, exchange, &notes);
+        describe(&mut line, exchange, exchange.request().and(Some(&**row)), answer.as_deref(), &notes);
         line.end();
     }
 }
@@ -405,9 +409,13 @@ fn join(texts: [&str; 2]) -> String {
 }
 
 /// Writes the summaries of the request and the response. If there isn't room for both, they are truncated.
-fn describe(line: &mut Line<'_>, exchange: &Exchange<Summarized>, notes: &str) {
-    let response = exchange.response();
-    let request = exchange.request().map(|request| &request.row);
+fn describe(
+    line: &mut Line<'_>,
+    exchange: &Exchange<Summarized>,
+    request: Option<&Row>,
+    response: Option<&Row>,
+    notes: &str,
+) {
     let answered = exchange.response.as_ref().and_then(|response| response.link.request);
     let asked = match (request, answered) {
         (Some(request), _) => request.get(Cell::Summary).to_owned(),
@@ -415,7 +423,7 @@ fn describe(line: &mut Line<'_>, exchange: &Exchange<Summarized>, notes: &str) {
         (None, None) => String::new(),
     };
     let resends = exchange.resends.map_or_else(String::new, |resend| format!("resends #{}", resend.request));
-    let get = |cell| response.map_or("", |response| response.row.get(cell));
+    let get = |cell| response.map_or("", |response| response.get(cell));
     let no_answer = no_answer(exchange);
     let errors = if response.is_some() { get(Cell::Errors) } else { &no_answer };
     let summary = get(Cell::Summary);

@@ -190,6 +190,16 @@ impl Table {
         fitted
     }
 
+    /// Returns a row of which only the summary is drawn, with short topic ids.
+    pub(super) fn fit_summary<'r>(&mut self, row: &'r Row) -> Cow<'r, Row> {
+        let mut fitted = Cow::Borrowed(row);
+        if self.is_for_terminal() {
+            self.names.learn_topic_ids(std::iter::once(row));
+            self.names.shorten_topic_ids(&mut fitted);
+        }
+        fitted
+    }
+
     fn grow(&mut self, row: &Row, time: &str) {
         let max = if self.is_for_terminal() { MAX_ENDPOINT } else { usize::MAX };
         let digits = row.index.checked_ilog10().unwrap_or(0) as usize + 1;

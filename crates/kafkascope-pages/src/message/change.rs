@@ -12,7 +12,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use kafkascope_protocol::dissect::{DecodeOptions, Span};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Span};
 
 pub use self::differences::Differences;
 use self::enclosing::Edit;
@@ -58,6 +58,10 @@ pub fn changed<'p>(
         Target::BytesAt { buffer, start } => {
             let new = typed::bytes(text)?;
             let available = message.buffer(buffer).len().saturating_sub(start as usize);
+            let is_cut = |fault: &Fault| matches!(fault.kind, FaultKind::Truncated { .. });
+            if new.len() > available && message.tree.faults().iter().any(is_cut) {
+                return Err("these bytes would reach into the part that the capture lacks".to_owned());
+            }
             let old = Span { buffer, start, len: new.len().min(available) as u32 };
             Edit::of_bytes(message, Splice { old, new })?
         }

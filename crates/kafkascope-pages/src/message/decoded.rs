@@ -255,9 +255,10 @@ impl<'p> DecodedMessage<'p> {
 
     /// `#20`, and what sets it apart from the message that was sent.
     pub fn reference(&self) -> String {
-        let variant = match self.variant {
+        let variant = match &self.variant {
             Variant::Sent => "",
             Variant::Repaired => " repaired",
+            Variant::Changed(differences) if differences.are_of_repair() => " repaired and changed copy",
             Variant::Changed(_) => " changed copy",
         };
         format!("#{}{variant}", self.number)

@@ -35,8 +35,10 @@ impl Texts {
 
     pub(super) fn set_hex(&mut self, bytes: &[u8]) {
         let digit = |half: u8| if half < 10 { b'0' + half } else { b'a' + half - 10 };
-        self.hex.clear();
-        self.hex.extend(bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 0xf)]));
+        self.hex.resize(2 * bytes.len(), 0);
+        for (digits, byte) in self.hex.as_chunks_mut().0.iter_mut().zip(bytes) {
+            *digits = [digit(byte >> 4), digit(byte & 0xf)];
+        }
     }
 
     pub(super) fn set_text(&mut self, text: &str) {

@@ -42,6 +42,11 @@ pub(super) fn worker(decoding: DecodeOptions<'static>, workers: &Workers) -> Cha
 }
 
 impl App {
+    /// Whether searches stay in the shown message, because leaving it would discard its changes.
+    pub(super) fn stays_in_trial(&self) -> bool {
+        self.message.has_trial() && self.panes.focus != Pane::List
+    }
+
     pub(super) fn ask_for_change(&mut self) {
         if !self.has_fields() {
             return;

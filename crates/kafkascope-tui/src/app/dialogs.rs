@@ -39,7 +39,7 @@ pub(crate) enum Mode {
     /// Asks for the format of the selected messages.
     Save(SaveDialog),
     /// Asks for the format of a changed copy.
-    SaveCopyMenu,
+    SaveTrialMenu,
     /// Asks whether to lose a live capture.
     Leave(Departure),
     /// Asks for the name of a file.
@@ -88,7 +88,7 @@ impl App {
                 }
             }
             (Mode::SaveMenu, Some(letter)) => self.select_messages(letter),
-            (Mode::SaveCopyMenu, Some(letter)) => self.save_copy(letter),
+            (Mode::SaveTrialMenu, Some(letter)) => self.save_trial(letter),
             (Mode::Save(dialog), Some(letter)) => self.select_format(dialog, letter),
             // Other keys close a menu.
             (_, None) => {}

@@ -97,11 +97,16 @@ impl App {
         }
     }
 
+    /// Whether saving is about a changed copy. A table may cover that.
+    pub(super) fn saves_trial(&self) -> bool {
+        self.message.has_trial() && !self.is_in_table()
+    }
+
     /// Whether the menu has a letter in the shown view.
     pub(super) fn can_save(&self, letter: char) -> bool {
         match letter {
             // The others would save the original, while the copy is on the screen.
-            _ if self.message.has_copy() => letter == 'm',
+            _ if self.saves_trial() => letter == 'm',
             't' => !self.views.shown.is_list(),
             'a' => self.list.len() > 0,
             's' | 'm' | 'e' | 'c' => self.views.shown.is_list() || self.views.opened.is_some(),
@@ -117,8 +122,8 @@ impl App {
         if letter == 't' {
             return self.save_table();
         }
-        if self.message.has_copy() {
-            self.mode = Mode::SaveCopyMenu;
+        if self.saves_trial() {
+            self.mode = Mode::SaveTrialMenu;
             return;
         }
         let Some(number) = self.selected() else { return };
@@ -150,7 +155,7 @@ impl App {
     }
 
     /// Saves a changed copy in the format with this letter.
-    pub(super) fn save_copy(&mut self, letter: char) {
+    pub(super) fn save_trial(&mut self, letter: char) {
         let (Some(copy), Some(format)) = (self.message.message(), UnsentFormat::with_letter(letter)) else {
             return self.notify(format!("the menu has no {letter}; nothing was saved"));
         };

@@ -12,7 +12,7 @@ use crate::panes::view::{AnyView, MessageView};
 
 /// What `Enter` does in the tree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Opening {
+pub(super) enum EnterEffect {
     Read,
     Toggle(Fold),
     /// On the root, where a second `Enter` would otherwise fold the message away.
@@ -29,22 +29,22 @@ pub(super) enum OtherBuffer {
 }
 
 impl App {
-    pub(super) fn opening(&self) -> Option<Opening> {
+    pub(super) fn enter_effect(&self) -> Option<EnterEffect> {
         let view = self.message.shown()?;
         match view.tree.fold(&view.message) {
-            Fold::Leaf => Some(Opening::Read),
+            Fold::Leaf => Some(EnterEffect::Read),
             Fold::Unfolded if view.tree.selected() == 0 => {
-                (!view.tree.is_all_unfolded(&view.message)).then_some(Opening::UnfoldAll)
+                (!view.tree.is_all_unfolded(&view.message)).then_some(EnterEffect::UnfoldAll)
             }
-            fold => Some(Opening::Toggle(fold)),
+            fold => Some(EnterEffect::Toggle(fold)),
         }
     }
 
     pub(super) fn open_selected_node(&mut self) {
-        match self.opening() {
-            Some(Opening::Read) => self.act(Action::View),
-            Some(Opening::Toggle(_)) => self.act(Action::Toggle),
-            Some(Opening::UnfoldAll) => self.act(Action::ToggleAll),
+        match self.enter_effect() {
+            Some(EnterEffect::Read) => self.act(Action::View),
+            Some(EnterEffect::Toggle(_)) => self.act(Action::Toggle),
+            Some(EnterEffect::UnfoldAll) => self.act(Action::ToggleAll),
             None => {}
         }
     }

@@ -100,11 +100,19 @@ impl App {
     pub(super) fn next_problem(&mut self, step: Step) {
         let Some(number) = self.selected() else { return };
         let height = self.panes.areas.tree.height;
-        if let Some(view) = self.message.decoded(number)
-            && let Some(problem) = view.message.next_problem(view.tree.selected(), step == Step::Forward)
-        {
-            AnyView::select(view, problem, height);
-            return;
+        let forward = step == Step::Forward;
+        let wraps_around = self.stays_in_trial();
+        if let Some(view) = self.message.decoded(number) {
+            let mut problem = view.message.next_problem(view.tree.start_of_search(), forward);
+            if wraps_around {
+                problem = problem.or_else(|| view.message.next_problem(if forward { 0 } else { u32::MAX }, forward));
+            }
+            if let Some(problem) = problem {
+                return AnyView::select(view, problem, height);
+            }
+        }
+        if wraps_around {
+            return self.notify("this copy has no faults or errors");
         }
         let known = self.next(number, step, Wanted::Problem);
         let messages = self.list.messages.in_capture_order();

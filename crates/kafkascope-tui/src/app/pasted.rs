@@ -94,7 +94,7 @@ impl App {
         self.pasted.was_in_list |= self.panes.focus == Pane::List && self.source.len() > 1;
         match action {
             Action::Escape if self.escape_closes_paste() => self.quit(),
-            Action::Save if !self.message.has_copy() => {
+            Action::Save if !self.message.has_trial() => {
                 let key = self.keymap.keys_of(Action::Copy).into_iter().next().unwrap_or_else(|| "copy".to_owned());
                 self.notify(format!("saving messages needs a capture; {key} and a capital letter saves bytes or JSON"));
             }
@@ -127,7 +127,7 @@ impl App {
         }
         let applies = |(action, _): &(Action, &str)| {
             let is_replaced = own.iter().any(|(own_action, _)| own_action == action);
-            needs_capture(*action).is_none() && (*action != Action::Save || self.message.has_copy()) && !is_replaced
+            needs_capture(*action).is_none() && (*action != Action::Save || self.message.has_trial()) && !is_replaced
         };
         let others: Vec<_> = hints.into_iter().filter(applies).collect();
         [own, others].concat()

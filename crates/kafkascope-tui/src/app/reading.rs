@@ -284,7 +284,7 @@ impl App {
                     Some((position, repair)) => {
                         format!("repair {} of {}: {}", position + 1, repairs.len(), repair.text())
                     }
-                    None if self.message.has_copy() => "the copy as it was changed".to_owned(),
+                    None if self.message.has_trial() => "the copy as it was changed".to_owned(),
                     None => "the message as it was sent".to_owned(),
                 });
             }

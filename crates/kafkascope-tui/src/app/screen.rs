@@ -381,9 +381,9 @@ impl App {
                 Menu::new(title, conditions.iter().map(item))
             }
             Mode::TableCopyMenu => Menu::new("Copy", super::tabling::COPY_MENU),
-            Mode::SaveMenu if self.message.has_copy() => Menu::new("Save", [('m', "this changed copy")])
+            Mode::SaveMenu if self.saves_trial() => Menu::new("Save", [('m', "this changed copy")])
                 .with_note("return to the original to save captured messages"),
-            Mode::SaveCopyMenu => Menu::new("Save the changed copy", UnsentFormat::menu()),
+            Mode::SaveTrialMenu => Menu::new("Save the changed copy", UnsentFormat::menu()),
             Mode::SaveMenu => Menu::new("Save", SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter)))
                 .with_note("the copy menu saves raw bytes"),
             Mode::Save(dialog) => dialog.menu(),

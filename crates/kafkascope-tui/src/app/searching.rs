@@ -13,21 +13,25 @@ use crate::panes::view::Destination;
 impl App {
     /// Searches for a new pattern, from the cursor on.
     pub(super) fn search_first(&mut self) {
-        let in_start = self.extent_from_cursor();
+        let in_start = self.extent_from_cursor(true);
         self.search(in_start, true);
     }
 
     /// Goes to the next match of the last pattern. In the list, that is in another message.
     pub(super) fn search_next(&mut self, forward: bool) {
-        let in_start = if self.panes.focus == Pane::List { Extent::Nothing } else { self.extent_from_cursor() };
+        let in_start = if self.panes.focus == Pane::List { Extent::Nothing } else { self.extent_from_cursor(forward) };
         self.search(in_start, forward);
     }
 
-    fn extent_from_cursor(&mut self) -> Extent {
+    fn extent_from_cursor(&mut self, forward: bool) -> Extent {
+        let extent = if self.stays_in_trial() { Extent::Only } else { Extent::From };
         let Some(view) = self.list.selected().and_then(|number| self.message.decoded(number)) else {
             return Extent::All;
         };
-        Extent::From(Arc::clone(&view.message), Spot { node: view.tree.selected(), offset: view.hex.cursor })
+        // A match may start at the cursor, unless a search has just put it there.
+        let includes_cursor = forward && view.hex.found().is_none();
+        let offset = view.hex.cursor.saturating_sub(includes_cursor.into());
+        extent(Arc::clone(&view.message), Spot { node: view.tree.start_of_search(), offset })
     }
 
     /// Keeps the marks of matches current.
@@ -74,7 +78,7 @@ impl App {
                 SearchReply::NotFound { unreadable, partial } => {
                     let text = self.search.pattern.as_ref().map(|(text, _)| text.as_str()).unwrap_or_default();
                     let mut notice = format!("{text} not found");
-                    if self.message.has_copy() && self.panes.focus != Pane::List {
+                    if self.stays_in_trial() {
                         notice.push_str(" in this copy");
                     }
                     for (count, problem) in [(partial, "only searched in part"), (unreadable, "unreadable")] {

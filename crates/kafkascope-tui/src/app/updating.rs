@@ -161,6 +161,10 @@ impl App {
         let is_filling = self.filter.anchor.is_some_and(|anchor| self.is_filtering() && self.filter.progress < anchor);
         let selected = self.list.selected();
         if selected != self.message.wanted && !is_filling {
+            if self.message.has_trial() {
+                self.message.end_trial();
+                self.notify("the changed copy was discarded");
+            }
             self.message.wanted = selected;
             self.message.unreadable = None;
             self.navigation.last = selected.or(self.navigation.last);

@@ -175,6 +175,8 @@ pub(crate) enum Extent {
     All,
     /// What is after a place in the shown message, or before it when going backward.
     From(Arc<DecodedMessage<'static>>, Spot),
+    /// Like `From`, but the search wraps around in that message.
+    Only(Arc<DecodedMessage<'static>>, Spot),
     Nothing,
 }
 
@@ -194,13 +196,14 @@ pub(crate) enum SearchReply {
 
 /// Searches the rest of the shown message, without decoding it again. `None` if the search goes on in other messages.
 fn search_shown(job: &SearchJob, cancelled: &AtomicBool) -> Option<SearchReply> {
-    let Extent::From(message, spot) = &job.in_start else { return None };
+    let (Extent::From(message, spot) | Extent::Only(message, spot)) = &job.in_start else { return None };
     let find = |from| job.pattern.find(message, from, job.forward, cancelled);
     if let Some(found) = find(Some(*spot)) {
         return Some(SearchReply::FoundInShown { message: Arc::clone(message), found, wrapped: false });
     }
-    // Leaving a copy would discard its changes.
-    message.differences()?;
+    if !matches!(job.in_start, Extent::Only(..)) {
+        return None;
+    }
     Some(match find(None) {
         Some(found) => SearchReply::FoundInShown { message: Arc::clone(message), found, wrapped: true },
         None => SearchReply::NotFound { unreadable: 0, partial: message.is_partial().into() },

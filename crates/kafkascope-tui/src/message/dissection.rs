@@ -69,6 +69,11 @@ pub(crate) trait Dissection {
     /// The position of the first byte in its TCP stream, if all bytes are in one.
     fn stream_offset(&self) -> Option<u64>;
 
+    /// Whether a capture has these bytes. If not, offsets only count from their start.
+    fn is_captured(&self) -> bool {
+        true
+    }
+
     /// Converts an offset in buffer 0 to one in the capture file.
     fn file_offset(&self, offset: u32) -> Option<u64>;
 

@@ -1,6 +1,7 @@
 //! Files for a message that no capture has: a changed copy, or a repair.
 
 use std::io::Write as _;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use kafkascope_formats::encoded_capture::capture_of;
@@ -61,6 +62,9 @@ impl UnsentFormat {
                 content.extend(b"}\n");
                 "tree"
             }
+            Self::Pcapng if decoding.show_secrets && has_secret(message, decoding) => {
+                anyhow::bail!("the copy has a secret, which a saved capture must not have; b saves its bytes")
+            }
             Self::Pcapng => {
                 let (envelope, frame) =
                     message.to_item().as_message().context("only a request or response has packets")?;
@@ -74,6 +78,11 @@ impl UnsentFormat {
         };
         Ok(Copied { what: message.reference(), file_name: format!("{}.{extension}", file_stem(message)), content })
     }
+}
+
+fn has_secret(message: &DecodedMessage<'static>, decoding: DecodeOptions<'static>) -> bool {
+    let withholding = DecodeOptions { show_secrets: false, ..decoding.impatient() };
+    DecodedMessage::pasted(&message.to_item(), message.number, withholding, &Arc::default()).contains_secret(0)
 }
 
 /// A message as a line of JSON, with the values of its tree.

@@ -72,7 +72,7 @@ impl Offsets {
     pub(crate) fn label(self, message: &dyn Dissection, buffer: u32, offset: u32) -> Option<u64> {
         match self {
             Self::Stream if buffer == 0 => Some(message.stream_offset().unwrap_or(0) + u64::from(offset)),
-            Self::File if buffer == 0 => message.file_offset(offset),
+            Self::File if buffer == 0 && message.is_captured() => message.file_offset(offset),
             _ => Some(offset.into()),
         }
     }
@@ -81,7 +81,7 @@ impl Offsets {
     fn find(self, message: &dyn Dissection, buffer: u32, label: u64) -> Option<u64> {
         match self {
             Self::Stream if buffer == 0 => label.checked_sub(message.stream_offset().unwrap_or(0)),
-            Self::File if buffer == 0 => message.offset_of(label),
+            Self::File if buffer == 0 && message.is_captured() => message.offset_of(label),
             _ => Some(label),
         }
     }
@@ -108,7 +108,7 @@ impl Offsets {
     fn heading(self, message: &dyn Dissection, buffer: u32) -> &'static str {
         match self {
             Self::Stream if buffer == 0 && message.stream_offset().is_some() => "TCP",
-            Self::File if buffer == 0 => "file",
+            Self::File if buffer == 0 && message.is_captured() => "file",
             _ => "",
         }
     }

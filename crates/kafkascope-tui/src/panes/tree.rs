@@ -67,6 +67,12 @@ impl TreePane {
         self.row().node
     }
 
+    /// The node from which searches start. That is the root until the user has moved the cursor.
+    pub(crate) fn start_of_search(&self) -> u32 {
+        let is_as_opened = self.first_screen.is_some_and(|first| first.selected == Some(self.selected()));
+        if is_as_opened { 0 } else { self.selected() }
+    }
+
     pub(crate) fn selected_bits(&self, message: &dyn Dissection) -> Option<Bits> {
         bits_of(message, self.row())
     }

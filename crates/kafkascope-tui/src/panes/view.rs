@@ -123,13 +123,13 @@ impl<'p> MessagePanes<'p> {
     /// Shows another message. `height` is that of the tree pane.
     pub(crate) fn show(&mut self, message: DecodedMessage<'p>, height: u16) {
         let message = Arc::new(message);
-        let has_same_nodes = |shown: &DecodedMessage<'_>| {
+        let keeps_view = |shown: &DecodedMessage<'_>| {
             shown.number == message.number
                 && (self.trial.is_some() || shown.tree.nodes().len() == message.tree.nodes().len())
         };
         match &mut self.view {
             // It was decoded again for the name of a topic, which mustn't move the cursor or end a trial.
-            Some(view) if self.original.as_deref().is_some_and(has_same_nodes) => {
+            Some(view) if self.original.as_deref().is_some_and(keeps_view) => {
                 if !view.message.is_as_sent() {
                     return self.go_to_destination(height);
                 }
@@ -205,7 +205,7 @@ impl<'p> MessagePanes<'p> {
     }
 
     /// Whether a changed copy is shown, or a repair of one.
-    pub(crate) fn has_copy(&self) -> bool {
+    pub(crate) fn has_trial(&self) -> bool {
         self.trial.is_some() && self.packet.is_none()
     }
 
@@ -232,7 +232,7 @@ impl<'p> MessagePanes<'p> {
     }
 
     /// Returns from a changed copy to the view before the first change.
-    pub(crate) fn discard_copy(&mut self) {
+    pub(crate) fn end_trial(&mut self) {
         if let Some(Trial { mut before, .. }) = self.trial.take() {
             before.hex.anchor = None;
             self.view = Some(before);

@@ -106,6 +106,36 @@ fn says_why_a_change_is_refused() {
 }
 
 #[test]
+fn searches_stay_in_the_copy_and_leaving_it_says_so() {
+    with_message(280, |ui, _| {
+        ui.enter("/key-37");
+        ui.press("tab o o");
+        ui.enter(":set 41");
+        ui.press("e");
+        // The CRC is before the changed byte.
+        assert_eq!((ui.shown().message.reference(), ui.shown().hex.cursor), ("#280 changed copy".to_owned(), 0x50));
+        assert!(!ui.text().contains("????"), "{}", ui.text());
+        ui.enter("/Metadata");
+        assert_eq!(ui.notice(), "Metadata not found in this copy");
+        ui.press("8 s");
+        ui.assert_shown(&["this table as CSV"]);
+        ui.press("esc 1 j");
+        assert_eq!(ui.notice(), "the changed copy was discarded");
+    });
+}
+
+#[test]
+fn copy_with_a_secret_is_not_saved_as_a_capture() {
+    let mut options = super::options();
+    options.decoding.show_secrets = true;
+    let mut ui = super::start_ui(&options, &capture("tour.pcapng"), (120, 35));
+    ui.press(r#": "293" enter L"#);
+    set(&mut ui, "client_id", "other");
+    ui.press("s m p");
+    assert_eq!(ui.notice(), "the copy has a secret, which a saved capture must not have; b saves its bytes");
+}
+
+#[test]
 fn copy_is_saved_in_each_format() {
     let folder = tempfile::tempdir().unwrap();
     with_message(20, |ui, _| {

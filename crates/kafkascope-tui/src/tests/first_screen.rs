@@ -36,6 +36,16 @@ fn large_message_opens_on_its_fault_its_error_or_its_first_record() {
 }
 
 #[test]
+fn search_starts_at_the_top_if_a_low_pane_has_selected_the_first_record() {
+    with_ui(&capture("tour.pcapng"), (80, 18), MONOCHROME, |ui| {
+        ui.press(r#": "280" enter enter"#);
+        assert_eq!(ui.copied("c p"), "topicData[0].partitionData[0].records[0].records[0]");
+        ui.enter("/Acks");
+        assert_eq!((ui.shown().message.number, ui.shown().hex.cursor), (280, 0x21));
+    });
+}
+
+#[test]
 fn hidden_fields_are_counted_and_can_be_unfolded() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "280" enter enter / "RecordBatch[0]" enter"#);

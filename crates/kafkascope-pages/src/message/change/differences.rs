@@ -61,6 +61,11 @@ impl<'p> Differences<'p> {
         &self.spans
     }
 
+    /// Whether the original is a repair, whose own changes aren't among them.
+    pub fn are_of_repair(&self) -> bool {
+        !self.original.is_as_sent()
+    }
+
     /// The size of the frame before all changes.
     pub fn original_size(&self) -> usize {
         self.original.frame.len()

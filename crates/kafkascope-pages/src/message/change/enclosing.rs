@@ -59,16 +59,15 @@ impl<'m, 'p> Edit<'m, 'p> {
         let is_fault = |sibling: &u32| matches!(message.kind(*sibling), Some(NodeKind::Fault(_)));
         let earlier: Vec<u32> = siblings.take_while(|sibling| *sibling < node).filter(|node| !is_fault(node)).collect();
         for sibling in earlier.iter().copied().rev() {
-            let is_first = earlier.first() == Some(&sibling);
             let is_next_to_node = earlier.last() == Some(&sibling);
             match message.kind(sibling) {
+                // The size of the message is the only child of this node.
                 Some(NodeKind::Scope(Scope::Frame)) => self.add_growth(sibling + 1)?,
-                Some(NodeKind::Part(Part::TagSize(_) | Part::FieldSize(_))) if is_next_to_node => {
-                    self.add_growth(sibling)?;
-                }
-                Some(NodeKind::Part(Part::ByteLength { .. } | Part::FieldSize(_))) if is_first => {
-                    self.add_growth(sibling)?;
-                }
+                // Earlier sizes are those of other tagged fields.
+                Some(NodeKind::Part(Part::TagSize(_))) if is_next_to_node => self.add_growth(sibling)?,
+                // Records and payloads start with their length.
+                Some(NodeKind::Part(Part::ByteLength { .. })) => self.add_growth(sibling)?,
+                // Protocol Buffers has a size before nested messages, packed numbers and unknown fields.
                 Some(NodeKind::Part(Part::FieldSize(size))) if self.covers(sibling, size, node) => {
                     self.add_growth(sibling)?;
                 }
@@ -91,9 +90,9 @@ impl<'m, 'p> Edit<'m, 'p> {
         Ok(())
     }
 
-    /// Whether a node is among the bytes that a size counts, as a number in a packed field of Protocol Buffers is.
+    /// Whether a node is among the bytes that a size counts.
     fn covers(&self, size_node: u32, size: u32, node: u32) -> bool {
-        self.span(node).start.saturating_sub(self.span(size_node).end()) < size
+        self.span(node).end().saturating_sub(self.span(size_node).end()) <= size
     }
 
     /// Whether a node is a key or value of a record or a header, whose length is the field before it.

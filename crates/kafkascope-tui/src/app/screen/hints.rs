@@ -6,7 +6,7 @@ use kafkascope_config::action::{
 
 use crate::app::App;
 use crate::app::escaping::Undo;
-use crate::app::inspecting::{Opening, OtherBuffer, other_buffer};
+use crate::app::inspecting::{EnterEffect, OtherBuffer, other_buffer};
 use crate::draw::layout::Pane;
 use crate::panes::buttons::Hint;
 use crate::panes::help;
@@ -55,7 +55,7 @@ impl App {
         if self.panes.focus == Pane::Tree {
             hints.push((Action::Open, "unfold"));
         }
-        if self.message.has_copy() {
+        if self.message.has_trial() {
             hints.extend([(Action::Escape, "original"), (Action::Save, "save")]);
         } else if self.panes.layout.is_page {
             hints.extend([(Action::NextMessage, "next message"), (Action::PreviousMessage, "previous")]);
@@ -78,13 +78,13 @@ impl App {
         let layout = &self.panes.layout;
         let is_packet = self.message.packet.is_some();
         Some(match action {
-            Action::Open if self.panes.focus == Pane::Tree => match self.opening()? {
-                Opening::Toggle(Fold::Unfolded) => "fold",
-                Opening::Toggle(Fold::Abridged) => "unfold the rest",
-                Opening::Toggle(_) => "unfold",
-                Opening::UnfoldAll => "unfold all",
-                Opening::Read if is_packet => self.message.is_at_part_of_message().then_some("message")?,
-                Opening::Read => self.is_leaf_readable().then_some("read")?,
+            Action::Open if self.panes.focus == Pane::Tree => match self.enter_effect()? {
+                EnterEffect::Toggle(Fold::Unfolded) => "fold",
+                EnterEffect::Toggle(Fold::Abridged) => "unfold the rest",
+                EnterEffect::Toggle(_) => "unfold",
+                EnterEffect::UnfoldAll => "unfold all",
+                EnterEffect::Read if is_packet => self.message.is_at_part_of_message().then_some("message")?,
+                EnterEffect::Read => self.is_leaf_readable().then_some("read")?,
             },
             Action::Escape => self.next_undo()?.hint(),
             Action::NextBuffer => match other_buffer(self.message.view.as_ref()?).ok()? {
@@ -97,7 +97,7 @@ impl App {
             Action::Detail if layout.detail => "hide details",
             Action::SearchNext if self.panes.focus == Pane::List => "next that matches",
             Action::Packet if is_packet => "message",
-            Action::Packet if self.message.has_copy() => return None,
+            Action::Packet if self.message.has_trial() => return None,
             Action::NextMessage if is_packet => "next packet",
             _ => usual,
         })

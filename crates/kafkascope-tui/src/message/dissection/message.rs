@@ -68,7 +68,11 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     }
 
     fn stream_offset(&self) -> Option<u64> {
-        (!self.is_pasted).then_some(self.stream_offset)
+        self.is_captured().then_some(self.stream_offset)
+    }
+
+    fn is_captured(&self) -> bool {
+        !self.is_pasted && self.is_as_sent()
     }
 
     fn file_offset(&self, offset: u32) -> Option<u64> {

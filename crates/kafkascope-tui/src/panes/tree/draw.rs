@@ -49,7 +49,7 @@ impl TreePane {
             legend.add(message.region(row.node));
             let mut pen = Pen::new(buffer, line);
             if branch.fold == Fold::Abridged {
-                let hidden = self.rows.hidden_children(message, row.node).count();
+                let hidden = self.rows.hidden_children(row.node);
                 let word = if area.width >= MIN_WIDTH_FOR_WORD { " hidden" } else { "" };
                 row::draw_place(&format!("+{hidden}{word} {place}"), &mut pen, theme);
             } else {

@@ -21,8 +21,13 @@ pub(super) fn rows(message: &dyn Dissection, height: u32) -> Rows {
         rows.unfold(message, node);
     }
     if let Some(main) = message.main_node() {
-        rows.reveal(message, main);
-        if rows.len() > height && rows.position(main) + ROWS_AFTER >= height {
+        // Unfolding thousands of elements only to find that they don't fit would take long.
+        let is_crowded = |parent: &u32| *parent != main && message.children(*parent).nth(height as usize).is_some();
+        let may_fit = !message.lineage(main).iter().any(is_crowded);
+        if may_fit {
+            rows.reveal(message, main);
+        }
+        if !may_fit || rows.len() > height && rows.position(main) + ROWS_AFTER >= height {
             rows = abridged(message, main, height);
         }
     }
@@ -53,7 +58,7 @@ fn abridged(message: &dyn Dissection, main: u32, height: u32) -> Rows {
         steps.insert(0, last);
     }
     for [parent, _] in steps {
-        let hidden = rows.hidden_children(message, parent).count() as u32;
+        let hidden = rows.hidden_children(parent);
         if rows.position(main) + hidden + ROWS_AFTER < height {
             rows.unfold(message, parent);
         }

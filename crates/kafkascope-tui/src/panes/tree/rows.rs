@@ -50,12 +50,14 @@ pub(super) struct Rows {
     runs: Vec<Run>,
     /// What was visible below each node that has been folded, for when it is unfolded again.
     folded: HashMap<u32, Vec<Run>>,
+    /// How many children were left out when each node was unfolded. Counting them for each frame could take long.
+    hidden: HashMap<u32, u32>,
 }
 
 impl Rows {
     /// Only the root.
     pub(super) fn new() -> Self {
-        Self { runs: vec![Run::new(Row::of(0), 1)], folded: HashMap::new() }
+        Self { runs: vec![Run::new(Row::of(0), 1)], folded: HashMap::new(), hidden: HashMap::new() }
     }
 
     pub(super) fn len(&self) -> u32 {
@@ -89,10 +91,9 @@ impl Rows {
         }
     }
 
-    /// The children of a visible node before its first visible one.
-    pub(super) fn hidden_children(&self, message: &dyn Dissection, node: u32) -> impl Iterator<Item = u32> {
-        let shown = self.get(self.position(node) + 1).map_or(u32::MAX, |row| row.node);
-        message.children(node).take_while(move |child| *child < shown)
+    /// The number of children that an abridged node hides.
+    pub(super) fn hidden_children(&self, node: u32) -> u32 {
+        self.hidden.get(&node).copied().unwrap_or_default()
     }
 
     /// Whether a visible node is unfolded, with all nodes in it. Their bits don't count.
@@ -116,9 +117,18 @@ impl Rows {
 
     /// Shows the children of a visible node from one of them on.
     pub(super) fn show_children_from(&mut self, message: &dyn Dissection, node: u32, first: u32) {
-        let hidden = self.hidden_children(message, node).skip_while(|child| *child < first);
-        let runs = hidden.map(|child| Run::new(Row::of(child), 1)).collect();
         let below = self.position(node) + 1;
+        let shown = self.get(below).map_or(u32::MAX, |row| row.node);
+        let mut hidden = 0;
+        let mut runs = Vec::new();
+        for child in message.children(node).take_while(|child| *child < shown) {
+            if child < first {
+                hidden += 1;
+            } else {
+                runs.push(Run::new(Row::of(child), 1));
+            }
+        }
+        self.hidden.insert(node, hidden);
         self.replace(below..below, runs);
     }
 
