@@ -113,7 +113,9 @@ fn links_lead_to_files_and_headings() {
         "benches/README.md",
         "examples/spark/README.md",
         "crates/kafkascope-findings/src/rules/README.md",
+        "crates/kafkascope-formats/README.md",
         "crates/kafkascope-models/README.md",
+        "crates/kafkascope-report/README.md",
     ];
     let mut broken = Vec::new();
     for page in pages().into_iter().chain(others.map(str::to_owned)) {
