@@ -106,6 +106,15 @@ fn compressed_records_are_rows_of_their_own_buffer() {
 }
 
 #[test]
+fn rows_mark_a_wrong_checksum_and_a_missing_end() {
+    let rows = export("--table fields", &fs::read(project_path("tests/data/malformed/crc.pcap")).unwrap());
+    let wrong: Vec<_> = rows.iter().filter(|row| row["label"] == "fault").map(|row| &row["path"]).collect();
+    assert_eq!(wrong, ["body.topicData[0].partitionData[0].records[0].crc"]);
+    let rows = export("--table fields -m 1", &sample("44-snaplen96-java.pcap"));
+    assert_eq!(rows.iter().position(|row| row["label"] == "truncated"), Some(rows.len() - 1));
+}
+
+#[test]
 fn rows_mark_secrets_and_misread_values() {
     let logins = export("--table fields -f SaslAuthenticate", &sample("44-java-sasl-plain.pcap"));
     let password = logins.iter().find(|row| row["path"] == "body._authBytes.password").unwrap();

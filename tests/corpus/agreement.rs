@@ -157,7 +157,7 @@ fn agrees_with_json(row: &Value, node: &Value) -> bool {
             && row["value"].is_null()
             && (is_opaque || as_text(value).starts_with("<withheld"));
     }
-    if row["label"] != node["label"] && row["label"] != "unreadable" {
+    if row["label"] != node["label"] && !matches!(row["label"].as_str(), Some("unreadable" | "fault" | "truncated")) {
         return false;
     }
     let has_same_bytes = |base64: &Value| {

@@ -44,6 +44,10 @@ pub struct FieldRow<'r> {
 const WITHHELD: &str = "withheld";
 /// The label of a value that an earlier mistake has probably shifted.
 const UNREADABLE: &str = "unreadable";
+/// The label of a value that is wrong itself, such as a checksum.
+const FAULT: &str = "fault";
+/// The label of the last captured bytes of a message whose end is missing.
+const TRUNCATED: &str = "truncated";
 
 /// Avro's nulls and empty records have no bytes, so a small message could have billions of them. Beyond the size of the
 /// largest tree, each byte pays for this many nodes.
@@ -86,7 +90,8 @@ impl FieldReader {
             plan: None,
             first_value_fault: None,
             faults: FaultSummary::default(),
-            has_compressed_secret: survey.has_compressed_secret,
+            survey: &survey,
+            is_truncated: layout.truncated > 0,
             unreadable_from: if survey.verdict.is_malformed() { find_unreadable() } else { None },
             frame_position: 0,
             nodes_left: Tree::MAX_NODES,
@@ -105,7 +110,8 @@ struct FieldVisitor<'v, 'p> {
     plan: Option<&'p Plan>,
     first_value_fault: Option<Fault>,
     faults: FaultSummary,
-    has_compressed_secret: bool,
+    survey: &'v Survey<'p>,
+    is_truncated: bool,
     unreadable_from: Option<u32>,
     /// The end of the last row in buffer 0.
     frame_position: u32,
@@ -127,7 +133,15 @@ impl<'p> FieldVisitor<'_, 'p> {
         }
         texts.set_hex(buffers.bytes(self.frame, span));
         let is_unreadable = self.unreadable_from.is_some_and(|first| self.frame_position > first);
-        let label = if is_unreadable { Some(UNREADABLE) } else { texts.label() };
+        let label = if is_unreadable {
+            Some(UNREADABLE)
+        } else if self.survey.has_mistake_in(span) {
+            Some(FAULT)
+        } else if self.is_truncated && buffer == 0 && span.end() as usize == self.frame.len() {
+            Some(TRUNCATED)
+        } else {
+            texts.label()
+        };
         (self.add)(&FieldRow { hex: Some(texts.hex()), value: texts.value(), label, ..place });
     }
 
@@ -302,7 +316,7 @@ impl<'p> Visitor<'p> for FieldVisitor<'_, 'p> {
 
     fn part(&mut self, part: Part<'_>, span: Span) {
         if !self.hold_back(part, span) {
-            self.add_other(part, span, self.has_compressed_secret && matches!(part, Part::Compressed(_)));
+            self.add_other(part, span, self.survey.has_compressed_secret && matches!(part, Part::Compressed(_)));
         }
     }
 

@@ -9,13 +9,22 @@ pub(super) struct Survey<'p> {
     pub(super) verdict: Verdict,
     /// The decoder withholds something in decompressed data, which the compressed bytes would give away.
     pub(super) has_compressed_secret: bool,
+    /// The buffer and the offset at which each mistake starts, sorted.
+    mistakes: Vec<(u32, u32)>,
 }
 
 impl<'p> Survey<'p> {
     pub(super) fn of(decoding: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
-        let mut survey = Self { decoding, verdict: Verdict::Sound, has_compressed_secret: false };
+        let mut survey = Self { decoding, verdict: Verdict::Sound, has_compressed_secret: false, mistakes: Vec::new() };
         dissect::<dyn Visitor<'p>>(layout, frame, &mut survey);
+        survey.mistakes.sort_unstable();
         survey
+    }
+
+    /// Whether a mistake starts in a range.
+    pub(super) fn has_mistake_in(&self, span: Span) -> bool {
+        let next = self.mistakes.partition_point(|start| *start < (span.buffer, span.start));
+        self.mistakes.get(next).is_some_and(|start| *start < (span.buffer, span.end()))
     }
 }
 
@@ -38,5 +47,8 @@ impl<'p> Visitor<'p> for Survey<'p> {
 
     fn fault(&mut self, fault: &Fault) {
         self.verdict.add_fault(fault);
+        if fault.kind.is_mistake() {
+            self.mistakes.push((fault.span.buffer, fault.span.start));
+        }
     }
 }
