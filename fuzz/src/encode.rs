@@ -1,7 +1,7 @@
 //! Reads the input as JSON, and encodes its messages.
 
 use kafkascope::dissect::{NullVisitor, dissect, fit_request, fit_response};
-use kafkascope::encode::{EncodedMessage, message_from_json};
+use kafkascope::encode::{EncodedMessage, PlacedMessage};
 use kafkascope::protocol::Side;
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
@@ -13,12 +13,14 @@ pub fn run(data: &[u8]) {
     let mut packets = Vec::new();
     let mut capture = EncodedCapture::new(catalog, &mut packets);
     while let Ok(Some(mut source)) = input.read() {
-        let result = message_from_json(catalog, &mut source.json).and_then(|mut message| {
-            check_decodes(&message);
-            capture.write(&mut packets, &mut message, &source.json)
+        let result = source.take_encoded(catalog).and_then(|messages| {
+            messages.into_iter().try_for_each(|PlacedMessage { mut message, place, .. }| {
+                check_decodes(&message);
+                capture.write(&mut packets, &mut message, &place).map_err(|error| source.locate(&error))
+            })
         });
         if let Err(error) = result {
-            assert!(source.locate(&error).to_string().starts_with("line "));
+            assert!(error.to_string().starts_with("line "));
         }
     }
 }

@@ -8,9 +8,8 @@ use anyhow::{Context as _, bail};
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
 use kafkascope_pages::message::notation::{Listing, Notation};
-use kafkascope_protocol::encode::{EncodeError, EncodedMessage};
+use kafkascope_protocol::encode::{EncodeError, EncodedMessage, PlacedMessage};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_render::json_import::message_from_json;
 use serde_json::Value;
 
 use super::args::EncodeArgs;
@@ -27,20 +26,21 @@ pub(super) fn run(arguments: &EncodeArgs, context: &Context) -> anyhow::Result<E
     let mut output = context.output.open()?;
     let mut buffer = Vec::new();
     let mut writer = Writer::new(arguments.format, catalog, &mut buffer);
-    let mut reported = HashSet::new();
+    let mut warnings = Warnings::default();
     let mut count = 0;
     while let Some(mut source) = input.read()? {
-        count += 1;
-        let mut message = message_from_json(catalog, &mut source.json).map_err(|error| source.locate(&error))?;
-        writer.write(&mut buffer, count, &mut message, &source.json).map_err(|error| source.locate(&error))?;
-        for warning in message.warnings {
-            if !reported.contains(&warning) {
-                context.terminal.note(&format!("line {}: {warning}", source.first_line()));
-                reported.insert(warning);
-            }
+        if source.has_log_time() && matches!(writer, Writer::Capture(_)) {
+            warnings.print(context, source.first_line(), "reading times without a time zone as UTC");
         }
-        output.write_all(&buffer)?;
-        buffer.clear();
+        for PlacedMessage { mut message, place, .. } in source.take_encoded(catalog)? {
+            count += 1;
+            writer.write(&mut buffer, count, &mut message, &place).map_err(|error| source.locate(&error))?;
+            for warning in &message.warnings {
+                warnings.print(context, source.first_line(), warning);
+            }
+            output.write_all(&buffer)?;
+            buffer.clear();
+        }
         // The next message may depend on the answer to this one.
         if is_stdout {
             output.flush()?;
@@ -62,6 +62,27 @@ fn open(arguments: &EncodeArgs, context: &Context) -> anyhow::Result<JsonInput<'
         context.terminal.note("reading JSON from standard input");
     }
     JsonInput::new(io::stdin()).context("cannot read standard input")
+}
+
+/// Prints each warning once.
+#[derive(Default)]
+struct Warnings {
+    printed: HashSet<String>,
+}
+
+impl Warnings {
+    /// Warnings about batches contain numbers, so there can be any number of different ones.
+    const MAX_REMEMBERED: usize = 10_000;
+
+    fn print(&mut self, context: &Context, line: usize, warning: &str) {
+        if self.printed.contains(warning) {
+            return;
+        }
+        context.terminal.note(&format!("line {line}: {warning}"));
+        if self.printed.len() < Self::MAX_REMEMBERED {
+            self.printed.insert(warning.to_owned());
+        }
+    }
 }
 
 enum Writer<'c> {
@@ -89,7 +110,7 @@ impl<'c> Writer<'c> {
         out: &mut Vec<u8>,
         number: u64,
         message: &mut EncodedMessage,
-        json: &Value,
+        place: &Value,
     ) -> Result<(), EncodeError> {
         match self {
             Self::Raw => out.extend_from_slice(&message.frame),
@@ -97,7 +118,7 @@ impl<'c> Writer<'c> {
                 let about = format!("message {number}: {}", message.label);
                 out.extend_from_slice(listing.entry(number, &about, &message.frame).as_bytes());
             }
-            Self::Capture(capture) => capture.write(out, message, json)?,
+            Self::Capture(capture) => capture.write(out, message, place)?,
         }
         Ok(())
     }

@@ -150,6 +150,10 @@ fn brief(name: &str, command: &Command) -> StyledStr {
     }
     page.blank();
     page.rows(&command.get_positionals().chain(shown.iter().copied()).map(argument_row).collect::<Vec<_>>(), 0);
+    if name == "encode" {
+        page.heading("Input");
+        super::args::EncodeArgs::INPUT.lines().for_each(|line| page.line(line));
+    }
     let typed = command.get_bin_name().unwrap_or(name);
     let pointer = match offered.len() - shown.len() {
         0 => format!("`{typed} --help` has the details."),

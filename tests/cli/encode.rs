@@ -1,9 +1,12 @@
 //! `kafkascope encode`: input, formats and errors.
 
 mod captures;
+mod exchanges;
 mod payloads;
 mod properties;
 mod records;
+mod spellings;
+mod warnings;
 
 use kafkascope_testing::{hex, variants};
 use serde_json::{Value, json};

@@ -164,6 +164,7 @@ impl Connection {
     fn read(json: &Value) -> Result<Self, EncodeError> {
         const ADDRESS: &str = "expected an IP address and a port";
         let number = match json.get("connection") {
+            Some(Value::String(id)) if let Some(logged) = Self::from_log(id) => return Ok(logged),
             Some(number) => number.as_u64().ok_or_else(|| invalid("connection", "expected a number"))?,
             None => 1,
         };
@@ -175,6 +176,22 @@ impl Connection {
         }
         Ok(Self { number, client, broker })
     }
+
+    /// Reads an id of the request log, such as `10.0.0.2:9092-10.0.0.1:51234-7`. Newer brokers end it with two numbers.
+    fn from_log(id: &str) -> Option<Self> {
+        let mut parts = id.split('-');
+        let broker = logged_address(parts.next()?)?;
+        let client = logged_address(parts.next()?)?;
+        let number = parts.next_back().map_or(Some(0), |number| number.parse().ok())?;
+        (client != broker).then_some(Self { number, client, broker })
+    }
+}
+
+/// Java writes an IPv6 address with or without brackets, and may add its scope.
+fn logged_address(text: &str) -> Option<SocketAddr> {
+    let (host, port) = text.rsplit_once(':')?;
+    let host = host.trim_matches(['[', ']']).split('%').next()?;
+    Some(SocketAddr::new(host.parse().ok()?, port.parse().ok()?))
 }
 
 fn correlation_id(message: &EncodedMessage) -> i32 {

@@ -1,14 +1,17 @@
-//! Reads messages as JSON, one at a time: lines, indented objects, or the elements of arrays.
+//! Reads messages as JSON, one at a time: lines, indented objects, the elements of arrays, or the lines of Kafka's
+//! request log.
 
+mod log_line;
 mod text;
-mod value;
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::{self, Read};
 
-use kafkascope_protocol::encode::{EncodeError, PathStep};
-use serde_json::Value;
+use jiff::{SignedDuration, Timestamp};
+use kafkascope_protocol::encode::{EncodeError, Json, PathStep, PlacedMessage, is_same_name};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_render::json_import::messages_from_json;
 use serde_json::value::RawValue;
 
 use self::text::Text;
@@ -16,7 +19,7 @@ use self::text::Text;
 /// Maximum length of one message's JSON. It is more than the longest line of `export`.
 const MAX_BYTES: usize = 256 << 20;
 
-/// Maximum number of values in one message. Once parsed, each one can take several hundred bytes.
+/// Maximum number of values in one message. Once parsed, each one can take about a hundred bytes.
 const MAX_VALUES: usize = 2_000_000;
 
 /// A reader of JSON objects. Its errors start with the line.
@@ -32,12 +35,15 @@ enum Place {
     ArrayStart,
     AfterElement,
     AfterComma,
+    AfterLogEntry,
 }
 
-/// The JSON of one message.
+/// The JSON of one message or exchange.
 #[derive(Debug)]
 pub struct InputMessage {
-    pub json: Value,
+    json: Json,
+    /// The time before an entry of the request log, at which the response had been sent.
+    logged_at: Option<Timestamp>,
     text: Vec<u8>,
     first_line: usize,
 }
@@ -49,6 +55,10 @@ impl<'r> JsonInput<'r> {
 
     /// Reads the next message, without waiting for anything after it.
     pub fn read(&mut self) -> io::Result<Option<InputMessage>> {
+        if self.place == Place::AfterLogEntry {
+            log_line::skip_suffix(&mut self.text).map_err(|error| self.error(error))?;
+            self.place = Place::TopLevel;
+        }
         loop {
             let next = self.text.next_token().map_err(|error| self.error(error))?;
             self.place = match (self.place, next) {
@@ -59,9 +69,20 @@ impl<'r> JsonInput<'r> {
                 (Place::AfterElement, Some(b',')) => Place::AfterComma,
                 (Place::AfterElement, _) => return Err(self.error("expected `,` or `]`")),
                 (_, Some(b'{')) => return self.message().map(Some),
+                (Place::TopLevel, Some(first)) => return self.log_entry(&[first]).map(Some),
+                // The bracket didn't start an array, but the time in a line of a log.
+                (Place::ArrayStart, Some(second)) => return self.log_entry(&[b'[', second]).map(Some),
                 _ => return Err(self.error("expected a message as a JSON object, as `kafkascope export` prints it")),
             };
         }
+    }
+
+    /// Reads a line of the request log after its first bytes.
+    fn log_entry(&mut self, start: &[u8]) -> io::Result<InputMessage> {
+        let logged_at = log_line::read_prefix(&mut self.text, start).map_err(|error| self.error(error))?;
+        let entry = self.message()?;
+        self.place = Place::AfterLogEntry;
+        Ok(InputMessage { logged_at, ..entry })
     }
 
     /// Reads an object after its opening brace.
@@ -71,10 +92,10 @@ impl<'r> JsonInput<'r> {
         }
         let first_line = self.text.line();
         let mut recorder = Recorder { source: &mut self.text, recorded: vec![b'{'] };
-        let parsed = value::parse(b"{".chain(&mut recorder), MAX_VALUES);
+        let parsed = Json::parse(&mut b"{".chain(&mut recorder), MAX_VALUES);
         let text = recorder.recorded;
         let json = parsed.map_err(|error| self.syntax_error(&error, first_line))?;
-        Ok(InputMessage { json, text, first_line })
+        Ok(InputMessage { json, logged_at: None, text, first_line })
     }
 
     fn syntax_error(&self, error: &serde_json::Error, first_line: usize) -> io::Error {
@@ -97,6 +118,26 @@ impl<'r> JsonInput<'r> {
 }
 
 impl InputMessage {
+    /// Encodes the message, or both sides of the exchange. This uses up the parsed JSON, to make room for the output.
+    pub fn take_encoded(&mut self, catalog: &Catalog) -> io::Result<Vec<PlacedMessage>> {
+        let json = std::mem::take(&mut self.json);
+        let mut messages = messages_from_json(catalog, json).map_err(|error| self.locate(&error))?;
+        let Some(logged_at) = self.logged_at else { return Ok(messages) };
+        for message in &mut messages {
+            let age = SignedDuration::try_from_secs_f64(message.total_time_ms.unwrap_or(0.0) / 1000.0);
+            let time = age.and_then(|age| logged_at.checked_sub(age)).unwrap_or(logged_at);
+            if let Some(place) = message.place.as_object_mut() {
+                place.entry("time").or_insert_with(|| time.to_string().into());
+            }
+        }
+        Ok(messages)
+    }
+
+    /// Whether the times of the messages come from the start of a line in a log.
+    pub fn has_log_time(&self) -> bool {
+        self.logged_at.is_some()
+    }
+
     pub fn first_line(&self) -> usize {
         self.first_line
     }
@@ -118,7 +159,12 @@ impl InputMessage {
 /// The text of a member or element, as a part of its parent's text.
 fn child<'t>(parent: &'t str, step: PathStep<'_>) -> Option<&'t RawValue> {
     match step {
-        PathStep::Key(key) => serde_json::from_str::<HashMap<String, &RawValue>>(parent).ok()?.remove(key),
+        PathStep::Key(key) => {
+            let members = serde_json::from_str::<BTreeMap<String, &RawValue>>(parent).ok()?;
+            // Paths have the usual spelling of a key.
+            let respelled = || members.iter().find(|(stated, _)| is_same_name(stated, key)).map(|(_, value)| value);
+            members.get(key).or_else(respelled).copied()
+        }
         PathStep::Index(index) => serde_json::from_str::<Vec<&RawValue>>(parent).ok()?.get(index).copied(),
     }
 }

@@ -1,7 +1,9 @@
 //! The inverse of [`json`](crate::json): encodes a message from the JSON that was written for it.
 
 use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload};
-use kafkascope_protocol::encode::{EncodeError, EncodedMessage, exported_message};
+use kafkascope_protocol::encode::{
+    EncodeError, EncodedMessage, Json, PlacedMessage, exported_message, exported_messages,
+};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use serde_json::Value;
 
@@ -10,6 +12,11 @@ use crate::json::{JsonWriter, close_bracket};
 /// Encodes a message as `export` prints it. See [`exported_message`].
 pub fn message_from_json(catalog: &Catalog, json: &mut Value) -> Result<EncodedMessage, EncodeError> {
     exported_message(catalog, json, payload_json)
+}
+
+/// Encodes a message, or a request with its response. See [`exported_messages`].
+pub fn messages_from_json(catalog: &Catalog, json: Json) -> Result<Vec<PlacedMessage>, EncodeError> {
+    exported_messages(catalog, json, payload_json)
 }
 
 fn payload_json(catalog: &Catalog, plan: &Plan, side: Option<Side>, raw: &[u8]) -> Vec<u8> {

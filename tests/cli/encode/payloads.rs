@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{assert_refused, exported, raw, request, reread};
+use super::{assert_refused, exported, raw, request, reread, stderr};
 
 fn join(protocol: &Value) -> Value {
     request("JoinGroup", 0, &json!({ "protocolType": "consumer", "protocols": [protocol] }))
@@ -41,4 +41,43 @@ fn tokens_are_only_encoded_from_their_bytes() {
     let mut message = exported("44-java-sasl-plain.pcap", &["--show-secrets", "-f", "api=SaslAuthenticate"]).remove(0);
     message["body"]["_authBytes"]["username"] = "other".into();
     assert_refused(&message, "body._authBytes: contradicts authBytes, and can't be encoded");
+}
+
+#[test]
+fn fields_can_stand_in_the_place_of_the_bytes() {
+    let stated = join(&json!({ "metadata": { "Version": 1, "Topics": ["a"] } }));
+    assert!(raw(&stated).ends_with(b"\0\0\0\x11\0\x01\0\0\0\x01\0\x01a\xff\xff\xff\xff\0\0\0\0"));
+    assert_eq!(stderr(&["encode"], &stated.to_string(), 0), "");
+
+    let open = join(&json!({ "metadata": { "topics": ["a"], "owned_partitions": [] } }));
+    assert_eq!(raw(&open), raw(&stated));
+    assert!(stderr(&["encode"], &open.to_string(), 0).contains("writing ConsumerProtocolSubscription v1"));
+
+    let too_old = join(&json!({ "metadata": { "version": 1, "rackId": "r" } }));
+    assert_refused(
+        &too_old,
+        "metadata.rackId: ConsumerProtocolSubscription v1 has no such field; it belongs to version 3",
+    );
+}
+
+#[test]
+fn without_a_protocol_type_the_keys_select_the_schema() {
+    let sync = |fields: Value| request("SyncGroup", 0, &json!({ "assignments": [{ "assignment": fields }] }));
+    assert!(raw(&sync(json!({ "assignedPartitions": [] }))).ends_with(b"\0\0\0\x0a\0\0\0\0\0\0\xff\xff\xff\xff"));
+    assert_refused(&sync(json!({ "version": 0 })), "NAME is ConsumerProtocolAssignment or ConnectAssignment");
+}
+
+#[test]
+fn an_envelope_takes_a_message() {
+    let inner = json!({ "api": "ListGroups", "apiVersion": 1, "correlationId": 5 });
+    let frame = raw(&request("Envelope", 0, &json!({ "requestData": inner })));
+    assert_eq!(frame[15..26], [11, 0, 16, 0, 1, 0, 0, 0, 5, 0, 0]);
+}
+
+#[test]
+fn a_control_record_needs_no_schema() {
+    let marker = json!({ "key": { "type": "COMMIT" }, "value": { "coordinatorEpoch": 9 } });
+    let partition = json!({ "records": { "isControlBatch": true, "records": [marker] } });
+    let frame = raw(&request("Produce", 3, &json!({ "topicData": [{ "partitionData": [partition] }] })));
+    assert!(frame.ends_with(&[8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 9, 0]));
 }

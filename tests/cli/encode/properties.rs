@@ -73,8 +73,50 @@ fn a_random_edit_changes_the_bytes_or_is_reported() {
                 continue;
             }
             if let Ok(after) = message_from_json(&catalog, &mut edited) {
-                assert!(after.frame != before.frame || !after.warnings.is_empty(), "{pointer} = {new} in {json}");
+                // Flaws that the sample already had say nothing about the edit.
+                let is_reported = !after.warnings.is_subset(&before.warnings);
+                assert!(after.frame != before.frame || is_reported, "{pointer} = {new} in {json}");
             }
         }
+    }
+}
+
+/// Writes keys in snake case or in capitals. Those with `_` explain others, and stay as `export` writes them.
+fn respell(json: &mut Value, random: &mut fastrand::Rng) {
+    if let Value::Array(elements) = json {
+        for element in elements {
+            respell(element, random);
+        }
+    }
+    let Value::Object(members) = json else { return };
+    for (mut key, mut member) in std::mem::take(members) {
+        if !key.starts_with('_') && key != "faults" {
+            respell(&mut member, random);
+            key = if random.bool() { snake_case(&key) } else { key.to_uppercase() };
+        }
+        members.insert(key, member);
+    }
+}
+
+fn snake_case(key: &str) -> String {
+    let mut snake = String::new();
+    for letter in key.chars() {
+        if letter.is_ascii_uppercase() {
+            snake.push('_');
+        }
+        snake.push(letter.to_ascii_lowercase());
+    }
+    snake
+}
+
+#[test]
+fn the_spelling_of_keys_does_not_change_the_bytes() {
+    let catalog = Catalog::builtin();
+    let mut random = fastrand::Rng::with_seed(2);
+    for (_, mut json) in samples(&catalog) {
+        let usual = message_from_json(&catalog, &mut json.clone()).unwrap();
+        respell(&mut json, &mut random);
+        let respelled = message_from_json(&catalog, &mut json).unwrap_or_else(|error| panic!("{error}: {json}"));
+        assert_eq!(respelled.frame, usual.frame, "{json}");
     }
 }

@@ -72,7 +72,7 @@ fn the_header_follows_added_and_removed_records() {
 fn no_edit_is_ignored() {
     for (batch, expected) in [
         (json!({ "attributes": 0, "_compression": "lz4", "records": [] }), "_compression: contradicts attributes"),
-        (json!({ "value": "a" }), "records[0].value: unknown key"),
+        (json!({ "baseOffset": 0, "value": "a" }), "records[0].value: unknown key"),
         (json!({ "records": {} }), "records[0].records: expected an array"),
         (json!({ "records": [{ "value": "a", "valueBase64": "/w==" }] }), "value: contradicts valueBase64"),
         (json!({ "records": [{ "_decoded": { "value": 1 } }] }), "_decoded.value: decoded contents can't be encoded"),
@@ -112,4 +112,37 @@ fn an_error_does_not_repeat_a_value() {
     let message = produce(9, &json!({ "records": [{ "value": 41_111_111 }] }));
     let error = stderr(&["encode"], &message.to_string(), 2);
     assert!(error.contains("found a number") && !error.contains("4111"), "{error}");
+}
+
+#[test]
+fn records_need_no_batch_around_them() {
+    let record = json!({ "key": "k", "value": "v" });
+    assert_eq!(raw(&produce(9, &record)), raw(&produce(9, &json!({ "records": [record] }))));
+    assert_refused(&produce(9, &json!({ "headers": { "a": "b" } })), "headers: expected an array such as");
+}
+
+#[test]
+fn takes_the_deltas_that_trees_show() {
+    let records = json!([{ "attributes": 0, "offset_delta": 0 }, { "offset_delta": 2, "timestamp_delta": 7 }]);
+    let stated = json!({ "base_offset": 10, "base_timestamp": 100, "compression": "GZIP", "Records": records });
+    let batch = reread_batch(9, &stated);
+    assert_eq!(column(&batch, "offset"), json!([10, 12]));
+    assert_eq!(column(&batch, "timestamp"), json!([100, 107]));
+    assert_eq!(batch["attributes"], 1);
+    assert_refused(&produce(9, &json!({ "timestamp_delta": 7 })), "needs a baseTimestamp");
+    assert_refused(&produce(9, &json!({ "offset": 3, "offset_delta": 1 })), "offsetDelta: contradicts offset");
+}
+
+#[test]
+fn default_offsets_continue_from_batch_to_batch() {
+    let batch = |first: Value| json!({ "compression": "gzip", "records": [first, {}] });
+    let batches = [json!({}), json!({}), json!({ "offset": 10 }), json!({})].map(batch);
+    let body = json!({ "responses": [{ "partitions": [{ "records": batches }, { "records": batches }] }] });
+    // These versions have the formats 0, 1 and 2.
+    for version in [1, 3, 11] {
+        let response = reread(&json!({ "api": "FetchResponse", "version": version, "body": body })).remove(1);
+        let written = response["body"]["responses"][0]["partitions"][1]["records"].as_array().unwrap();
+        let offsets: Value = written.iter().map(|batch| column(batch, "offset")).collect();
+        assert_eq!(offsets, json!([[0, 1], [2, 3], [10, 11], [12, 13]]), "v{version}");
+    }
 }

@@ -92,18 +92,18 @@ impl RecordBatch {
 
     /// Encodes the batch: a header of 61 bytes, then the records.
     pub fn encode(&self) -> Vec<u8> {
-        self.with_header(self.attributes, &self.encoded_records())
+        self.with_header(self.attributes, self.records.len(), &self.encoded_records())
     }
 
     /// Encodes the batch with its records compressed by gzip. `attributes` must not name a codec.
     pub fn encode_gzip(&self) -> Vec<u8> {
-        self.with_header(self.attributes | i16::from(GZIP), &gzip(&self.encoded_records()))
+        self.with_header(self.attributes | i16::from(GZIP), self.records.len(), &gzip(&self.encoded_records()))
     }
 
-    /// Encodes the batch with the codec that its attributes name.
-    pub(super) fn encode_compressed(&self) -> Result<Vec<u8>, EncodeError> {
-        let records = compress(Codec::from_attributes(self.attributes), 2, self.encoded_records())?;
-        Ok(self.with_header(self.attributes, &records))
+    /// Encodes the batch with `count` records that are already encoded, and with the codec that its attributes name.
+    pub(super) fn encode_around(&self, count: usize, records: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
+        let records = compress(Codec::from_attributes(self.attributes), 2, records)?;
+        Ok(self.with_header(self.attributes, count, &records))
     }
 
     fn encoded_records(&self) -> Vec<u8> {
@@ -114,7 +114,7 @@ impl RecordBatch {
         bytes
     }
 
-    fn with_header(&self, attributes: i16, records: &[u8]) -> Vec<u8> {
+    fn with_header(&self, attributes: i16, count: usize, records: &[u8]) -> Vec<u8> {
         // The CRC covers everything after it.
         let mut checked = Vec::new();
         checked.extend(attributes.to_be_bytes());
@@ -124,7 +124,7 @@ impl RecordBatch {
         checked.extend(self.producer_id.to_be_bytes());
         checked.extend(self.producer_epoch.to_be_bytes());
         checked.extend(self.base_sequence.to_be_bytes());
-        checked.extend((self.records.len() as u32).to_be_bytes());
+        checked.extend((count as u32).to_be_bytes());
         checked.extend(records);
 
         let mut batch = Vec::with_capacity(checked.len() + 21);
@@ -140,7 +140,7 @@ impl RecordBatch {
 }
 
 impl Record {
-    fn encode(&self, out: &mut Vec<u8>) {
+    pub(super) fn encode(&self, out: &mut Vec<u8>) {
         let mut body = vec![0]; // attributes, currently unused
         varlong(&mut body, self.timestamp_delta);
         varlong(&mut body, self.offset_delta.into());

@@ -2,30 +2,42 @@
 
 use std::collections::BTreeSet;
 
-use kafkascope_base::suggest::did_you_mean;
 use serde_json::Value;
 
-use super::json::members::{Converted, Object, SECRET, bytes, integer, number, objects, wrong};
+use super::identity::{HEADER, Identity, SIDES, identify, stated_side};
+use super::json::members::{Converted, SECRET, bytes, integer, number, objects, wrong};
+use super::keys::{Keys, is_spelling};
 use super::path::PathStep;
-use super::precision::has_witness;
-use super::reconcile::{PayloadJson, Reconciler, check_keys};
-use super::write::{EncodeError, invalid, mismatch, with_size};
+use super::reconcile::{PayloadJson, Reconciler};
+use super::review::review;
+use super::value::{Json, Object};
+use super::write::{EncodeError, invalid, with_size};
 use crate::dissect::UNSUPPORTED_VERSION;
-use crate::protocol::{Api, ApiKey, Catalog, Plan, Side};
+use crate::protocol::{Api, ApiKey, Catalog, Field, Plan, Side};
 
 /// The `api` of a SASL token without a header, and the name of its layout.
 const SASL_TOKEN: &str = "SaslToken";
 
 /// The keys that `export` and `explain` write for a complete message.
 #[rustfmt::skip]
-const KEYS: &[&str] = &[
-    "type", "api", "apiKey", "apiVersion", "assumedVersion", "correlationId", "clientId", "_clientIdBase64", "header",
-    "body", "_trailing", "_unreadableFrom", "faults", "_precision",
-    // These describe the capture, and have no effect on the message's bytes.
-    "index", "time", "connection", "client", "broker", "clientName", "brokerName", "mechanism", "size", "packets",
-    "interfaces", "streamOffset", "request", "latencyMs", "outOfOrder", "proxyTimeMs", "forwarded",
-    "expectedCorrelationId", "guessed", "candidates", "repairs", "_tls",
-];
+pub(super) const MESSAGE: Keys = Keys {
+    known: &[
+        "type", "api", "apiKey", "apiVersion", "assumedVersion", "correlationId", "clientId", "_clientIdBase64",
+        "header", "body", "_trailing", "_unreadableFrom", "faults", "_precision",
+        // These describe the capture, and have no effect on the message's bytes.
+        "index", "time", "connection", "client", "broker", "clientName", "brokerName", "mechanism", "size", "packets",
+        "interfaces", "streamOffset", "request", "latencyMs", "outOfOrder", "proxyTimeMs", "forwarded",
+        "expectedCorrelationId", "guessed", "candidates", "repairs", "_tls",
+    ],
+    aliases: &[
+        ("version", "apiVersion"), ("requestApiVersion", "apiVersion"), ("requestApiKey", "apiKey"), ("apiName", "api"),
+        ("requestHeader", "header"), ("responseHeader", "header"),
+    ],
+    advice: "A message has api, apiVersion, type (request or response), correlationId, clientId, and its fields in body",
+};
+
+/// Those of the keys whose values are objects or arrays.
+const CONTAINERS: [&str; 8] = ["header", "body", "faults", "packets", "interfaces", "candidates", "repairs", "_tls"];
 
 /// Keys which show that the JSON doesn't determine the bytes.
 const OBSTACLES: [(&str, &str); 5] = [
@@ -47,7 +59,8 @@ pub struct EncodedMessage {
     pub api: Option<(ApiKey, i16)>,
     /// Type and version, such as `MetadataRequest v12`.
     pub label: String,
-    /// Where the bytes may not be what the JSON was meant to say. The texts contain no values.
+    /// Where the bytes may not be what the JSON was meant to say, or aren't valid. The texts contain no secrets,
+    /// keys or values of records.
     pub warnings: BTreeSet<String>,
 }
 
@@ -56,38 +69,46 @@ pub struct EncodedMessage {
 /// `json` is completed on the way: for example, `header` gets the message's `correlationId` if it has none.
 /// `payload_json` is needed to notice edits in the decoded form of a payload.
 pub fn exported_message(catalog: &Catalog, json: &mut Value, payload_json: PayloadJson) -> Converted<EncodedMessage> {
-    let reconciler = Reconciler::new(catalog, payload_json, has_witness(json));
-    let result = match json {
-        Value::Object(message) => encode_message(catalog, reconciler, message),
-        _ => mismatch("a message as an object"),
-    };
-    result.map_err(|error| with_found_value(error, json))
+    let Json::Object(mut message) = Json::from(&*json) else { return Err(invalid("expected a message as an object")) };
+    let encoded = encode_reviewed(Reconciler::new(catalog, payload_json, &message), &mut message)?;
+    *json = Json::Object(message).to_value();
+    Ok(encoded)
 }
 
-fn encode_message(
-    catalog: &Catalog,
-    mut reconciler: Reconciler<'_>,
-    message: &mut Object,
-) -> Converted<EncodedMessage> {
+/// Encodes a message that isn't inside another one, and gives it all warnings.
+pub(super) fn encode_reviewed(mut reconciler: Reconciler<'_>, message: &mut Object) -> Converted<EncodedMessage> {
+    let mut encoded = encode_message(&mut reconciler, message).map_err(|error| with_found_value(error, message))?;
+    reconciler.warnings.extend(review(reconciler.catalog, &encoded));
+    encoded.warnings = reconciler.warnings;
+    Ok(encoded)
+}
+
+/// Gives the keys around the body their usual spelling, and refuses those that would be ignored.
+pub(super) fn normalize(message: &mut Object) -> Converted<()> {
     check_complete(message)?;
-    check_keys(message, KEYS)?;
-    let side = match message.get("type").and_then(Value::as_str) {
-        Some("request") => Side::Request,
-        Some("response") => Side::Response,
-        _ => return wrong("type", "\"request\" or \"response\""),
-    };
-    if message.get("api").is_some_and(|api| api == SASL_TOKEN) {
-        let frame = bare_token(catalog, &mut reconciler, message)?;
-        return Ok(EncodedMessage {
-            frame,
-            side,
-            api: None,
-            label: SASL_TOKEN.to_owned(),
-            warnings: reconciler.warnings,
-        });
+    MESSAGE.normalize(message)?;
+    for (key, json) in message.iter() {
+        if matches!(json, Json::Object(_) | Json::Array(_)) && !CONTAINERS.contains(&key) {
+            return Err(invalid("expected a single value; the fields of a message belong in body").inside(key));
+        }
     }
-    let api = find_api(catalog, message)?;
-    let Some(version) = number(message, "apiVersion")? else { return wrong("apiVersion", "a version") };
+    if let Some(Json::String(_)) = message.get("request") {
+        return Err(invalid("expected an object, or the number of a message").inside("request"));
+    }
+    let Some(Json::Object(header)) = message.get_mut("header") else { return Ok(()) };
+    HEADER.respell(header).map_err(|error| error.inside("header"))
+}
+
+/// Encodes a message. The warnings stay with the reconciler.
+pub(super) fn encode_message(reconciler: &mut Reconciler<'_>, message: &mut Object) -> Converted<EncodedMessage> {
+    let catalog = reconciler.catalog;
+    normalize(message)?;
+    if message.get("api").and_then(Json::as_str) == Some(SASL_TOKEN) {
+        let Some(side) = stated_side(message)? else { return wrong("type", SIDES) };
+        let frame = bare_token(catalog, reconciler, message)?;
+        return Ok(EncodedMessage { frame, side, api: None, label: SASL_TOKEN.to_owned(), warnings: BTreeSet::new() });
+    }
+    let Identity { api, version, side } = identify(catalog, message)?;
     let plan = body_plan(catalog, api, side, version, message)?;
     if let Some(header_plan) = catalog.header_for(plan, side) {
         complete_header(header_plan, message, &mut reconciler.warnings);
@@ -96,8 +117,34 @@ fn encode_message(
         reconciler.warn("appending _trailing, which isn't part of the message; its values may have been misread");
     }
     let frame = with_size(&[&reconciler.encode_message(plan, side, version, message)?])?;
+    check_misplaced_fields(plan, message)?;
+    if has_size_of_its_own(message, &frame) {
+        reconciler.warn("size differs from that of the message; writing the right one");
+    }
     let label = format!("{} v{version}", plan.name);
-    Ok(EncodedMessage { frame, side, api: Some((api.key, version)), label, warnings: reconciler.warnings })
+    Ok(EncodedMessage { frame, side, api: Some((api.key, version)), label, warnings: BTreeSet::new() })
+}
+
+/// Some keys that describe the capture, such as `mechanism`, are also the names of fields.
+fn check_misplaced_fields(plan: &Plan, message: &Object) -> Converted<()> {
+    for key in plan.untagged(plan.top()).iter().map(Field::key) {
+        let is_in_body = message.get("body").and_then(|body| body.get(key)).is_some();
+        let has_effect = matches!(key, "type" | "clientId" | "correlationId" | "body");
+        if message.contains_key(key) && !is_in_body && !has_effect {
+            return Err(invalid(format!("this field of {} belongs in body", plan.name)).inside(key));
+        }
+    }
+    Ok(())
+}
+
+/// Whether somebody has asked for a wrong size. In an exported message, it is merely outdated after an edit.
+fn has_size_of_its_own(message: &Object, frame: &[u8]) -> bool {
+    if message.contains_key("index") || message.contains_key("faults") {
+        return false;
+    }
+    // `export` counts the size field itself, unlike the wire.
+    let right_sizes = [frame.len(), frame.len().saturating_sub(size_of::<i32>())];
+    !number::<usize>(message, "size").is_ok_and(|size| size.is_none_or(|size| right_sizes.contains(&size)))
 }
 
 fn check_complete(message: &Object) -> Converted<()> {
@@ -105,7 +152,7 @@ fn check_complete(message: &Object) -> Converted<()> {
         return Err(invalid(*reason).inside(key));
     }
     objects(message, "faults", |fault| {
-        let path = fault.get("path").and_then(Value::as_str).unwrap_or_default();
+        let path = fault.get("path").and_then(Json::as_str).unwrap_or_default();
         // The JSON has surplus bytes as they were, and appending them gets a warning.
         if path == "_trailing" || message.get("body").is_some_and(|body| leads_into_payload(body, path)) {
             return Ok(());
@@ -116,10 +163,10 @@ fn check_complete(message: &Object) -> Converted<()> {
 }
 
 /// Whether a path enters a decoded payload. Faults do no harm there, because the JSON also has the payload's bytes.
-fn leads_into_payload(mut json: &Value, path: &str) -> bool {
+fn leads_into_payload(mut json: &Json, path: &str) -> bool {
     for step in PathStep::split(path) {
         if let PathStep::Key(key) = step
-            && json.get(format!("_{key}")).is_some_and(Value::is_object)
+            && json.get(&format!("_{key}")).is_some_and(Json::is_object)
         {
             return true;
         }
@@ -129,29 +176,21 @@ fn leads_into_payload(mut json: &Value, path: &str) -> bool {
     false
 }
 
-fn find_api<'c>(catalog: &'c Catalog, message: &Object) -> Converted<&'c Api> {
-    let stated_key = number(message, "apiKey")?.map(ApiKey);
-    let api = match message.get("api") {
-        Some(Value::String(name)) => catalog.api_by_name(name).ok_or_else(|| {
-            let names = catalog.apis().into_iter().map(|api| &*api.name);
-            invalid(format!("unknown API{}", did_you_mean(name, names))).inside("api")
-        })?,
-        None if let Some(key) = stated_key => {
-            catalog.api(key).ok_or_else(|| invalid("unknown API").inside("apiKey"))?
-        }
-        _ => return wrong("api", "the name of an API"),
-    };
-    if stated_key.is_some_and(|key| key != api.key) {
-        return Err(invalid(format!("{} has the key {}", api.name, api.key.0)).inside("apiKey"));
+/// The error code of a body that hasn't been reconciled yet.
+fn error_code(catalog: &Catalog, message: &Object) -> Option<i64> {
+    let body = message.get("body")?.as_object()?;
+    let stated = body.iter().find(|(key, _)| is_spelling(key, "errorCode")).map(|(_, json)| json);
+    match stated.or(body.get("_errorCode"))? {
+        Json::String(name) => catalog.enumerations().find_error(name).map(|error| error.code),
+        other => integer(other),
     }
-    Ok(api)
 }
 
 fn body_plan<'c>(catalog: &'c Catalog, api: &Api, side: Side, version: i16, message: &Object) -> Converted<&'c Plan> {
-    let error_code = message.get("body").and_then(|body| body.get("errorCode")).and_then(integer);
     // A broker refuses a version of ApiVersions in the layout of version 0 (KIP-511).
-    let is_refusal =
-        api.key == ApiKey::API_VERSIONS && side == Side::Response && error_code == Some(UNSUPPORTED_VERSION.into());
+    let is_refusal = api.key == ApiKey::API_VERSIONS
+        && side == Side::Response
+        && error_code(catalog, message) == Some(UNSUPPORTED_VERSION.into());
     let known = catalog.api_versions(api.key, side);
     let layout_version = match number(message, "assumedVersion")? {
         _ if is_refusal => 0,
@@ -167,22 +206,25 @@ fn body_plan<'c>(catalog: &'c Catalog, api: &Api, side: Side, version: i16, mess
 /// Gives the header the ids that are only stated beside it.
 fn complete_header(plan: &Plan, message: &mut Object, warnings: &mut BTreeSet<String>) {
     for key in ["correlationId", "clientId"] {
-        let Some(outer) = message.get(key).cloned() else { continue };
         if plan.fields().iter().all(|field| field.key() != key) {
             continue;
         }
         let bytes_key = format!("_{key}Base64");
+        let outer = message.get(key).cloned();
         let outer_bytes = message.get(&bytes_key).cloned();
-        let Value::Object(header) = message.entry("header").or_insert_with(|| Object::new().into()) else { return };
-        match header.get(key) {
-            Some(inner) if *inner == outer => {}
-            Some(_) => {
+        message.insert_if_missing("header", Json::Object(Object::default()));
+        let Some(Json::Object(header)) = message.get_mut("header") else { return };
+        if let Some(inner) = header.get(key) {
+            if outer.is_some_and(|outer| outer != *inner) {
                 warnings.insert(format!("{key} differs from header.{key}; using header.{key}"));
             }
-            None => {
-                header.insert(key.to_owned(), outer);
-                header.extend(outer_bytes.map(|json| (bytes_key, json)));
-            }
+            continue;
+        }
+        if let Some(json) = outer {
+            header.insert(key, json);
+        }
+        if let Some(json) = outer_bytes {
+            header.insert(&bytes_key, json);
         }
     }
 }
@@ -190,28 +232,42 @@ fn complete_header(plan: &Plan, message: &mut Object, warnings: &mut BTreeSet<St
 /// Encodes a token that follows SaslHandshake v0.
 fn bare_token(catalog: &Catalog, reconciler: &mut Reconciler<'_>, message: &mut Object) -> Converted<Vec<u8>> {
     for key in ["header", "apiKey", "apiVersion", "correlationId", "_trailing"] {
-        if message.get(key).is_some_and(|json| !json.is_null()) {
+        if message.get(key).is_some_and(|json| *json != Json::Null) {
             return Err(invalid("a SaslToken has only a body").inside(key));
         }
     }
     let Some(plan) = catalog.plan(SASL_TOKEN, 0) else { return wrong("api", "a known schema") };
-    let Some(Value::Object(body)) = message.get_mut("body") else { return wrong("body", "an object") };
+    let Some(Json::Object(body)) = message.get_mut("body") else { return wrong("body", "an object") };
     let token = reconciler.structure(plan, plan.top(), body).and_then(|()| bytes(body, "token"));
     with_size(&[&token.map_err(|error| error.inside("body"))?.unwrap_or_default()])
 }
 
 /// Adds what stands in place of an expected value. It isn't quoted if it may be a secret or a record.
-fn with_found_value(error: EncodeError, message: &Value) -> EncodeError {
+fn with_found_value(error: EncodeError, message: &Object) -> EncodeError {
     let EncodeError::Mismatch { path, expected } = error else { return error };
     if expected == SECRET {
         return invalid("this secret was withheld; export it with --show-secrets, or fill it in").inside(&path);
     }
     let may_be_secret = ["string", "base64", "bytes"].iter().any(|word| expected.contains(word));
-    let reason = match PathStep::split(&path).try_fold(message, |json, step| step.follow(json)) {
+    let problem = match find(message, &path) {
         None => format!("missing; expected {expected}"),
-        Some(Value::Number(_)) if may_be_secret => format!("expected {expected}, found a number"),
-        Some(found @ (Value::Number(_) | Value::Bool(_))) => format!("expected {expected}, found {found}"),
+        Some(Json::Number(_)) if may_be_secret => format!("expected {expected}, found a number"),
+        Some(Json::Number(found)) => format!("expected {expected}, found {found}"),
+        Some(Json::Bool(found)) => format!("expected {expected}, found {found}"),
         Some(_) => format!("expected {expected}"),
     };
-    EncodeError::Invalid { path, reason }
+    let advice = match expected {
+        "uuid" => "; write it in hex with dashes, or as Kafka's 22 characters of base64",
+        "base64" => "; write bytes as a string such as \"AAE=\", or \"\" for none",
+        "text or base64" => "; write text as a string, and other bytes under keyBase64 or valueBase64",
+        "record batches" => "; write [{\"key\": \"k\", \"value\": \"v\"}], or the bytes in base64",
+        _ => "",
+    };
+    EncodeError::Invalid { path, reason: problem + advice }
+}
+
+fn find<'j>(message: &'j Object, path: &str) -> Option<&'j Json> {
+    let mut steps = PathStep::split(path);
+    let PathStep::Key(first) = steps.next()? else { return None };
+    steps.try_fold(message.get(first)?, |json, step| step.follow(json))
 }

@@ -1,6 +1,6 @@
 //! Paths into JSON, as errors and faults name them: `body.topics[0].name`.
 
-use serde_json::Value;
+use super::value::Json;
 
 /// One step of a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,10 +21,10 @@ impl<'p> PathStep<'p> {
         })
     }
 
-    pub(super) fn follow(self, json: &Value) -> Option<&Value> {
+    pub(super) fn follow(self, json: &Json) -> Option<&Json> {
         match self {
             Self::Key(key) => json.get(key),
-            Self::Index(index) => json.get(index),
+            Self::Index(index) => json.as_array()?.get(index),
         }
     }
 }

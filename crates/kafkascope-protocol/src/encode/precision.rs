@@ -4,7 +4,7 @@
 //! integers has that form by chance. `export` adds [`WITNESS`] to a message with one of them, which no such tool leaves
 //! intact.
 
-use serde_json::Value;
+use super::value::{Json, Object};
 
 /// From here on, several integers share a double.
 const FIRST_AMBIGUOUS: u64 = 1 << 53;
@@ -26,7 +26,7 @@ pub fn has_digits_of_double(number: i64) -> bool {
 }
 
 /// Whether a value is a number that may be the result of rounding an integer.
-pub(super) fn looks_rounded(json: &Value) -> bool {
+pub(super) fn looks_rounded(json: &Json) -> bool {
     match json.as_i64() {
         Some(number) => is_large(number) && has_digits_of_double(number),
         None => json.as_f64().is_some_and(|number| is_large(number as i64)),
@@ -34,10 +34,14 @@ pub(super) fn looks_rounded(json: &Value) -> bool {
 }
 
 /// Whether a message has an integer that wouldn't have survived rounding.
-pub(super) fn has_witness(json: &Value) -> bool {
+pub(super) fn has_witness(message: &Object) -> bool {
+    message.iter().any(|(_, json)| contains_witness(json))
+}
+
+fn contains_witness(json: &Json) -> bool {
     match json {
-        Value::Object(members) => members.values().any(has_witness),
-        Value::Array(elements) => elements.iter().any(has_witness),
+        Json::Object(members) => has_witness(members),
+        Json::Array(elements) => elements.iter().any(contains_witness),
         _ => json.as_i64().is_some_and(|number| is_large(number) && !has_digits_of_double(number)),
     }
 }

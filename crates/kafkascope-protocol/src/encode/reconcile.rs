@@ -1,33 +1,43 @@
-//! Makes sure that no edit of exported JSON gets lost.
+//! Brings JSON into the one form that the converter reads, and makes sure that nothing in it gets lost.
+//!
+//! People spell keys in several ways, and write names for codes and objects for payloads. These are replaced.
 //!
 //! `export` states some facts twice: an error's code and name, a payload's bytes and fields. The [converter](super::json)
 //! reads only one of each. This pass runs before it. It fills in that one if only the other is given, objects if the two
 //! differ, and refuses unknown keys. Values of a wrong type are left to the converter.
 
+mod choice;
+mod codes;
 mod decoded;
+mod fields;
+mod offsets;
 mod payloads;
 mod records;
 
 use std::collections::BTreeSet;
 
-use kafkascope_base::suggest::did_you_mean;
-use serde_json::Value;
-
+use self::choice::Group;
+use self::codes::code_of;
+use self::fields::{fields, find_field, find_spelled, no_such_field, wrong_shape};
 use self::payloads::Source;
 use super::json::batches::Codecs;
-use super::json::frame::{header, instance};
-use super::json::members::{Converted, Object, base64, bytes, integer, number, objects, wrong};
-use super::precision::looks_rounded;
-use super::write::{EncodeError, encode, invalid};
-use crate::protocol::{ApiKey, Catalog, Field, FieldRole, Plan, Side, Struct, TopicField, Type};
+use super::json::frame::{body, header};
+use super::json::members::{Converted, base64, bytes, integer, number, objects, wrong};
+use super::keys::{check_keys, is_undecoded, respell};
+use super::precision::{has_witness, looks_rounded};
+use super::value::{Json, Object};
+use super::write::{EncodeError, invalid};
+use crate::dissect::Codec;
+use crate::protocol::{ApiKey, Catalog, EnumerationId, Field, FieldRole, Plan, Secret, Side, Struct, TopicField, Type};
 
 const UNKNOWN_TAGS: &str = "_unknownTaggedFields";
+const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
 
 /// Decodes a payload to the JSON object that `export` has for it. With a side, the payload is a message without its size.
 pub type PayloadJson = fn(&Catalog, &Plan, Option<Side>, &[u8]) -> Vec<u8>;
 
 pub(super) struct Reconciler<'c> {
-    catalog: &'c Catalog,
+    pub(super) catalog: &'c Catalog,
     payload_json: PayloadJson,
     /// The message shows that its numbers weren't rounded.
     is_precise: bool,
@@ -35,12 +45,24 @@ pub(super) struct Reconciler<'c> {
     is_explanation: bool,
     /// Number of payloads around the current values.
     depth: u32,
+    group: Group,
+    /// The message is from Kafka's request log, which leaves out some values.
+    pub(super) is_logged: bool,
     pub(super) warnings: BTreeSet<String>,
 }
 
 impl<'c> Reconciler<'c> {
-    pub(super) fn new(catalog: &'c Catalog, payload_json: PayloadJson, is_precise: bool) -> Self {
-        Self { catalog, payload_json, is_precise, is_explanation: false, depth: 0, warnings: BTreeSet::new() }
+    pub(super) fn new(catalog: &'c Catalog, payload_json: PayloadJson, message: &Object) -> Self {
+        Self {
+            catalog,
+            payload_json,
+            is_precise: has_witness(message),
+            is_explanation: false,
+            depth: 0,
+            group: Group::default(),
+            is_logged: false,
+            warnings: BTreeSet::new(),
+        }
     }
 
     pub(super) fn warn(&mut self, text: impl Into<String>) {
@@ -69,8 +91,7 @@ impl<'c> Reconciler<'c> {
         }
         let header = header(self.catalog, header_plan, key, version, message.get("header"));
         let mut encoded = header.map_err(|error| error.inside("header"))?;
-        let body =
-            instance(self.catalog, plan, message.get("body"), Codecs::Apply).and_then(|body| encode(plan, &body));
+        let body = body(self.catalog, plan, message.get("body"), Codecs::Apply);
         encoded.extend(body.map_err(|error| error.inside("body"))?);
         encoded.extend(bytes(message, "_trailing")?.unwrap_or_default());
         Ok(encoded)
@@ -78,7 +99,7 @@ impl<'c> Reconciler<'c> {
 
     /// Reconciles the header or the body of a message.
     fn part(&mut self, plan: &Plan, message: &mut Object, key: &str) -> Converted<()> {
-        let Some(Value::Object(part)) = message.get_mut(key) else { return Ok(()) };
+        let Some(Json::Object(part)) = message.get_mut(key) else { return Ok(()) };
         self.structure(plan, plan.top(), part).map_err(|error| error.inside(key))
     }
 
@@ -86,37 +107,72 @@ impl<'c> Reconciler<'c> {
         if of.too_deep && !self.is_explanation {
             return Err(invalid("nested too deeply"));
         }
+        respell(object, &|name| find_spelled(plan, of, name).map(Field::key))?;
+        self.group.learn(plan, of, object);
         let mut additions = Vec::new();
-        for (key, json) in &mut *object {
+        for (key, json) in object.iter_mut() {
             match find_field(plan, of, key) {
-                Some(field) => self.value(plan, field.ty, json).map_err(|error| error.inside(key))?,
-                None => additions.push(key.clone()),
+                Some(field) => self.field(plan, field, json).map_err(|error| error.inside(key))?,
+                None => additions.push(key.to_owned()),
             }
         }
         additions.iter().try_for_each(|key| self.addition(plan, of, key, object))
     }
 
-    fn value(&mut self, plan: &Plan, ty: Type, json: &mut Value) -> Converted<()> {
-        match (ty, json) {
-            (Type::Int64 | Type::Varlong, json) => self.check_precision(json),
-            (Type::Struct(id), Value::Object(object)) => self.structure(plan, plan.structure(id), object),
-            (Type::Array(id) | Type::CompactArray(id), Value::Array(elements)) => {
+    fn field(&mut self, plan: &Plan, field: &Field, json: &mut Json) -> Converted<()> {
+        if self.is_logged {
+            self.check_logged(field, json);
+        }
+        if field.role == FieldRole::Payload && json.is_object() {
+            *json = self.encode_payload(Source::Field { field, codec: Codec::NONE }, json)?;
+            return Ok(());
+        }
+        self.value(plan, field.ty, field.enumeration, json)
+    }
+
+    /// Warns about the values that Kafka logs in the place of records and secrets.
+    fn check_logged(&mut self, field: &Field, json: &Json) {
+        let is_hidden = match json.as_str() {
+            Some("") if has_records(field) => return self.warn(RECORDS_NOT_LOGGED),
+            Some("") => field.secret == Secret::Always,
+            Some("[hidden]") => field.secret != Secret::No,
+            _ => false,
+        };
+        if is_hidden {
+            self.warn(format!("the request log may have hidden the real {}; writing what it has instead", field.key()));
+        }
+    }
+
+    fn value(&mut self, plan: &Plan, ty: Type, codes: Option<EnumerationId>, json: &mut Json) -> Converted<()> {
+        match (ty, &mut *json) {
+            (_, Json::Null) => Ok(()),
+            (Type::Struct(id), Json::Object(object)) => self.structure(plan, plan.structure(id), object),
+            (Type::Array(id) | Type::CompactArray(id), Json::Array(elements)) => {
+                let of = plan.element(id);
                 for (index, element) in elements.iter_mut().enumerate() {
-                    self.value(plan, plan.element(id).ty, element).map_err(|error| error.at(index))?;
+                    self.value(plan, of.ty, of.enumeration, element).map_err(|error| error.at(index))?;
                 }
                 Ok(())
             }
-            (Type::Records | Type::CompactRecords, batches) if !self.is_explanation => self.batches(plan, batches),
+            _ if self.is_explanation => Ok(()),
+            (Type::Struct(_) | Type::Array(_) | Type::CompactArray(_), _) => Err(wrong_shape(plan, ty)),
+            (Type::Records | Type::CompactRecords, batches) => self.batches(plan, batches),
+            (_, Json::String(name)) if let Some(codes) = codes => {
+                *json = code_as_json(ty, code_of(self.catalog.enumerations(), codes, name)?);
+                Ok(())
+            }
+            (Type::Int64 | Type::Varlong, number) => self.check_precision(number),
             _ => Ok(()),
         }
     }
 
-    fn check_precision(&self, json: &Value) -> Converted<()> {
-        if self.is_precise || self.is_explanation || !looks_rounded(json) {
+    fn check_precision(&self, json: &Json) -> Converted<()> {
+        let Json::Number(number) = json else { return Ok(()) };
+        if self.is_precise || !looks_rounded(json) {
             return Ok(());
         }
-        let problem = if json.is_i64() { "looks rounded" } else { "is out of range or rounded" };
-        Err(invalid(format!("{json} {problem}, as by jq 1.6; use jq 1.7, or write the exact number as a string")))
+        let problem = if number.is_i64() { "looks rounded" } else { "is out of range or rounded" };
+        Err(invalid(format!("{number} {problem}, as by jq 1.6; use jq 1.7, or write the exact number as a string")))
     }
 
     /// Handles a key that isn't a field.
@@ -138,17 +194,26 @@ impl<'c> Reconciler<'c> {
                 let source = Source::of_field(plan, of, field, object);
                 return self.payload(source, field.key(), object);
             }
-            Some(field) if field.enumeration.is_some() => return self.code_name(field, key, object),
+            Some(field) if let Some(codes) = field.enumeration => return self.code_name(field, codes, key, object),
             _ => {}
         }
         if let Some(field) = explained("Base64") {
             return check_string_bytes(field, key, object);
         }
-        if explained("SizeInBytes").is_some() {
+        if explained("SizeInBytes").is_some_and(has_records) {
             return Ok(());
         }
-        let problem = format!("{} v{} has no such field", plan.name, plan.version);
-        Err(unknown_key(key, &problem, &fields(plan, of).map(Field::key).collect::<Vec<_>>()))
+        // The request log has this key instead of the records (KIP-673).
+        if let Some(field) = key.strip_suffix("SizeInBytes").and_then(|name| find_field(plan, of, name))
+            && has_records(field)
+        {
+            if number::<u32>(object, key)? != Some(0) && !object.contains_key(field.key()) {
+                self.warn(RECORDS_NOT_LOGGED);
+            }
+            object.remove(key);
+            return Ok(());
+        }
+        Err(no_such_field(self.catalog, plan, of, key))
     }
 
     /// The name came from another message, so there is no telling whether it was edited.
@@ -162,24 +227,28 @@ impl<'c> Reconciler<'c> {
         Ok(())
     }
 
-    fn code_name(&mut self, field: &Field, key: &str, object: &Object) -> Converted<()> {
-        let Some(code) = number(object, field.key())? else {
-            return Err(invalid(format!("names aren't encoded; add {} as a number", field.key())).inside(key));
-        };
-        let names = field.enumeration.and_then(|id| self.catalog.enumerations().get(id));
-        if names.and_then(|names| names.label(code)) != object.get(key).and_then(Value::as_str) {
-            self.warn(format!("{key} differs from {0}; using {0}", field.key()));
+    fn code_name(&mut self, field: &Field, codes: EnumerationId, key: &str, object: &mut Object) -> Converted<()> {
+        let name = object.get(key).and_then(Json::as_str).unwrap_or_default();
+        let named = code_of(self.catalog.enumerations(), codes, name);
+        match number(object, field.key())? {
+            None => object.insert(field.key(), code_as_json(field.ty, named.map_err(|error| error.inside(key))?)),
+            Some(code) if named == Ok(code) => {}
+            Some(_) => self.warn(format!("{key} differs from {0}; using {0}", field.key())),
         }
         Ok(())
     }
 }
 
-fn fields<'p>(plan: &'p Plan, of: &Struct) -> impl Iterator<Item = &'p Field> + use<'p> {
-    plan.untagged(of).iter().chain(plan.tagged(of))
+fn has_records(field: &Field) -> bool {
+    matches!(field.ty, Type::Records | Type::CompactRecords)
 }
 
-fn find_field<'p>(plan: &'p Plan, of: &Struct, key: &str) -> Option<&'p Field> {
-    fields(plan, of).find(|field| field.key() == key)
+/// The values of some booleans have names too, such as `COMMIT`.
+fn code_as_json(ty: Type, code: i64) -> Json {
+    match (ty, code) {
+        (Type::Bool, 0 | 1) => Json::Bool(code == 1),
+        _ => Json::integer(code),
+    }
 }
 
 fn check_unknown_tags(plan: &Plan, of: &Struct, object: &Object) -> Converted<()> {
@@ -203,9 +272,9 @@ fn check_unknown_tags(plan: &Plan, of: &Struct, object: &Object) -> Converted<()
 
 /// Compares the bytes of strings that aren't UTF-8 with their text, which has replacement characters.
 fn check_string_bytes(field: &Field, key: &str, object: &Object) -> Converted<()> {
-    let compare = |text: Option<&Value>, encoded: Option<&Value>| {
-        let raw = base64(encoded.unwrap_or(&Value::Null))?;
-        if text.and_then(Value::as_str) == Some(&String::from_utf8_lossy(&raw)) {
+    let compare = |text: Option<&Json>, encoded: Option<&Json>| {
+        let raw = base64(encoded.unwrap_or(&Json::Null))?;
+        if text.and_then(Json::as_str) == Some(&String::from_utf8_lossy(&raw)) {
             return Ok(());
         }
         Err(contradicts(field.key()))
@@ -214,8 +283,9 @@ fn check_string_bytes(field: &Field, key: &str, object: &Object) -> Converted<()
     match object.get(field.key()) {
         None if is_string => bytes(object, key).map(drop),
         text if is_string => compare(text, object.get(key)).map_err(|error| error.inside(key)),
-        Some(Value::Array(texts)) => {
+        Some(Json::Array(texts)) => {
             objects(object, key, |entry| {
+                check_keys(entry, &["index", "value"])?;
                 let text = number::<usize>(entry, "index")?.and_then(|index| texts.get(index));
                 compare(text, entry.get("value"))
             })?;
@@ -223,27 +293,6 @@ fn check_string_bytes(field: &Field, key: &str, object: &Object) -> Converted<()
         }
         _ => Err(contradicts(field.key()).inside(key)),
     }
-}
-
-pub(super) fn check_keys(object: &Object, known: &[&str]) -> Converted<()> {
-    match object.keys().find(|key| !known.contains(&key.as_str())) {
-        Some(key) => Err(unknown_key(key, "unknown key", known)),
-        None => Ok(()),
-    }
-}
-
-fn unknown_key(key: &str, problem: &str, known: &[&str]) -> EncodeError {
-    const MAX_SHOWN: usize = 100;
-    let key: String = key.chars().take(MAX_SHOWN).collect();
-    if is_undecoded(&key) {
-        return invalid("these bytes weren't decoded; replace them with fields").inside(&key);
-    }
-    invalid(format!("{problem}{}", did_you_mean(&key, known.iter().copied()))).inside(&key)
-}
-
-/// If an object has several such keys, they are numbered.
-fn is_undecoded(key: &str) -> bool {
-    key.starts_with("_undecoded") || key.starts_with("_trailing")
 }
 
 fn contradicts(other: &str) -> EncodeError {

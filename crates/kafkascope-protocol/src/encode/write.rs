@@ -68,6 +68,17 @@ impl EncodeError {
         self
     }
 
+    /// Replaces the start of the path, for a value that was moved before it was encoded.
+    #[cold]
+    pub(super) fn moved(mut self, start: &str, original: &str) -> Self {
+        if let Self::Mismatch { path, .. } | Self::TooLong { path, .. } | Self::Invalid { path, .. } = &mut self
+            && let Some(rest) = path.strip_prefix(start)
+        {
+            *path = format!("{original}{rest}");
+        }
+        self
+    }
+
     /// Prepends the index of the enclosing array element to the path.
     #[cold]
     pub(super) fn at(self, index: usize) -> Self {
@@ -94,7 +105,7 @@ fn too_long<T>(length: usize, bytes: u8) -> Result<T, EncodeError> {
 
 /// Encodes the body of a message.
 pub fn encode(plan: &Plan, instance: &Instance) -> Result<Vec<u8>, EncodeError> {
-    let mut writer = Writer { plan, out: Vec::new() };
+    let mut writer = Writer::new(plan);
     writer.members(plan.top(), instance)?;
     Ok(writer.out)
 }
@@ -170,7 +181,11 @@ pub(super) fn with_size(parts: &[&[u8]]) -> Result<Vec<u8>, EncodeError> {
 
 /// Encodes data embedded in messages, records or files: the numbers that precede it (see [`prefix`]) and its values.
 pub fn payload(plan: &Plan, prefix: &[i64], body: &Instance) -> Result<Vec<u8>, EncodeError> {
-    let mut writer = Writer { plan, out: Vec::new() };
+    Ok([encode_prefix(plan, prefix)?, encode(plan, body)?].concat())
+}
+
+pub(super) fn encode_prefix(plan: &Plan, prefix: &[i64]) -> Result<Vec<u8>, EncodeError> {
+    let mut writer = Writer::new(plan);
     let expected = match plan.prefix() {
         Prefix::None => 0,
         Prefix::Int16(_) => 1,
@@ -186,7 +201,6 @@ pub fn payload(plan: &Plan, prefix: &[i64], body: &Instance) -> Result<Vec<u8>, 
             _ => return mismatch("a number within the prefix's range"),
         }
     }
-    writer.members(plan.top(), body)?;
     Ok(writer.out)
 }
 
@@ -202,12 +216,20 @@ pub fn prefix(plan: &Plan) -> Vec<i64> {
     }
 }
 
-struct Writer<'p> {
+pub(super) struct Writer<'p> {
     plan: &'p Plan,
     out: Vec<u8>,
 }
 
-impl Writer<'_> {
+impl<'p> Writer<'p> {
+    pub(super) fn new(plan: &'p Plan) -> Self {
+        Self { plan, out: Vec::new() }
+    }
+
+    pub(super) fn finish(self) -> Vec<u8> {
+        self.out
+    }
+
     fn members(&mut self, of: &Struct, instance: &Instance) -> Written {
         let fields = self.plan.untagged(of);
         if fields.len() != instance.fields.len() {
@@ -216,9 +238,14 @@ impl Writer<'_> {
         for (field, datum) in fields.iter().zip(&instance.fields) {
             self.value(field.ty, Some(field), datum).map_err(|error| error.inside(field.key()))?;
         }
+        self.end_struct(of, &instance.tagged)
+    }
+
+    /// Writes what follows the untagged fields.
+    pub(super) fn end_struct(&mut self, of: &Struct, tagged: &[Tagged]) -> Written {
         if of.flexible {
-            self.tagged_fields(of, &instance.tagged)
-        } else if instance.tagged.is_empty() {
+            self.tagged_fields(of, tagged)
+        } else if tagged.is_empty() {
             Ok(())
         } else {
             mismatch("no tagged fields")
@@ -235,7 +262,7 @@ impl Writer<'_> {
                     let Some(field) = self.plan.tagged_field(of, *tag) else {
                         return mismatch("a tag of this version");
                     };
-                    let mut inner = Writer { plan: self.plan, out: Vec::new() };
+                    let mut inner = Writer::new(self.plan);
                     inner.value(field.ty, Some(field), datum).map_err(|error| error.inside(field.key()))?;
                     Cow::Owned(inner.out)
                 }
@@ -248,7 +275,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    fn value(&mut self, ty: Type, field: Option<&Field>, datum: &Datum) -> Written {
+    pub(super) fn value(&mut self, ty: Type, field: Option<&Field>, datum: &Datum) -> Written {
         match (ty, datum) {
             (Type::Bool, Datum::Bool(value)) => self.out.push(u8::from(*value)),
             (Type::Float64, Datum::Float(value)) => self.out.extend(value.to_be_bytes()),
@@ -269,12 +296,8 @@ impl Writer<'_> {
                 self.out.extend(bytes.iter().flatten());
             }
             (Type::Struct(id), Datum::Struct(instance)) => return self.structure(id, field, instance.as_ref()),
-            (Type::Array(id), Datum::Array(elements)) => {
-                self.length32(elements.as_ref().map(Vec::len))?;
-                return self.elements(self.plan.element(id).ty, elements.iter().flatten());
-            }
-            (Type::CompactArray(id), Datum::Array(elements)) => {
-                self.length_compact(elements.as_ref().map(Vec::len))?;
+            (Type::Array(id) | Type::CompactArray(id), Datum::Array(elements)) => {
+                self.array_length(ty, elements.as_ref().map(Vec::len))?;
                 return self.elements(self.plan.element(id).ty, elements.iter().flatten());
             }
             _ => return mismatch(ty.as_str()),
@@ -301,14 +324,18 @@ impl Writer<'_> {
     }
 
     /// Nullable structs are preceded by a presence marker: an int8, or a uvarint in tagged fields.
-    fn structure(&mut self, id: StructId, field: Option<&Field>, instance: Option<&Instance>) -> Written {
+    pub(super) fn presence(&mut self, field: Option<&Field>, is_present: bool) {
         if let Some(field) = field.filter(|field| field.nullable) {
-            self.out.push(match (instance, field.tag) {
-                (Some(_), _) => 1,
-                (None, Some(_)) => 0,
-                (None, None) => 0xff,
+            self.out.push(match (is_present, field.tag) {
+                (true, _) => 1,
+                (false, Some(_)) => 0,
+                (false, None) => 0xff,
             });
         }
+    }
+
+    fn structure(&mut self, id: StructId, field: Option<&Field>, instance: Option<&Instance>) -> Written {
+        self.presence(field, instance.is_some());
         match instance {
             Some(instance) => self.members(self.plan.structure(id), instance),
             None if field.is_some_and(|field| field.nullable) => Ok(()),
@@ -321,6 +348,10 @@ impl Writer<'_> {
             self.value(ty, None, element).map_err(|error| error.at(index))?;
         }
         Ok(())
+    }
+
+    pub(super) fn array_length(&mut self, ty: Type, length: Option<usize>) -> Written {
+        if matches!(ty, Type::CompactArray(_)) { self.length_compact(length) } else { self.length32(length) }
     }
 
     fn length16(&mut self, bytes: Option<&[u8]>) -> Written {

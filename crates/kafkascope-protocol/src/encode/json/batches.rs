@@ -1,10 +1,9 @@
 //! Records fields from JSON, and their batches of format 2.
 
-use serde_json::Value;
-
 use super::legacy;
-use super::members::{Converted, Object, base64, bytes, content, number, objects, wrong};
+use super::members::{Converted, base64, bytes, content, number, objects, wrong};
 use crate::encode::batch::{CODEC_BITS, LOG_APPEND_TIME};
+use crate::encode::value::{Json, Object};
 use crate::encode::write::mismatch;
 use crate::encode::{Record, RecordBatch};
 
@@ -16,8 +15,8 @@ pub(crate) enum Codecs {
 }
 
 /// Encodes a records field: base64 of its bytes, or an array of batches.
-pub(super) fn records(json: &Value, codecs: Codecs) -> Converted<Vec<u8>> {
-    let Value::Array(batches) = json else { return base64(json).or_else(|_| mismatch("record batches")) };
+pub(super) fn records(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
+    let Json::Array(batches) = json else { return base64(json).or_else(|_| mismatch("record batches")) };
     let mut encoded = Vec::new();
     for (index, batch) in batches.iter().enumerate() {
         encoded.extend(any_batch(batch, codecs).map_err(|error| error.at(index))?);
@@ -25,8 +24,8 @@ pub(super) fn records(json: &Value, codecs: Codecs) -> Converted<Vec<u8>> {
     Ok(encoded)
 }
 
-fn any_batch(json: &Value, codecs: Codecs) -> Converted<Vec<u8>> {
-    let Value::Object(object) = json else { return mismatch("a record batch") };
+fn any_batch(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
+    let Json::Object(object) = json else { return mismatch("a record batch") };
     if let Some(partial) = bytes(object, "_partial")? {
         return Ok(partial);
     }
@@ -39,12 +38,12 @@ fn any_batch(json: &Value, codecs: Codecs) -> Converted<Vec<u8>> {
     }
     match number(object, "magic")?.unwrap_or(2_u8) {
         magic @ (0 | 1) => legacy::messages(object, magic, attributes),
-        2 => batch(object, attributes)?.encode_compressed(),
+        2 => batch(object, attributes),
         _ => wrong("magic", "0, 1 or 2"),
     }
 }
 
-fn batch(object: &Object, attributes: i16) -> Converted<RecordBatch> {
+fn batch(object: &Object, attributes: i16) -> Converted<Vec<u8>> {
     let base_offset = number(object, "baseOffset")?.unwrap_or(0_i64);
     let timestamps = objects(object, "records", |record| number::<i64>(record, "timestamp"))?;
     let first_time = timestamps.first().copied().flatten().unwrap_or(-1);
@@ -62,13 +61,15 @@ fn batch(object: &Object, attributes: i16) -> Converted<RecordBatch> {
         ..RecordBatch::default()
     };
     let mut last_delta = None;
-    batch.records = objects(object, "records", |json| {
+    let mut records = Vec::new();
+    objects(object, "records", |json| {
         let record = record(json, &batch, last_delta)?;
         last_delta = Some(record.offset_delta);
-        Ok(record)
+        record.encode(&mut records);
+        Ok(())
     })?;
     batch.last_offset_delta = number(object, "lastOffsetDelta")?.or(last_delta).unwrap_or(0);
-    Ok(batch)
+    batch.encode_around(timestamps.len(), records)
 }
 
 fn record(object: &Object, batch: &RecordBatch, previous_delta: Option<i32>) -> Converted<Record> {

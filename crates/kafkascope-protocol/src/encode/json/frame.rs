@@ -4,9 +4,10 @@ use serde_json::Value;
 
 use super::Converter;
 use super::batches::Codecs;
-use super::members::{Converted, Object};
-use crate::encode::write::{EncodeError, encode, mismatch, with_size};
-use crate::encode::{Datum, Instance};
+use super::members::Converted;
+use crate::encode::Datum;
+use crate::encode::value::{Json, Object};
+use crate::encode::write::{EncodeError, Writer, encode, mismatch, with_size};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
 
 /// Encodes the members `header` and `body` of an object. Unlike [`exported_message`](crate::encode::exported_message),
@@ -15,8 +16,9 @@ pub fn frame_from_json(catalog: &Catalog, key: ApiKey, side: Side, version: i16,
     let unknown = || EncodeError::UnknownMessage { key, side, version };
     let body_plan = catalog.api_plan(key, side, version).ok_or_else(unknown)?;
     let header_plan = catalog.header_for(body_plan, side).ok_or_else(unknown)?;
+    let json = Json::from(json);
     let header = header(catalog, header_plan, key, version, json.get("header"))?;
-    let body = encode(body_plan, &instance(catalog, body_plan, json.get("body"), Codecs::Remove)?)?;
+    let body = body(catalog, body_plan, json.get("body"), Codecs::Remove)?;
     with_size(&[&header, &body])
 }
 
@@ -26,9 +28,10 @@ pub(crate) fn header(
     plan: &Plan,
     key: ApiKey,
     version: i16,
-    json: Option<&Value>,
+    json: Option<&Json>,
 ) -> Converted<Vec<u8>> {
-    let mut header = instance(catalog, plan, json, Codecs::Apply)?;
+    let empty = Json::Object(Object::default());
+    let mut header = converter(catalog, plan, Codecs::Apply)?.instance(plan.top(), json.unwrap_or(&empty))?;
     for (path, number) in [("requestApiKey", key.0), ("requestApiVersion", version)] {
         if let Some(datum) = header.at_mut(plan, path) {
             *datum = Datum::Int(number.into());
@@ -37,9 +40,15 @@ pub(crate) fn header(
     encode(plan, &header)
 }
 
-/// Converts a header, body or payload. Without JSON, all fields get their defaults.
-pub(crate) fn instance(catalog: &Catalog, plan: &Plan, json: Option<&Value>, codecs: Codecs) -> Converted<Instance> {
+/// Encodes the fields of a body or payload. Without JSON, all of them get their defaults.
+pub(crate) fn body(catalog: &Catalog, plan: &Plan, json: Option<&Json>, codecs: Codecs) -> Converted<Vec<u8>> {
+    let empty = Json::Object(Object::default());
+    let mut writer = Writer::new(plan);
+    converter(catalog, plan, codecs)?.write_struct(&mut writer, plan.top(), json.unwrap_or(&empty))?;
+    Ok(writer.finish())
+}
+
+fn converter<'p>(catalog: &'p Catalog, plan: &'p Plan, codecs: Codecs) -> Converted<Converter<'p>> {
     let Some(schema) = catalog.schema_for(&plan.name, plan.version) else { return mismatch("a known schema") };
-    let empty = Value::Object(Object::new());
-    Converter { schema, plan, keeps_defaults: false, codecs }.instance(plan.top(), json.unwrap_or(&empty))
+    Ok(Converter { schema, plan, keeps_defaults: false, codecs })
 }

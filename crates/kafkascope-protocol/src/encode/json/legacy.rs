@@ -1,10 +1,11 @@
 //! Messages of the formats 0 and 1 from JSON, where they look like batches with fewer fields.
 
-use super::members::{Converted, Object, content, number, objects, wrong};
+use super::members::{Converted, content, number, objects, wrong};
 use crate::dissect::Codec;
 use crate::encode::LegacyMessage;
 use crate::encode::batch::CODEC_BITS;
 use crate::encode::compress::compress;
+use crate::encode::value::Object;
 use crate::encode::write::{EncodeError, invalid};
 
 /// Encodes a message for each record or, if the attributes name a codec, one that contains them all.

@@ -2,12 +2,11 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use serde_json::{Map, Value};
 
 use crate::encode::precision::is_large;
+use crate::encode::value::{Json, Object};
 use crate::encode::write::{EncodeError, mismatch};
 
-pub(crate) type Object = Map<String, Value>;
 pub(crate) type Converted<T> = Result<T, EncodeError>;
 
 /// What is expected in place of a withheld secret.
@@ -19,7 +18,7 @@ pub(crate) fn wrong<T>(key: &str, expected: &'static str) -> Converted<T> {
 }
 
 /// A string, unless it is the replacement for a withheld secret.
-pub(crate) fn text<'j>(json: &'j Value, expected: &'static str) -> Converted<&'j str> {
+pub(crate) fn text<'j>(json: &'j Json, expected: &'static str) -> Converted<&'j str> {
     match json.as_str() {
         Some(text) if text.starts_with("<withheld: ") && text.ends_with(" bytes>") => mismatch(SECRET),
         Some(text) => Ok(text),
@@ -27,7 +26,7 @@ pub(crate) fn text<'j>(json: &'j Value, expected: &'static str) -> Converted<&'j
     }
 }
 
-pub(crate) fn base64(json: &Value) -> Converted<Vec<u8>> {
+pub(crate) fn base64(json: &Json) -> Converted<Vec<u8>> {
     STANDARD.decode(text(json, "base64")?).or_else(|_| mismatch("base64"))
 }
 
@@ -38,13 +37,13 @@ pub(crate) fn bytes(object: &Object, key: &str) -> Converted<Option<Vec<u8>>> {
 /// A key or value of a record: text, or base64 under a key that says so.
 pub(crate) fn content(object: &Object, key: &str) -> Converted<Option<Vec<u8>>> {
     match object.get(key) {
-        None | Some(Value::Null) => bytes(object, &format!("{key}Base64")),
+        None | Some(Json::Null) => bytes(object, &format!("{key}Base64")),
         Some(json) => Ok(Some(text(json, "text or base64").map_err(|error| error.inside(key))?.into())),
     }
 }
 
 /// A whole number, also if it is written as `1.0` or `1e3`.
-pub(crate) fn integer(json: &Value) -> Option<i64> {
+pub(crate) fn integer(json: &Json) -> Option<i64> {
     if let Some(number) = json.as_i64() {
         return Some(number);
     }
@@ -54,9 +53,9 @@ pub(crate) fn integer(json: &Value) -> Option<i64> {
 }
 
 /// Like [`integer`], or its digits as a string, which no tool rounds.
-pub(crate) fn int64(json: &Value) -> Option<i64> {
+pub(crate) fn int64(json: &Json) -> Option<i64> {
     match json {
-        Value::String(digits) => digits.parse().ok(),
+        Json::String(digits) => digits.parse().ok(),
         _ => integer(json),
     }
 }
@@ -76,8 +75,8 @@ pub(crate) fn objects<T>(
     mut convert: impl FnMut(&Object) -> Converted<T>,
 ) -> Converted<Vec<T>> {
     let elements = match object.get(key) {
-        None | Some(Value::Null) => return Ok(Vec::new()),
-        Some(Value::Array(elements)) => elements,
+        None | Some(Json::Null) => return Ok(Vec::new()),
+        Some(Json::Array(elements)) => elements,
         Some(_) => return wrong(key, "an array"),
     };
     let mut converted = Vec::with_capacity(elements.len());

@@ -1,10 +1,9 @@
 //! Compares the decoded form of a payload with what its bytes decode to.
 
-use serde_json::Value;
-
-use super::{UNKNOWN_TAGS, find_field};
-use crate::encode::json::members::Object;
+use super::UNKNOWN_TAGS;
+use super::fields::find_field;
 use crate::encode::precision::looks_rounded;
+use crate::encode::value::{Json, Object};
 use crate::protocol::{Plan, SchemaKind, Side};
 
 /// The side of a message in an envelope. Other payloads have none, and their fields aren't in a `body`.
@@ -18,7 +17,7 @@ pub(super) fn side_of(plan: &Plan) -> Option<Side> {
 
 /// Whether a schema has the outermost fields of a decoded form. This rules out most schemas without decoding.
 pub(super) fn has_keys_of(plan: &Plan, form: &Object) -> bool {
-    let fields = if side_of(plan).is_some() { form.get("body").and_then(Value::as_object) } else { Some(form) };
+    let fields = if side_of(plan).is_some() { form.get("body").and_then(Json::as_object) } else { Some(form) };
     let mut keys = fields.into_iter().flat_map(Object::keys);
     keys.all(|key| key.starts_with('_') || find_field(plan, plan.top(), key).is_some())
 }
@@ -30,11 +29,14 @@ pub(super) fn explains(plan: &Plan, text: &[u8], form: &Object) -> bool {
     if text.len() > LONG_TEXT && serde_json::to_vec(form).is_ok_and(|stated| stated.len() < text.len() / 4) {
         return false;
     }
-    let Ok(mut decoded) = serde_json::from_slice::<Object>(text) else { return false };
+    let Some(Json::Object(mut decoded)) = Json::from_text(text) else { return false };
     if side_of(plan).is_none()
-        && let Some(Value::Object(fields)) = decoded.remove("body")
+        && let Some(Json::Object(mut fields)) = decoded.remove("body")
     {
-        decoded.extend(fields);
+        for (key, json) in decoded.iter_mut() {
+            fields.insert_if_missing(key, std::mem::take(json));
+        }
+        decoded = fields;
     }
     has_same_members(form, &decoded)
 }
@@ -49,15 +51,15 @@ fn has_same_members(stated: &Object, decoded: &Object) -> bool {
         })
 }
 
-fn is_same(stated: &Value, decoded: &Value) -> bool {
+fn is_same(stated: &Json, decoded: &Json) -> bool {
     match (stated, decoded) {
-        (Value::Object(stated), Value::Object(decoded)) => has_same_members(stated, decoded),
-        (Value::Array(stated), Value::Array(decoded)) => {
+        (Json::Object(stated), Json::Object(decoded)) => has_same_members(stated, decoded),
+        (Json::Array(stated), Json::Array(decoded)) => {
             stated.len() == decoded.len()
                 && stated.iter().zip(decoded).all(|(stated, decoded)| is_same(stated, decoded))
         }
         // jq prints 1.0 as 1, and may round. Neither is an edit.
-        (Value::Number(_), Value::Number(_)) if stated.is_f64() || decoded.is_f64() || looks_rounded(stated) => {
+        (Json::Number(left), Json::Number(right)) if left.is_f64() || right.is_f64() || looks_rounded(stated) => {
             stated.as_f64() == decoded.as_f64()
         }
         _ => stated == decoded,

@@ -1,20 +1,24 @@
 //! Reconciles the bytes of a payload with its decoded form, such as `metadata` with `_metadata`.
 //!
 //! The decoder chose the schema with the help of other messages. Without them, any schema that is possible in this place
-//! may confirm that the decoded form is unchanged. To be encoded itself, the decoded form has to name its schema.
+//! may confirm that the decoded form is unchanged. To be encoded itself, it needs [one schema](super::choice).
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::suggest::did_you_mean;
-use serde_json::Value;
 
+use super::Reconciler;
+use super::choice::VERSION;
 use super::decoded::{explains, has_keys_of, side_of};
-use super::{Reconciler, check_keys, fields};
+use super::fields::{fields, find_field};
 use crate::dissect::{Codec, DecodeOptions, RequestHead, fit_request, inflate, metadata_type, payload_plan};
 use crate::encode::json::batches::Codecs;
-use crate::encode::json::frame::instance;
-use crate::encode::json::members::{Converted, Object, bytes, content, integer, wrong};
-use crate::encode::write::{EncodeError, invalid, mismatch, payload, prefix};
+use crate::encode::json::frame::body;
+use crate::encode::json::members::{Converted, bytes, content, integer, number, wrong};
+use crate::encode::keys::{check_keys, is_spelling, respell};
+use crate::encode::message::{encode_message, normalize};
+use crate::encode::value::{Json, Object};
+use crate::encode::write::{EncodeError, encode_prefix, invalid, mismatch, prefix};
 use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, SchemaKind, Side, Struct, TopicFormat};
 use crate::wire;
 
@@ -37,6 +41,16 @@ impl<'a> Source<'a> {
         let codec_field = fields(plan, of).find(|other| other.role == FieldRole::Codec);
         let code = codec_field.and_then(|codec_field| integer(object.get(codec_field.key())?)).unwrap_or(0);
         Self::Field { field, codec: Codec(u8::try_from(code).unwrap_or(u8::MAX)) }
+    }
+
+    /// The side of the message in this place, if it is in an envelope.
+    fn enclosed_side(self, catalog: &Catalog) -> Option<Side> {
+        let Self::Field { field, .. } = self else { return None };
+        match catalog.payloads(&field.path).first()?.schema {
+            PayloadSchema::REQUEST => Some(Side::Request),
+            PayloadSchema::RESPONSE => Some(Side::Response),
+            _ => None,
+        }
     }
 
     /// The schemas with which the decoder may have read these bytes.
@@ -98,24 +112,39 @@ impl Reconciler<'_> {
     pub(super) fn payload(&mut self, source: Source<'_>, key: &str, object: &mut Object) -> Converted<()> {
         let form_key = format!("_{key}");
         let (raw, bytes_key) = match source {
-            Source::Field { .. } if object.get(key) == Some(&Value::Null) => (None, key.to_owned()),
+            Source::Field { .. } if object.get(key) == Some(&Json::Null) => (None, key.to_owned()),
             Source::Field { .. } => (bytes(object, key)?, key.to_owned()),
             Source::Key { .. } | Source::Value { .. } => (content(object, key)?, format!("{key}Base64")),
         };
-        let stated_key = [key, &bytes_key].into_iter().find(|key| object.contains_key(*key));
-        let Some(Value::Object(form)) = object.get_mut(&form_key) else { return wrong(&form_key, "an object") };
+        let stated_key = [key, &bytes_key].into_iter().find(|key| object.contains_key(key));
+        match (object.get_mut(&form_key), stated_key) {
+            (Some(Json::Object(form)), Some(stated_key)) => {
+                let confirmed = self.nested(|inner| inner.confirm(source, stated_key, raw.unwrap_or_default(), form));
+                confirmed.map_err(|error| error.inside(&form_key))
+            }
+            (Some(form), None) => {
+                let encoded = self.encode_payload(source, form).map_err(|error| error.inside(&form_key))?;
+                object.insert(&bytes_key, encoded);
+                Ok(())
+            }
+            _ => wrong(&form_key, "an object"),
+        }
+    }
+
+    /// Encodes the fields of a payload, and returns its bytes in base64.
+    pub(super) fn encode_payload(&mut self, source: Source<'_>, form: &mut Json) -> Converted<Json> {
+        let encoded = self.nested(|inner| inner.encode_form(source, form))?;
+        Ok(Json::text(STANDARD.encode(encoded)))
+    }
+
+    fn nested<T>(&mut self, work: impl FnOnce(&mut Self) -> Converted<T>) -> Converted<T> {
         if self.depth == MAX_DEPTH {
-            return Err(invalid("nested too deeply").inside(&form_key));
+            return Err(invalid("nested too deeply"));
         }
         self.depth += 1;
-        if let Some(stated_key) = stated_key {
-            self.confirm(source, stated_key, raw.unwrap_or_default(), form).map_err(|error| error.inside(&form_key))?;
-        } else {
-            let encoded = self.encode_form(key, form).map_err(|error| error.inside(&form_key))?;
-            object.insert(bytes_key, STANDARD.encode(encoded).into());
-        }
+        let result = work(self);
         self.depth -= 1;
-        Ok(())
+        result
     }
 
     /// Checks that a decoded form says the same as the bytes in the member `key`.
@@ -151,13 +180,22 @@ impl Reconciler<'_> {
         result
     }
 
-    fn encode_form(&mut self, key: &str, form: &mut Object) -> Converted<Vec<u8>> {
-        let Some(name) = form.get(SCHEMA) else {
-            return Err(invalid(format!(
-                "add \"{SCHEMA}\": \"NAME:VERSION\" to these fields, or give their bytes as {key}"
-            )));
+    /// Encodes the contents of an envelope, which have no size.
+    fn encode_enclosed(&mut self, side: Side, message: &mut Object) -> Converted<Vec<u8>> {
+        normalize(message)?;
+        message.insert_if_missing("type", Json::text(side.as_str()));
+        let frame = encode_message(self, message)?.frame;
+        Ok(frame.get(size_of::<i32>()..).unwrap_or_default().to_vec())
+    }
+
+    fn encode_form(&mut self, source: Source<'_>, json: &mut Json) -> Converted<Vec<u8>> {
+        let Json::Object(form) = &mut *json else { return mismatch("an object") };
+        respell(form, &|key| is_spelling(key, VERSION).then_some(VERSION))?;
+        let plan = match (form.get(SCHEMA), source.enclosed_side(self.catalog)) {
+            (Some(name), _) => named_plan(self.catalog, name).map_err(|error| error.inside(SCHEMA))?,
+            (None, Some(side)) => return self.encode_enclosed(side, form),
+            (None, None) => self.choose_plan(source, form)?,
         };
-        let plan = named_plan(self.catalog, name).map_err(|error| error.inside(SCHEMA))?;
         form.remove(SCHEMA);
         if let Some(side) = side_of(plan) {
             check_keys(form, &["header", "body", "_trailing"])?;
@@ -165,17 +203,29 @@ impl Reconciler<'_> {
         }
         let trailing = bytes(form, "_trailing")?.unwrap_or_default();
         form.remove("_trailing");
-        // Kafka Streams, Connect and KRaft have the version as their first field.
-        if plan.untagged(plan.top()).first().is_some_and(|field| field.key() == "version") {
-            form.entry("version").or_insert_with(|| plan.version.into());
-        }
+        place_version(plan, form)?;
         self.structure(plan, plan.top(), form)?;
-        let values = instance(self.catalog, plan, Some(&form.clone().into()), Codecs::Apply)?;
-        Ok([payload(plan, &prefix(plan), &values)?, trailing].concat())
+        let values = body(self.catalog, plan, Some(json), Codecs::Apply)?;
+        Ok([encode_prefix(plan, &prefix(plan))?, values, trailing].concat())
     }
 }
 
-fn named_plan<'c>(catalog: &'c Catalog, json: &Value) -> Converted<&'c Plan> {
+/// Kafka Streams, Connect and KRaft have the version as their first field. In other payloads, it precedes the fields.
+fn place_version(plan: &Plan, form: &mut Object) -> Converted<()> {
+    if plan.untagged(plan.top()).first().is_some_and(|field| field.key() == VERSION) {
+        form.insert_if_missing(VERSION, Json::integer(plan.version));
+    }
+    if find_field(plan, plan.top(), VERSION).is_some() {
+        return Ok(());
+    }
+    if number::<i16>(form, VERSION)?.is_some_and(|stated| stated != plan.version) {
+        return Err(invalid(format!("contradicts {SCHEMA}")).inside(VERSION));
+    }
+    form.remove(VERSION);
+    Ok(())
+}
+
+fn named_plan<'c>(catalog: &'c Catalog, json: &Json) -> Converted<&'c Plan> {
     let Some((name, version)) = json.as_str().and_then(|text| text.split_once(':')) else {
         return mismatch("NAME:VERSION");
     };
@@ -191,7 +241,7 @@ fn named_plan<'c>(catalog: &'c Catalog, json: &Value) -> Converted<&'c Plan> {
 }
 
 /// The JSON of tokens and metrics doesn't determine their bytes.
-fn is_encodable(plan: &Plan) -> bool {
+pub(super) fn is_encodable(plan: &Plan) -> bool {
     !matches!(plan.kind, SchemaKind::Token | SchemaKind::Protobuf | SchemaKind::Layout)
 }
 

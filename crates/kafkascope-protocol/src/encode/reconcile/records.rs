@@ -1,67 +1,125 @@
 //! Reconciles batches: their attributes with the names of the flags, and their headers with their records.
 
-use serde_json::Value;
-
-use super::payloads::Source;
-use super::{Reconciler, check_keys, contradicts};
+use super::offsets::{Bases, check_offsets, forget_old_extent};
+use super::payloads::{SCHEMA, Source};
+use super::{Reconciler, contradicts};
 use crate::dissect::Codec;
 use crate::encode::batch::{CODEC_BITS, CONTROL, DELETE_HORIZON, LOG_APPEND_TIME, TRANSACTIONAL};
-use crate::encode::json::members::{Converted, Object, content, number, objects, wrong};
+use crate::encode::json::members::{Converted, content, number, objects, wrong};
+use crate::encode::keys::{Keys, check_keys, is_same_name};
 use crate::encode::minimal::newest_magic;
+use crate::encode::value::{Json, Object};
 use crate::encode::write::invalid;
 use crate::protocol::{Plan, SchemaKind};
 use crate::wire;
 
 #[rustfmt::skip]
-const BATCH_KEYS: &[&str] = &[
-    "baseOffset", "batchLength", "partitionLeaderEpoch", "magic", "crc", "_crcValid", "attributes", "_compression",
-    "_timestampType", "_isTransactional", "_isControlBatch", "_deleteHorizonMs", "lastOffsetDelta", "baseTimestamp",
-    "maxTimestamp", "producerId", "producerEpoch", "baseSequence", "recordsCount", "records",
-];
+const BATCH: Keys = Keys {
+    known: &[
+        "baseOffset", "batchLength", "partitionLeaderEpoch", "magic", "crc", "_crcValid", "attributes", "_compression",
+        "_timestampType", "_isTransactional", "_isControlBatch", "_deleteHorizonMs", "lastOffsetDelta", "baseTimestamp",
+        "maxTimestamp", "producerId", "producerEpoch", "baseSequence", "recordsCount", "records",
+    ],
+    aliases: &[
+        ("compressionType", "_compression"), ("transactional", "_isTransactional"), ("isControl", "_isControlBatch"),
+        ("firstTimestamp", "baseTimestamp"),
+    ],
+    advice: "A batch has records, and may have baseOffset, baseTimestamp, compression, producerId, producerEpoch, \
+        baseSequence, isTransactional and isControlBatch, among others",
+};
 #[rustfmt::skip]
-const LEGACY_KEYS: &[&str] = &[
-    "baseOffset", "batchLength", "magic", "crc", "_crcValid", "attributes", "_compression", "_timestampType", "records",
-];
+const LEGACY_BATCH: Keys = Keys {
+    known: &[
+        "baseOffset", "batchLength", "magic", "crc", "_crcValid", "attributes", "_compression", "_timestampType",
+        "records",
+    ],
+    aliases: &[],
+    advice: "With magic 0 or 1, a batch has records, and may have baseOffset, compression and timestampType",
+};
 #[rustfmt::skip]
-const RECORD_KEYS: &[&str] = &[
-    "offset", "timestamp", "key", "value", "headers", "keyBase64", "valueBase64", "_timestampDelta", "_key", "_value",
-    "_control", "_decoded", "_readable", "_decodeNotes",
-];
-const HEADER_KEYS: &[&str] = &["key", "value", "keyBase64", "valueBase64", "_decoded", "_readable", "_decodeNotes"];
+const RECORD: Keys = Keys {
+    known: &[
+        "offset", "timestamp", "key", "value", "headers", "keyBase64", "valueBase64", "offsetDelta", "timestampDelta",
+        "attributes", "_timestampDelta", "_key", "_value", "_control", "_decoded", "_readable", "_decodeNotes",
+        "_logOffset",
+    ],
+    aliases: &[],
+    advice: "A record has key, value, headers, offset and timestamp; lengths and counts are computed",
+};
+const HEADER: Keys = Keys {
+    known: &["key", "value", "keyBase64", "valueBase64", "_decoded", "_readable", "_decodeNotes"],
+    aliases: &[("headerKey", "key"), ("headerValue", "value")],
+    advice: "A header has key and value; lengths are computed",
+};
+
+/// The keys for text and for other bytes, in records and their headers.
+const CONTENTS: [(&str, &str); 2] = [("key", "keyBase64"), ("value", "valueBase64")];
 
 impl Reconciler<'_> {
-    pub(super) fn batches(&mut self, plan: &Plan, batches: &mut Value) -> Converted<()> {
-        each_object(batches, |batch| self.batch(plan, batch))
+    pub(super) fn batches(&mut self, plan: &Plan, batches: &mut Json) -> Converted<()> {
+        wrap_in_batches(batches);
+        let mut next_offset = 0;
+        each_object(batches, |batch| {
+            next_offset = self.batch(plan, batch, next_offset)?;
+            Ok(())
+        })
     }
 
-    fn batch(&mut self, plan: &Plan, batch: &mut Object) -> Converted<()> {
+    /// Reconciles a batch whose predecessor ends before `next_offset`. Returns the offset that follows this one.
+    fn batch(&mut self, plan: &Plan, batch: &mut Object, next_offset: i64) -> Converted<i64> {
         if batch.contains_key("_partial") {
-            return check_keys(batch, &["_partial"]);
+            check_keys(batch, &["_partial"])?;
+            return Ok(next_offset);
         }
+        self.check_members(batch, &BATCH)?;
         let magic = number(batch, "magic")?.unwrap_or(newest_magic(plan));
-        batch.insert("magic".to_owned(), magic.into());
-        self.check_members(batch, if magic < 2 { LEGACY_KEYS } else { BATCH_KEYS })?;
-        if batch.get("_crcValid") == Some(&Value::Bool(false)) {
-            self.warn("writing a valid CRC although _crcValid is false");
+        if magic < 2 {
+            LEGACY_BATCH.normalize(batch)?;
+            batch.insert("magic", Json::integer(magic));
         }
+        self.check_computed(batch);
         let attributes = attributes(batch)?;
-        batch.insert("attributes".to_owned(), attributes.into());
+        if attributes != 0 {
+            batch.insert("attributes", Json::integer(attributes));
+        }
         // `export` has no array for an empty batch that is compressed.
         if number(batch, "recordsCount")? == Some(0_usize) {
-            batch.entry("records").or_insert(Value::Array(Vec::new()));
+            batch.insert_if_missing("records", Json::Array(Box::default()));
         }
-        let Some(records) = batch.get_mut("records") else { return wrong("records", "an array") };
-        each_object(records, |record| self.record(record, attributes)).map_err(|error| error.inside("records"))?;
+        each_record(batch, |record| self.check_members(record, &RECORD))?;
+        // The broker assigns the offsets of a produced batch, and requires it to start at 0.
+        let is_produced = plan.kind == SchemaKind::Request;
+        let bases = Bases::settle(batch, magic, if is_produced && magic >= 2 { 0 } else { next_offset })?;
+        each_record(batch, |record| {
+            bases.resolve_deltas(record, attributes)?;
+            self.record(record, attributes)
+        })?;
         if attributes & LOG_APPEND_TIME != 0 {
             check_append_time(batch)?;
         }
-        if magic < 2 {
-            return Ok(());
+        if magic >= 2 {
+            self.check_extent(batch, attributes, is_produced)?;
         }
+        bases.next_offset(batch)
+    }
+
+    /// Warns if somebody seems to want a checksum or length of their own. All exported batches have `_crcValid`.
+    fn check_computed(&mut self, batch: &Object) {
+        match batch.get("_crcValid") {
+            Some(Json::Bool(false)) => self.warn("writing a valid CRC although _crcValid is false"),
+            None if batch.contains_key("crc") || batch.contains_key("batchLength") => {
+                self.warn("crc and batchLength are always computed; for wrong ones, give the records field in base64");
+            }
+            _ => {}
+        }
+    }
+
+    /// Compares the header of a batch with the number, timestamps and offsets of its records.
+    fn check_extent(&mut self, batch: &mut Object, attributes: i16, is_produced: bool) -> Converted<()> {
         let timestamps = objects(batch, "records", |record| number::<i64>(record, "timestamp"))?;
         if number::<usize>(batch, "recordsCount")?.is_some_and(|count| count != timestamps.len()) {
             self.warn("recordsCount differs from the records; computing the batch's offsets and maxTimestamp again");
-            forget_old_extent(batch, attributes, plan.kind == SchemaKind::Request);
+            forget_old_extent(batch, attributes, is_produced);
         }
         // Some producers leave it at -1.
         if let Some(stated @ 0..) = number::<i64>(batch, "maxTimestamp")?
@@ -72,39 +130,71 @@ impl Reconciler<'_> {
         check_offsets(batch)
     }
 
-    fn check_members(&self, object: &Object, known: &[&str]) -> Converted<()> {
-        check_keys(object, known)?;
-        object.iter().try_for_each(|(key, json)| self.check_precision(json).map_err(|error| error.inside(key)))
+    fn check_members(&self, object: &mut Object, keys: &Keys) -> Converted<()> {
+        keys.normalize(object)?;
+        // The offset that the broker assigned is in the response, not in the record.
+        let mut encoded = object.iter().filter(|(key, _)| *key != "_logOffset");
+        encoded.try_for_each(|(key, json)| self.check_precision(json).map_err(|error| error.inside(key)))
     }
 
     fn record(&mut self, record: &mut Object, attributes: i16) -> Converted<()> {
-        self.check_members(record, RECORD_KEYS)?;
+        if number::<i8>(record, "attributes")?.is_some_and(|unused| unused != 0) {
+            return Err(invalid("must be 0 in a record; the flags belong to its batch").inside("attributes"));
+        }
         self.check_contents(record)?;
         if attributes & LOG_APPEND_TIME == 0 && record.contains_key("_timestampDelta") {
             return Err(invalid("only applies to a batch with LogAppendTime").inside("_timestampDelta"));
         }
         let is_control = attributes & CONTROL != 0;
-        if record.contains_key("_key") {
-            self.payload(Source::Key { is_control }, "key", record)?;
-        }
-        if record.contains_key("_value") {
-            let key = content(record, "key")?.unwrap_or_default();
-            self.payload(Source::Value { is_control, key: &key }, "value", record)?;
-        }
+        self.record_payload(Source::Key { is_control }, record)?;
+        let key = content(record, "key")?.unwrap_or_default();
+        self.record_payload(Source::Value { is_control, key: &key }, record)?;
         self.check_control_name(record)?;
-        objects(record, "headers", |header| {
-            check_keys(header, HEADER_KEYS)?;
-            if content(header, "key")?.is_none() {
-                return wrong("key", "text");
-            }
-            self.check_contents(header)
-        })?;
+        let Some(headers) = record.get_mut("headers") else { return Ok(()) };
+        if headers.is_object() {
+            return wrong("headers", r#"an array such as [{"key": "k", "value": "v"}], because headers have an order"#);
+        }
+        each_object(headers, |header| self.record_header(header)).map_err(|error| error.inside("headers"))
+    }
+
+    /// Reconciles a key or value that is given as fields, either in its own place or beside it.
+    fn record_payload(&mut self, source: Source<'_>, record: &mut Object) -> Converted<()> {
+        let (key, form_key) = if matches!(source, Source::Key { .. }) { ("key", "_key") } else { ("value", "_value") };
+        let is_control = matches!(source, Source::Key { is_control: true } | Source::Value { is_control: true, .. });
+        // Any other object is an application's, whose bytes only its serializer knows.
+        if let Some(form @ Json::Object(_)) = record.get_mut(key)
+            && (is_control || form.get(SCHEMA).is_some())
+        {
+            let encoded = self.encode_payload(source, form).map_err(|error| error.inside(key))?;
+            record.remove(key);
+            record.insert(&format!("{key}Base64"), encoded);
+        }
+        if record.contains_key(form_key) {
+            self.payload(source, key, record)?;
+        }
         Ok(())
+    }
+
+    fn record_header(&mut self, header: &mut Object) -> Converted<()> {
+        HEADER.normalize(header)?;
+        if content(header, "key")?.is_none() {
+            return wrong("key", "text");
+        }
+        self.check_contents(header)
     }
 
     /// Checks that the bytes of the key and the value are stated once.
     fn check_contents(&mut self, object: &Object) -> Converted<()> {
-        for (text_key, bytes_key) in [("key", "keyBase64"), ("value", "valueBase64")] {
+        for form in ["_decoded", "_readable"] {
+            match object.get(form) {
+                Some(Json::Object(decoded)) => {
+                    check_keys(decoded, &["key", "value"]).map_err(|error| error.inside(form))?
+                }
+                Some(_) => return wrong(form, "an object"),
+                None => {}
+            }
+        }
+        for (text_key, bytes_key) in CONTENTS {
             let has_text = object.contains_key(text_key);
             let has_bytes = object.contains_key(bytes_key);
             if has_text && has_bytes {
@@ -137,6 +227,22 @@ impl Reconciler<'_> {
     }
 }
 
+/// Turns the short forms of a records field into an array of batches: a single batch, or only its records.
+fn wrap_in_batches(field: &mut Json) {
+    let is_batch = |json: &Json| {
+        let mut keys = json.as_object().into_iter().flat_map(Object::keys);
+        keys.any(|key| key == "_partial" || key != "attributes" && BATCH.find(key).is_some())
+    };
+    if field.as_array().is_some_and(|elements| !elements.is_empty() && !elements.iter().any(is_batch)) {
+        let mut batch = Object::default();
+        batch.insert("records", std::mem::take(field));
+        *field = Json::Object(batch);
+    }
+    if field.is_object() {
+        *field = Json::Array(Box::new([std::mem::take(field)]));
+    }
+}
+
 /// The attributes of a batch: as stated, or put together from the keys that explain them.
 fn attributes(batch: &Object) -> Converted<i16> {
     const PARTS: [(&str, i16); 5] = [
@@ -150,16 +256,15 @@ fn attributes(batch: &Object) -> Converted<i16> {
     let mut attributes = stated.unwrap_or(0);
     for (key, mask) in PARTS {
         let Some(json) = batch.get(key) else { continue };
+        let is_named = |name: &str| json.as_str().is_some_and(|stated| is_same_name(stated, name));
         let bits = match mask {
-            CODEC_BITS => match (0..=4).find(|code| json == Codec(*code).name()) {
+            CODEC_BITS => match (0..=4).find(|code| is_named(Codec(*code).name())) {
                 Some(code) => code.into(),
                 None => return wrong(key, "none, gzip, snappy, lz4 or zstd"),
             },
-            LOG_APPEND_TIME => match json.as_str() {
-                Some("CreateTime") => 0,
-                Some("LogAppendTime") => mask,
-                _ => return wrong(key, "CreateTime or LogAppendTime"),
-            },
+            LOG_APPEND_TIME if is_named("CreateTime") => 0,
+            LOG_APPEND_TIME if is_named("LogAppendTime") => mask,
+            LOG_APPEND_TIME => return wrong(key, "CreateTime or LogAppendTime"),
             DELETE_HORIZON if batch.get("baseTimestamp") == Some(json) => mask,
             DELETE_HORIZON => return Err(invalid("must be equal to baseTimestamp").inside(key)),
             _ => match json.as_bool() {
@@ -189,50 +294,15 @@ fn check_append_time(batch: &Object) -> Converted<()> {
     Ok(())
 }
 
-/// After records were added or removed, deletes what followed from the old ones, so that it is computed again.
-///
-/// Other batches keep these fields, because they don't always follow from the records, as after compaction.
-fn forget_old_extent(batch: &mut Object, attributes: i16, is_produced: bool) {
-    if is_produced && let Some(Value::Array(records)) = batch.get_mut("records") {
-        // Brokers refuse a batch with gaps in its offsets.
-        for record in records.iter_mut().filter_map(Value::as_object_mut) {
-            record.remove("offset");
-        }
-    }
-    batch.remove("lastOffsetDelta");
-    if attributes & LOG_APPEND_TIME == 0 {
-        batch.remove("maxTimestamp");
-    }
+fn each_record(batch: &mut Object, visit: impl FnMut(&mut Object) -> Converted<()>) -> Converted<()> {
+    let Some(records) = batch.get_mut("records") else { return wrong("records", "an array") };
+    each_object(records, visit).map_err(|error| error.inside("records"))
 }
 
-/// Checks that the offsets of the records are within the batch, which starts at the first one by default.
-fn check_offsets(batch: &mut Object) -> Converted<()> {
-    let offsets = objects(batch, "records", |record| number::<i64>(record, "offset"))?;
-    let first_offset = offsets.first().copied().flatten();
-    let base_offset = number(batch, "baseOffset")?.or(first_offset).unwrap_or(0);
-    batch.insert("baseOffset".to_owned(), base_offset.into());
-    let last_delta = number::<i32>(batch, "lastOffsetDelta")?;
-    let mut next_delta = 0;
-    for (index, offset) in offsets.into_iter().enumerate() {
-        let delta = offset.map_or(next_delta, |offset| offset.wrapping_sub(base_offset));
-        let problem = match last_delta {
-            _ if delta < 0 => Some("is before baseOffset; delete either baseOffset or the offsets of the records"),
-            Some(last) if delta > last.into() => Some("is beyond lastOffsetDelta; delete that to have it computed"),
-            None if delta < next_delta => Some("doesn't follow the previous one; delete it to have it computed"),
-            _ => None,
-        };
-        if let Some(problem) = problem {
-            return Err(invalid(problem).inside("offset").at(index).inside("records"));
-        }
-        next_delta = delta.saturating_add(1);
-    }
-    Ok(())
-}
-
-fn each_object(array: &mut Value, mut visit: impl FnMut(&mut Object) -> Converted<()>) -> Converted<()> {
-    let Value::Array(elements) = array else { return Ok(()) };
+fn each_object(array: &mut Json, mut visit: impl FnMut(&mut Object) -> Converted<()>) -> Converted<()> {
+    let Json::Array(elements) = array else { return Ok(()) };
     for (index, element) in elements.iter_mut().enumerate() {
-        if let Value::Object(object) = element {
+        if let Json::Object(object) = element {
             visit(object).map_err(|error| error.at(index))?;
         }
     }

@@ -1,0 +1,192 @@
+//! Objects with a request and its response: the lines of `export --exchanges`, and the entries of Kafka's request log.
+//!
+//! In the first, `request` and `response` are whole messages. In the second, they are bodies, and the keys beside them
+//! say which ones. Source: `RequestConvertToJson` in Apache Kafka.
+
+use serde_json::{Map, Value};
+
+use super::identity::{in_header, stated_side};
+use super::json::members::{Converted, wrong};
+use super::keys::{Keys, is_spelling};
+use super::message::{EncodedMessage, MESSAGE, encode_reviewed, normalize};
+use super::reconcile::{PayloadJson, Reconciler};
+use super::value::{Json, Object};
+use super::write::{EncodeError, invalid, mismatch};
+use crate::protocol::{Catalog, Side};
+
+/// The parts of an exchange. Its other keys are those of a message, and apply to both sides.
+const EXCHANGE: Keys =
+    Keys { known: &["request", "response", "requestHeader", "responseHeader"], aliases: &[], advice: "" };
+
+/// What the request log says about the broker's work. None of it is on the wire.
+#[rustfmt::skip]
+const LOG_KEYS: &[&str] = &[
+    "isForwarded", "totalTimeMs", "requestQueueTimeMs", "localTimeMs", "remoteTimeMs", "throttleTimeMs",
+    "responseQueueTimeMs", "sendTimeMs", "securityProtocol", "principal", "listener", "clientInformation",
+    "temporaryMemoryBytes", "messageConversionsTime",
+];
+
+const CONNECTION_KEYS: [&str; 3] = ["connection", "client", "broker"];
+
+/// An encoded message, with what its JSON says about its place in a capture.
+#[derive(Debug, Clone)]
+pub struct PlacedMessage {
+    /// The bytes, and the warnings about them.
+    pub message: EncodedMessage,
+    /// An object with `time`, `connection`, `client`, `broker` and `clientId`, as far as they were stated.
+    pub place: Value,
+    /// For a request in the request log, the milliseconds until the broker had completed it.
+    pub total_time_ms: Option<f64>,
+}
+
+/// Encodes an object that is either a message, as for [`exported_message`](super::exported_message), or an exchange.
+pub fn exported_messages(catalog: &Catalog, json: Json, payload_json: PayloadJson) -> Converted<Vec<PlacedMessage>> {
+    let Json::Object(mut object) = json else { return mismatch("a message as an object") };
+    EXCHANGE.respell(&mut object)?;
+    // In an exported response, `request` is a number.
+    let is_exchange = object.contains_key("response") || object.get("request").is_some_and(Json::is_object);
+    if is_exchange {
+        return encode_exchange(catalog, object, payload_json);
+    }
+    let message = encode_reviewed(Reconciler::new(catalog, payload_json, &object), &mut object)?;
+    Ok(vec![PlacedMessage { message, place: place(&object), total_time_ms: None }])
+}
+
+fn encode_exchange(catalog: &Catalog, mut shared: Object, payload_json: PayloadJson) -> Converted<Vec<PlacedMessage>> {
+    let is_logged = shared.contains_key("requestHeader");
+    let mut total_time_ms = shared.get("totalTimeMs").and_then(Json::as_f64);
+    if is_logged {
+        for key in LOG_KEYS {
+            shared.remove(key);
+        }
+    }
+    let has_only_messages = shared.keys().all(|key| key == "request" || key == "response");
+    let request = Half::take(&mut shared, Side::Request, has_only_messages)?;
+    let response = Half::take(&mut shared, Side::Response, has_only_messages)?;
+    MESSAGE.normalize(&mut shared)?;
+
+    let mut messages = Vec::new();
+    let mut inherited = Object::default();
+    for mut half in request.into_iter().chain(response) {
+        half.complete(&shared, &inherited)?;
+        // The two sides have different headers, so this one belongs to the first.
+        shared.remove("header");
+        let mut reconciler = Reconciler::new(catalog, payload_json, &half.message);
+        reconciler.is_logged = is_logged;
+        let message = encode_reviewed(reconciler, &mut half.message).map_err(|error| half.relocate(error))?;
+        inherited = defaults_for_response(&half.message, &message);
+        let placed = PlacedMessage { message, place: place(&half.message), total_time_ms: total_time_ms.take() };
+        if half.form != Form::HeaderOnly {
+            messages.push(placed);
+        }
+    }
+    if messages.is_empty() {
+        return Err(invalid("expected an object in request or response"));
+    }
+    Ok(messages)
+}
+
+/// One side of an exchange, rearranged as a message.
+struct Half {
+    side: Side,
+    form: Form,
+    message: Object,
+    /// The key that its header had in the exchange, if any.
+    header_key: Option<String>,
+}
+
+/// What an exchange has for one side.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Message,
+    Body,
+    /// The header of a request only serves to identify the response.
+    HeaderOnly,
+}
+
+impl Half {
+    fn take(exchange: &mut Object, side: Side, has_only_messages: bool) -> Converted<Option<Self>> {
+        let key = side.as_str();
+        let header_key = format!("{key}Header");
+        let header = exchange.remove(&header_key);
+        let content = match exchange.remove(key) {
+            Some(Json::Object(content)) => Some(content),
+            None | Some(Json::Null) => None,
+            // This is what the request log has for the response to a request with acks=0.
+            Some(Json::String(text)) if text.is_empty() => None,
+            Some(_) => return wrong(key, "an object or null, as from `export --exchanges`"),
+        };
+        let has_body = |content: &Object| content.keys().any(|key| is_spelling(key, "body"));
+        let mut half = Self { side, form: Form::HeaderOnly, message: Object::default(), header_key: None };
+        match content {
+            Some(message) if header.is_none() && (has_only_messages || has_body(&message)) => {
+                half.form = Form::Message;
+                half.message = message;
+            }
+            Some(body) => {
+                half.form = Form::Body;
+                half.message.insert("body", Json::Object(body));
+            }
+            None if header.is_none() => return Ok(None),
+            None if side == Side::Response => return wrong(key, "the body that belongs to responseHeader"),
+            None => {}
+        }
+        if let Some(header) = header {
+            half.message.insert("header", header);
+            half.header_key = Some(header_key);
+        }
+        normalize(&mut half.message).map_err(|error| half.relocate(error))?;
+        Ok(Some(half))
+    }
+
+    /// Adds the keys that both sides share, and those of `inherited` that the message doesn't state itself.
+    fn complete(&mut self, shared: &Object, inherited: &Object) -> Converted<()> {
+        let side = self.side.as_str();
+        let contradiction = |key: &str| invalid(format!("contradicts the key {side}; delete one of them")).inside(key);
+        for (key, json) in shared.iter() {
+            if self.message.get(key).is_some_and(|own| own != json) {
+                return Err(contradiction(key));
+            }
+            self.message.insert(key, json.clone());
+        }
+        self.message.insert_if_missing("type", Json::text(side));
+        if stated_side(&self.message) != Ok(Some(self.side)) {
+            return Err(self.relocate(contradiction("type")));
+        }
+        for (key, json) in inherited.iter() {
+            if in_header(&self.message, key).is_none() {
+                self.message.insert_if_missing(key, json.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// Turns the path of an error in the message into its path in the exchange.
+    fn relocate(&self, error: EncodeError) -> EncodeError {
+        if self.form == Form::Message {
+            return error.inside(self.side.as_str());
+        }
+        error.moved("body", self.side.as_str()).moved("header", self.header_key.as_deref().unwrap_or("header"))
+    }
+}
+
+/// The keys that a response takes from its request.
+fn defaults_for_response(request: &Object, encoded: &EncodedMessage) -> Object {
+    let mut defaults = Object::default();
+    if let Some((key, version)) = encoded.api {
+        defaults.insert("apiKey", Json::integer(key.0));
+        defaults.insert("apiVersion", Json::integer(version));
+    }
+    if let Some(id) = in_header(request, "correlationId") {
+        defaults.insert("correlationId", id.clone());
+    }
+    for (key, json) in request.iter().filter(|(key, _)| CONNECTION_KEYS.contains(key)) {
+        defaults.insert(key, json.clone());
+    }
+    defaults
+}
+
+fn place(message: &Object) -> Value {
+    let keys = CONNECTION_KEYS.into_iter().chain(["time", "clientId"]);
+    keys.filter_map(|key| Some((key.to_owned(), message.get(key)?.to_value()))).collect::<Map<_, _>>().into()
+}

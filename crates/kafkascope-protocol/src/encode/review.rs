@@ -1,0 +1,121 @@
+//! Decodes a frame that was just encoded, and says what is wrong with it. The decoder and the rules of batches decide
+//! that, as they do for captured messages.
+
+use std::collections::BTreeMap;
+
+use super::EncodedMessage;
+use crate::dissect::{
+    Carrier, DecodeOptions, Fault, Gravity, Interest, Member, Part, Scope, Span, Value, Verdict, Visitor, dissect,
+    fit_request, fit_response, validate,
+};
+use crate::protocol::{ApiKey, Catalog, Meaning, Side};
+
+/// A warning if the message isn't sound, and one for each rule that its batches break.
+pub(super) fn review(catalog: &Catalog, message: &EncodedMessage) -> Vec<String> {
+    let Some((key, version)) = message.api else { return Vec::new() };
+    let fit = if message.side == Side::Request { fit_request } else { fit_response };
+    let layout = fit(catalog, key, version, &message.frame, true, 0).layout;
+
+    let mut soundness = Soundness { options: DecodeOptions::new(catalog), verdict: Verdict::Sound, mistake: None };
+    dissect::<dyn Visitor<'_>>(&layout, &message.frame, &mut soundness);
+    let mut warnings = Vec::new();
+    if let Some(mistake) = soundness.mistake {
+        warnings.push(format!("writing a malformed {}: {mistake}", message.label));
+    } else if soundness.verdict == Verdict::HarmlessFlaw {
+        warnings.push(format!("writing a {} with surplus bytes", message.label));
+    }
+
+    let carrier = match (key, message.side) {
+        (ApiKey::PRODUCE, Side::Request) => Carrier::Produce { version, is_transactional: false },
+        (ApiKey::FETCH, Side::Response) => Carrier::Fetch(version),
+        (ApiKey::SHARE_FETCH, Side::Response) => Carrier::Fetch(i16::MAX),
+        _ => return warnings,
+    };
+    let mut batches = Batches { carrier, path: Vec::new(), warnings: BTreeMap::new() };
+    dissect::<dyn Visitor<'_>>(&layout, &message.frame, &mut batches);
+    warnings.extend(batches.warnings.into_values());
+    warnings
+}
+
+/// Finds the verdict, and the first fault that makes the message malformed.
+struct Soundness<'p> {
+    /// They withhold secrets, also from the texts of faults.
+    options: DecodeOptions<'p>,
+    verdict: Verdict,
+    mistake: Option<String>,
+}
+
+impl<'p> Visitor<'p> for Soundness<'p> {
+    fn interest(&self) -> Interest {
+        Interest::None
+    }
+
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.options)
+    }
+
+    fn takes_plain_records(&self) -> bool {
+        true
+    }
+
+    fn part(&mut self, part: Part<'_>, _: Span) {
+        self.verdict.add_part(part);
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        self.verdict.add_fault(fault);
+        if self.verdict.is_malformed() {
+            self.mistake.get_or_insert_with(|| fault.text());
+        }
+    }
+}
+
+/// Validates each records field. As a visitor without options, it gets such a field as one value.
+struct Batches<'p> {
+    carrier: Carrier,
+    path: Vec<Member<'p>>,
+    /// The first warning for each rule.
+    warnings: BTreeMap<&'static str, String>,
+}
+
+impl<'p> Batches<'p> {
+    fn check(&mut self, field: Member<'p>, records: &[u8]) {
+        for flaw in validate(records, self.carrier, usize::MAX).flaws {
+            if flaw.gravity == Gravity::Harmless || self.warnings.contains_key(flaw.rule) {
+                continue;
+            }
+            let steps = self.path.iter().chain([&field]).map(|member| match member {
+                Member::Field(field) => format!(".{}", field.key()),
+                Member::Element(_, index) => format!("[{index}]"),
+            });
+            let path: String = steps.collect();
+            self.warnings
+                .insert(flaw.rule, format!("writing invalid records at body{path}{}: {}", flaw.path, flaw.text));
+        }
+    }
+}
+
+impl<'p> Visitor<'p> for Batches<'p> {
+    fn enter(&mut self, scope: Scope<'p>, _: u32) {
+        if let Scope::Struct(member, _) | Scope::Array(member, ..) = scope {
+            self.path.push(member);
+        }
+    }
+
+    fn leave(&mut self, scope: Scope<'p>, _: u32) {
+        if let Scope::Struct(..) | Scope::Array(..) = scope {
+            self.path.pop();
+        }
+    }
+
+    fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
+        let meaning = member.field().and_then(|field| field.meaning);
+        match (value, &mut self.carrier) {
+            (Value::Records(records), _) => self.check(member, records.unwrap_or_default()),
+            (Value::String(Some(_)), Carrier::Produce { is_transactional, .. }) => {
+                *is_transactional |= meaning == Some(Meaning::Transaction);
+            }
+            _ => {}
+        }
+    }
+}
