@@ -116,7 +116,8 @@ impl<'c> Writer<'c> {
             Self::Raw => out.extend_from_slice(&message.frame),
             Self::Text(listing) => {
                 let about = format!("message {number}: {}", message.label);
-                out.extend_from_slice(listing.entry(number, &about, &message.frame).as_bytes());
+                // Only captures have a header that waits in the buffer, so a long text needs no copy.
+                *out = listing.entry(number, &about, &message.frame).into_bytes();
             }
             Self::Capture(capture) => capture.write(out, message, place)?,
         }

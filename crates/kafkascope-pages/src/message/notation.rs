@@ -21,20 +21,30 @@ pub enum Notation {
 impl Notation {
     /// Code ends with a line break, and hex doesn't.
     pub fn text(self, bytes: &[u8]) -> String {
-        self.named(bytes, "")
+        let mut text = String::new();
+        self.append(&mut text, bytes, "");
+        text
     }
 
     /// `suffix` ends the name of the variable.
-    fn named(self, bytes: &[u8], suffix: &str) -> String {
+    fn append(self, text: &mut String, bytes: &[u8], suffix: &str) {
         let (start, indent, end) = match self {
-            Self::Hex => return bytes.chunks(16).map(|it| row(it, "", "")).collect::<Vec<_>>().join("\n"),
+            Self::Hex => {
+                for (index, chunk) in bytes.chunks(16).enumerate() {
+                    text.extend([if index == 0 { "" } else { "\n" }, &row(chunk, "", "")]);
+                }
+                return;
+            }
             Self::Rust => (format!("let bytes{suffix}: [u8; {}] = [", bytes.len()), "    ", "];"),
             Self::Go => (format!("bytes{suffix} := []byte{{"), "\t", "}"),
             Self::Python => (format!("data{suffix} = bytes(["), "    ", "])"),
             Self::C => (format!("static const unsigned char bytes{suffix}[{}] = {{", bytes.len()), "    ", "};"),
         };
-        let rows = bytes.chunks(12).map(|it| format!("{indent}{}\n", row(it, "0x", ",")));
-        format!("{start}\n{}{end}\n", rows.collect::<String>())
+        text.extend([start.as_str(), "\n"]);
+        for chunk in bytes.chunks(12) {
+            text.extend([indent, &row(chunk, "0x", ","), "\n"]);
+        }
+        text.extend([end, "\n"]);
     }
 
     fn comment(self) -> Option<&'static str> {
@@ -65,8 +75,13 @@ impl Listing {
         let comment = self.notation.comment().map(|mark| format!("{mark} {}\n", escape::visible(about)));
         // Whether others follow isn't known at the first one.
         let suffix = if is_first { String::new() } else { format!("_{number}") };
-        let text = self.notation.named(bytes, &suffix);
-        format!("{separator}{}{}\n", comment.unwrap_or_default(), text.trim_end())
+        // The text is up to six times as long as the bytes, so it is built in one place.
+        let mut text = format!("{separator}{}", comment.unwrap_or_default());
+        self.notation.append(&mut text, bytes, &suffix);
+        if self.notation == Notation::Hex {
+            text.push('\n');
+        }
+        text
     }
 }
 
