@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{MessageLayout, leading_ints};
+use kafkascope_protocol::dissect::{MessageLayout, fit_response, leading_ints};
 use kafkascope_protocol::encode::{EncodeError, EncodedMessage};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_render::json_import::message_from_json;
@@ -109,7 +109,7 @@ impl<'c> EncodedCapture<'c> {
         }
         match self.take_request(id) {
             None => self.placeholder(api, id.correlation_id, json).map(Some),
-            Some(requested) if requested == api => Ok(None),
+            Some(requested) if requested == api || self.read_as(requested, &message.frame) == Some(api) => Ok(None),
             Some((key, version)) => {
                 let name = self.catalog.api(key).map_or("", |api| &api.name);
                 let reason = format!(
@@ -119,6 +119,12 @@ impl<'c> EncodedCapture<'c> {
                 Err(invalid(if key == api.0 { "apiVersion" } else { "api" }, &reason))
             }
         }
+    }
+
+    /// The layout in which readers decode the response to a request. A refusal of ApiVersions always has version 0.
+    fn read_as(&self, (key, version): (ApiKey, i16), response: &[u8]) -> Option<(ApiKey, i16)> {
+        let plan = fit_response(self.catalog, key, version, response, true, 0).layout.body?;
+        Some((key, plan.version))
     }
 
     fn expects_response(&self, (key, version): (ApiKey, i16), request: &[u8]) -> bool {

@@ -44,6 +44,13 @@ fn responses_get_a_request_if_they_have_none() {
 }
 
 #[test]
+fn a_refusal_in_version_0_answers_any_version_of_api_versions() {
+    let mut refusal = response("ApiVersions", 0);
+    refusal["body"] = json!({ "errorCode": 35 });
+    assert_eq!(reread(&json!([request("ApiVersions", 4, &json!({})), refusal]))[1]["request"], 1);
+}
+
+#[test]
 fn diff_finds_the_edit() {
     let folder = tempfile::tempdir().unwrap();
     let [before, after] = [1, 2].map(|generation| {

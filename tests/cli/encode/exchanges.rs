@@ -34,7 +34,7 @@ fn reads_the_request_log_with_any_prefix() {
     for (line, expected) in [
         ("[2026-01-31 12:00:01,500] INFO started\n", "line 2: expected a message as a JSON object, or a line of"),
         ("Completed request:RequestHeader(apiKey=FETCH", "line 2: expected JSON"),
-        (&log_line().replace(":25", ":true"), "line 2: response.errorCode: expected int16, found true"),
+        (&log_line().replace(":25}", ":true}"), "line 2: response.errorCode: expected int16, found true"),
         (&log_line().replace(":7", ":true"), "line 2: requestHeader.correlationId: expected int32"),
         (&log_line().trim_end().repeat(2), "line 2: expected only one object"),
     ] {
@@ -63,6 +63,7 @@ fn warns_about_what_the_log_leaves_out() {
     let produced = |size: u8| json!({ "topicData": [{ "partitionData": [{ "recordsSizeInBytes": size }] }] });
     assert!(warnings(0, produced(70)).contains("doesn't contain records"));
     assert_eq!(warnings(0, produced(0)), "");
+    assert!(warnings(12, json!({})).contains("has no values for this HeartbeatRequest"));
     let hidden = json!({ "resources": [{ "configs": [{ "name": "ssl.key.password", "value": "[hidden]" }] }] });
     assert!(warnings(44, hidden).contains("may have hidden the real value"));
 }

@@ -64,7 +64,7 @@ fn fields_can_stand_in_the_place_of_the_bytes() {
 fn without_a_protocol_type_the_keys_select_the_schema() {
     let sync = |fields: Value| request("SyncGroup", 0, &json!({ "assignments": [{ "assignment": fields }] }));
     assert!(raw(&sync(json!({ "assignedPartitions": [] }))).ends_with(b"\0\0\0\x0a\0\0\0\0\0\0\xff\xff\xff\xff"));
-    assert_refused(&sync(json!({ "version": 0 })), "NAME is ConsumerProtocolAssignment or ConnectAssignment");
+    assert_refused(&sync(json!({ "version": 0 })), "ConsumerProtocolAssignment:3 has {assignedPartitions: [");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The ways in which people write a message.
 
+use kafkascope::protocol::Catalog;
 use kafkascope_testing::hex;
 use serde_json::{Value, json};
 
@@ -21,12 +22,26 @@ fn a_message_can_be_named_in_several_ways() {
 }
 
 #[test]
+fn fields_can_have_their_former_names() {
+    let commit = request("OffsetCommit", 1, &json!({ "generation_id": 9 }));
+    assert!(raw(&commit).ends_with(&hex("00000009000000000000")));
+
+    let catalog = Catalog::builtin();
+    let table = include_str!("../../../crates/kafkascope-protocol/schemas/former_names.tsv");
+    for (path, _) in table.lines().filter_map(|line| line.split_once('\t')) {
+        let message = path.split('.').next().unwrap();
+        let mut plans = (0..=catalog.versions(message).last).filter_map(|version| catalog.plan(message, version));
+        assert!(plans.any(|plan| plan.fields().iter().any(|field| &*field.path == path)), "{path}");
+    }
+}
+
+#[test]
 fn codes_can_be_named() {
     for (api, version, body, end) in [
         ("HeartbeatResponse", 0, json!({ "error_code": "NOT_COORDINATOR" }), "0010"),
         ("HeartbeatResponse", 0, json!({ "_errorCode": "RebalanceInProgressException" }), "001b"),
         ("ListOffsetsRequest", 2, json!({ "IsolationLevel": "read_committed" }), "0100000000"),
-        ("EndTxnRequest", 0, json!({ "committed": "COMMIT" }), "01"),
+        ("WriteTxnMarkersRequest", 0, json!({ "markers": [{ "transactionResult": "COMMIT" }] }), "010000000000000000"),
         ("MetadataResponse", 8, json!({ "clusterAuthorizedOperations": "READ, WRITE" }), "00000018"),
         // This refusal has the layout of version 0.
         ("ApiVersionsResponse", 3, json!({ "error_code": "UNSUPPORTED_VERSION" }), "002300000000"),

@@ -22,7 +22,7 @@ pub(super) fn read_prefix(text: &mut Text<'_>, start: &[u8]) -> io::Result<Optio
     let mut prefix = start.to_vec();
     while !prefix.ends_with(MARKER) {
         match text.next_byte()? {
-            Some(byte) if byte != b'\n' && prefix.len() < MAX_PREFIX => prefix.push(byte),
+            Some(byte) if !matches!(byte, b'\n' | b'\r') && prefix.len() < MAX_PREFIX => prefix.push(byte),
             _ => {
                 return Err(io::Error::other(
                     "expected a message as a JSON object, or a line of Kafka's request log with \"Completed request:\"",
@@ -40,7 +40,7 @@ pub(super) fn read_prefix(text: &mut Text<'_>, start: &[u8]) -> io::Result<Optio
 pub(super) fn skip_suffix(text: &mut Text<'_>) -> io::Result<()> {
     loop {
         match text.next_byte()? {
-            None | Some(b'\n') => return Ok(()),
+            None | Some(b'\n' | b'\r') => return Ok(()),
             Some(b'{') => return Err(io::Error::other("expected only one object in a line of the request log")),
             Some(_) => {}
         }

@@ -5,6 +5,15 @@
 //! `export` states some facts twice: an error's code and name, a payload's bytes and fields. The [converter](super::json)
 //! reads only one of each. This pass runs before it. It fills in that one if only the other is given, objects if the two
 //! differ, and refuses unknown keys. Values of a wrong type are left to the converter.
+//!
+//! | key | its copy | if they differ |
+//! | --- | --- | --- |
+//! | `apiVersion`, `api` | `header.requestApiVersion`, `header.requestApiKey` | The key is used, with a warning. |
+//! | `header.correlationId`, `header.clientId` | `correlationId`, `clientId` | The key is used, with a warning. |
+//! | `errorCode` | `_errorCode` | The key is used, with a warning. |
+//! | `attributes` | `_compression` and the other flags | It is an error. |
+//! | `api`, `name`, `value`, the bytes of a payload | `apiKey`, `_nameBase64`, `valueBase64`, its fields | It is an error. |
+//! | `topicId`, `key`, `value` | `_topicId`, `_decoded`, `_readable` | This can't be checked, so there is always a warning. |
 
 mod choice;
 mod codes;
@@ -28,7 +37,9 @@ use super::precision::{has_witness, looks_rounded};
 use super::value::{Json, Object};
 use super::write::{EncodeError, invalid};
 use crate::dissect::Codec;
-use crate::protocol::{ApiKey, Catalog, EnumerationId, Field, FieldRole, Plan, Secret, Side, Struct, TopicField, Type};
+use crate::protocol::{
+    ApiKey, Catalog, EnumerationId, Field, FieldRole, Plan, SchemaKind, Secret, Side, Struct, TopicField, Type,
+};
 
 const UNKNOWN_TAGS: &str = "_unknownTaggedFields";
 const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
@@ -108,6 +119,10 @@ impl<'c> Reconciler<'c> {
             return Err(invalid("nested too deeply"));
         }
         respell(object, &|name| find_spelled(plan, of, name).map(Field::key))?;
+        // This happens to a request in a version of ApiVersions that the broker doesn't know.
+        if self.is_logged && object.is_empty() && plan.kind == SchemaKind::Request && !plan.untagged(of).is_empty() {
+            self.warn(format!("the request log has no values for this {}; writing the defaults", of.name));
+        }
         self.group.learn(plan, of, object);
         let mut additions = Vec::new();
         for (key, json) in object.iter_mut() {
@@ -204,7 +219,7 @@ impl<'c> Reconciler<'c> {
             return Ok(());
         }
         // The request log has this key instead of the records (KIP-673).
-        if let Some(field) = key.strip_suffix("SizeInBytes").and_then(|name| find_field(plan, of, name))
+        if let Some(field) = key.strip_suffix("SizeInBytes").and_then(|name| find_spelled(plan, of, name))
             && has_records(field)
         {
             if number::<u32>(object, key)? != Some(0) && !object.contains_key(field.key()) {

@@ -22,7 +22,7 @@ pub(super) fn review(catalog: &Catalog, message: &EncodedMessage) -> Vec<String>
     if let Some(mistake) = soundness.mistake {
         warnings.push(format!("writing a malformed {}: {mistake}", message.label));
     } else if soundness.verdict == Verdict::HarmlessFlaw {
-        warnings.push(format!("writing a {} with surplus bytes", message.label));
+        warnings.push(format!("writing this {} with surplus bytes", message.label));
     }
 
     let carrier = match (key, message.side) {

@@ -1,7 +1,7 @@
 //! Chooses the schema and version for the fields of a payload that don't name them.
 
 use super::Reconciler;
-use super::fields::{fields, find_spelled};
+use super::fields::{fields, find_spelled, outline_struct};
 use super::payloads::{SCHEMA, Source, is_encodable};
 use crate::encode::json::members::{Converted, number};
 use crate::encode::keys::shortened;
@@ -67,8 +67,13 @@ impl<'c> Reconciler<'c> {
         if let [only] = names[..] {
             return Ok(only);
         }
-        let choice = if names.is_empty() { String::new() } else { format!("; NAME is {}", names.join(" or ")) };
-        Err(invalid(format!("add \"{SCHEMA}\": \"NAME:VERSION\" to these fields, or give their bytes instead{choice}")))
+        let mut reason = format!("add \"{SCHEMA}\": \"NAME:VERSION\" to these fields, or give their bytes instead");
+        for newest in names.iter().filter_map(|name| plans(self.catalog, name).last()) {
+            let mut option = format!(". {}:{} has ", newest.name, newest.version);
+            outline_struct(&mut option, newest, newest.top());
+            reason.push_str(&option);
+        }
+        Err(invalid(reason))
     }
 
     fn possible_schemas(&self, source: Source<'_>) -> Vec<&'static str> {

@@ -1,11 +1,18 @@
 //! Finds the field that a key stands for, and says what to write if there is none.
 
+use std::sync::LazyLock;
+
 use crate::encode::keys::{is_spelling, unknown_key};
 use crate::encode::write::{EncodeError, invalid};
 use crate::protocol::{Catalog, Field, Plan, Struct, Type};
 
 /// An outline is cut off at about this many characters.
 const MAX_OUTLINE: usize = 600;
+
+/// The paths of renamed fields, with their former names.
+static FORMER_NAMES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
+    include_str!("../../../schemas/former_names.tsv").lines().filter_map(|line| line.split_once('\t')).collect()
+});
 
 pub(super) fn fields<'p>(plan: &'p Plan, of: &Struct) -> impl Iterator<Item = &'p Field> + use<'p> {
     plan.untagged(of).iter().chain(plan.tagged(of))
@@ -16,20 +23,29 @@ pub(super) fn find_field<'p>(plan: &'p Plan, of: &Struct, key: &str) -> Option<&
     fields(plan, of).find(|field| field.key() == key)
 }
 
-/// The field with this name in any spelling, unless that fits several ones.
+/// The field with this name or former name in any spelling, unless that fits several ones.
 pub(super) fn find_spelled<'p>(plan: &'p Plan, of: &Struct, name: &str) -> Option<&'p Field> {
     if let Some(field) = find_field(plan, of, name) {
         return Some(field);
     }
+    // Explanations are frequent, and never stand for a field.
+    if name.starts_with('_') {
+        return None;
+    }
     let mut candidates = fields(plan, of).filter(|field| is_called(field, name));
     match (candidates.next(), candidates.next()) {
-        (field, None) => field,
-        _ => None,
+        (Some(field), None) => Some(field),
+        (Some(_), Some(_)) => None,
+        (None, _) => fields(plan, of).find(|field| was_called(field, name)),
     }
 }
 
 fn is_called(field: &Field, name: &str) -> bool {
     is_spelling(name, field.key()) || is_spelling(name, &field.name)
+}
+
+fn was_called(field: &Field, name: &str) -> bool {
+    FORMER_NAMES.iter().any(|(path, former)| *path == &*field.path && is_spelling(name, former))
 }
 
 /// The error for a key that is no field of a struct.
@@ -65,8 +81,8 @@ fn versions_with(catalog: &Catalog, plan: &Plan, of: &Struct, name: &str) -> Vec
         field.path.rsplit_once('.').map_or("", |(parent, _)| parent)
     }
     let own_path = fields(plan, of).next().map_or(&*plan.name, parent);
-    let has_field =
-        |other: &Plan| other.fields().iter().any(|field| parent(field) == own_path && is_called(field, name));
+    let is_meant = |field: &Field| is_called(field, name) || was_called(field, name);
+    let has_field = |other: &Plan| other.fields().iter().any(|field| parent(field) == own_path && is_meant(field));
     let known = catalog.versions(&plan.name);
     let others = (known.first..=known.last).filter(|version| *version != plan.version);
     others.filter(|version| catalog.plan(&plan.name, *version).is_some_and(has_field)).collect()
@@ -85,7 +101,7 @@ fn advice(plan: &Plan, of: &Struct) -> String {
 }
 
 /// Appends the keys of a struct, as in `{groupId, topics: [{name, partitions: [int32]}]}`.
-fn outline_struct(text: &mut String, plan: &Plan, of: &Struct) {
+pub(super) fn outline_struct(text: &mut String, plan: &Plan, of: &Struct) {
     text.push('{');
     for (index, field) in fields(plan, of).enumerate() {
         if index > 0 {
