@@ -9,7 +9,12 @@ pub use kafkascope_traffic::{conversation, stream};
 
 /// Encodes messages.
 pub mod encode {
-    pub use kafkascope_protocol::encode::*;
+    pub use kafkascope_protocol::encode::{
+        Collector, Datum, EncodeError, EncodedMessage, Header, Instance, LegacyMessage, PathStep, PayloadJson,
+        RandomOptions, Record, RecordBatch, Tagged, encode, example_frame, exported_message, frame,
+        frame_from_instances, frame_from_json, from_json, minimal, minimal_frame, payload, precision, prefix, random,
+        random_frame, tagged_example_frame, uvarint, varlong,
+    };
     pub use kafkascope_render::json_import::message_from_json;
 }
 

@@ -185,18 +185,21 @@ pub fn capture_of(catalog: &Catalog, envelope: &Envelope<'_>, frame: Vec<u8>) ->
 impl Connection {
     fn read(json: &Value) -> Result<Self, EncodeError> {
         const ADDRESS: &str = "expected an IP address and a port";
-        let number = match json.get("connection") {
-            Some(Value::String(id)) if let Some(logged) = Self::from_log(id) => return Ok(logged),
-            Some(number) => number.as_u64().ok_or_else(|| invalid("connection", "expected a number"))?,
-            None => 1,
+        let default = match json.get("connection") {
+            Some(Value::String(id)) if let Some(logged) = Self::from_log(id) => logged,
+            Some(number) => Self::numbered(number.as_u64().ok_or_else(|| invalid("connection", "expected a number"))?),
+            None => Self::numbered(1),
         };
-        let default_client = SocketAddr::new(CLIENT_HOST, FIRST_PORT + (number % PORTS) as u16);
-        let client = parsed(json, "client", ADDRESS)?.unwrap_or(default_client);
-        let broker = parsed(json, "broker", ADDRESS)?.unwrap_or(BROKER);
+        let client = parsed(json, "client", ADDRESS)?.unwrap_or(default.client);
+        let broker = parsed(json, "broker", ADDRESS)?.unwrap_or(default.broker);
         if client == broker {
             return Err(invalid("client", "must differ from broker"));
         }
-        Ok(Self { number, client, broker })
+        Ok(Self { client, broker, ..default })
+    }
+
+    fn numbered(number: u64) -> Self {
+        Self { number, client: SocketAddr::new(CLIENT_HOST, FIRST_PORT + (number % PORTS) as u16), broker: BROKER }
     }
 
     /// Reads an id of the request log, such as `10.0.0.2:9092-10.0.0.1:51234-7`. Newer brokers end it with two numbers.

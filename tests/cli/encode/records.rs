@@ -77,7 +77,6 @@ fn no_edit_is_ignored() {
         (json!({ "records": [{ "value": "a", "valueBase64": "/w==" }] }), "value: contradicts valueBase64"),
         (json!({ "records": [{ "_decoded": { "value": 1 } }] }), "_decoded.value: decoded contents can't be encoded"),
         (json!({ "records": [{ "_control": "COMMIT" }] }), "_control: isn't the type in the record's key"),
-        (json!({ "baseOffset": 5, "records": [{ "offset": 0 }] }), "offset: is before baseOffset"),
         (json!({ "attributes": 8, "maxTimestamp": 5, "records": [{ "timestamp": 6 }] }), "with LogAppendTime"),
         (json!({ "magic": 1, "records": [{ "headers": [{ "key": "a" }] }] }), "headers need a batch with magic 2"),
         (json!({ "magic": 0, "records": [{ "timestamp": 1 }] }), "has no timestamp"),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{request, stderr};
+use super::{assert_refused, request, reread, run, stderr};
 
 fn warnings(message: &Value) -> String {
     stderr(&["encode"], &message.to_string(), 0)
@@ -18,6 +18,7 @@ fn warns_about_batches_that_kafka_refuses() {
     for (records, expected) in [
         (json!([{ "offset": 5 }]), "body.topicData[0].partitionData[1].records[0].baseOffset: BaseOffset is 5"),
         (reversed, "OffsetDelta"),
+        (json!([{ "offsetDelta": 1 }, { "offsetDelta": 0 }]), "doesn't follow the previous one"),
         (json!([{ "records": [{}] }, { "records": [{}] }]), "exactly one for each partition"),
         (json!([]), "there is no batch"),
         (json!("AAAA"), "less than any header"),
@@ -51,6 +52,40 @@ fn warns_about_a_size_that_is_not_written() {
     let sized = |size: u8| json!({ "api": "ApiVersionsRequest", "version": 0, "size": size });
     assert_eq!(warnings(&sized(10)), "");
     assert!(warnings(&sized(11)).contains("size differs"));
+}
+
+#[test]
+fn refuses_what_it_would_ignore() {
+    let enclosed = json!({ "responseData": request("Metadata", 1, &json!({})) });
+    for (message, expected) in [
+        (produce(&json!([{ "logOffset": 55 }])), "partitionData[1].records[0].logOffset: unknown key"),
+        (produce(&json!([{ "value": "a", "compression": "gzip" }])), "records[0].compression: unknown key"),
+        (json!({ "api": "MetadataRequest", "version": 1, "client_name": "x" }), "client_name: unknown key"),
+        (json!({ "api": "EnvelopeResponse", "version": 0, "body": enclosed }), "has a response"),
+        (
+            json!({ "api": "Metadata", "version": 3, "requestHeader": {}, "throttleTimeMs": 5, "response": {} }),
+            "throttleTimeMs",
+        ),
+    ] {
+        assert_refused(&message, expected);
+    }
+}
+
+#[test]
+fn response_has_the_id_that_its_request_got() {
+    let header = json!({ "correlationId": 7 });
+    let exchange =
+        json!({ "api": "Metadata", "version": 1, "header": header, "correlationId": 8, "request": {}, "response": {} });
+    assert_eq!(reread(&exchange).iter().map(|message| &message["correlationId"]).collect::<Vec<_>>(), [7, 7]);
+}
+
+#[test]
+fn check_does_not_judge_made_up_addresses() {
+    let body = json!({ "nodeId": 1, "host": "localhost", "port": 9092 });
+    let message = json!({ "api": "FindCoordinatorResponse", "version": 1, "body": body });
+    let capture = run(&["encode", "--format", "pcapng"], message.to_string());
+    let report = String::from_utf8(run(&["check", "--all", "-"], capture)).unwrap();
+    assert!(!report.contains("advertised") && !report.contains("proxy"), "{report}");
 }
 
 #[test]

@@ -81,7 +81,9 @@ impl Scene<'_> {
         }
         parts.extend(self.absent_brokers());
         parts.extend(self.unidentified_tls());
-        if self.connectivity.connections().any(Connection::is_generated) {
+        if self.connectivity.connections().any(Connection::has_made_up_addresses) {
+            parts.push("any real network".to_owned());
+        } else if self.connectivity.connections().any(Connection::is_generated) {
             parts.push("the network and TLS between the proxy and the brokers".to_owned());
         }
         parts

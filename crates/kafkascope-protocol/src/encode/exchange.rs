@@ -56,9 +56,14 @@ fn encode_exchange(catalog: &Catalog, mut shared: Object, payload_json: PayloadJ
     let is_logged = shared.contains_key("requestHeader");
     let mut total_time_ms = shared.get("totalTimeMs").and_then(Json::as_f64);
     if is_logged {
-        for key in LOG_KEYS {
+        // Without the log's other times, this is a misplaced field of the response.
+        for key in LOG_KEYS.iter().filter(|key| **key != "throttleTimeMs" || total_time_ms.is_some()) {
             shared.remove(key);
         }
+    }
+    // `export` marks an exchange that it couldn't hold back until its response.
+    if shared.get("outcome").and_then(Json::as_str) == Some("pending") {
+        shared.remove("outcome");
     }
     let has_only_messages = shared.keys().all(|key| key == "request" || key == "response");
     let request = Half::take(&mut shared, Side::Request, has_only_messages)?;
@@ -69,8 +74,9 @@ fn encode_exchange(catalog: &Catalog, mut shared: Object, payload_json: PayloadJ
     let mut inherited = Object::default();
     for mut half in request.into_iter().chain(response) {
         half.complete(&shared, &inherited)?;
-        // The two sides have different headers, so this one belongs to the first.
+        // The two sides have different headers, so this one belongs to the first. A response inherits its id from it.
         shared.remove("header");
+        shared.remove("correlationId");
         let mut reconciler = Reconciler::new(catalog, payload_json, &half.message);
         reconciler.is_logged = is_logged;
         let message = encode_reviewed(reconciler, &mut half.message).map_err(|error| half.relocate(error))?;

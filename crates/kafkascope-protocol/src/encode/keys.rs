@@ -20,6 +20,13 @@ pub(super) fn is_spelling(stated: &str, key: &str) -> bool {
     (key.starts_with('_') || !stated.starts_with('_')) && is_same_name(stated, key)
 }
 
+/// Keys that `export` writes and that change no byte. In another spelling, somebody expects them to do something.
+#[rustfmt::skip]
+const WITHOUT_EFFECT: &[&str] = &[
+    "_logOffset", "_crcValid", "_decodeNotes", "_unreadableFrom", "_precision", "_tls", "clientName", "brokerName",
+    "streamOffset", "latencyMs", "outOfOrder", "proxyTimeMs", "expectedCorrelationId",
+];
+
 /// The keys of a kind of object that has no schema.
 pub(super) struct Keys {
     /// The keys, as `export` spells them.
@@ -48,7 +55,10 @@ impl Keys {
     pub(super) fn find(&self, stated: &str) -> Option<&'static str> {
         let known = || self.known.iter().copied();
         let by_alias = || self.aliases.iter().find(|(alias, _)| is_spelling(stated, alias)).map(|(_, key)| *key);
-        known().find(|key| *key == stated).or_else(|| known().find(|key| is_spelling(stated, key))).or_else(by_alias)
+        known()
+            .find(|key| *key == stated)
+            .or_else(|| known().find(|key| !WITHOUT_EFFECT.contains(key) && is_spelling(stated, key)))
+            .or_else(by_alias)
     }
 }
 

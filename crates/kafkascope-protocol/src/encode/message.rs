@@ -66,7 +66,8 @@ pub struct EncodedMessage {
 
 /// Encodes a message as `export` prints it, or one that only has `api`, `apiVersion`, `type` and some fields.
 ///
-/// `json` is completed on the way: for example, `header` gets the message's `correlationId` if it has none.
+/// `json` is completed on the way: for example, `header` gets the message's `correlationId` if it has none, and keys
+/// get the spelling of `export`.
 /// `payload_json` is needed to notice edits in the decoded form of a payload.
 pub fn exported_message(catalog: &Catalog, json: &mut Value, payload_json: PayloadJson) -> Converted<EncodedMessage> {
     let Json::Object(mut message) = Json::from(&*json) else { return Err(invalid("expected a message as an object")) };
@@ -148,7 +149,7 @@ fn has_size_of_its_own(message: &Object, frame: &[u8]) -> bool {
 }
 
 fn check_complete(message: &Object) -> Converted<()> {
-    if let Some((key, reason)) = OBSTACLES.iter().find(|(key, _)| message.contains_key(*key)) {
+    if let Some((key, reason)) = OBSTACLES.iter().find(|(key, _)| message.contains_key(key)) {
         return Err(invalid(*reason).inside(key));
     }
     objects(message, "faults", |fault| {
@@ -259,7 +260,8 @@ fn with_found_value(error: EncodeError, message: &Object) -> EncodeError {
     let advice = match expected {
         "uuid" => "; write it in hex with dashes, or as Kafka's 22 characters of base64",
         "base64" => "; write bytes as a string such as \"AAE=\", or \"\" for none",
-        "text or base64" => "; write text as a string, and other bytes under keyBase64 or valueBase64",
+        "a string" => "; put JSON in quotes, and other bytes under keyBase64 or valueBase64",
+        "a number in range" if path.ends_with("imestamp") => "; write the milliseconds since 1970",
         "record batches" => "; write [{\"key\": \"k\", \"value\": \"v\"}], or the bytes in base64",
         _ => "",
     };

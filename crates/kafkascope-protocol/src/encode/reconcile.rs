@@ -221,6 +221,7 @@ impl<'c> Reconciler<'c> {
         // The request log has this key instead of the records (KIP-673).
         if let Some(field) = key.strip_suffix("SizeInBytes").and_then(|name| find_spelled(plan, of, name))
             && has_records(field)
+            && (self.is_logged || !object.contains_key(field.key()))
         {
             if number::<u32>(object, key)? != Some(0) && !object.contains_key(field.key()) {
                 self.warn(RECORDS_NOT_LOGGED);

@@ -77,7 +77,7 @@ impl Contacts {
         let mut contacts = Self::default();
         for connection in cx.connectivity.connections() {
             let port = i64::from(connection.broker.port());
-            if connection.has_start() {
+            if connection.has_start() && !connection.has_made_up_addresses() {
                 contacts.started.insert(connection.instance());
             }
             if connection.progress > Progress::None {

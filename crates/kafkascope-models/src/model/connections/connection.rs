@@ -133,6 +133,11 @@ impl Connection {
         self.transport.as_ref().is_some_and(|transport| transport.is_generated)
     }
 
+    /// Whether its addresses are made up too. `kafkascope encode` takes those that are reserved for documentation.
+    pub fn has_made_up_addresses(&self) -> bool {
+        self.is_generated() && matches!(self.broker, SocketAddr::V4(broker) if broker.ip().is_documentation())
+    }
+
     pub fn tls(&self) -> Option<&Handshake> {
         self.transport.as_ref()?.tls.as_deref()
     }

@@ -38,7 +38,7 @@ pub(crate) fn bytes(object: &Object, key: &str) -> Converted<Option<Vec<u8>>> {
 pub(crate) fn content(object: &Object, key: &str) -> Converted<Option<Vec<u8>>> {
     match object.get(key) {
         None | Some(Json::Null) => bytes(object, &format!("{key}Base64")),
-        Some(json) => Ok(Some(text(json, "text or base64").map_err(|error| error.inside(key))?.into())),
+        Some(json) => Ok(Some(text(json, "a string").map_err(|error| error.inside(key))?.into())),
     }
 }
 

@@ -29,11 +29,11 @@ pub(super) fn code_of(enumerations: &Enumerations, id: EnumerationId, name: &str
 }
 
 fn find(enumeration: &Enumeration, name: &str) -> Converted<i64> {
-    let named = || enumeration.codes.iter().filter(|code| !code.name.is_empty());
-    if let Some(code) = named().find(|code| is_same_name(name, &code.name)) {
+    let known = || enumeration.codes.iter().filter(|code| !code.name.is_empty());
+    if let Some(code) = known().find(|code| is_same_name(name, &code.name)) {
         return Ok(code.code);
     }
-    let names: Vec<&str> = named().map(|code| &*code.name).collect();
+    let names: Vec<&str> = known().map(|code| &*code.name).collect();
     if names.len() > MAX_LISTED {
         return Err(invalid(format!("expected a number or a known name{}", did_you_mean(&shortened(name), names))));
     }

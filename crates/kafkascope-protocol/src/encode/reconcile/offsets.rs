@@ -92,24 +92,24 @@ pub(super) fn forget_old_extent(batch: &mut Object, attributes: i16, is_produced
     }
 }
 
-/// Checks that the offsets of the records are within the batch.
-pub(super) fn check_offsets(batch: &Object) -> Converted<()> {
+/// What is wrong with the first offset that is out of order or outside of its batch.
+pub(super) fn misplaced_offset(batch: &Object) -> Converted<Option<&'static str>> {
     let offsets = objects(batch, "records", |record| number::<i64>(record, "offset"))?;
     let base_offset = number(batch, "baseOffset")?.unwrap_or(0);
     let last_delta = number::<i32>(batch, "lastOffsetDelta")?;
     let mut next_delta = 0;
-    for (index, offset) in offsets.into_iter().enumerate() {
+    for offset in offsets {
         let delta = offset.map_or(next_delta, |offset| offset.wrapping_sub(base_offset));
         let problem = match last_delta {
-            _ if delta < 0 => Some("is before baseOffset; delete either baseOffset or the offsets of the records"),
+            _ if delta < 0 => Some("is before the baseOffset of its batch"),
             Some(last) if delta > last.into() => Some("is beyond lastOffsetDelta; delete that to have it computed"),
             None if delta < next_delta => Some("doesn't follow the previous one; delete it to have it computed"),
             _ => None,
         };
-        if let Some(problem) = problem {
-            return Err(invalid(problem).inside("offset").at(index).inside("records"));
+        if problem.is_some() {
+            return Ok(problem);
         }
         next_delta = delta.saturating_add(1);
     }
-    Ok(())
+    Ok(None)
 }

@@ -184,8 +184,11 @@ impl Reconciler<'_> {
     fn encode_enclosed(&mut self, side: Side, message: &mut Object) -> Converted<Vec<u8>> {
         normalize(message)?;
         message.insert_if_missing("type", Json::text(side.as_str()));
-        let frame = encode_message(self, message)?.frame;
-        Ok(frame.get(size_of::<i32>()..).unwrap_or_default().to_vec())
+        let encoded = encode_message(self, message)?;
+        if encoded.side != side {
+            return Err(invalid(format!("this field of an envelope has a {}", side.as_str())).inside("type"));
+        }
+        Ok(encoded.frame.get(size_of::<i32>()..).unwrap_or_default().to_vec())
     }
 
     fn encode_form(&mut self, source: Source<'_>, json: &mut Json) -> Converted<Vec<u8>> {

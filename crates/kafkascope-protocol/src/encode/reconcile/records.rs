@@ -1,6 +1,6 @@
 //! Reconciles batches: their attributes with the names of the flags, and their headers with their records.
 
-use super::offsets::{Bases, check_offsets, forget_old_extent};
+use super::offsets::{Bases, forget_old_extent, misplaced_offset};
 use super::payloads::{SCHEMA, Source};
 use super::{Reconciler, contradicts};
 use crate::dissect::Codec;
@@ -9,7 +9,7 @@ use crate::encode::json::members::{Converted, content, number, objects, wrong};
 use crate::encode::keys::{Keys, check_keys, is_same_name};
 use crate::encode::minimal::newest_magic;
 use crate::encode::value::{Json, Object};
-use crate::encode::write::invalid;
+use crate::encode::write::{EncodeError, invalid};
 use crate::protocol::{Plan, SchemaKind};
 use crate::wire;
 
@@ -57,11 +57,16 @@ const CONTENTS: [(&str, &str); 2] = [("key", "keyBase64"), ("value", "valueBase6
 
 impl Reconciler<'_> {
     pub(super) fn batches(&mut self, plan: &Plan, batches: &mut Json) -> Converted<()> {
-        wrap_in_batches(batches);
+        let added_levels = wrap_in_batches(batches);
         let mut next_offset = 0;
         each_object(batches, |batch| {
             next_offset = self.batch(plan, batch, next_offset)?;
             Ok(())
+        })
+        .map_err(|error| match error {
+            // The value of a mismatch is looked up later, in the JSON as it is now.
+            EncodeError::Mismatch { .. } => error,
+            _ => error.moved(added_levels, ""),
         })
     }
 
@@ -127,7 +132,10 @@ impl Reconciler<'_> {
         {
             self.warn("keeping a maxTimestamp that isn't that of the latest record; delete it to have it computed");
         }
-        check_offsets(batch)
+        if let Some(problem) = misplaced_offset(batch)? {
+            self.warn(format!("writing a record whose offset {problem}"));
+        }
+        Ok(())
     }
 
     fn check_members(&self, object: &mut Object, keys: &Keys) -> Converted<()> {
@@ -188,7 +196,7 @@ impl Reconciler<'_> {
         for form in ["_decoded", "_readable"] {
             match object.get(form) {
                 Some(Json::Object(decoded)) => {
-                    check_keys(decoded, &["key", "value"]).map_err(|error| error.inside(form))?
+                    check_keys(decoded, &["key", "value"]).map_err(|error| error.inside(form))?;
                 }
                 Some(_) => return wrong(form, "an object"),
                 None => {}
@@ -228,19 +236,24 @@ impl Reconciler<'_> {
 }
 
 /// Turns the short forms of a records field into an array of batches: a single batch, or only its records.
-fn wrap_in_batches(field: &mut Json) {
+/// Returns what that adds to the paths in it.
+fn wrap_in_batches(field: &mut Json) -> &'static str {
     let is_batch = |json: &Json| {
         let mut keys = json.as_object().into_iter().flat_map(Object::keys);
-        keys.any(|key| key == "_partial" || key != "attributes" && BATCH.find(key).is_some())
+        let has_contents = json.get("value").is_some() && json.get("records").is_none();
+        !has_contents && keys.any(|key| key == "_partial" || key != "attributes" && BATCH.find(key).is_some())
     };
-    if field.as_array().is_some_and(|elements| !elements.is_empty() && !elements.iter().any(is_batch)) {
-        let mut batch = Object::default();
-        batch.insert("records", std::mem::take(field));
-        *field = Json::Object(batch);
-    }
     if field.is_object() {
         *field = Json::Array(Box::new([std::mem::take(field)]));
+        return "[0].";
     }
+    if field.as_array().is_none_or(|elements| elements.is_empty() || elements.iter().any(is_batch)) {
+        return "";
+    }
+    let mut batch = Object::default();
+    batch.insert("records", std::mem::take(field));
+    *field = Json::Array(Box::new([Json::Object(batch)]));
+    "[0].records"
 }
 
 /// The attributes of a batch: as stated, or put together from the keys that explain them.
