@@ -182,6 +182,16 @@ fn a_pasted_batch_of_the_metadata_log_keeps_its_secret() {
 }
 
 #[test]
+fn the_compressed_bytes_of_a_pasted_secret_are_withheld() {
+    // One ConfigRecord with the password open-sesame, which LZ4 stores literally.
+    let batch = "000000000000000000000070ffffffff0274237156000300000000ffffffffffffffffffffffffffffffffffffffffff \
+        ffffffffffffffffff0000000104224d18604082300000805e00000001520104000402311673736c2e6b657973746f72 \
+        652e70617373776f72640c6f70656e2d736573616d65000000000000";
+    assert!(explain(&[], batch).0.contains("compressed bytes = <withheld: 63 bytes>"));
+    assert!(explain(&["--show-secrets"], batch).0.contains("compressed bytes = 63 bytes 04224d18"));
+}
+
+#[test]
 fn a_message_set_that_a_logger_has_cut_is_recognized() {
     // A length of 205 has room for a null key and a value of 191 bytes.
     let text =

@@ -31,7 +31,6 @@ pub(crate) struct Privacy {
 impl Privacy {
     pub(crate) fn new(formatter: &TreeFormatter<'_, '_>, contents: Contents) -> Self {
         let nodes = formatter.tree.nodes();
-        let first_secret = nodes.iter().position(|node| node.is_withheld);
         // The client id is withheld if the message may be another one, with a secret anywhere.
         let in_header = |index: &usize| region_of(formatter.tree, *index) == Some(Region::Header);
         let is_withheld_value = |node: &Node<'_>| node.is_withheld && matches!(node.kind, NodeKind::Value(_));
@@ -47,9 +46,7 @@ impl Privacy {
                 batch_end = batch_end.max(after);
             }
             let is_content = contents == Contents::Hidden && is_content(formatter, node, index < batch_end);
-            let is_packed_secret = first_secret.is_some()
-                && matches!(node.kind, NodeKind::Part(Part::Compressed(_)))
-                && nodes.get(index..batch_end).is_none_or(|batch| batch.iter().any(|node| node.is_withheld));
+            let is_packed_secret = node.is_withheld && matches!(node.kind, NodeKind::Part(Part::Compressed(_)));
             if index >= end || index < content_end || is_content || is_packed_secret {
                 content_end = content_end.max(after);
                 Visibility::Content

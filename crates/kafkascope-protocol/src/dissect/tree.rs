@@ -309,6 +309,20 @@ impl<'p> Tree<'p> {
             node.is_withheld = true;
         }
     }
+
+    /// Withholds the compressed bytes before the innermost scope, if their decompressed data has a secret.
+    fn withhold_compressed_secret(&mut self) {
+        let Some(&scope) = self.open_scopes.last() else { return };
+        let Some((before, decompressed)) = self.nodes.split_at_mut_checked(scope as usize) else { return };
+        if !decompressed.iter().any(|node| node.is_withheld) {
+            return;
+        }
+        if let Some(compressed) = before.iter_mut().rfind(|node| node.is_leaf())
+            && matches!(compressed.kind, NodeKind::Part(Part::Compressed(_)))
+        {
+            compressed.is_withheld = true;
+        }
+    }
 }
 
 impl Tree<'_> {
@@ -376,7 +390,10 @@ impl<'p> Visitor<'p> for Tree<'p> {
     fn leave(&mut self, scope: Scope<'p>, end: u32) {
         match scope {
             Scope::LegacyRecord => return,
-            Scope::Inflated(_) => self.buffer = self.outer_buffers.pop().unwrap_or(0),
+            Scope::Inflated(_) => {
+                self.buffer = self.outer_buffers.pop().unwrap_or(0);
+                self.withhold_compressed_secret();
+            }
             _ => {}
         }
         let last = self.nodes.len() as u32;
