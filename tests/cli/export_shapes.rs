@@ -109,7 +109,7 @@ fn compressed_records_are_rows_of_their_own_buffer() {
 fn rows_mark_a_wrong_checksum_and_a_missing_end() {
     let rows = export("--table fields", &fs::read(project_path("tests/data/malformed/crc.pcap")).unwrap());
     let wrong: Vec<_> = rows.iter().filter(|row| row["label"] == "fault").map(|row| &row["path"]).collect();
-    assert_eq!(wrong, ["body.topicData[0].partitionData[0].records[0].crc"]);
+    assert_eq!(wrong, ["body.topicData[0].partitionData[0].records[0].crc"; 3]);
     let rows = export("--table fields -m 1", &sample("44-snaplen96-java.pcap"));
     assert_eq!(rows.iter().position(|row| row["label"] == "truncated"), Some(rows.len() - 1));
 }

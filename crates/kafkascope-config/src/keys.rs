@@ -283,7 +283,8 @@ mod tests {
     fn default_bindings_are_valid() {
         let keymap = Keymap::new(&[]).unwrap();
         for entry in action::all() {
-            assert!(!entry.keys.is_empty(), "{}", entry.name);
+            let is_typed_by_name = matches!(entry.name, "set" | "theme");
+            assert_eq!(entry.keys.is_empty(), is_typed_by_name, "{}", entry.name);
             assert_eq!(action::all().filter(|other| other.name == entry.name).count(), 1, "{}", entry.name);
         }
         assert_eq!(keymap.keys_of(Action::Move(Motion::First)), ["gg", "ctrl-home"]);

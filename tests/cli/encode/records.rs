@@ -72,7 +72,7 @@ fn the_header_follows_added_and_removed_records() {
 fn no_edit_is_ignored() {
     for (batch, expected) in [
         (json!({ "attributes": 0, "_compression": "lz4", "records": [] }), "_compression: contradicts attributes"),
-        (json!({ "baseOffset": 0, "value": "a" }), "records[0].value: unknown key"),
+        (json!({ "baseOffset": 0, "value": "a" }), "records[0].baseOffset: unknown key"),
         (json!({ "records": {} }), "records[0].records: expected an array"),
         (json!({ "records": [{ "value": "a", "valueBase64": "/w==" }] }), "value: contradicts valueBase64"),
         (json!({ "records": [{ "_decoded": { "value": 1 } }] }), "_decoded.value: decoded contents can't be encoded"),

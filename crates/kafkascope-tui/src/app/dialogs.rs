@@ -173,7 +173,7 @@ impl App {
             Ok(Command::Theme(background)) => self.switch_theme(Some(background)),
             Ok(Command::OpenFile(path)) => self.open_file(path),
             Ok(Command::Place) if question == Question::Element && Offset::parse(text, false).is_none() => {
-                self.go_to_element(text)
+                self.go_to_element(text);
             }
             Ok(Command::Place) => {
                 self.reading.close();

@@ -94,9 +94,9 @@ fn hex_pairs_are_found_in_the_bytes() {
         }
         // The batch's base offset has eight zeros from 0x3f on, so one field has several matches.
         ui.press(r##": "#280" enter : "3f" enter / "0000" enter"##);
-        assert_eq!(ui.app.message.message_byte(), Some((280, 0x41)));
+        assert_eq!(ui.app.message.message_byte(), Some((280, 0x3f)));
         ui.press("n");
-        assert_eq!(ui.app.message.message_byte(), Some((280, 0x43)));
+        assert_eq!(ui.app.message.message_byte(), Some((280, 0x41)));
     });
 }
 

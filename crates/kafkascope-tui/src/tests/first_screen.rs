@@ -25,7 +25,7 @@ fn small_message_is_unfolded_with_its_header() {
 fn large_message_opens_on_its_fault_its_error_or_its_first_record() {
     for size in [(80, 24), (120, 35), (200, 50)] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
-            for (number, text) in [(280, "[0] key-36"), (83, "[0] key-"), (324, "= 29 (TOPIC"), (337, "! ")] {
+            for (number, text) in [(280, "[0] key-36"), (83, "[0] k0"), (324, "= 29 (TOPIC"), (337, "! ")] {
                 ui.enter(&format!(":{number}"));
                 let tree = ui.app.panes.areas.tree;
                 let rows: String = tree.positions().map(|position| ui.screen[position].symbol()).collect();

@@ -140,7 +140,7 @@ fn search_finds_all_matches_in_order() {
             ui.settle();
             let view = ui.app.message.view.as_ref().unwrap();
             let next = |node: Option<u32>| {
-                let from = node.map(|node| Spot { node: node, offset: if true { u32::MAX } else { 0 } });
+                let from = node.map(|node| Spot { node, offset: u32::MAX });
                 pattern.find(&view.message, from, true, &AtomicBool::new(false)).map(|found| found.node)
             };
             expected.extend(std::iter::successors(next(None), |node| next(Some(*node))).map(|node| (number, node)));
