@@ -9,7 +9,7 @@ use kafkascope_traffic::conversation::{Envelope, MessageKind};
 use super::item::{Content, Diagnosed, Item};
 
 impl<'p> Content<'p> {
-    /// The same message, read with another layout.
+    /// Replaces the layout with which the message is decoded. Pasted bytes that are no message stay as they are.
     pub(crate) fn with_layout(mut self, layout: &MessageLayout<'p>) -> Self {
         match &mut self {
             Self::Dumped { envelope, .. } => envelope.layout = *layout,

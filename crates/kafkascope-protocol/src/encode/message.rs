@@ -36,7 +36,7 @@ pub(super) const MESSAGE: Keys = Keys {
     advice: "A message has api, apiVersion, type (request or response), correlationId, clientId, and its fields in body",
 };
 
-/// Those of the keys whose values are objects or arrays.
+/// The top-level keys of a message whose values are JSON objects or arrays.
 const CONTAINERS: [&str; 8] = ["header", "body", "faults", "packets", "interfaces", "candidates", "repairs", "_tls"];
 
 /// Keys which show that the JSON doesn't determine the bytes.
