@@ -1,15 +1,19 @@
 #!/usr/bin/env python3
-"""Finds the highest rates at which `kafkascope live --check`, the terminal UI and tcpdump, writing a file, lose nothing.
+"""Finds the highest rates at which `kafkascope live` and tcpdump, writing a file, lose nothing.
+
+With `--check` and in the terminal UI, every message must be decoded. With `-w`, every packet must be in the file, while
+the list of messages is printed too.
 
 tcpreplay sends the capture in a loop through a veth pair, in a network namespace that ends with this script. The first
-trial runs at top speed, and the others bisect. The sender competes with the receiver for cores. tcpdump writes some
-gigabytes to TMPDIR. Needs Linux, root, tmux, and a pcap file of TCP over IPv4 and Ethernet or loopback.
+trial runs at top speed, and the others bisect. The sender competes with the receiver for cores. Both programs write
+some gigabytes to TMPDIR. Needs Linux, root, tmux, and a pcap file of TCP over IPv4 and Ethernet or loopback.
 """
 
 import argparse
 import ctypes
 import json
 import math
+import mmap
 import os
 import re
 import shutil
@@ -26,7 +30,9 @@ from pathlib import Path
 CLONE_NEWNET = 0x40000000
 # The system holds packets back from tcpdump for up to a second.
 DRAIN_SECONDS = 1.2
-CHECK, UI, TCPDUMP = "`live --check`", "terminal UI", "`tcpdump -w`"
+CHECK, UI, RECORDING, TCPDUMP = "`live --check`", "terminal UI", "`live -w`", "`tcpdump -w`"
+RECEIVERS = {"check": CHECK, "ui": UI, "recording": RECORDING, "tcpdump": TCPDUMP}
+ENHANCED_PACKET_BLOCK = 6
 
 
 @dataclass
@@ -74,6 +80,17 @@ def separate_hosts(capture: Path) -> bytearray:
             data[ip + 12 : ip + 20] = low + high if source < destination else high + low
         at += 16 + struct.unpack_from("<I", data, at + 8)[0]
     return data
+
+
+def saved_packets(recording: Path) -> int:
+    """Counts the packets of a little-endian pcapng file."""
+    packets, at = 0, 0
+    with recording.open("rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
+        while at < len(data):
+            kind, length = struct.unpack_from("<II", data, at)
+            packets += kind == ENHANCED_PACKET_BLOCK
+            at += length
+    return packets
 
 
 def enter_namespace() -> None:
@@ -145,6 +162,12 @@ class Bench:
             (packets, size, seconds), report = self.printing(command, rate)
             lost = packets - int(find(r"(\d+) packets? captured", report)[1])
             given_up = 0
+        elif name == RECORDING:
+            with tempfile.TemporaryDirectory() as folder:
+                recording = Path(folder, "saved.pcapng")
+                (packets, size, seconds), report = self.printing([*live, "--list", "-w", str(recording)], rate)
+                lost = packets - saved_packets(recording)
+            given_up = 0
         elif name == UI:
             (packets, size, seconds), report = self.drawing(live, rate)
             lost, given_up = count(report, "dropped"), count(report, "connections? given up")
@@ -156,7 +179,7 @@ class Bench:
             is_decoded = summary["messages"] >= packets // self.loop["packets"] * self.loop["messages"]
             is_decoded &= not summary["one_direction"] or bool(self.loop["one_direction"])
         # Loops that were taken for retransmissions or single directions would be too cheap.
-        if name != TCPDUMP and not (lost or given_up or is_decoded):
+        if name in (CHECK, UI) and not (lost or given_up or is_decoded):
             sys.exit(f"the loops weren't decoded like the capture:\n{report}")
         sender_limited = not rate or packets < 0.95 * rate * seconds
         trial = Trial(packets, size, seconds, packets - lost, not lost and not given_up, sender_limited)
@@ -195,6 +218,7 @@ def main() -> None:
     parser.add_argument("--buffer", type=int, default=32, help="MiB of kernel buffer for both (default: %(default)s)")
     parser.add_argument("--seconds", type=int, default=3, help="length of a trial (default: %(default)s)")
     parser.add_argument("--steps", type=int, default=6, help="steps of the bisection (default: %(default)s)")
+    parser.add_argument("--only", nargs="+", choices=RECEIVERS, default=list(RECEIVERS), help="default: all")
     options = parser.parse_args()
     if min(options.buffer, options.seconds) < 1:
         parser.error("--buffer and --seconds must be at least 1")
@@ -206,7 +230,7 @@ def main() -> None:
         capture.write(separate_hosts(options.capture))
         capture.flush()
         bench = Bench(options, capture.name)
-        best = {name: bench.search(name) for name in (CHECK, UI, TCPDUMP)}
+        best = {RECEIVERS[key]: bench.search(RECEIVERS[key]) for key in options.only}
     print("| capture |", *(f"{name}, packets/s | MB/s |" for name in best))
     print("| --- |" + " ---: | ---: |" * len(best))
     print(f"| `{options.capture.stem}` |", *(f"{cells(trial)} |" for trial in best.values()))

@@ -1,54 +1,87 @@
 //! Formatting of untrusted data for terminals: control characters never pass through.
 
-use std::fmt::{self, Write};
+use std::fmt::Write;
 
 /// Formats text in quotes. Control characters, bidirectional formatting and invalid UTF-8 are escaped.
 pub fn display_text(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len() + 2);
-    text.push('"');
-    // Writing to a string can't fail.
-    let _ = escape(&mut text, bytes);
-    text.push('"');
+    write_quoted(&mut text, bytes);
     text
+}
+
+/// Appends what [`display_text`] returns.
+pub fn write_quoted(out: &mut String, bytes: &[u8]) {
+    out.push('"');
+    for chunk in bytes.utf8_chunks() {
+        write_escaped(out, chunk.valid());
+        for byte in chunk.invalid() {
+            out.push_str("\\x");
+            write_hex(out, *byte);
+        }
+    }
+    out.push('"');
 }
 
 /// Formats up to 16 bytes as hexadecimal digits, followed by `…` if there are more.
 pub fn display_bytes(bytes: &[u8]) -> String {
     let mut text = String::new();
-    for byte in bytes.iter().take(16) {
-        let _ = write!(text, "{byte:02x}");
-    }
-    if bytes.len() > 16 {
-        text.push('…');
-    }
+    write_first_bytes(&mut text, bytes);
     text
 }
 
-fn escape(out: &mut String, bytes: &[u8]) -> fmt::Result {
-    for chunk in bytes.utf8_chunks() {
-        let mut rest = chunk.valid();
-        // Copy runs of safe characters.
-        while let Some(position) = rest.find(|character| matches!(character, '"' | '\\') || is_unsafe(character)) {
-            let (run, remaining) = rest.split_at(position);
-            out.push_str(run);
-            let mut characters = remaining.chars();
-            let Some(character) = characters.next() else { break };
-            rest = characters.as_str();
-            match character {
-                '"' | '\\' => write!(out, "\\{character}")?,
-                '\n' => out.push_str("\\n"),
-                '\r' => out.push_str("\\r"),
-                '\t' => out.push_str("\\t"),
-                _ if character.is_ascii() => write!(out, "\\x{:02x}", u32::from(character))?,
-                _ => write!(out, "\\u{{{:x}}}", u32::from(character))?,
-            }
-        }
-        out.push_str(rest);
-        for byte in chunk.invalid() {
-            write!(out, "\\x{byte:02x}")?;
+/// Appends what [`display_bytes`] returns.
+pub fn write_first_bytes(out: &mut String, bytes: &[u8]) {
+    for byte in bytes.iter().take(16) {
+        write_hex(out, *byte);
+    }
+    if bytes.len() > 16 {
+        out.push('…');
+    }
+}
+
+/// Appends a byte as two hexadecimal digits.
+#[inline]
+pub fn write_hex(out: &mut String, byte: u8) {
+    out.push(hex_digit(byte >> 4));
+    out.push(hex_digit(byte));
+}
+
+/// The hexadecimal digit for the lowest four bits.
+#[inline]
+pub fn hex_digit(bits: u8) -> char {
+    match bits & 0xf {
+        digit @ 0..10 => char::from(b'0' + digit),
+        letter => char::from(b'a' + (letter - 10)),
+    }
+}
+
+fn write_escaped(out: &mut String, text: &str) {
+    // Runs of safe characters are copied at once.
+    let mut copied = 0;
+    for (position, character) in text.char_indices() {
+        if matches!(character, '"' | '\\') || is_unsafe(character) {
+            out.push_str(text.get(copied..position).unwrap_or_default());
+            write_escape(out, character);
+            copied = position + character.len_utf8();
         }
     }
-    Ok(())
+    out.push_str(text.get(copied..).unwrap_or_default());
+}
+
+fn write_escape(out: &mut String, character: char) {
+    out.push('\\');
+    match character {
+        '"' | '\\' => out.push(character),
+        '\n' => out.push('n'),
+        '\r' => out.push('r'),
+        '\t' => out.push('t'),
+        _ if character.is_ascii() => {
+            out.push('x');
+            write_hex(out, character as u8);
+        }
+        // Writing to a string can't fail.
+        _ => drop(write!(out, "u{{{:x}}}", u32::from(character))),
+    }
 }
 
 /// Whether a character may control the terminal or hide or reorder text: control characters (C0, DEL, C1), line and
@@ -73,7 +106,7 @@ pub fn is_printable_ascii(text: &str) -> bool {
 
 /// Replaces characters that a terminal may act on with spaces.
 pub fn sanitize(text: &str) -> String {
-    // Fast path: most texts are plain ASCII, and every node of a tree has one.
+    // Fast path: most texts are plain ASCII.
     if is_printable_ascii(text) {
         return text.to_owned();
     }

@@ -11,7 +11,17 @@ use crate::time::Time;
 
 /// Returns a number and the matching form of a noun.
 pub fn counted(count: u64, one: &str, many: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { many })
+    let mut text = String::new();
+    write_counted(&mut text, count, one, many);
+    text
+}
+
+/// Appends what [`counted`] returns.
+#[inline]
+pub fn write_counted(out: &mut String, count: u64, one: &str, many: &str) {
+    integer(out, count);
+    out.push(' ');
+    out.push_str(if count == 1 { one } else { many });
 }
 
 /// Like [`counted`], for a text with `(s)` where the plural differs: `gap(s) in the data`.
@@ -22,6 +32,12 @@ pub fn plural(count: u64, text: &str) -> String {
 /// Returns an exact number of bytes: `1 byte`, `2048 bytes`.
 pub fn byte_count(bytes: impl Into<u64>) -> String {
     counted(bytes.into(), "byte", "bytes")
+}
+
+/// Appends what [`byte_count`] returns.
+#[inline]
+pub fn write_byte_count(out: &mut String, bytes: impl Into<u64>) {
+    write_counted(out, bytes.into(), "byte", "bytes");
 }
 
 /// Writes an integer.

@@ -1,21 +1,22 @@
 //! Trees as JSON: nested nodes with byte ranges.
 
-use std::sync::Mutex;
+use std::sync::{Mutex, PoisonError};
 
-use kafkascope_pipeline::{LARGE, Renderer};
+use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Scope, Tree, Value, dissect, uuid_text,
+    DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Node, Scope, TreeMemory, Value, uuid_text,
 };
 use kafkascope_protocol::json_text::try_string;
 use kafkascope_render::json::{base64, close_bracket, float, integer, lossy_string, member, string, withheld};
 use kafkascope_render::leaf::wire_number;
 use kafkascope_render::token_text::{TokenText, is_token_text, token_text};
-use kafkascope_render::tree_formatter::{TreeFormatter, title};
+use kafkascope_render::tree_formatter::{NodeLine, TreeFormatter};
 use kafkascope_repair::Repairer;
 use kafkascope_traffic::conversation::Message;
 
 use super::format::{Format, write_text};
 use super::ndjson::{write_envelope, write_faults, write_unreadable};
+use super::tree_text::with_formatter_in;
 
 /// One line of JSON per message, as nested nodes with byte ranges.
 pub static FORMAT: Format = Format {
@@ -30,21 +31,17 @@ impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
 
     const SEARCHES_REPAIRS: bool = true;
 
+    fn builds_trees(&self) -> bool {
+        true
+    }
+
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
         part: &mut Vec<u8>,
         flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
-        TreeJsonWriter::message(self, part, message, |part| {
-            // The last byte may be a comma that a bracket will replace.
-            if part.len() > LARGE
-                && let Some(last) = part.pop()
-            {
-                flush(part);
-                part.push(last);
-            }
-        })
+        TreeJsonWriter::message(self, part, message, flush)
     }
 }
 
@@ -52,13 +49,21 @@ impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
 #[derive(Debug)]
 pub struct TreeJsonWriter<'p> {
     decoding: DecodeOptions<'p>,
-    repairer: Mutex<Repairer>,
+    reused: Mutex<Reused>,
+}
+
+/// What one message leaves for the next.
+#[derive(Debug, Default)]
+struct Reused {
+    memory: TreeMemory,
+    nodes: NodeWriter,
+    repairer: Repairer,
 }
 
 impl<'p> TreeJsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding, repairer: Mutex::default() }
+        Self { decoding, reused: Mutex::default() }
     }
 
     /// Appends a message as a line. `after_node` is as in [`write_subtree_with`].
@@ -66,27 +71,25 @@ impl<'p> TreeJsonWriter<'p> {
         &self,
         out: &mut Vec<u8>,
         message: &Message<'_, 'p>,
-        after_node: impl FnMut(&mut Vec<u8>),
+        mut after_node: impl FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
-        let mut tree = Tree::with_options(self.decoding.with_topics(message.topics));
-        dissect(&message.layout, message.frame, &mut tree);
-        tree.count_problems(message.frame);
-        let title = title(self.decoding.catalog, message);
-        let formatter = TreeFormatter::new(self.decoding.catalog, &tree, message, &title);
+        let Reused { memory, nodes, repairer } = &mut *self.reused.lock().unwrap_or_else(PoisonError::into_inner);
         out.push(b'{');
         write_envelope(out, self.decoding, message);
         out.extend_from_slice(b"\"tree\":");
-        write_subtree_with(out, &formatter, 0, after_node);
-        out.push(b',');
-        if tree.verdict().is_malformed()
-            && let Ok(mut repairer) = self.repairer.lock()
-        {
-            write_unreadable(out, repairer.diagnose_tree(&tree, &message.layout, message.frame).as_ref());
-        }
-        write_faults(out, tree.faults());
+        let ((), faults) = with_formatter_in(memory, message, self.decoding, |formatter| {
+            let tree = formatter.tree;
+            tree.count_problems(message.frame);
+            nodes.write_subtree(out, formatter, 0, &mut after_node);
+            out.push(b',');
+            if tree.verdict().is_malformed() {
+                write_unreadable(out, repairer.diagnose_tree(tree, &message.layout, message.frame).as_ref());
+            }
+            write_faults(out, tree.faults());
+        });
         close_bracket(out, b'}');
         out.push(b'\n');
-        FaultSummary::of(tree.faults())
+        faults
     }
 }
 
@@ -95,57 +98,72 @@ pub fn write_subtree(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, root:
     write_subtree_with(out, formatter, root, |_| {});
 }
 
-/// Like [`write_subtree`], calling `after_node` for each node. It may remove everything but the last byte from `out`:
-/// the text of a large tree is larger than the tree.
+/// Like [`write_subtree`], calling `after_node` for each node. It may empty `out`: the text of a large tree is
+/// larger than the tree.
 pub fn write_subtree_with(
     out: &mut Vec<u8>,
     formatter: &TreeFormatter<'_, '_>,
     root: usize,
     mut after_node: impl FnMut(&mut Vec<u8>),
 ) {
-    let nodes = formatter.tree.nodes();
-    let last = nodes.get(root).map_or(root, |node| root + node.descendants as usize);
-    // For each open node, the index of its last descendant.
-    let mut ends: Vec<usize> = Vec::new();
-    for (index, node) in nodes.iter().enumerate().take(last + 1).skip(root) {
-        while ends.last().is_some_and(|end| *end < index) {
-            ends.pop();
-            close_bracket(out, b']');
-            out.extend_from_slice(b"},");
-        }
-        write_node(out, formatter, index);
-        ends.push(index + node.descendants as usize);
-        after_node(out);
-    }
-    for _ in ends {
-        close_bracket(out, b']');
-        out.extend_from_slice(b"},");
-    }
-    // The comma after the root.
-    out.pop();
+    NodeWriter::default().write_subtree(out, formatter, root, &mut after_node);
 }
 
-/// Appends a node up to the opening bracket of its children.
-fn write_node(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usize) {
-    let Some(node) = formatter.tree.nodes().get(index) else { return };
-    let line = formatter.line(index);
-    member(out, b"{\"name\":", &line.name);
-    member(out, b",\"type\":", &line.ty);
-    out.extend_from_slice(b",\"value\":");
-    write_value(out, formatter, index);
-    if let Some(label) = formatter.label_of(index) {
-        member(out, b",\"label\":", &label);
+/// Writes nodes, with the same memory for all of them.
+#[derive(Debug, Default)]
+struct NodeWriter {
+    line: NodeLine,
+    label: String,
+}
+
+impl NodeWriter {
+    fn write_subtree(
+        &mut self,
+        out: &mut Vec<u8>,
+        formatter: &TreeFormatter<'_, '_>,
+        root: usize,
+        after_node: &mut dyn FnMut(&mut Vec<u8>),
+    ) {
+        let nodes = formatter.tree.nodes();
+        let Some(top) = nodes.get(root) else { return };
+        let subtree = nodes.get(root..=root + top.descendants as usize).unwrap_or_default();
+        for (position, node) in subtree.iter().enumerate() {
+            self.open_node(out, formatter, root + position, node);
+            let next = subtree.get(position + 1);
+            // Unless its child follows, the node ends here, and so do the ancestors of which it is the last descendant.
+            for _ in next.unwrap_or(top).depth..=node.depth {
+                out.extend_from_slice(b"]}");
+            }
+            if next.is_some_and(|next| next.depth <= node.depth) {
+                out.push(b',');
+            }
+            after_node(out);
+        }
     }
-    write_decoded(out, formatter, index);
-    let mut number = |key: &[u8], number: u32| {
-        out.extend_from_slice(key);
-        integer(out, number);
-    };
-    number(b",\"offset\":", node.span.start);
-    number(b",\"length\":", node.span.len);
-    number(b",\"buffer\":", node.span.buffer);
-    member(out, b",\"note\":", &line.note);
-    out.extend_from_slice(b",\"children\":[");
+
+    /// Appends a node up to the opening bracket of its children.
+    fn open_node(&mut self, out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usize, node: &Node<'_>) {
+        let Self { line, label } = self;
+        formatter.fill_line_without_value(line, index);
+        member(out, b"{\"name\":", &line.name);
+        member(out, b",\"type\":", &line.ty);
+        out.extend_from_slice(b",\"value\":");
+        write_value(out, formatter, node, line);
+        label.clear();
+        formatter.write_label(label, index);
+        if !label.is_empty() {
+            member(out, b",\"label\":", label);
+        }
+        write_decoded(out, formatter, index);
+        out.extend_from_slice(b",\"offset\":");
+        integer(out, node.span.start);
+        out.extend_from_slice(b",\"length\":");
+        integer(out, node.span.len);
+        out.extend_from_slice(b",\"buffer\":");
+        integer(out, node.span.buffer);
+        member(out, b",\"note\":", &line.note);
+        out.extend_from_slice(b",\"children\":[");
+    }
 }
 
 /// Appends the value of a record's key or value in the format of `--decode`.
@@ -162,8 +180,7 @@ fn write_decoded(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: us
     }
 }
 
-fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usize) {
-    let Some(node) = formatter.tree.nodes().get(index) else { return };
+fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, node: &Node<'_>, line: &NodeLine) {
     let bytes = formatter.tree.bytes(formatter.frame, node.span);
     match node.kind {
         NodeKind::Value(member) => match formatter.tree.value(formatter.frame, node) {
@@ -194,18 +211,18 @@ fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usiz
         NodeKind::Scope(Scope::Array(_, _, Some(count))) => integer(out, count),
         NodeKind::Part(part) if let Some(wire) = wire_number(part, bytes) => write_number(out, part, wire),
         NodeKind::Part(Part::Marker(marker, value)) if marker.is_number() => integer(out, value),
-        NodeKind::Part(Part::Marker(..)) => string(out, formatter.line(index).value.trim_matches('"')),
+        NodeKind::Part(Part::Marker(..)) => string(out, line.value.trim_matches('"')),
         NodeKind::Part(Part::Delimiter(_)) => drop(lossy_string(out, bytes)),
         NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) if node.is_withheld => {
             withheld(out, node.span.len);
         }
         // Without a schema, trees show a Protobuf field as a number if its wire type is one.
-        NodeKind::Part(Part::UnknownTag(..)) if let Ok(wire) = formatter.line(index).value.parse() => {
+        NodeKind::Part(Part::UnknownTag(..)) if let Ok(wire) = line.value.parse() => {
             base64(out, bytes);
             write_wire(out, wire);
         }
         NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) => write_bytes(out, bytes),
-        NodeKind::Fault(_) => string(out, &formatter.line(index).value),
+        NodeKind::Fault(_) => string(out, &line.value),
         _ => out.extend_from_slice(b"null"),
     }
 }

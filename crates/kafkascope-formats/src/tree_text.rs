@@ -5,13 +5,13 @@ use std::io;
 
 use kafkascope_base::text::escaped;
 use kafkascope_base::units::exact_milliseconds;
-use kafkascope_pipeline::{Input, LARGE, Renderer, Summary};
-use kafkascope_protocol::dissect::{FaultSummary, Marks, Tree, dissect, fits_exactly};
+use kafkascope_pipeline::{Input, Renderer, Summary};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Marks, Tree, TreeMemory, dissect, fits_exactly};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::names::{host_name, interface_label, message_interfaces};
 use kafkascope_query::zone::Zone;
 use kafkascope_render::tree_formatter::{TreeFormatter, title};
-use kafkascope_render::tree_text::{TreeOptions, write_tree_with};
+use kafkascope_render::tree_text::{TreeOptions, TreeWriter};
 use kafkascope_repair::{Repairer, misplaced_token};
 use kafkascope_traffic::conversation::Message;
 
@@ -35,46 +35,51 @@ pub fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn io::Write,
 ) -> io::Result<Summary> {
-    write_text(input, || TreeRenderer { preface, options, repairer: Repairer::default() }, out)
+    let renderer = || TreeRenderer {
+        preface,
+        options,
+        memory: TreeMemory::default(),
+        writer: TreeWriter::default(),
+        repairer: Repairer::default(),
+    };
+    write_text(input, renderer, out)
 }
 
 struct TreeRenderer<'s, 'p> {
     preface: Preface,
     options: &'s FormatOptions<'p>,
+    memory: TreeMemory,
+    writer: TreeWriter,
     repairer: Repairer,
 }
 
 impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
-    type Part = Vec<u8>;
+    type Part = String;
 
     const SEARCHES_REPAIRS: bool = true;
+
+    fn builds_trees(&self) -> bool {
+        true
+    }
 
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut Vec<u8>,
-        flush: &mut dyn FnMut(&mut Vec<u8>),
+        text: &mut String,
+        flush: &mut dyn FnMut(&mut String),
     ) -> FaultSummary {
-        let FormatOptions { zone, width, verbose, .. } = self.options;
-        let mut text = String::new();
-        heading(&mut text, message, zone);
+        let FormatOptions { decoding, zone, width, verbose, .. } = self.options;
+        heading(text, message, zone);
         // On a terminal, notes are wrapped to fit.
         let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
-        let ((), faults) = with_formatter(message, self.options, |formatter| {
+        let ((), faults) = with_formatter_in(&mut self.memory, message, *decoding, |formatter| {
             formatter.tree.count_problems(formatter.frame);
-            (self.preface)(&mut text, formatter, self.options);
-            write_tree_with(&mut text, formatter, options, |text| {
-                if text.len() > LARGE {
-                    part.extend_from_slice(text.as_bytes());
-                    text.clear();
-                    flush(part);
-                }
-            });
+            (self.preface)(text, formatter, self.options);
+            self.writer.write(text, formatter, options, flush);
             let diagnosis = self.repairer.diagnose_tree(formatter.tree, &message.layout, message.frame);
             text.extend(diagnosis.iter().flat_map(|it| it.lines(message.frame)).map(|line| line + "\n"));
         });
         text.push('\n');
-        part.extend_from_slice(text.as_bytes());
         faults
     }
 }
@@ -85,11 +90,23 @@ pub fn with_formatter<'p, T>(
     options: &FormatOptions<'p>,
     function: impl FnOnce(&TreeFormatter<'_, '_>) -> T,
 ) -> (T, FaultSummary) {
-    let catalog = options.decoding.catalog;
-    let mut tree = Tree::with_options(options.decoding.with_topics(message.topics));
+    with_formatter_in(&mut TreeMemory::default(), message, options.decoding, function)
+}
+
+/// Like [`with_formatter`], with memory that the next message can use again.
+pub fn with_formatter_in<'p, T>(
+    memory: &mut TreeMemory,
+    message: &Message<'_, 'p>,
+    decoding: DecodeOptions<'p>,
+    function: impl FnOnce(&TreeFormatter<'_, '_>) -> T,
+) -> (T, FaultSummary) {
+    let catalog = decoding.catalog;
+    let mut tree = Tree::reusing(std::mem::take(memory), decoding.with_topics(message.topics));
     dissect(&message.layout, message.frame, &mut tree);
     let result = function(&TreeFormatter::new(catalog, &tree, message, &title(catalog, message)));
-    (result, FaultSummary::of(tree.faults()))
+    let faults = FaultSummary::of(tree.faults());
+    *memory = tree.into_memory();
+    (result, faults)
 }
 
 /// Writes the heading of a message's tree: number, time, endpoints, interfaces, latency and notes.

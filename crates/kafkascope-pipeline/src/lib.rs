@@ -154,6 +154,11 @@ pub trait Renderer<'p>: Send {
     /// Whether it searches malformed messages for repairs, as summaries and models do. These searches have a budget.
     const SEARCHES_REPAIRS: bool = false;
 
+    /// Whether it builds a tree of each message, which takes several times the memory of the message.
+    fn builds_trees(&self) -> bool {
+        false
+    }
+
     /// Appends a message to `part`, and returns its faults for the closing summary: `FaultSummary::default()` if the
     /// message wasn't decoded.
     ///
@@ -199,6 +204,12 @@ pub trait Part: Default + Send {
 impl<T: Send> Part for Vec<T> {
     fn size(&self) -> usize {
         size_of_val(self.as_slice())
+    }
+}
+
+impl Part for String {
+    fn size(&self) -> usize {
+        self.len()
     }
 }
 

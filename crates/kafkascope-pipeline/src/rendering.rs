@@ -86,6 +86,10 @@ pub(super) fn run<'p, R: Report<'p>>(
 /// Size from which the buffers of a result aren't used again, or all would become as large in time.
 const HUGE: usize = 8 << 20;
 
+/// The trees of larger messages are built one at a time. A second one would mostly wait in memory, because its text
+/// can't be written before that of the first.
+const MAX_PARALLEL_TREE: usize = 2 << 20;
+
 /// The rendered messages of a batch, or of a part of it.
 #[derive(Debug, Default)]
 struct Rendered<P> {
@@ -161,6 +165,9 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
             match item {
                 Item::Message(stored) => {
                     let Some(message) = &batch.message(stored) else { continue };
+                    if message.frame.len() > MAX_PARALLEL_TREE && self.renderer.builds_trees() {
+                        pool.wait_for_turn(turn);
+                    }
                     let known = (&stored.known, stored.history.as_deref());
                     let tally = self.message(message, known, &mut result.part, &mut flush);
                     result.count(tally);

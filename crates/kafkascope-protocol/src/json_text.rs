@@ -4,7 +4,7 @@ use std::io::Write;
 
 use base64::Engine;
 use kafkascope_base::text::is_unsafe;
-use wide::u8x32;
+use wide::{u8x16, u8x32};
 
 /// Closes an object or array. The bracket replaces a trailing comma.
 #[inline]
@@ -48,9 +48,7 @@ pub fn lossy_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
 pub fn try_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
     let start = out.len();
     out.push(b'"');
-    // Most names are too short for a block.
-    let is_plain = |byte: &u8| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\');
-    let is_valid = if text.len() <= BLOCK / 2 && text.iter().all(is_plain) {
+    let is_valid = if is_short_and_plain(text) {
         out.extend_from_slice(text);
         true
     } else {
@@ -62,6 +60,35 @@ pub fn try_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
         out.truncate(start);
     }
     is_valid
+}
+
+/// Whether a text can be copied as it is, like most names, paths and notes. A long one is searched while it is copied.
+#[inline]
+fn is_short_and_plain(text: &[u8]) -> bool {
+    const MAX_SHORT: usize = 128;
+    let is_plain = |block: &[u8; 16]| {
+        let block = u8x16::from_array(*block);
+        let printable = block.max(u8x16::splat(b' ')).min(u8x16::splat(b'~')).simd_eq(block);
+        let quotes = block.simd_eq(u8x16::splat(b'"')) | block.simd_eq(u8x16::splat(b'\\'));
+        (printable & !quotes).to_bitmask() == 0xffff
+    };
+    // The last block may overlap the one before it, so that no bytes are left over.
+    if let Some(last) = text.last_chunk() {
+        return text.len() <= MAX_SHORT && is_plain(last) && text.as_chunks().0.iter().all(is_plain);
+    }
+    match ends::<8>(text).or_else(|| ends::<4>(text)) {
+        Some(block) => is_plain(&block),
+        None => text.iter().all(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\')),
+    }
+}
+
+/// A block with the first and the last `SIZE` bytes of a text, filled up with spaces.
+#[inline]
+fn ends<const SIZE: usize>(text: &[u8]) -> Option<[u8; 16]> {
+    let mut block = [b' '; 16];
+    *block.first_chunk_mut::<SIZE>()? = *text.first_chunk()?;
+    *block.last_chunk_mut::<SIZE>()? = *text.last_chunk()?;
+    Some(block)
 }
 
 /// Strings are searched and copied in blocks of this size, because keys and values of records are most of the output.

@@ -5,6 +5,7 @@
 //! with. The [`Catalog`] holds all schemas and builds plans on first use.
 
 mod about;
+mod caption;
 mod catalog;
 mod check;
 pub mod diff;
@@ -24,6 +25,7 @@ mod spelling;
 mod traits;
 
 pub use about::Glossary;
+pub use caption::Caption;
 pub use catalog::REQUEST_LIMITS;
 pub use catalog::{Api, Catalog, OverlayError, Side, schema_files};
 pub use enumeration::{Code, Enumeration, Enumerations};

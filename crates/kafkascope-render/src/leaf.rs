@@ -111,7 +111,7 @@ pub(crate) fn write_marker(out: &mut String, marker: Marker, number: i64, bytes:
 /// The type of a field or element that is a leaf.
 pub(crate) fn value_type(member: Member<'_>) -> &str {
     match (member, member.ty()) {
-        (Member::Field(field), Type::String) if field.nullable && is_header_field(field) => "nullable_string",
+        (Member::Field(field), Type::String) if field.nullable && field.is_in_header() => "nullable_string",
         (Member::Field(_), Type::Struct(_)) | (_, Type::Value(..)) => declared_type(member),
         (_, ty) => ty.as_str(),
     }
@@ -125,10 +125,6 @@ pub(crate) fn declared_type(member: Member<'_>) -> &str {
     }
 }
 
-pub(crate) fn is_header_field(field: &Field) -> bool {
-    field.path.starts_with("RequestHeader.") || field.path.starts_with("ResponseHeader.")
-}
-
 /// Finds what values stand for. The methods append a label, or nothing if there is none.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Labels<'a> {
@@ -139,6 +135,12 @@ pub(crate) struct Labels<'a> {
 }
 
 impl Labels<'_> {
+    /// Whether [`Labels::write`] has a label for any value of a field or element.
+    #[inline]
+    pub(crate) fn are_possible(member: Member<'_>) -> bool {
+        member.enumeration().is_some() || matches!(member.ty(), Type::Value(..) | Type::Uuid)
+    }
+
     /// Appends the name of a code or topic id, or the text of a decimal, time or UUID in a key or value.
     pub(crate) fn write(self, out: &mut String, member: Member<'_>, value: Value<'_>) {
         match (value, member.enumeration()) {
@@ -192,7 +194,7 @@ impl Labels<'_> {
     }
 
     /// Returns the name of the topic whose id a field has.
-    pub(crate) fn topic_name(self, member: Member<'_>, id: [u8; 16]) -> Option<Arc<str>> {
+    fn topic_name(self, member: Member<'_>, id: [u8; 16]) -> Option<Arc<str>> {
         if member.field()?.topic != Some(TopicField::Id) {
             return None;
         }

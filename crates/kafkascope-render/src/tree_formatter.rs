@@ -1,23 +1,27 @@
 //! Formats the nodes of a decoded tree: name, type, value and note. Used by text trees, JSON trees and the TUI.
+//!
+//! A capture has millions of nodes, so texts are appended to those of a line that the next node uses again.
+
+mod parts;
+mod values;
 
 use std::fmt::Write;
 
-use kafkascope_base::text::{display_bytes, display_text, sanitize};
-use kafkascope_base::time::Time;
-use kafkascope_base::units::{self, byte_count, counted};
+use kafkascope_base::text::{display_text, sanitize};
+use kafkascope_base::units::{integer, write_byte_count, write_counted};
 use kafkascope_protocol::datum::special_text;
 pub use kafkascope_protocol::dissect::Framed;
 use kafkascope_protocol::dissect::{
-    BatchInfo, Decoded, DecodedValue, Fault, Format, Inflated, Member, MessageLayout, Node, NodeKind, Part, Scope,
-    TopicNames, Tree, Value, uuid_text,
+    Decoded, DecodedValue, Fault, Format, Inflated, Member, MessageLayout, Node, NodeKind, Scope, TopicNames, Tree,
+    Value,
 };
-use kafkascope_protocol::protocol::{ApiKey, Catalog, Encoding, EnumerationId, Field, Plan, SchemaKind, Side, Type};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, EnumerationId, Plan, SchemaKind, Side};
 
-use crate::leaf::{Labels, PartTitle, is_header_field, value_type, wire_number};
+use self::values::write_length_prefix;
+use crate::leaf::{Labels, value_type};
 pub use crate::node_line::NodeLine;
-use crate::node_line::display_content;
-use crate::token_text::{TokenText, is_token_text, token_text};
-use crate::value_lines::{decoded_line, marker_line, schema_note};
+use crate::node_line::{first_characters, write_content};
+use crate::value_lines::{fill_decoded, schema_note};
 use crate::{json, value_lines};
 
 /// Formats the nodes of a tree.
@@ -35,8 +39,15 @@ pub struct TreeFormatter<'a, 'p> {
     pub sample: bool,
     /// Topic names from the capture, by id.
     pub topics: Option<&'a TopicNames>,
-    /// Leaves out the explanations of fields, which take most of the time.
+    /// Leaves out the explanations of fields.
     pub is_brief: bool,
+}
+
+/// Whether the text of a field's value is needed. It takes longer than the rest of the line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ValueText {
+    Needed,
+    Unneeded,
 }
 
 impl<'a, 'p> TreeFormatter<'a, 'p> {
@@ -60,157 +71,129 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
 
     /// Formats a node, by its index.
     pub fn line(&self, index: usize) -> NodeLine {
-        let Some(node) = self.tree.nodes().get(index) else { return NodeLine::default() };
+        let mut line = NodeLine::default();
+        self.fill_line(&mut line, index);
+        line
+    }
+
+    /// Like [`TreeFormatter::line`], in the memory of an earlier line.
+    pub fn fill_line(&self, line: &mut NodeLine, index: usize) {
+        self.fill(line, index, ValueText::Needed);
+    }
+
+    /// Like [`TreeFormatter::fill_line`], for formats with their own notation of values. The value of a field or element
+    /// may stay empty.
+    pub fn fill_line_without_value(&self, line: &mut NodeLine, index: usize) {
+        self.fill(line, index, ValueText::Unneeded);
+    }
+
+    fn fill(&self, line: &mut NodeLine, index: usize, value_text: ValueText) {
+        line.clear();
+        let Some(node) = self.tree.nodes().get(index) else { return };
         match node.kind {
-            NodeKind::Scope(scope) => self.scope(index, scope),
-            NodeKind::Value(member) => self.value(index, node, member),
-            NodeKind::Null(member) => self.member_line(member, "bytes", "null".to_owned()),
-            NodeKind::Part(part) => self.part(index, part, node),
-            NodeKind::Fault(fault) => self.tree.fault_at(fault).map(fault_line).unwrap_or_default(),
+            NodeKind::Scope(scope) => self.fill_scope(line, index, scope),
+            NodeKind::Value(member) => self.fill_leaf(line, index, node, member, value_text),
+            NodeKind::Null(member) => {
+                self.fill_member(line, member, "bytes");
+                line.value.push_str("null");
+            }
+            NodeKind::Part(part) => self.fill_part(line, index, node, part),
+            NodeKind::Fault(fault) => *line = self.tree.fault_at(fault).map(fault_line).unwrap_or_default(),
         }
     }
 
-    fn scope(&self, index: usize, scope: Scope<'p>) -> NodeLine {
+    fn fill_scope(&self, line: &mut NodeLine, index: usize, scope: Scope<'p>) {
         match scope {
-            Scope::Message => line(self.title.0, self.title.1, "", ""),
-            Scope::Frame => line("Frame", "", "", "marks where the message ends in the stream"),
+            Scope::Message => {
+                line.name.push_str(self.title.0);
+                line.ty.push_str(self.title.1);
+            }
+            Scope::Frame => {
+                line.name.push_str("Frame");
+                line.note.push_str("marks where the message ends in the stream");
+            }
             Scope::Header(side, plan) => {
-                let ty = format!("v{}", plan.version);
-                let note = format!("precedes every {} body", side.as_str());
-                let name = if side == Side::Request { "RequestHeader" } else { "ResponseHeader" };
-                line(name, &ty, "", &note)
+                line.name.push_str(if side == Side::Request { "RequestHeader" } else { "ResponseHeader" });
+                line.ty.push('v');
+                integer(&mut line.ty, plan.version);
+                line.note.extend(["precedes every ", side.as_str(), " body"]);
             }
-            Scope::Body(plan) => {
-                let note = match plan.kind {
-                    SchemaKind::Layout | SchemaKind::Token => "bytes without a header".to_owned(),
-                    _ => format!("fields of version {}", plan.version),
-                };
-                line(&plan.name, "struct", "", &note)
-            }
+            Scope::Body(plan) => fill_body(line, plan),
             Scope::Struct(member, of) | Scope::Batch(member, of, _) => {
-                let text = special_text(self.tree, self.frame, index, of);
-                self.member_line(member, &of.name, text.unwrap_or_else(|| "struct".to_owned()))
+                self.fill_member(line, member, &of.name);
+                line.value.push_str(special_text(self.tree, self.frame, index, of).as_deref().unwrap_or("struct"));
             }
             Scope::Records(member, length) => {
-                let ty = member.ty();
-                let value = format!("{} ({})", byte_count(length), length_note(ty, Some(length as usize)));
-                self.member_line(member, ty.as_str(), value)
+                self.fill_member(line, member, member.ty().as_str());
+                write_byte_count(&mut line.value, length);
+                write_length_prefix(&mut line.value, member.ty(), Some(length as usize), "");
             }
-            Scope::Payload(member, plan) => match self.tree.schema_value(self.frame, index) {
-                Some(value) => decoded_line(member_name(member), &value),
-                None => self.member_line(member, &plan.name, payload_type(plan)),
-            },
-            Scope::Inflated(inflated) => {
-                let Inflated { buffer, codec, compressed, size } = inflated;
-                let value = format!("{}, {compressed} -> {size} bytes, buffer #{buffer}", codec.name());
-                let note = format!("ratio {:.1}", f64::from(size) / f64::from(compressed.max(1)));
-                line("inflated", "", &value, &note)
+            Scope::Payload(member, _) if let Some(value) = self.tree.schema_value(self.frame, index) => {
+                line.name.push_str(&member_name(member));
+                fill_decoded(line, &value);
             }
-            Scope::LegacyRecord => NodeLine::default(),
+            Scope::Payload(member, plan) => {
+                self.fill_member(line, member, &plan.name);
+                line.value.push_str(&payload_type(plan));
+            }
+            Scope::Inflated(inflated) => fill_inflated(line, inflated),
+            Scope::LegacyRecord => {}
             Scope::Array(member, element, count) => {
-                let value =
-                    count.map_or_else(|| "null".to_owned(), |count| counted(count.into(), "element", "elements"));
-                self.member_line(member, &format!("[]{}", element.name), value)
+                self.fill_member(line, member, "[]");
+                line.ty.push_str(&element.name);
+                match count {
+                    Some(count) => write_counted(&mut line.value, count.into(), "element", "elements"),
+                    None => line.value.push_str("null"),
+                }
             }
         }
     }
 
-    /// Returns the line of a field or element, with the description from its schema.
-    fn member_line(&self, member: Member<'p>, ty: &str, value: String) -> NodeLine {
-        let field = member.field().filter(|_| !self.is_brief);
-        let note = field.and_then(|field| self.catalog.about(field)).unwrap_or_default();
-        NodeLine { name: member_name(member), ty: ty.to_owned(), value, note: sanitize(note) }
+    /// Fills in the name and type of a field or element, and the description from its schema.
+    #[inline]
+    fn fill_member(&self, line: &mut NodeLine, member: Member<'p>, ty: &str) {
+        line.ty.push_str(ty);
+        match member {
+            Member::Field(field) => {
+                let caption = self.catalog.caption(field);
+                line.name.push_str(&caption.name);
+                line.note.push_str(if self.is_brief { "" } else { &caption.note });
+            }
+            Member::Element(element, index) => write_element_name(&mut line.name, &element.name, index),
+        }
     }
 
-    fn value(&self, index: usize, leaf: &Node<'p>, member: Member<'p>) -> NodeLine {
-        let bytes = self.tree.bytes(self.frame, leaf.span);
-        let ty = member.ty();
+    fn fill_leaf(&self, line: &mut NodeLine, index: usize, leaf: &Node<'p>, member: Member<'p>, text: ValueText) {
         let value = self.tree.value(self.frame, leaf);
-        if let Some(Value::Bytes(Some(content))) = value
-            && let Some(json) = value_lines::readable_json(self.tree, self.frame, index, content)
+        let content = if let Some(Value::Bytes(content)) = value { content } else { None };
+        if let Some(content) = content
+            && let Some(decoded) = self.decoded_content(index, content)
         {
-            let value = format!("{} {}", byte_count(content.len() as u64), shortened(json));
-            return line(&member_name(member), ty.as_str(), &value, "json of Kafka Connect, in its readable form");
+            *line = NodeLine { name: member_name(member), ty: member.ty().as_str().to_owned(), ..decoded };
+            return;
         }
-        if let (Some(format), Some(Value::Bytes(Some(content)))) = (self.tree.format_of(index), value) {
-            let (value, note) = display_decoded(content, format);
-            return NodeLine { name: member_name(member), ty: ty.as_str().to_owned(), value, note };
+        self.fill_member(line, member, value_type(member));
+        if let Some(content) = content
+            && let Some(note) = schema_note(self.tree, self.frame, index, content)
+        {
+            line.note = note;
         }
-        let text = value.map(|value| self.display(index, member, value, bytes)).unwrap_or_default();
-        let line = self.member_line(member, value_type(member), text);
-        match value {
-            Some(Value::Bytes(Some(content)))
-                if let Some(note) = schema_note(self.tree, self.frame, index, content) =>
-            {
-                NodeLine { note, ..line }
-            }
-            _ => line,
+        if let Some(value) = value
+            && text == ValueText::Needed
+        {
+            self.write_value(&mut line.value, index, leaf, member, value);
         }
     }
 
-    fn display(&self, index: usize, member: Member<'p>, value: Value<'_>, bytes: &[u8]) -> String {
-        let label = written(|out| self.labels_at(index).write_logical(out, member, value));
-        match value {
-            Value::Int(number) if let Some(label) = &label => format!("{number} ({label})"),
-            Value::Bytes(Some(content)) if let Some(label) = &label => format!("{label} ({})", wire_bytes(content)),
-            Value::Bytes(Some(content)) if matches!(member.ty(), Type::Value(Encoding::Fixed | Encoding::Rest, ..)) => {
-                display_content(content)
-            }
-            Value::Float(number) if matches!(member.ty(), Type::Value(Encoding::Float, ..)) => {
-                format!("{:?}", number as f32)
-            }
-            Value::Int(number) => match self.batch_label(index, member, number, bytes) {
-                Some(label) => format!("{number} ({label})"),
-                None => self.with_label(member, number, number.to_string()),
-            },
-            Value::Uint(number) => {
-                let is_time = member.field().is_some_and(|field| field.name.ends_with("UnixNano"));
-                let nanoseconds = i64::try_from(number).ok().filter(|nanoseconds| is_time && *nanoseconds > 0);
-                nanoseconds.map_or_else(
-                    || number.to_string(),
-                    |nanoseconds| format!("{number} ({})", Time::from_nanoseconds(nanoseconds)),
-                )
-            }
-            Value::Bytes(Some(content)) if member.ty() == Type::Raw => display_content(content),
-            Value::Bool(flag) => {
-                let unusual = bytes.first().filter(|byte| **byte > 1).map(|_| format!(" ({})", wire_bytes(bytes)));
-                let text = format!("{flag}{}", unusual.unwrap_or_default());
-                self.with_label(member, i64::from(flag), text)
-            }
-            Value::Float(number) => format!("{number:?}"),
-            Value::Uuid(uuid) => match self.labels().topic_name(member, uuid) {
-                Some(name) => format!("{} ({name})", uuid_text(uuid)),
-                None => uuid_text(uuid),
-            },
-            Value::NullStruct => "null".to_owned(),
-            Value::Withheld(length) => withheld(length),
-            Value::String(Some(text)) if is_token_text(member.ty()) => display_token_text(member.ty(), text),
-            Value::String(text) => {
-                let shown = text.map_or_else(|| "null".to_owned(), display_text);
-                let mark = if text.is_some_and(|text| std::str::from_utf8(text).is_err()) { ", not UTF-8" } else { "" };
-                format!("{shown} ({}{mark})", length_note(member.ty(), text.map(<[u8]>::len)))
-            }
-            Value::Bytes(content) => {
-                let shown = match content {
-                    None => "null".to_owned(),
-                    Some([]) => "0 bytes".to_owned(),
-                    Some(content) if member.field().is_some_and(Field::is_record_part) => display_content(content),
-                    Some(content) => format!("{} {}", byte_count(content.len() as u64), display_bytes(content)),
-                };
-                format!("{shown} ({})", length_note(member.ty(), content.map(<[u8]>::len)))
-            }
-            Value::Records(content) => {
-                let shown = content.map_or_else(|| "null".to_owned(), |content| byte_count(content.len() as u64));
-                format!("{shown} ({})", length_note(member.ty(), content.map(<[u8]>::len)))
-            }
-        }
-    }
-
-    fn with_label(&self, member: Member<'p>, code: i64, text: String) -> String {
-        match member.enumeration().and_then(|id| self.label(id, code)) {
-            Some(label) => format!("{text} ({label})"),
-            None => text,
-        }
+    /// The value and the note of bytes that are JSON of Kafka Connect, or have a format from `--decode`.
+    fn decoded_content(&self, index: usize, content: &[u8]) -> Option<NodeLine> {
+        let Some(json) = value_lines::readable_json(self.tree, self.frame, index, content) else {
+            return self.tree.format_of(index).map(|format| content_in_format(content, format));
+        };
+        let note = "json of Kafka Connect, in its readable form".to_owned();
+        let mut line = NodeLine { note, ..NodeLine::default() };
+        write_decoded(&mut line.value, content, &json);
+        Some(line)
     }
 
     /// Returns the name of a code. For API keys, this includes APIs of user-defined schemas.
@@ -225,103 +208,6 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     /// The labels for a node that may be in a record's key or value.
     fn labels_at(&self, index: usize) -> Labels<'_> {
         Labels { plan: self.tree.value_plan(index), ..self.labels() }
-    }
-
-    fn part(&self, index: usize, part: Part<'static>, leaf: &Node<'p>) -> NodeLine {
-        let bytes = self.tree.bytes(self.frame, leaf.span);
-        let title = PartTitle::of(part, bytes);
-        let name = match part {
-            Part::Marker(marker, number) => return marker_line(self.tree, index, (marker, number), bytes),
-            Part::UnknownTag(number, _) if let Some(plan) = self.tree.value_plan(index) => {
-                return value_lines::unknown_field_line(self.tree, (index, plan), number, bytes);
-            }
-            Part::UnknownTag(tag, _) => format!("{}_{tag}", title.name),
-            _ => title.name.to_owned(),
-        };
-        let value = match (part, wire_number(part, bytes)) {
-            (Part::ArrayLength { compact: true, .. } | Part::ByteLength { compact: true, .. }, Some(number)) => {
-                format!("{number} (compact, n+1)")
-            }
-            (_, Some(number)) => number.to_string(),
-            (Part::Delimiter(_), None) => display_text(bytes),
-            _ if bytes.is_empty() => "0 bytes".to_owned(),
-            _ if leaf.is_withheld => withheld(leaf.span.len),
-            _ => format!("{} {}", byte_count(bytes.len() as u64), display_bytes(bytes)),
-        };
-        let mut note = self.part_note(part);
-        let is_unexplained = matches!(part, Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_));
-        if is_unexplained && leaf.is_withheld && !bytes.is_empty() {
-            // The hint comes first, because the ends of long notes are cut off.
-            note = if note.is_empty() { WITHHELD_NOTE.to_owned() } else { format!("{WITHHELD_NOTE}; {note}") };
-        }
-        NodeLine { name, ty: title.ty.to_owned(), value, note }
-    }
-
-    fn part_note(&self, part: Part<'_>) -> String {
-        let note = match part {
-            Part::Size(_) => "length of the rest of the message",
-            Part::ArrayLength { count, .. } => match count {
-                None => "null array",
-                Some(0) => "no elements follow",
-                Some(1) if self.sample => "1 element in this example",
-                Some(1) => "1 element follows",
-                Some(count) => return format!("{count} elements follow"),
-            },
-            Part::ByteLength { length, .. } => return format!("{} follow", byte_count(length)),
-            Part::Compressed(codec) => return format!("compressed with {}", codec.name()),
-            Part::Partial(_) => "start of a batch without its end; after a fetch's size limit, clients fetch it again",
-            Part::Presence => "whether the struct is present or null",
-            Part::TaggedCount { header: true, .. } => "count of optional fields that end the header",
-            Part::TaggedCount { header: false, .. } => "count of optional fields that end the struct",
-            Part::Tag(_) => "number of the tagged field that follows",
-            Part::TagSize(_) => "number of bytes in the tagged field",
-            Part::FieldKey { number, wire } => return format!("field {number}, {}", wire.as_str()),
-            Part::FieldSize(_) => "number of bytes in the field",
-            Part::UnknownTag(..) => "tagged field that isn't in the schema",
-            Part::Prefix(..) => "determines the format of the payload",
-            Part::Delimiter(_) => "separator in a token",
-            Part::Trailing(_) => "bytes after the end of the message",
-            Part::Marker(..) | Part::Undecoded(_) => "",
-        };
-        note.to_owned()
-    }
-
-    /// Explains a number in a batch or record: flags, absolute offset, timestamp, zigzag encoding.
-    fn batch_label(&self, index: usize, member: Member<'p>, number: i64, bytes: &[u8]) -> Option<String> {
-        let field = member.field().filter(|field| is_batch_field(field))?;
-        let zigzag = || wire_bytes(bytes);
-        match (&*field.name, member.ty()) {
-            ("OffsetDelta", _) => {
-                let info = self.batch_of(index)?;
-                Some(format!("{}, offset {}", zigzag(), info.base_offset.wrapping_add(number)))
-            }
-            ("TimestampDelta", _) => {
-                let info = self.batch_of(index)?;
-                let time = info.base_timestamp.wrapping_add(number);
-                let time = if info.is_log_append_time() { info.max_timestamp } else { time };
-                Some(format!("{}, {}", zigzag(), timestamp(time)?))
-            }
-            (_, Type::Varint | Type::Varlong) => Some(zigzag()),
-            ("BaseTimestamp" | "MaxTimestamp" | "Timestamp", _) => timestamp(number),
-            ("Crc", _) => {
-                let info = BatchInfo::read(self.batch_bytes(index)?)?;
-                Some(if info.crc_valid { "valid" } else { "wrong" }.to_owned())
-            }
-            ("Attributes", Type::Int16) => Some(self.batch_of(index)?.flags()),
-            ("Attributes", _) if field.path.starts_with("MessageSet.") => Some(self.batch_of(index)?.flags()),
-            _ => None,
-        }
-    }
-
-    /// Returns the header of the batch that contains a node.
-    fn batch_of(&self, index: usize) -> Option<BatchInfo> {
-        BatchInfo::peek(self.batch_bytes(index)?)
-    }
-
-    /// Returns the bytes of the batch that contains a node.
-    fn batch_bytes(&self, index: usize) -> Option<&[u8]> {
-        let batch = self.tree.ancestors(index).find(|node| matches!(node.kind, NodeKind::Scope(Scope::Batch(..))))?;
-        Some(self.tree.bytes(self.frame, batch.span))
     }
 
     /// Decodes a record's key or value in the format of `--decode`, or with its schema.
@@ -343,15 +229,41 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
 
     /// Returns the name for a node's code or topic id, or the text of a decimal, time or UUID in a key or value.
     pub fn label_of(&self, index: usize) -> Option<String> {
-        let node = self.tree.nodes().get(index)?;
-        let member = match node.kind {
-            NodeKind::Value(member) => member,
-            NodeKind::Scope(Scope::Struct(_, of)) => return special_text(self.tree, self.frame, index, of),
-            _ => return None,
-        };
-        let value = self.tree.value(self.frame, node)?;
-        written(|out| self.labels_at(index).write(out, member, value))
+        written(|out| self.write_label(out, index))
     }
+
+    /// Appends what [`TreeFormatter::label_of`] returns.
+    pub fn write_label(&self, out: &mut String, index: usize) {
+        let Some(node) = self.tree.nodes().get(index) else { return };
+        match node.kind {
+            NodeKind::Value(member)
+                if Labels::are_possible(member)
+                    && let Some(value) = self.tree.value(self.frame, node) =>
+            {
+                self.labels_at(index).write(out, member, value);
+            }
+            NodeKind::Scope(Scope::Struct(_, of)) => out.extend(special_text(self.tree, self.frame, index, of)),
+            _ => {}
+        }
+    }
+}
+
+fn fill_body(line: &mut NodeLine, plan: &Plan) {
+    line.name.push_str(&plan.name);
+    line.ty.push_str("struct");
+    if matches!(plan.kind, SchemaKind::Layout | SchemaKind::Token) {
+        line.note.push_str("bytes without a header");
+    } else {
+        line.note.push_str("fields of version ");
+        integer(&mut line.note, plan.version);
+    }
+}
+
+fn fill_inflated(line: &mut NodeLine, Inflated { buffer, codec, compressed, size }: Inflated) {
+    line.name.push_str("inflated");
+    // Writing into a string cannot fail.
+    let _ = write!(line.value, "{}, {compressed} -> {size} bytes, buffer #{buffer}", codec.name());
+    let _ = write!(line.note, "ratio {:.1}", f64::from(size) / f64::from(compressed.max(1)));
 }
 
 /// Returns what a function writes, unless that is nothing.
@@ -386,104 +298,59 @@ fn fault_line(fault: &Fault) -> NodeLine {
 /// Returns the name of a field or element. Header fields are in snake case, as in Kafka's protocol guide.
 pub fn member_name(member: Member<'_>) -> String {
     match member {
-        Member::Field(field) if is_header_field(field) || is_batch_field(field) => snake_case(&field.name),
-        Member::Field(field) => field.name.to_string(),
-        Member::Element(element, index) => format!("{}[{index}]", element.name),
-    }
-}
-
-fn is_batch_field(field: &Field) -> bool {
-    field.path.starts_with("RecordBatch.") || field.path.starts_with("MessageSet.")
-}
-
-/// Formats milliseconds since 1970. Returns None for negative numbers, which mean that there is no timestamp, and for
-/// numbers that are out of range.
-fn timestamp(milliseconds: i64) -> Option<String> {
-    milliseconds.checked_mul(Time::MILLISECOND).filter(|nanoseconds| *nanoseconds >= 0)?;
-    let mut text = String::new();
-    units::time(&mut text, milliseconds);
-    Some(text)
-}
-
-/// Formats the few bytes that encode a value: `bytes ee 03`. As `0xee03`, they would be taken for the value itself.
-fn wire_bytes(bytes: &[u8]) -> String {
-    let mut text = if bytes.len() == 1 { "byte" } else { "bytes" }.to_owned();
-    for byte in bytes {
-        // Writing into a string cannot fail.
-        let _ = write!(text, " {byte:02x}");
-    }
-    text
-}
-
-/// Formats a field of a SASL token.
-fn display_token_text(ty: Type, text: &[u8]) -> String {
-    match token_text(ty, text) {
-        TokenText::Text(text) => display_text(&text),
-        TokenText::Json(json) => json,
-    }
-}
-
-/// Formats a record's key or value in the format of `--decode`. Returns the value and a note.
-fn display_decoded(content: &[u8], format: Format) -> (String, String) {
-    let decoded = format.decode(content);
-    let shown = match (format, decoded.value) {
-        (Format::Text, _) => display_text(content),
-        (_, Some(DecodedValue::Text(text) | DecodedValue::Json(text))) => text,
-        (_, None) => return (display_content(content), sanitize(&decoded.note.unwrap_or_default())),
-    };
-    let shown = shortened(shown);
-    let note = decoded.note.map_or_else(|| format.name().to_owned(), |note| format!("{}, {note}", format.name()));
-    (format!("{} {shown}", byte_count(content.len() as u64)), note)
-}
-
-fn shortened(text: String) -> String {
-    match text.char_indices().nth(MAX_DECODED) {
-        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
-        None => text,
-    }
-}
-
-/// Maximum number of characters of a decoded key or value.
-const MAX_DECODED: usize = 2000;
-
-fn snake_case(name: &str) -> String {
-    let mut text = String::with_capacity(name.len() + 4);
-    for (index, character) in name.chars().enumerate() {
-        if character.is_ascii_uppercase() && index > 0 {
-            text.push('_');
+        Member::Field(field) => field.display_name(),
+        Member::Element(element, index) => {
+            written(|out| write_element_name(out, &element.name, index)).unwrap_or_default()
         }
-        text.push(character.to_ascii_lowercase());
     }
-    text
 }
 
-/// Describes the length prefix of a string or bytes: `int16 len=3`, `compact, len+1=4`.
-fn length_note(ty: Type, length: Option<usize>) -> String {
-    let plain = |ty: &str| match length {
-        Some(length) => format!("{ty} len={length}"),
-        None => format!("{ty} len=-1"),
-    };
-    match ty {
-        Type::CompactString | Type::CompactBytes | Type::CompactRecords => {
-            format!("compact, len+1={}", length.map_or(0, |length| length + 1))
+fn write_element_name(out: &mut String, type_name: &str, index: u32) {
+    out.push_str(type_name);
+    out.push('[');
+    integer(out, index);
+    out.push(']');
+}
+
+/// The value and the note of a record's key or value in the format of `--decode`.
+fn content_in_format(content: &[u8], format: Format) -> NodeLine {
+    let Decoded { value, note } = format.decode(content);
+    let mut line = NodeLine::default();
+    match (format, value) {
+        (Format::Text, _) => write_decoded(&mut line.value, content, &display_text(content)),
+        (_, Some(DecodedValue::Text(text) | DecodedValue::Json(text))) => {
+            write_decoded(&mut line.value, content, &text);
         }
-        Type::String => plain("int16"),
-        Type::Protobuf(_) => plain("uvarint"),
-        Type::Value(..) => plain("varint"),
-        _ => plain("int32"),
+        (_, None) => {
+            write_content(&mut line.value, content);
+            line.note = sanitize(&note.unwrap_or_default());
+            return line;
+        }
+    }
+    line.note = note.map_or_else(|| format.name().to_owned(), |note| format!("{}, {note}", format.name()));
+    line
+}
+
+/// Appends the size of a key or value, and the start of the text that it was decoded to.
+fn write_decoded(out: &mut String, content: &[u8], decoded: &str) {
+    const MAX_CHARACTERS: usize = 2000;
+    let start = first_characters(decoded, MAX_CHARACTERS);
+    write_byte_count(out, content.len() as u64);
+    out.push(' ');
+    out.push_str(start);
+    if start.len() < decoded.len() {
+        out.push('…');
     }
 }
 
 /// Says why undecoded bytes are withheld, and how to see them.
 pub const WITHHELD_NOTE: &str = "use --show-secrets to see undecoded bytes, which may contain a secret";
 
-/// Returns the replacement for a secret.
-fn withheld(length: u32) -> String {
-    format!("<withheld: {}>", byte_count(length))
-}
-
-fn line(name: &str, ty: &str, value: &str, note: &str) -> NodeLine {
-    NodeLine { name: name.to_owned(), ty: ty.to_owned(), value: value.to_owned(), note: note.to_owned() }
+/// Appends the replacement for a secret.
+fn write_withheld(out: &mut String, length: u32) {
+    out.push_str("<withheld: ");
+    write_byte_count(out, length);
+    out.push('>');
 }
 
 /// Returns the name and type of the root for a message of a capture.

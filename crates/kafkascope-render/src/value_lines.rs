@@ -1,7 +1,9 @@
 //! The lines of a tree for keys and values that have a schema, or seem to name one.
 
-use kafkascope_base::text::{display_bytes, display_text, sanitize};
-use kafkascope_base::units::byte_count;
+use std::fmt::Write;
+
+use kafkascope_base::text::{sanitize, write_quoted};
+use kafkascope_base::units::{integer, write_byte_count};
 use kafkascope_protocol::datum::schemaless;
 use kafkascope_protocol::dissect::{Decoders, Format, NodeKind, Part, SchemaValue, Tree, ValueProblem};
 use kafkascope_protocol::protocol::Plan;
@@ -10,26 +12,29 @@ use kafkascope_protocol::values::schemaless::is_schemaless_plan;
 use kafkascope_protocol::wire;
 
 use crate::leaf::{PartTitle, declared_type, write_marker};
-use crate::node_line::{NodeLine, display_content};
+use crate::node_line::{NodeLine, write_content, write_size_and_start};
 
-/// The line of a key or value whose fields follow.
-pub(super) fn decoded_line(name: String, value: &SchemaValue<'_, '_>) -> NodeLine {
-    let format = value.reading.schema.map_or("", |schema| &*schema.plan.name);
-    let framing = match value.reading.framing {
-        Framing::Bare => String::new(),
-        Framing::Delimited(_) => ", length-delimited".to_owned(),
-        Framing::Header(id) => format!(", schema {id} in a header"),
-        Framing::SingleObject(_) => ", single-object encoding".to_owned(),
-        framing => framing.id().map(|id| format!(", schema {id}")).unwrap_or_default(),
+/// Fills in all but the name of a key or value whose fields follow.
+pub(super) fn fill_decoded(line: &mut NodeLine, value: &SchemaValue<'_, '_>) {
+    line.ty.push_str(value.root().map_or("bytes", |root| &root.name));
+    write_byte_count(&mut line.value, value.bytes.len() as u64);
+    let note = &mut line.note;
+    note.push_str(value.reading.schema.map_or("", |schema| &*schema.plan.name));
+    // The data in a layout has a line of its own.
+    if value.has_layout() {
+        return;
+    }
+    // Writing into a string cannot fail.
+    let _ = match value.reading.framing {
+        Framing::Bare => Ok(()),
+        Framing::Delimited(_) => note.write_str(", length-delimited"),
+        Framing::Header(id) => write!(note, ", schema {id} in a header"),
+        Framing::SingleObject(_) => note.write_str(", single-object encoding"),
+        framing => framing.id().map_or(Ok(()), |id| write!(note, ", schema {id}")),
     };
-    let ty = value.root().map_or("bytes", |root| &root.name).to_owned();
-    let note = match value.remark() {
-        // The data in a layout has a line of its own.
-        _ if value.has_layout() => format.to_owned(),
-        Some(remark) => format!("{format}{framing}; {remark}"),
-        None => format!("{format}{framing}"),
-    };
-    NodeLine { name, ty, value: byte_count(value.bytes.len() as u64), note }
+    if let Some(remark) = value.remark() {
+        let _ = write!(note, "; {remark}");
+    }
 }
 
 /// The readable form of JSON that Kafka Connect wrote, for a node with these bytes.
@@ -46,26 +51,34 @@ pub(super) fn readable_json(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: 
     }
 }
 
-/// The line of a Protobuf field that isn't in the schema. Without a schema, all that its wire type allows is shown.
-pub(super) fn unknown_field_line(
+/// Fills in a Protobuf field that isn't in the schema. Without a schema, all that its wire type allows is shown.
+pub(super) fn fill_unknown_field(
+    line: &mut NodeLine,
     tree: &Tree<'_>,
     (index, plan): (usize, &Plan),
     number: u32,
     bytes: &[u8],
-) -> NodeLine {
-    let name = format!("field_{number}");
+) {
+    line.name.push_str("field_");
+    integer(&mut line.name, number);
     if !is_schemaless_plan(plan) {
-        let value = format!("{} {}", byte_count(bytes.len() as u64), display_bytes(bytes)).trim_end().to_owned();
-        let note = "not in the schema, or not with this wire type".to_owned();
-        return NodeLine { name, ty: "bytes".to_owned(), value, note };
+        line.ty.push_str("bytes");
+        write_size_and_start(&mut line.value, bytes);
+        line.note.push_str("not in the schema, or not with this wire type");
+        return;
     }
-    let readings = match index.checked_sub(1).and_then(|key| tree.nodes().get(key)).map(|key| key.kind) {
-        Some(NodeKind::Part(Part::FieldKey { wire, .. })) => schemaless::readings(wire, bytes),
-        _ => None,
-    };
-    let (ty, value, note) =
-        readings.unwrap_or_else(|| ("bytes", display_content(bytes), "text, bytes, numbers or a message".to_owned()));
-    NodeLine { name, ty: ty.to_owned(), value, note }
+    let key = index.checked_sub(1).and_then(|key| tree.nodes().get(key));
+    if let Some(NodeKind::Part(Part::FieldKey { wire, .. })) = key.map(|key| key.kind)
+        && let Some((ty, value, note)) = schemaless::readings(wire, bytes)
+    {
+        line.ty.push_str(ty);
+        line.value.push_str(&value);
+        line.note.push_str(&note);
+        return;
+    }
+    line.ty.push_str("bytes");
+    write_content(&mut line.value, bytes);
+    line.note.push_str("text, bytes, numbers or a message");
 }
 
 /// What bytes that weren't decoded have to do with a schema.
@@ -86,18 +99,26 @@ pub(super) fn schema_note(tree: &Tree<'_>, frame: &[u8], index: usize, bytes: &[
     Some(format!("the {} has schema {}{hint}", header.part.name(), header.id))
 }
 
-/// The line of a marker with these bytes.
-pub(super) fn marker_line(tree: &Tree<'_>, index: usize, (marker, number): (Marker, i64), bytes: &[u8]) -> NodeLine {
-    let mut value = String::new();
-    match marker {
-        Marker::MessageName => value = display_text(wire::read(bytes, message_name).unwrap_or_default()),
-        Marker::Branch if let Some(branch) = tree.nodes().get(index + 1).and_then(|next| next.kind.member()) => {
-            value = format!("{number} ({})", declared_type(branch));
-        }
-        _ => write_marker(&mut value, marker, number, bytes),
-    }
+/// Fills in a marker with these bytes.
+pub(super) fn fill_marker(
+    line: &mut NodeLine,
+    tree: &Tree<'_>,
+    index: usize,
+    (marker, number): (Marker, i64),
+    bytes: &[u8],
+) {
     let PartTitle { name, ty } = PartTitle::of(Part::Marker(marker, number), bytes);
-    NodeLine { name: name.to_owned(), ty: ty.to_owned(), value, note: marker_note(marker, number).to_owned() }
+    line.name.push_str(name);
+    line.ty.push_str(ty);
+    line.note.push_str(marker_note(marker, number));
+    match marker {
+        Marker::MessageName => write_quoted(&mut line.value, wire::read(bytes, message_name).unwrap_or_default()),
+        Marker::Branch if let Some(branch) = tree.nodes().get(index + 1).and_then(|next| next.kind.member()) => {
+            integer(&mut line.value, number);
+            line.value.extend([" (", declared_type(branch), ")"]);
+        }
+        _ => write_marker(&mut line.value, marker, number, bytes),
+    }
 }
 
 fn marker_note(marker: Marker, number: i64) -> &'static str {

@@ -161,14 +161,9 @@ fn write_formatted(
     }
     let mut json = Vec::new();
     tree_json::write_subtree_with(&mut json, formatter, 0, |json| {
-        // The writer looks at the last byte.
-        if json.len() > LARGE
-            && done.is_ok()
-            && let Some(last) = json.pop()
-        {
+        if json.len() > LARGE && done.is_ok() {
             done = out.write_all(json);
             json.clear();
-            json.push(last);
         }
     });
     done?;

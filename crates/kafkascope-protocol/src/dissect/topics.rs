@@ -376,7 +376,17 @@ pub fn topic_name(bytes: &[u8]) -> Option<&str> {
 
 /// Formats a UUID like Kafka: 22 characters of base64url.
 pub fn uuid_text(bytes: [u8; 16]) -> String {
-    URL_SAFE_NO_PAD.encode(bytes)
+    let mut text = String::new();
+    write_uuid(&mut text, bytes);
+    text
+}
+
+/// Appends what [`uuid_text`] returns.
+pub fn write_uuid(out: &mut String, bytes: [u8; 16]) {
+    let mut text = [0; 22];
+    // The buffer has exactly the size of the text.
+    let _ = URL_SAFE_NO_PAD.encode_slice(bytes, &mut text);
+    out.push_str(str::from_utf8(&text).unwrap_or_default());
 }
 
 /// The opposite of [`uuid_text`].

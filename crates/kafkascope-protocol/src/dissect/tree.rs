@@ -40,6 +40,14 @@ pub struct Tree<'p> {
     cancel: Option<Arc<AtomicBool>>,
 }
 
+/// The memory of a tree that is no longer needed, for the next one. Growing a new tree takes as long as decoding.
+#[derive(Debug, Default)]
+pub struct TreeMemory {
+    nodes: Vec<Node<'static>>,
+    open_scopes: Vec<u32>,
+    records: Vec<RecordNode>,
+}
+
 /// The node of a record, and the offset that its batch gives it.
 #[derive(Debug)]
 struct RecordNode {
@@ -121,6 +129,25 @@ impl<'p> Tree<'p> {
     /// Creates an empty tree that decodes records and payloads.
     pub fn with_options(options: DecodeOptions<'p>) -> Self {
         Self { options: Some(options), ..Self::default() }
+    }
+
+    /// Like [`Tree::with_options`], in the memory of an earlier tree.
+    pub fn reusing(memory: TreeMemory, options: DecodeOptions<'p>) -> Self {
+        let TreeMemory { nodes, open_scopes, records } = memory;
+        Self { nodes, open_scopes, records, ..Self::with_options(options) }
+    }
+
+    /// Gives up the tree, and returns its memory. That of a large tree is freed, or each thread would keep as much.
+    pub fn into_memory(self) -> TreeMemory {
+        const MAX_KEPT_NODES: usize = 1 << 17;
+        let Self { nodes, mut open_scopes, mut records, .. } = self;
+        if nodes.capacity() > MAX_KEPT_NODES {
+            return TreeMemory::default();
+        }
+        open_scopes.clear();
+        records.clear();
+        // The nodes borrow from plans. Collecting none of them keeps the allocation, and ends the borrow.
+        TreeMemory { nodes: nodes.into_iter().map_while(|_| None).collect(), open_scopes, records }
     }
 
     /// Stops adding elements once `cancel` is set. The tree is incomplete then.

@@ -3,9 +3,12 @@
 mod skip;
 mod value;
 
+use std::sync::OnceLock;
+
 pub use skip::{LengthType, Nullable, Skip};
 pub use value::{Encoding, Form, Logical, Semantic, Symbols, Union, ValuePlanBuilder};
 
+use super::caption::Caption;
 use super::header::header_version;
 use super::meaning::Meaning;
 use super::payload::FieldRole;
@@ -148,6 +151,8 @@ pub struct Field {
     pub about: Option<Box<str>>,
     /// What the value refers to, such as `topicName`.
     pub entity: Option<Box<str>>,
+    /// See [`Catalog::caption`](super::Catalog::caption).
+    pub(crate) caption: OnceLock<Box<Caption>>,
 }
 
 impl Field {
@@ -530,6 +535,7 @@ impl<T: FieldTraits> Builder<'_, T> {
             topic: None,
             about: field.about.clone(),
             entity: field.entity.clone(),
+            caption: OnceLock::new(),
             path,
         }
     }

@@ -3,8 +3,7 @@
 //! Lengths, counts and tags aren't in that JSON. Their names start with `_`, so that they differ from a field that is
 //! called `size` or `key`.
 
-use std::fmt::Write;
-
+use kafkascope_base::units::integer;
 use kafkascope_protocol::dissect::{Member, Nesting, Part, Scope};
 use kafkascope_protocol::protocol::{Field, Form, Struct};
 
@@ -239,8 +238,7 @@ impl Path {
     }
 
     fn push_number(&mut self, number: u32) {
-        // Writing into a string cannot fail.
-        let _ = write!(self.text, "{number}");
+        integer(&mut self.text, number);
     }
 
     fn push_key(&mut self, key: &str) {

@@ -2,9 +2,8 @@
 
 use std::fmt::{Debug, Write};
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use kafkascope_protocol::dissect::{DecodedValue, Format, Member, Part, Span, Value};
+use kafkascope_base::units::integer;
+use kafkascope_protocol::dissect::{DecodedValue, Format, Member, Part, Span, Value, write_uuid};
 use kafkascope_protocol::protocol::{Encoding, Type};
 
 use crate::leaf::{Labels, wire_number, write_marker};
@@ -49,7 +48,7 @@ impl Texts {
     pub(super) fn set_part(&mut self, part: Part<'_>, bytes: &[u8]) {
         self.clear();
         match part {
-            _ if let Some(number) = wire_number(part, bytes) => self.push_number(number),
+            _ if let Some(number) = wire_number(part, bytes) => integer(self.value_mut(), number),
             Part::Marker(marker, number) => write_marker(self.value_mut(), marker, number, bytes),
             Part::Compressed(_) | Part::Partial(_) => {}
             Part::Delimiter(_) => self.push_text(str::from_utf8(bytes).ok()),
@@ -68,14 +67,14 @@ impl Texts {
         self.clear();
         labels.write(&mut self.label, member, value);
         match value {
-            Value::Int(number) => self.push_number(number),
-            Value::Uint(number) => self.push_number(number),
+            Value::Int(number) => integer(self.value_mut(), number),
+            Value::Uint(number) => integer(self.value_mut(), number),
             Value::Float(number) if matches!(member.ty(), Type::Value(Encoding::Float, ..)) => {
-                self.push_number(number as f32);
+                self.push_float(number as f32);
             }
-            Value::Float(number) => self.push_number(number),
+            Value::Float(number) => self.push_float(number),
             Value::Bool(flag) => self.push_text(Some(if flag { "true" } else { "false" })),
-            Value::Uuid(uuid) => URL_SAFE_NO_PAD.encode_string(uuid, self.value_mut()),
+            Value::Uuid(uuid) => write_uuid(self.value_mut(), uuid),
             Value::String(Some(text)) => match token_text(member.ty(), text) {
                 TokenText::Text(text) => self.push_text(str::from_utf8(&text).ok()),
                 TokenText::Json(json) => self.push_text(Some(&json)),
@@ -120,7 +119,7 @@ impl Texts {
     }
 
     /// Unlike `Display`, `Debug` gives floats a fraction or an exponent, as in trees.
-    fn push_number(&mut self, number: impl Debug) {
+    fn push_float(&mut self, number: impl Debug) {
         // Writing into a string cannot fail.
         let _ = write!(self.value_mut(), "{number:?}");
     }

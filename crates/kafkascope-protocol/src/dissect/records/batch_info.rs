@@ -96,16 +96,25 @@ impl BatchInfo {
 
     /// Codec and flags as text.
     pub fn flags(self) -> String {
+        let mut text = String::new();
+        self.write_flags(&mut text);
+        text
+    }
+
+    /// Appends what [`BatchInfo::flags`] returns.
+    pub fn write_flags(self, out: &mut String) {
         let time = if self.is_log_append_time() { "LogAppendTime" } else { "CreateTime" };
         let flags = [
-            (true, self.codec().name()),
             (self.magic > 0, time),
             (self.is_transactional(), "transactional"),
             (self.is_control(), "control"),
             (self.delete_horizon().is_some(), "delete horizon"),
         ];
-        let words: Vec<&str> = flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, word)| word).collect();
-        words.join(", ")
+        out.push_str(self.codec().name());
+        for (_, word) in flags.into_iter().filter(|(is_set, _)| *is_set) {
+            out.push_str(", ");
+            out.push_str(word);
+        }
     }
 
     /// Compression codec.

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::fmt::Write;
+use std::sync::OnceLock;
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::text::{escaped, is_unsafe, one_line};
@@ -347,6 +348,7 @@ impl ValuePlanBuilder {
             topic: None,
             about,
             entity: None,
+            caption: OnceLock::new(),
         })
     }
 

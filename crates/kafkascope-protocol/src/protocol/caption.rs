@@ -1,0 +1,55 @@
+//! What trees say about a field, whatever its value.
+
+use kafkascope_base::text::sanitize;
+
+use super::{Catalog, Field};
+
+/// The texts that are the same in every tree with a field. They are worked out when it is first shown.
+#[derive(Debug)]
+pub struct Caption {
+    /// See [`Field::display_name`].
+    pub name: Box<str>,
+    /// Its description, without characters that a terminal may act on. It is empty if there is none.
+    pub note: Box<str>,
+}
+
+impl Catalog {
+    /// The name and the description of a field in trees.
+    #[inline]
+    pub fn caption<'f>(&self, field: &'f Field) -> &'f Caption {
+        field.caption.get_or_init(|| {
+            let note = sanitize(self.about(field).unwrap_or_default());
+            Box::new(Caption { name: field.display_name().into(), note: note.into() })
+        })
+    }
+}
+
+impl Field {
+    /// The name in trees. Fields of headers and batches are in snake case, as in Kafka's protocol guide.
+    pub fn display_name(&self) -> String {
+        if self.is_in_header() || self.is_in_batch() { snake_case(&self.name) } else { self.name.to_string() }
+    }
+
+    /// Whether the field belongs to the header of a request or response.
+    #[inline]
+    pub fn is_in_header(&self) -> bool {
+        self.path.starts_with("RequestHeader.") || self.path.starts_with("ResponseHeader.")
+    }
+
+    /// Whether the field belongs to a record batch, a record or a legacy message.
+    #[inline]
+    pub fn is_in_batch(&self) -> bool {
+        self.path.starts_with("RecordBatch.") || self.path.starts_with("MessageSet.")
+    }
+}
+
+fn snake_case(name: &str) -> String {
+    let mut text = String::with_capacity(name.len() + 4);
+    for (index, character) in name.chars().enumerate() {
+        if character.is_ascii_uppercase() && index > 0 {
+            text.push('_');
+        }
+        text.push(character.to_ascii_lowercase());
+    }
+    text
+}
