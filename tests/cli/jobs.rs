@@ -5,6 +5,8 @@ use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::project_path;
+use serde_json::Value;
+use tempfile::NamedTempFile;
 
 use crate::{frame, stdout};
 
@@ -24,10 +26,12 @@ fn output_is_the_same_for_any_number_of_threads() {
         &["show"],
         &["export"],
         &["export", "--format", "tree"],
+        &["export", "--exchanges"],
         &["export", "--format", "csv"],
         &["export", "--table", "exchanges"],
         &["export", "--table", "records"],
         &["records"],
+        &["packets"],
         &["stats", "--format", "json"],
         &["describe", "--format", "json"],
         &["stats", "--by", "partition", "--format", "json"],
@@ -50,6 +54,21 @@ fn output_is_the_same_for_any_number_of_threads() {
     }
 }
 
+/// Produce v3 with acks=0, for partition 0 of topic `t`.
+fn produce(records: Vec<Record>) -> Vec<u8> {
+    let head = b"\0\0\0\x03\0\0\0\x09\0\0\xff\xff\0\0\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0";
+    frame(&[head, &frame(&[&RecordBatch::new(0, 0, records).encode()])])
+}
+
+/// A capture of requests. Its packets have the end of one frame and the start of the next.
+fn capture_of(stream: &[u8], packet_size: usize) -> NamedTempFile {
+    let mut capture = Capture::new(&[]);
+    stream.chunks(packet_size).for_each(|payload| capture.push(Side::Request, payload, &[]));
+    let file = NamedTempFile::new().unwrap();
+    std::fs::write(&file, capture.bytes).unwrap();
+    file
+}
+
 /// Workers get large frames in the buffer of their connection, which later frames use again.
 #[test]
 fn large_frames_keep_their_contents() {
@@ -59,25 +78,83 @@ fn large_frames_keep_their_contents() {
     let mut stream = Vec::new();
     for value in &values {
         let record = Record { value: Some(value.clone().into()), ..Record::default() };
-        let batch = RecordBatch::new(0, 0, vec![record]).encode();
-        // Produce v3 with acks=0, for partition 0 of topic `t`.
-        let head = b"\0\0\0\x03\0\0\0\x09\0\0\xff\xff\0\0\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0";
-        stream.extend(frame(&[head, &frame(&[&batch])]));
+        stream.extend(produce(vec![record]));
     }
-    let mut capture = Capture::new(&[]);
-    // Packets have the end of one frame and the start of the next.
-    stream.chunks(60_000).for_each(|payload| capture.push(Side::Request, payload, &[]));
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, capture.bytes).unwrap();
+    let file = capture_of(&stream, 60_000);
     let path = file.path().to_str().unwrap();
     for jobs in ["1", "3"] {
         assert!(stdout(&["records", "--format", "value", "-j", jobs, path]).lines().eq(&values), "{jobs}");
         let json = stdout(&["export", "-j", jobs, path]);
         let found = json.lines().filter_map(|line| line.split("\"value\":\"").nth(1)?.split('"').next());
         assert!(found.eq(&values), "{jobs}");
-        let parse = |text: &str| serde_json::from_str::<serde_json::Value>(text).unwrap();
+        let parse = |text: &str| serde_json::from_str::<Value>(text).unwrap();
         let table = stdout(&["export", "--table", "exchanges", "--format", "ndjson", "-j", jobs, path]);
         let bodies = table.lines().map(|row| parse(parse(row)["request_body"].as_str().unwrap()));
         assert!(bodies.eq(json.lines().map(|line| parse(line)["body"].take())), "{jobs}");
     }
+}
+
+fn values_in(node: &Value, found: &mut Vec<(u64, String)>) {
+    if node["name"] == "value" {
+        found.push((node["offset"].as_u64().unwrap(), node["text"].as_str().unwrap().to_owned()));
+    }
+    node["children"].as_array().unwrap().iter().for_each(|child| values_in(child, found));
+}
+
+/// Several threads write the nodes of a message of more than 2 MiB, some thousand at a time.
+#[test]
+fn a_large_tree_is_whole_and_in_order() {
+    let values: Vec<String> = (0..1500).map(|number| format!("<{number:04}>").repeat(250)).collect();
+    let record = |value: &String| Record { value: Some(value.clone().into()), ..Record::default() };
+    let large = produce(values.iter().map(record).collect());
+    let small = produce(vec![record(&"small".to_owned())]);
+    let mut starts = large.windows(6).enumerate();
+    let mut start_of = |value: &String| starts.find(|(_, bytes)| *bytes == &value.as_bytes()[..6]).unwrap().0 as u64;
+    let expected: Vec<(u64, String)> = values.iter().map(|value| (start_of(value), value.clone())).collect();
+    let file = capture_of(&[&small[..], &large, &small].concat(), 60_000);
+    let path = file.path().to_str().unwrap();
+
+    let json = stdout(&["export", "--format", "tree", "-j", "3", path]);
+    let messages: Vec<Value> = json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    assert!(messages.iter().map(|message| &message["size"]).eq(&[small.len(), large.len(), small.len()]));
+    let mut found = Vec::new();
+    values_in(&messages[1]["tree"], &mut found);
+    assert!(found == expected);
+    assert!(json == stdout(&["export", "--format", "tree", "-j", "1", path]));
+
+    let text = stdout(&["show", "-j", "3", path]);
+    let lines = text.lines().filter(|line| line.contains("+-- value bytes = 1500 bytes"));
+    assert_eq!(lines.clone().count(), values.len());
+    for (line, (start, value)) in lines.zip(&expected) {
+        assert!(line.contains(&format!("\"{}\"… [0x{start:04x}, 1500B]", &value[..60])), "{line}");
+    }
+    assert!(text == stdout(&["show", "-j", "1", path]));
+}
+
+/// Several threads read the rows of packets, 8,192 at a time, and the index has 512 messages in a page.
+#[test]
+fn many_packets_name_their_messages_in_order() {
+    const PACKETS: usize = 17_000;
+    const PAYLOAD: usize = 40;
+    let request = produce(vec![Record::default()]);
+    let size = request.len();
+    let stream = request.repeat((PACKETS * PAYLOAD).div_ceil(size));
+    let file = capture_of(&stream, PAYLOAD);
+    let path = file.path().to_str().unwrap();
+    let text = stdout(&["packets", "-j", "3", path]);
+    // The titles and the handshake come first.
+    let lines: Vec<&str> = text.lines().skip(3).collect();
+    assert_eq!(lines.len(), stream.len().div_ceil(PAYLOAD));
+    for (position, line) in lines.into_iter().enumerate() {
+        let (start, end) = (position * PAYLOAD, stream.len().min((position + 1) * PAYLOAD));
+        let part = |message: usize| {
+            let (first, last) = (start.saturating_sub(message * size), (end - message * size).min(size) - 1);
+            let extent = if first == last { format!("byte {first}") } else { format!("bytes {first}-{last}") };
+            format!("#{} Produce request, {extent} of {size}", message + 1)
+        };
+        let parts: Vec<String> = (start / size..end.div_ceil(size)).map(part).collect();
+        assert!(line.trim_start().starts_with(&format!("{} ", position + 3)), "{line}");
+        assert!(line.ends_with(&format!("  {}", parts.join("; "))), "{line}");
+    }
+    assert!(text == stdout(&["packets", "-j", "1", path]));
 }

@@ -11,8 +11,9 @@ use kafkascope::output::reference_page::{
 use kafkascope::output::regions::{Region, RegionRun};
 use kafkascope::output::schema_text::write_schema;
 use kafkascope::output::tree_formatter::TreeFormatter;
-use kafkascope::output::tree_text::{NOTE_WIDTH, TreeOptions, write_line};
+use kafkascope::output::tree_text::{NOTE_WIDTH, TreeOptions, write_line, write_tree};
 use kafkascope::protocol::{Catalog, Field, Side, parse_schema};
+use kafkascope_render::tree_text::TreeWriter;
 use kafkascope_testing::project_path;
 use regex::Regex;
 use serde_json::Value;
@@ -216,6 +217,27 @@ fn single_lines_and_batches_can_be_written() {
         let mut line = String::new();
         write_line(&mut line, &formatter, longest, TreeOptions { verbose, width: None });
         assert!(line.ends_with(&format!("B] {end}")), "{line}");
+    }
+}
+
+#[test]
+fn a_tree_can_be_written_in_pieces() {
+    let catalog = Catalog::builtin();
+    let page = BatchPage::new(&catalog, SampleValues::Minimal).unwrap();
+    let (tree, frame) = (&page.batch.tree, &page.batch.frame);
+    let formatter =
+        TreeFormatter { catalog: &catalog, tree, frame, title: ("", ""), sample: false, topics: None, is_brief: false };
+    for width in [None, Some(60)] {
+        let options = TreeOptions { verbose: false, width };
+        let mut whole = String::new();
+        write_tree(&mut whole, &formatter, options);
+        let (mut writer, count) = (TreeWriter::new(options), tree.nodes().len());
+        for split in 0..=count {
+            let (mut start, mut end) = (Vec::new(), Vec::new());
+            writer.write(&mut end, &formatter, split..count, &mut |_| {});
+            writer.write(&mut start, &formatter, 0..split, &mut |_| {});
+            assert_eq!(String::from_utf8([start, end].concat()).unwrap(), whole, "{split}");
+        }
     }
 }
 

@@ -42,16 +42,16 @@ pub fn write_first_bytes(out: &mut String, bytes: &[u8]) {
 /// Appends a byte as two hexadecimal digits.
 #[inline]
 pub fn write_hex(out: &mut String, byte: u8) {
-    out.push(hex_digit(byte >> 4));
-    out.push(hex_digit(byte));
+    out.push(hex_digit(byte >> 4).into());
+    out.push(hex_digit(byte).into());
 }
 
 /// The hexadecimal digit for the lowest four bits.
 #[inline]
-pub fn hex_digit(bits: u8) -> char {
+pub fn hex_digit(bits: u8) -> u8 {
     match bits & 0xf {
-        digit @ 0..10 => char::from(b'0' + digit),
-        letter => char::from(b'a' + (letter - 10)),
+        digit @ 0..10 => b'0' + digit,
+        letter => b'a' + (letter - 10),
     }
 }
 

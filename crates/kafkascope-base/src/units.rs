@@ -1,6 +1,7 @@
 //! Formats numbers, times and quantities for people.
 
 use std::fmt::Write;
+use std::net::SocketAddr;
 
 use arrayvec::ArrayString;
 use itoa::Buffer;
@@ -200,6 +201,20 @@ pub fn latency(out: &mut String, nanoseconds: i64) {
     out.push('.');
     out.push(char::from(b'0' + (number % 10) as u8));
     out.push_str(unit);
+}
+
+/// Writes an address and a port like their `Display`, which would take a tenth of the time for a small message.
+pub fn write_endpoint(out: &mut String, endpoint: SocketAddr) {
+    let SocketAddr::V4(endpoint) = endpoint else {
+        let _ = write!(out, "{endpoint}");
+        return;
+    };
+    out.reserve("255.255.255.255:65535".len());
+    for (octet, separator) in endpoint.ip().octets().into_iter().zip(['.', '.', '.', ':']) {
+        integer(out, octet);
+        out.push(separator);
+    }
+    integer(out, endpoint.port());
 }
 
 /// Returns nanoseconds as seconds with six decimals.

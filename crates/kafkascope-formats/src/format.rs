@@ -65,7 +65,7 @@ impl<'p> FormatOptions<'p> {
 }
 
 /// Writes each message as the text that a renderer makes of it. `renderer` is called once for each thread.
-pub(super) fn write_text<'p, R: Renderer<'p, Part: Text>>(
+pub(super) fn write_text<'p, R: Renderer<'p, Part = Vec<u8>>>(
     input: Input<'_, 'p>,
     renderer: impl Fn() -> R,
     out: &mut dyn Write,
@@ -73,37 +73,20 @@ pub(super) fn write_text<'p, R: Renderer<'p, Part: Text>>(
     pipeline::run(input, &mut TextReport { renderer, out })
 }
 
-/// A buffer that renderers write text to.
-pub(super) trait Text: AsRef<[u8]> {
-    fn clear(&mut self);
-}
-
-impl Text for Vec<u8> {
-    fn clear(&mut self) {
-        self.clear();
-    }
-}
-
-impl Text for String {
-    fn clear(&mut self) {
-        self.clear();
-    }
-}
-
 struct TextReport<'o, F> {
     renderer: F,
     out: &'o mut dyn Write,
 }
 
-impl<'p, F: Fn() -> R, R: Renderer<'p, Part: Text>> Report<'p> for TextReport<'_, F> {
+impl<'p, F: Fn() -> R, R: Renderer<'p, Part = Vec<u8>>> Report<'p> for TextReport<'_, F> {
     type Renderer = R;
 
     fn renderer(&self) -> R {
         (self.renderer)()
     }
 
-    fn merge(&mut self, part: &mut R::Part) -> io::Result<()> {
-        self.out.write_all(part.as_ref())?;
+    fn merge(&mut self, part: &mut Vec<u8>) -> io::Result<()> {
+        self.out.write_all(part)?;
         part.clear();
         Ok(())
     }

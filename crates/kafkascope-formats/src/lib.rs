@@ -16,6 +16,7 @@ pub mod hex_dump;
 pub mod json_document;
 pub mod json_input;
 pub mod list;
+mod message_trees;
 pub mod ndjson;
 pub mod packets;
 pub mod records;

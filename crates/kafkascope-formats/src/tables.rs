@@ -228,7 +228,7 @@ impl Rows {
             return self.columns.add(self.varying.iter().map(|column| (*column, row.cell(*column))));
         } else if matches!(layout.table, Table::Records | Table::Fields) {
             self.varying.clear();
-            self.varying.extend((0..layout.table.columns().len()).filter(|column| row.is_varying(*column)));
+            self.varying.extend((0..layout.table.columns().len()).filter(|column| row.varying(*column).is_some()));
         }
         self.add(layout, row.cells());
     }

@@ -1,10 +1,12 @@
 //! Trees as JSON: nested nodes with byte ranges.
 
+use std::num::NonZeroUsize;
+use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 
 use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodedValue, FaultSummary, NodeKind, Part, Node, Scope, TreeMemory, Value, uuid_text,
+    DecodeOptions, DecodedValue, FaultSummary, Node, NodeKind, Part, Scope, TreeMemory, Value, uuid_text,
 };
 use kafkascope_protocol::json_text::try_string;
 use kafkascope_render::json::{base64, close_bracket, float, integer, lossy_string, member, string, withheld};
@@ -15,14 +17,17 @@ use kafkascope_repair::Repairer;
 use kafkascope_traffic::conversation::Message;
 
 use super::format::{Format, write_text};
+use super::message_trees::{Flush, MAX_PARALLEL_TREE, NodeFormat, with_tree};
 use super::ndjson::{write_envelope, write_faults, write_unreadable};
-use super::tree_text::with_formatter_in;
 
 /// One line of JSON per message, as nested nodes with byte ranges.
 pub static FORMAT: Format = Format {
     name: "tree",
     about: "One line of JSON per message, as nested nodes with byte ranges",
-    write: |input, options, out| write_text(input, || TreeJsonWriter::new(options.decoding), out),
+    write: |input, options, out| {
+        let jobs = input.jobs();
+        write_text(input, || TreeJsonWriter { jobs, ..TreeJsonWriter::new(options.decoding) }, out)
+    },
     has_exchanges: false,
 };
 
@@ -30,10 +35,7 @@ impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
     type Part = Vec<u8>;
 
     const SEARCHES_REPAIRS: bool = true;
-
-    fn builds_trees(&self) -> bool {
-        true
-    }
+    const MAX_PARALLEL_SIZE: usize = MAX_PARALLEL_TREE;
 
     fn message(
         &mut self,
@@ -49,6 +51,8 @@ impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
 #[derive(Debug)]
 pub struct TreeJsonWriter<'p> {
     decoding: DecodeOptions<'p>,
+    /// Threads for the nodes of a large message.
+    jobs: NonZeroUsize,
     reused: Mutex<Reused>,
 }
 
@@ -63,7 +67,7 @@ struct Reused {
 impl<'p> TreeJsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
-        Self { decoding, reused: Mutex::default() }
+        Self { decoding, jobs: NonZeroUsize::MIN, reused: Mutex::default() }
     }
 
     /// Appends a message as a line. `after_node` is as in [`write_subtree_with`].
@@ -77,10 +81,10 @@ impl<'p> TreeJsonWriter<'p> {
         out.push(b'{');
         write_envelope(out, self.decoding, message);
         out.extend_from_slice(b"\"tree\":");
-        let ((), faults) = with_formatter_in(memory, message, self.decoding, |formatter| {
+        let ((), faults) = with_tree(memory, message, self.decoding, |formatter| {
             let tree = formatter.tree;
             tree.count_problems(message.frame);
-            nodes.write_subtree(out, formatter, 0, &mut after_node);
+            nodes.write_all(out, formatter, self.jobs, &mut after_node);
             out.push(b',');
             if tree.verdict().is_malformed() {
                 write_unreadable(out, repairer.diagnose_tree(tree, &message.layout, message.frame).as_ref());
@@ -106,44 +110,49 @@ pub fn write_subtree_with(
     root: usize,
     mut after_node: impl FnMut(&mut Vec<u8>),
 ) {
-    NodeWriter::default().write_subtree(out, formatter, root, &mut after_node);
+    let Some(top) = formatter.tree.nodes().get(root) else { return };
+    let subtree = root..root + 1 + top.descendants as usize;
+    NodeWriter { root, ..NodeWriter::default() }.write_nodes(out, formatter, subtree, &mut after_node);
 }
 
 /// Writes nodes, with the same memory for all of them.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct NodeWriter {
+    /// The index of the outermost object.
+    root: usize,
     line: NodeLine,
     label: String,
 }
 
-impl NodeWriter {
-    fn write_subtree(
+impl NodeFormat for NodeWriter {
+    fn write_nodes(
         &mut self,
         out: &mut Vec<u8>,
         formatter: &TreeFormatter<'_, '_>,
-        root: usize,
-        after_node: &mut dyn FnMut(&mut Vec<u8>),
+        nodes: Range<usize>,
+        flush: Flush<'_>,
     ) {
-        let nodes = formatter.tree.nodes();
-        let Some(top) = nodes.get(root) else { return };
-        let subtree = nodes.get(root..=root + top.descendants as usize).unwrap_or_default();
-        for (position, node) in subtree.iter().enumerate() {
-            self.open_node(out, formatter, root + position, node);
-            let next = subtree.get(position + 1);
+        let all = formatter.tree.nodes();
+        let Some(root) = all.get(self.root) else { return };
+        for (index, node) in nodes.clone().zip(all.get(nodes).unwrap_or_default()) {
+            self.open_node(out, formatter, index, node);
+            let next = all.get(index + 1).filter(|next| next.depth > root.depth);
             // Unless its child follows, the node ends here, and so do the ancestors of which it is the last descendant.
-            for _ in next.unwrap_or(top).depth..=node.depth {
+            for _ in next.unwrap_or(root).depth..=node.depth {
                 out.extend_from_slice(b"]}");
             }
             if next.is_some_and(|next| next.depth <= node.depth) {
                 out.push(b',');
             }
-            after_node(out);
+            flush(out);
         }
     }
+}
 
+impl NodeWriter {
     /// Appends a node up to the opening bracket of its children.
     fn open_node(&mut self, out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, index: usize, node: &Node<'_>) {
-        let Self { line, label } = self;
+        let Self { line, label, .. } = self;
         formatter.fill_line_without_value(line, index);
         member(out, b"{\"name\":", &line.name);
         member(out, b",\"type\":", &line.ty);

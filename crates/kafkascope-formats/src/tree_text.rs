@@ -2,20 +2,23 @@
 
 use std::fmt::Write;
 use std::io;
+use std::num::NonZeroUsize;
+use std::ops::Range;
 
 use kafkascope_base::text::escaped;
-use kafkascope_base::units::exact_milliseconds;
+use kafkascope_base::units::{exact_milliseconds, integer, write_endpoint};
 use kafkascope_pipeline::{Input, Renderer, Summary};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Marks, Tree, TreeMemory, dissect, fits_exactly};
+use kafkascope_protocol::dissect::{FaultSummary, Marks, TreeMemory, fits_exactly};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::names::{host_name, interface_label, message_interfaces};
 use kafkascope_query::zone::Zone;
-use kafkascope_render::tree_formatter::{TreeFormatter, title};
+use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_render::tree_text::{TreeOptions, TreeWriter};
 use kafkascope_repair::{Repairer, misplaced_token};
 use kafkascope_traffic::conversation::Message;
 
 use crate::format::{Format, FormatOptions, write_text};
+use crate::message_trees::{Flush, MAX_PARALLEL_TREE, NodeFormat, with_tree};
 
 /// An annotated tree for each message.
 pub static FORMAT: Format = Format {
@@ -35,11 +38,16 @@ pub fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn io::Write,
 ) -> io::Result<Summary> {
+    // On a terminal, notes are wrapped to fit.
+    let tree_options = TreeOptions { verbose: options.verbose, width: options.width.map(|width| width.max(40)) };
+    let jobs = input.jobs();
     let renderer = || TreeRenderer {
         preface,
         options,
+        jobs,
+        introduction: String::new(),
         memory: TreeMemory::default(),
-        writer: TreeWriter::default(),
+        writer: TreeWriter::new(tree_options),
         repairer: Repairer::default(),
     };
     write_text(input, renderer, out)
@@ -48,39 +56,54 @@ pub fn write<'p>(
 struct TreeRenderer<'s, 'p> {
     preface: Preface,
     options: &'s FormatOptions<'p>,
+    jobs: NonZeroUsize,
+    /// The heading and the preface of the current message.
+    introduction: String,
     memory: TreeMemory,
     writer: TreeWriter,
     repairer: Repairer,
 }
 
 impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
-    type Part = String;
+    type Part = Vec<u8>;
 
     const SEARCHES_REPAIRS: bool = true;
-
-    fn builds_trees(&self) -> bool {
-        true
-    }
+    const MAX_PARALLEL_SIZE: usize = MAX_PARALLEL_TREE;
 
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        text: &mut String,
-        flush: &mut dyn FnMut(&mut String),
+        part: &mut Vec<u8>,
+        flush: &mut dyn FnMut(&mut Vec<u8>),
     ) -> FaultSummary {
-        let FormatOptions { decoding, zone, width, verbose, .. } = self.options;
-        heading(text, message, zone);
-        // On a terminal, notes are wrapped to fit.
-        let options = TreeOptions { verbose: *verbose, width: width.map(|width| width.max(40)) };
-        let ((), faults) = with_formatter_in(&mut self.memory, message, *decoding, |formatter| {
+        let FormatOptions { decoding, zone, .. } = self.options;
+        self.introduction.clear();
+        heading(&mut self.introduction, message, zone);
+        let ((), faults) = with_tree(&mut self.memory, message, *decoding, |formatter| {
             formatter.tree.count_problems(formatter.frame);
-            (self.preface)(text, formatter, self.options);
-            self.writer.write(text, formatter, options, flush);
+            (self.preface)(&mut self.introduction, formatter, self.options);
+            part.extend_from_slice(self.introduction.as_bytes());
+            self.writer.write_all(part, formatter, self.jobs, flush);
             let diagnosis = self.repairer.diagnose_tree(formatter.tree, &message.layout, message.frame);
-            text.extend(diagnosis.iter().flat_map(|it| it.lines(message.frame)).map(|line| line + "\n"));
+            for line in diagnosis.iter().flat_map(|diagnosis| diagnosis.lines(message.frame)) {
+                part.extend_from_slice(line.as_bytes());
+                part.push(b'\n');
+            }
         });
-        text.push('\n');
+        part.push(b'\n');
         faults
+    }
+}
+
+impl NodeFormat for TreeWriter {
+    fn write_nodes(
+        &mut self,
+        out: &mut Vec<u8>,
+        formatter: &TreeFormatter<'_, '_>,
+        nodes: Range<usize>,
+        flush: Flush<'_>,
+    ) {
+        self.write(out, formatter, nodes, flush);
     }
 }
 
@@ -90,23 +113,7 @@ pub fn with_formatter<'p, T>(
     options: &FormatOptions<'p>,
     function: impl FnOnce(&TreeFormatter<'_, '_>) -> T,
 ) -> (T, FaultSummary) {
-    with_formatter_in(&mut TreeMemory::default(), message, options.decoding, function)
-}
-
-/// Like [`with_formatter`], with memory that the next message can use again.
-pub fn with_formatter_in<'p, T>(
-    memory: &mut TreeMemory,
-    message: &Message<'_, 'p>,
-    decoding: DecodeOptions<'p>,
-    function: impl FnOnce(&TreeFormatter<'_, '_>) -> T,
-) -> (T, FaultSummary) {
-    let catalog = decoding.catalog;
-    let mut tree = Tree::reusing(std::mem::take(memory), decoding.with_topics(message.topics));
-    dissect(&message.layout, message.frame, &mut tree);
-    let result = function(&TreeFormatter::new(catalog, &tree, message, &title(catalog, message)));
-    let faults = FaultSummary::of(tree.faults());
-    *memory = tree.into_memory();
-    (result, faults)
+    with_tree(&mut TreeMemory::default(), message, options.decoding, function)
 }
 
 /// Writes the heading of a message's tree: number, time, endpoints, interfaces, latency and notes.
@@ -115,12 +122,15 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
         Side::Request => (message.client, message.broker),
         Side::Response => (message.broker, message.client),
     };
-    // Writing into a string cannot fail.
-    let _ = write!(out, "#{} ", message.index);
+    out.push('#');
+    integer(out, message.index);
+    out.push(' ');
     zone.write(out, message.time);
     for (separator, endpoint) in [(" ", from), (" -> ", to)] {
-        let _ = write!(out, "{separator}{endpoint}");
+        out.push_str(separator);
+        write_endpoint(out, endpoint);
         if let Some(name) = host_name(message.names, endpoint.ip()) {
+            // Writing into a string cannot fail.
             let _ = write!(out, " ({name})");
         }
     }
@@ -129,9 +139,10 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
         let _ = write!(out, " on {}", interfaces.join(", "));
     }
     if let Some(exchange) = message.request {
-        let _ = write!(out, ", answers #{}", exchange.request);
+        out.push_str(", answers #");
+        integer(out, exchange.request);
         if let Some(latency) = exchange.latency() {
-            let _ = write!(out, " after {} ms", exact_milliseconds(latency));
+            out.extend([" after ", &exact_milliseconds(latency), " ms"]);
         }
         if exchange.is_out_of_order {
             out.push_str(", out of order");

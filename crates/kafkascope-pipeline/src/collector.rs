@@ -16,8 +16,6 @@ use super::filtering::Tracker;
 use super::rendering::{Demands, Destination};
 use super::{Selection, Summary, Unit};
 
-/// Larger messages are rendered by the reading thread, so that only one of them is in memory.
-const MAX_BATCHED: usize = 16 << 20;
 /// The bytes of packets in a [`Stretch`]. With a time instead, the widths of columns would depend on the machine.
 const STRETCH_SIZE: usize = 16 << 20;
 
@@ -58,6 +56,10 @@ impl<'q, 'p> Collector<'q, 'p> {
         if needs_history && new_historian.is_none() {
             return Err(io::Error::other("the offsets of records can't be found without a historian"));
         }
+        let mut historian = new_historian.filter(|_| needs_history).map(|new| new(catalog));
+        if let Some(historian) = historian.as_mut().filter(|_| demands.unit == Unit::Exchanges) {
+            historian.follow_only_producers();
+        }
         // Filters can search the summaries of messages.
         let searches_repairs = demands.searches_repairs || filter.is_some();
         Ok(Self {
@@ -67,7 +69,7 @@ impl<'q, 'p> Collector<'q, 'p> {
             demands,
             selection,
             filter: filter.map(|filter| Tracker::new(filter, demands.unit != Unit::Records)),
-            historian: new_historian.filter(|_| needs_history).map(|new| new(catalog)),
+            historian,
             batch: Batch::default(),
             stretch: Stretch::default(),
             buffer: None,
@@ -200,7 +202,7 @@ impl<'q, 'p> Collector<'q, 'p> {
             None => message,
         };
         if self.demands.has_workers {
-            if message.frame.len() <= MAX_BATCHED {
+            if message.frame.len() <= self.demands.max_parallel_size {
                 self.batch.push_message(message, buffer.or(self.buffer.as_ref()), known, history);
                 self.submit_if_full();
                 return;

@@ -14,6 +14,7 @@ mod collector;
 mod coverage;
 mod feed;
 mod filtering;
+mod ordered;
 pub mod pool;
 mod reader;
 mod relay;
@@ -35,6 +36,7 @@ pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
 use kafkascope_traffic::conversation::{self, Event, Message, ProxyCounters};
 use kafkascope_traffic::stream::{self, KeyLog, TlsCounters};
 use kafkascope_traffic::stream::{Spans, Transport};
+pub use ordered::fill_in_order;
 pub use relay::run_relayed;
 pub use selection::{Numbers, Selection};
 
@@ -154,10 +156,8 @@ pub trait Renderer<'p>: Send {
     /// Whether it searches malformed messages for repairs, as summaries and models do. These searches have a budget.
     const SEARCHES_REPAIRS: bool = false;
 
-    /// Whether it builds a tree of each message, which takes several times the memory of the message.
-    fn builds_trees(&self) -> bool {
-        false
-    }
+    /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
+    const MAX_PARALLEL_SIZE: usize = 16 << 20;
 
     /// Appends a message to `part`, and returns its faults for the closing summary: `FaultSummary::default()` if the
     /// message wasn't decoded.
@@ -204,12 +204,6 @@ pub trait Part: Default + Send {
 impl<T: Send> Part for Vec<T> {
     fn size(&self) -> usize {
         size_of_val(self.as_slice())
-    }
-}
-
-impl Part for String {
-    fn size(&self) -> usize {
-        self.len()
     }
 }
 

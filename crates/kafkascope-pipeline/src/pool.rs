@@ -225,12 +225,6 @@ impl<B: Default, P: Default> Pool<B, P> {
         }
     }
 
-    /// Waits until all earlier batches were merged.
-    pub fn wait_for_turn(&self, Turn(number): Turn) {
-        let is_waiting = |state: &mut State<B, P>| state.first < number && !self.has_failed();
-        drop(self.results.wait_while(self.lock(), is_waiting));
-    }
-
     /// Hands over a part of a batch's result.
     pub fn submit_result(&self, Turn(number): Turn, part: P) {
         let mut state = self.lock();

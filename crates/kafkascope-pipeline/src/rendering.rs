@@ -44,6 +44,8 @@ pub(super) struct Demands {
     pub(super) unit: Unit,
     pub(super) bits: RowBits,
     pub(super) has_workers: bool,
+    /// See [`Renderer::MAX_PARALLEL_SIZE`].
+    pub(super) max_parallel_size: usize,
     pub(super) needs_transports: bool,
     pub(super) searches_repairs: bool,
     pub(super) period: Option<i64>,
@@ -85,10 +87,6 @@ pub(super) fn run<'p, R: Report<'p>>(
 
 /// Size from which the buffers of a result aren't used again, or all would become as large in time.
 const HUGE: usize = 8 << 20;
-
-/// The trees of larger messages are built one at a time. A second one would mostly wait in memory, because its text
-/// can't be written before that of the first.
-const MAX_PARALLEL_TREE: usize = 2 << 20;
 
 /// The rendered messages of a batch, or of a part of it.
 #[derive(Debug, Default)]
@@ -165,9 +163,6 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
             match item {
                 Item::Message(stored) => {
                     let Some(message) = &batch.message(stored) else { continue };
-                    if message.frame.len() > MAX_PARALLEL_TREE && self.renderer.builds_trees() {
-                        pool.wait_for_turn(turn);
-                    }
                     let known = (&stored.known, stored.history.as_deref());
                     let tally = self.message(message, known, &mut result.part, &mut flush);
                     result.count(tally);
@@ -237,6 +232,7 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
             unit: self.worker.unit,
             bits: self.worker.bits,
             has_workers: self.pool.workers() > 0,
+            max_parallel_size: R::Renderer::MAX_PARALLEL_SIZE,
             needs_transports: self.report.needs_transports(),
             searches_repairs: self.report.searches_repairs(),
             period: self.report.period(),

@@ -100,6 +100,7 @@ pub struct Span {
 
 impl Span {
     /// Offset of the first byte after the range.
+    #[inline]
     pub fn end(self) -> u32 {
         self.start.saturating_add(self.len)
     }

@@ -48,18 +48,14 @@ pub fn lossy_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
 pub fn try_string(out: &mut Vec<u8>, text: &[u8]) -> bool {
     let start = out.len();
     out.push(b'"');
-    let is_valid = if is_short_and_plain(text) {
+    if is_short_and_plain(text) {
         out.extend_from_slice(text);
-        true
-    } else {
-        escape_into(out, text)
-    };
-    if is_valid {
-        out.push(b'"');
-    } else {
+    } else if !escape_into(out, text) {
         out.truncate(start);
+        return false;
     }
-    is_valid
+    out.push(b'"');
+    true
 }
 
 /// Whether a text can be copied as it is, like most names, paths and notes. A long one is searched while it is copied.
@@ -234,6 +230,7 @@ fn escape(out: &mut Vec<u8>, character: char) {
 pub fn integer(out: &mut Vec<u8>, number: impl itoa::Integer + TryInto<u8>) {
     match number.try_into() {
         Ok(digit @ 0..10) => out.push(b'0' + digit),
+        Ok(small @ 10..100) => out.extend_from_slice(&[b'0' + small / 10, b'0' + small % 10]),
         _ => out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes()),
     }
 }

@@ -61,6 +61,9 @@ pub(super) fn write_size_and_start(out: &mut String, bytes: &[u8]) {
 
 /// The start of a text, with at most this many characters.
 pub(super) fn first_characters(text: &str, count: usize) -> &str {
+    if let Some(start) = text.get(..count.min(text.len())).filter(|start| start.is_ascii()) {
+        return start;
+    }
     let end = text.char_indices().nth(count).map_or(text.len(), |(end, _)| end);
     text.get(..end).unwrap_or_default()
 }

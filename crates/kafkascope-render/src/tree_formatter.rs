@@ -211,6 +211,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     }
 
     /// Decodes a record's key or value in the format of `--decode`, or with its schema.
+    #[inline]
     pub fn decoded(&self, index: usize) -> Option<Decoded> {
         if let Some(value) = self.tree.schema_value(self.frame, index) {
             let (json, problem) = json::schema_text(&value);
@@ -233,6 +234,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
     }
 
     /// Appends what [`TreeFormatter::label_of`] returns.
+    #[inline]
     pub fn write_label(&self, out: &mut String, index: usize) {
         let Some(node) = self.tree.nodes().get(index) else { return };
         match node.kind {

@@ -1,9 +1,12 @@
 //! Annotated trees as text.
 
+use std::iter::successors;
+use std::ops::Range;
+
 use kafkascope_base::table::{columns, wrap};
-use kafkascope_base::text::{hex_digit, write_hex};
-use kafkascope_base::units::integer;
+use kafkascope_base::text::hex_digit;
 use kafkascope_protocol::dissect::{Node, NodeKind, Span};
+use kafkascope_protocol::json_text::integer;
 
 use crate::tree_formatter::{NodeLine, TreeFormatter};
 
@@ -19,8 +22,8 @@ pub struct TreeOptions {
 /// Columns that wrapped notes get even if the tree is too deep for the width.
 const MIN_NOTE: usize = 24;
 
-/// The columns by which a node is indented more than its parent.
-const INDENT: usize = 4;
+/// What the lines below a node have in its column: a vertical line that leads to a later sibling, or spaces.
+type Guide = [u8; 4];
 
 /// Writes a tree.
 pub fn write_tree(out: &mut String, formatter: &TreeFormatter<'_, '_>, options: TreeOptions) {
@@ -35,117 +38,151 @@ pub fn write_tree_with(
     options: TreeOptions,
     mut after_line: impl FnMut(&mut String),
 ) {
-    TreeWriter::default().write(out, formatter, options, &mut after_line);
+    TreeWriter::new(options).write(&mut Vec::new(), formatter, 0..formatter.tree.nodes().len(), &mut |line| {
+        out.push_str(&String::from_utf8_lossy(line));
+        line.clear();
+        after_line(out);
+    });
 }
 
-/// Writes one tree after the other, with the same memory.
-#[derive(Debug, Default)]
+/// Writes one tree after the other as UTF-8, with the same memory.
+#[derive(Debug, Clone)]
 pub struct TreeWriter {
+    /// Notes that don't fit into this many columns are wrapped.
+    width: Option<usize>,
     line: NodeLine,
-    /// The vertical lines that lead to later siblings of the last node and its ancestors.
-    guides: String,
+    /// Those of the last node and its ancestors, without the root.
+    guides: Vec<Guide>,
 }
 
 impl TreeWriter {
-    /// See [`write_tree_with`].
+    /// Creates a writer.
+    pub fn new(options: TreeOptions) -> Self {
+        let width = if options.verbose { None } else { options.width };
+        Self { width, line: NodeLine::default(), guides: Vec::new() }
+    }
+
+    /// Writes the lines of a range of nodes. `after_line` is as in [`write_tree_with`].
     pub fn write(
         &mut self,
-        out: &mut String,
+        out: &mut Vec<u8>,
         formatter: &TreeFormatter<'_, '_>,
-        options: TreeOptions,
-        after_line: &mut dyn FnMut(&mut String),
+        range: Range<usize>,
+        after_line: &mut dyn FnMut(&mut Vec<u8>),
     ) {
         let nodes = formatter.tree.nodes();
-        let width = if options.verbose { None } else { options.width };
-        for (index, node) in nodes.iter().enumerate() {
+        self.start_below_ancestors(nodes, range.start);
+        for (index, node) in range.clone().zip(nodes.get(range).unwrap_or_default()) {
             let start = out.len();
-            self.indent(out, nodes, index, node);
+            self.indent(out, node, guide_of(nodes, index));
             formatter.fill_line(&mut self.line, index);
-            write_line(out, &self.line, node);
+            push_line(out, &self.line, node);
             let note = &self.line.note;
-            if let Some(width) = width
-                && columns(out.get(start..).unwrap_or_default()) + 1 + columns(note) > width
+            if let Some(width) = self.width
+                && columns(&String::from_utf8_lossy(out.split_at(start).1)) + 1 + columns(note) > width
             {
-                self.write_note_below(out, node, width);
+                self.push_note_below(out, node, width);
             } else if !note.is_empty() {
-                out.push(' ');
-                out.push_str(note);
+                out.push(b' ');
+                out.extend_from_slice(note.as_bytes());
             }
-            out.push('\n');
+            out.push(b'\n');
             after_line(out);
         }
     }
 
-    /// Writes what comes before the name of a node, and updates the guides.
-    fn indent(&mut self, out: &mut String, nodes: &[Node<'_>], index: usize, node: &Node<'_>) {
-        let Some(level) = node.depth.checked_sub(1) else { return self.guides.clear() };
-        self.guides.truncate(usize::from(level) * INDENT);
-        out.push_str(&self.guides);
-        out.push_str("+-- ");
-        let next = nodes.get(index + 1 + node.descendants as usize);
-        let has_later_sibling = next.is_some_and(|next| next.parent == node.parent);
-        self.guides.push_str(if has_later_sibling { "|   " } else { "    " });
+    /// Sets the guides as if the lines before a node had been written.
+    fn start_below_ancestors(&mut self, nodes: &[Node<'_>], index: usize) {
+        let parent = |index: &usize| nodes.get(*index).filter(|node| node.depth > 1).map(|node| node.parent as usize);
+        self.guides.clear();
+        self.guides.extend(successors(parent(&index), parent).map(|ancestor| guide_of(nodes, ancestor)));
+        self.guides.reverse();
     }
 
-    fn write_note_below(&self, out: &mut String, node: &Node<'_>, width: usize) {
-        let own_guide = if node.descendants > 0 { "| " } else { "  " };
-        let room = width.saturating_sub(self.guides.len() + own_guide.len()).max(MIN_NOTE);
-        for line in wrap(&self.line.note, room, 0) {
-            out.extend(["\n", &self.guides, own_guide, &line]);
+    /// Writes what comes before the name of a node, and replaces the guides from its level on.
+    fn indent(&mut self, out: &mut Vec<u8>, node: &Node<'_>, guide: Guide) {
+        let Some(level) = node.depth.checked_sub(1) else { return };
+        self.guides.truncate(level.into());
+        out.extend_from_slice(self.guides.as_flattened());
+        out.extend_from_slice(b"+-- ");
+        self.guides.push(guide);
+    }
+
+    fn push_note_below(&self, out: &mut Vec<u8>, node: &Node<'_>, width: usize) {
+        let own_guide = if node.descendants > 0 { b"| " } else { b"  " };
+        let guides = [self.guides.as_flattened(), own_guide].concat();
+        for line in wrap(&self.line.note, width.saturating_sub(guides.len()).max(MIN_NOTE), 0) {
+            out.push(b'\n');
+            out.extend_from_slice(&guides);
+            out.extend_from_slice(line.as_bytes());
         }
     }
+}
+
+#[inline]
+fn guide_of(nodes: &[Node<'_>], index: usize) -> Guide {
+    let has_later_sibling = nodes.get(index).is_some_and(|node| {
+        nodes.get(index + 1 + node.descendants as usize).is_some_and(|next| next.parent == node.parent)
+    });
+    if has_later_sibling { *b"|   " } else { *b"    " }
 }
 
 /// Writes the name, type, value and byte range of a node, and returns its note.
 pub fn write_node(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: usize) -> String {
     let Some(node) = formatter.tree.nodes().get(index) else { return String::new() };
     let line = formatter.line(index);
-    write_line(out, &line, node);
+    write_utf8(out, |bytes| push_line(bytes, &line, node));
     line.note
-}
-
-/// Writes a line without its note.
-fn write_line(out: &mut String, line: &NodeLine, node: &Node<'_>) {
-    out.push_str(&line.name);
-    if !line.ty.is_empty() {
-        out.push(' ');
-        out.push_str(&line.ty);
-    }
-    if !line.value.is_empty() {
-        out.push(' ');
-        if !matches!(node.kind, NodeKind::Fault(_)) {
-            out.push_str("= ");
-        }
-        out.push_str(&line.value);
-    }
-    out.push(' ');
-    write_span(out, node.span);
 }
 
 /// Writes a byte range: `[0x0004, 2B]`, or `[#1:0x0004, 2B]` in a decompressed buffer.
 pub fn write_span(out: &mut String, span: Span) {
-    out.push('[');
-    if span.buffer > 0 {
-        out.push('#');
-        integer(out, span.buffer);
-        out.push(':');
-    }
-    write_offset(out, span.start);
-    out.push_str(", ");
-    integer(out, span.len);
-    out.push_str("B]");
+    write_utf8(out, |bytes| push_span(bytes, span));
 }
 
-/// Writes an offset in hexadecimal, with at least four digits.
-fn write_offset(out: &mut String, offset: u32) {
-    out.push_str("0x");
-    let digits = (u32::BITS - offset.leading_zeros()).div_ceil(4);
-    for position in (4..digits).rev() {
-        out.push(hex_digit((offset >> (4 * position)) as u8));
+fn write_utf8(out: &mut String, push: impl FnOnce(&mut Vec<u8>)) {
+    let mut bytes = Vec::new();
+    push(&mut bytes);
+    out.push_str(&String::from_utf8_lossy(&bytes));
+}
+
+/// Appends a line without its note.
+#[inline]
+fn push_line(out: &mut Vec<u8>, line: &NodeLine, node: &Node<'_>) {
+    out.extend_from_slice(line.name.as_bytes());
+    out.push(b' ');
+    if !line.ty.is_empty() {
+        out.extend_from_slice(line.ty.as_bytes());
+        out.push(b' ');
     }
-    let [.., high, low] = offset.to_be_bytes();
-    write_hex(out, high);
-    write_hex(out, low);
+    if !line.value.is_empty() {
+        if !matches!(node.kind, NodeKind::Fault(_)) {
+            out.extend_from_slice(b"= ");
+        }
+        out.extend_from_slice(line.value.as_bytes());
+        out.push(b' ');
+    }
+    push_span(out, node.span);
+}
+
+#[inline]
+fn push_span(out: &mut Vec<u8>, span: Span) {
+    if span.buffer == 0 {
+        out.extend_from_slice(b"[0x");
+    } else {
+        out.extend_from_slice(b"[#");
+        integer(out, span.buffer);
+        out.extend_from_slice(b":0x");
+    }
+    // An offset has at least four digits.
+    let digit = |place: u32| hex_digit((span.start >> (4 * place)) as u8);
+    let places = (u32::BITS - span.start.leading_zeros()).div_ceil(4);
+    for place in (4..places).rev() {
+        out.push(digit(place));
+    }
+    out.extend_from_slice(&[digit(3), digit(2), digit(1), digit(0), b',', b' ']);
+    integer(out, span.len);
+    out.extend_from_slice(b"B]");
 }
 
 #[cfg(test)]

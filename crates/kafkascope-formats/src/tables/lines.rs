@@ -1,9 +1,9 @@
 //! Rows as lines of CSV or JSON. What the records of a batch or the fields of a message have in common is only
 //! formatted once.
 
-use kafkascope_render::json::string;
+use kafkascope_render::json::{integer, string};
 
-use super::schema::Row;
+use super::schema::{Getter, Row};
 use super::{CellRef, TableFormat, TableLayout};
 use crate::rows::{write_csv, write_json};
 
@@ -13,9 +13,9 @@ pub(crate) struct LineWriter {
     is_json: bool,
     /// What comes before the value of each column.
     labels: Vec<Vec<u8>>,
-    /// The last row without the values that vary, and for each of these its position there and its column.
+    /// The last row without the values that vary, and for each of these its position there and how to read it.
     common: Vec<u8>,
-    gaps: Vec<(usize, usize)>,
+    gaps: Vec<(usize, Getter)>,
 }
 
 impl LineWriter {
@@ -40,8 +40,6 @@ impl LineWriter {
     /// Appends a row, without a line break.
     pub(crate) fn write(&mut self, out: &mut Vec<u8>, row: &Row<'_, '_>) {
         let Self { is_json, labels, common, gaps } = self;
-        let write =
-            |out: &mut Vec<u8>, cell: &CellRef<'_>| if *is_json { write_json(out, cell) } else { write_csv(out, cell) };
         if !row.continues_last {
             common.clear();
             gaps.clear();
@@ -49,20 +47,30 @@ impl LineWriter {
             let target = if row.table.splits_messages() { &mut *common } else { &mut *out };
             for (column, label) in labels.iter().enumerate() {
                 target.extend_from_slice(label);
-                if row.is_varying(column) {
-                    gaps.push((target.len(), column));
-                } else {
-                    write(target, &row.cell(column));
+                match row.varying(column) {
+                    Some(get) => gaps.push((target.len(), get)),
+                    None => write_cell(target, *is_json, &row.cell(column)),
                 }
             }
             target.extend(is_json.then_some(b'}'));
         }
         let mut copied = 0;
-        for (position, column) in gaps.iter() {
+        for (position, get) in gaps.iter() {
             out.extend_from_slice(common.get(copied..*position).unwrap_or_default());
-            write(out, &row.cell(*column));
+            write_cell(out, *is_json, &get(row));
             copied = *position;
         }
         out.extend_from_slice(common.get(copied..).unwrap_or_default());
+    }
+}
+
+#[allow(clippy::inline_always, reason = "a call would take as long as writing a number")]
+#[inline(always)]
+fn write_cell(out: &mut Vec<u8>, is_json: bool, cell: &CellRef<'_>) {
+    match cell {
+        CellRef::Int(number) => integer(out, *number),
+        CellRef::Text(text) if is_json => string(out, text),
+        _ if is_json => write_json(out, cell),
+        _ => write_csv(out, cell),
     }
 }

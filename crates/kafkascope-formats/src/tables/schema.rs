@@ -48,7 +48,7 @@ enum Varies {
     UnlessPlain,
 }
 
-type Getter = for<'r> fn(&Row<'r, '_>) -> CellRef<'r>;
+pub(super) type Getter = for<'r> fn(&Row<'r, '_>) -> CellRef<'r>;
 
 /// What a row is made of.
 pub(crate) struct Row<'r, 'p> {
@@ -100,14 +100,16 @@ impl<'r> Row<'r, '_> {
         }
     }
 
-    /// Whether the value of a column can change in rows that continue this one.
+    /// The function that reads a column, if its value can change in rows that continue this one.
     #[inline]
-    pub(super) fn is_varying(&self, column: usize) -> bool {
-        self.table.columns().get(column).is_some_and(|column| match column.varies {
+    pub(super) fn varying(&self, column: usize) -> Option<Getter> {
+        let column = self.table.columns().get(column)?;
+        let is_varying = match column.varies {
             Varies::ByBatch => false,
             Varies::ByRow => true,
             Varies::UnlessPlain => !self.is_plain,
-        })
+        };
+        is_varying.then_some(column.get)
     }
 }
 

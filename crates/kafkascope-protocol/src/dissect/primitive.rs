@@ -116,6 +116,18 @@ fn decimal(input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
 }
 
 /// Decodes a value that starts at the first byte. `None` if the bytes are invalid.
+#[inline]
 pub fn value_of(ty: Type, bytes: &[u8]) -> Option<Value<'_>> {
-    primitive(ty, Bytes::new(bytes)).ok().map(|(_, value)| value)
+    let input = Bytes::new(bytes);
+    // Most values are integers, which stay in registers this way.
+    match ty {
+        _ if let Some((_, number)) = integer(ty, input) => Some(Value::Int(number)),
+        Type::Varint => wire::read(bytes, wire::varint).map(|number| Value::Int(number.into())),
+        _ => any_value_of(ty, input),
+    }
+}
+
+#[inline(never)]
+fn any_value_of(ty: Type, input: Bytes<'_>) -> Option<Value<'_>> {
+    primitive(ty, input).ok().map(|(_, value)| value)
 }

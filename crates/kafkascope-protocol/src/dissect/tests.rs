@@ -512,3 +512,26 @@ fn record_headers_count_towards_the_limit() {
 fn nodes_are_small() {
     assert!(size_of::<Node<'_>>() <= 64);
 }
+
+#[test]
+fn a_tree_in_the_memory_of_another_has_only_its_own_nodes() {
+    let catalog = Catalog::builtin();
+    let options = DecodeOptions::new(&catalog);
+    let layout = layout(&catalog, ApiKey::METADATA, Side::Request, 1);
+    let mut first = Tree::with_options(options);
+    // The second topic is cut off.
+    dissect(&layout, &request(ApiKey::METADATA, 1, false, b"\0\0\0\x02\0\x01a\0\x09b"), &mut first);
+    assert!(first.verdict().is_malformed());
+    let address = first.nodes().as_ptr().addr();
+
+    let frame = request(ApiKey::METADATA, 1, false, &[0; 4]);
+    let (mut second, mut fresh) = (Tree::reusing(first.into_memory(), options), Tree::with_options(options));
+    assert_eq!(second.nodes().as_ptr().addr(), address);
+    dissect(&layout, &frame, &mut second);
+    dissect(&layout, &frame, &mut fresh);
+    let outline = |tree: &Tree<'_>| -> Vec<_> {
+        tree.nodes().iter().map(|node| (node.span, node.parent, node.depth, node.descendants)).collect()
+    };
+    assert_eq!(outline(&second), outline(&fresh));
+    assert_eq!((second.verdict(), second.faults().len()), (Verdict::Sound, 0));
+}

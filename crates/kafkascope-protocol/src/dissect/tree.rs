@@ -137,9 +137,9 @@ impl<'p> Tree<'p> {
         Self { nodes, open_scopes, records, ..Self::with_options(options) }
     }
 
-    /// Gives up the tree, and returns its memory. That of a large tree is freed, or each thread would keep as much.
+    /// Gives up the tree, and returns its memory. That of a huge tree is freed, or each thread would keep as much.
     pub fn into_memory(self) -> TreeMemory {
-        const MAX_KEPT_NODES: usize = 1 << 17;
+        const MAX_KEPT_NODES: usize = 1 << 20;
         let Self { nodes, mut open_scopes, mut records, .. } = self;
         if nodes.capacity() > MAX_KEPT_NODES {
             return TreeMemory::default();
@@ -180,8 +180,11 @@ impl<'p> Tree<'p> {
     #[inline]
     pub fn value<'b>(&'b self, frame: &'b [u8], node: &Node<'_>) -> Option<Value<'b>> {
         let NodeKind::Value(member) = node.kind else { return None };
-        Some(match value_of(member.ty(), self.bytes(frame, node.span))? {
-            value if !node.is_withheld => value,
+        let bytes = self.bytes(frame, node.span);
+        if !node.is_withheld {
+            return value_of(member.ty(), bytes);
+        }
+        Some(match value_of(member.ty(), bytes)? {
             Value::Int(_) | Value::Uint(_) | Value::Float(_) => Value::Withheld(node.span.len),
             value => Value::Withheld(value.len()),
         })
@@ -198,6 +201,7 @@ impl<'p> Tree<'p> {
     }
 
     /// The user-defined format of a node's bytes.
+    #[inline]
     pub fn format_of(&self, index: usize) -> Option<Format> {
         let position = self.formats.binary_search_by_key(&index, |(node, _)| *node as usize).ok()?;
         self.formats.get(position).map(|(_, format)| *format)
@@ -209,6 +213,7 @@ impl<'p> Tree<'p> {
     }
 
     /// The key or value at a node, if it has or names a schema. With a schema, its fields are the node's children.
+    #[inline]
     pub fn schema_value<'b>(&'b self, frame: &'b [u8], index: usize) -> Option<SchemaValue<'b, 'p>> {
         let position = self.readings.binary_search_by_key(&index, |node| node.index as usize).ok()?;
         let (node, span) = (self.readings.get(position)?, self.nodes.get(index)?.span);
@@ -237,7 +242,10 @@ impl<'p> Tree<'p> {
                 Err(failure) => failure.tally.add(),
             }
         }
-        for (index, node) in self.nodes.iter().enumerate().filter(|_| !decoders.has_registry()) {
+        if decoders.has_registry() {
+            return;
+        }
+        for (index, node) in self.nodes.iter().enumerate() {
             if let NodeKind::Value(Member::Field(field)) = node.kind
                 && field.is_record_part()
                 && let Some(Value::Bytes(Some(bytes))) = self.value(frame, node)
@@ -258,6 +266,7 @@ impl<'p> Tree<'p> {
     }
 
     /// The plan of the key or value that a node is in.
+    #[inline]
     pub fn value_plan(&self, index: usize) -> Option<&'p Plan> {
         let before = self.readings.partition_point(|node| node.index as usize <= index);
         let value = self.readings.get(before.checked_sub(1)?)?;
@@ -316,6 +325,7 @@ impl<'p> Tree<'p> {
         })
     }
 
+    #[inline]
     fn push(&mut self, kind: NodeKind<'p>, span: Span) -> u32 {
         let index = self.nodes.len() as u32;
         let parent = self.open_scopes.last().copied().unwrap_or(index);
@@ -433,13 +443,14 @@ impl<'p> Visitor<'p> for Tree<'p> {
         }
     }
 
+    #[inline]
     fn value(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
         if let Value::Withheld(_) = value {
             self.push_withheld(NodeKind::Value(member), span);
             return;
         }
         // Unlike other types, raw bytes have no length prefix that marks them as null.
-        let is_null = member.ty() == Type::Raw && value == Value::Bytes(None);
+        let is_null = matches!(value, Value::Bytes(None)) && member.ty() == Type::Raw;
         self.push(if is_null { NodeKind::Null(member) } else { NodeKind::Value(member) }, span);
     }
 

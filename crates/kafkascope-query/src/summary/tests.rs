@@ -471,3 +471,11 @@ fn units_are_readable() {
     units::time(&mut time, 1_700_000_000_123);
     assert_eq!(time, "2023-11-14T22:13:20.123Z");
 }
+
+#[test]
+fn endpoints_are_written_like_the_standard_library_does() {
+    for text in ["0.9.10.99:0", "100.199.200.255:65535", "127.0.0.1:9092", "[::1]:9092", "[fe80::1%3]:80"] {
+        let endpoint: std::net::SocketAddr = text.parse().unwrap();
+        assert_eq!(kafkascope_base::units::text(kafkascope_base::units::write_endpoint, endpoint), text);
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::fmt::{Debug, Write};
 
+use kafkascope_base::text::hex_digit;
 use kafkascope_base::units::integer;
 use kafkascope_protocol::dissect::{DecodedValue, Format, Member, Part, Span, Value, write_uuid};
 use kafkascope_protocol::protocol::{Encoding, Type};
@@ -33,10 +34,9 @@ impl Texts {
     }
 
     pub(super) fn set_hex(&mut self, bytes: &[u8]) {
-        let digit = |half: u8| if half < 10 { b'0' + half } else { b'a' + half - 10 };
         self.hex.resize(2 * bytes.len(), 0);
         for (digits, byte) in self.hex.as_chunks_mut().0.iter_mut().zip(bytes) {
-            *digits = [digit(byte >> 4), digit(byte & 0xf)];
+            *digits = [hex_digit(byte >> 4), hex_digit(*byte)];
         }
     }
 
