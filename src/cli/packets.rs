@@ -1,6 +1,7 @@
 //! `kafkascope packets` and `show --packet`.
 
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
 use std::sync::atomic::AtomicBool;
 
 use anyhow::bail;
@@ -9,10 +10,10 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::packets::list::PacketList;
 use kafkascope_formats::packets::tree;
 use kafkascope_index::matching::matching;
-use kafkascope_index::packets::{DecodedPacket, PacketDissector, PacketSelection};
-use kafkascope_index::{Indexer, MessageIndex};
+use kafkascope_index::packets::{DecodedPacket, PacketDissector, PacketRow, PacketSelection};
+use kafkascope_index::{IndexError, Indexer, MessageIndex};
 use kafkascope_os::signals;
-use kafkascope_pipeline::Numbers;
+use kafkascope_pipeline::{Numbers, fill_in_order};
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Reread;
 
@@ -25,15 +26,36 @@ use super::{interruption, reading, summary, topics};
 
 /// Packets that are selected and read at once.
 const CHUNK: usize = 8192;
+/// More threads would read rows faster than one can write them.
+const MAX_READERS: NonZeroUsize = NonZeroUsize::new(3).unwrap();
+
+/// The rows of a chunk, unless one can't be read.
+#[derive(Default)]
+struct ReadRows {
+    rows: Vec<PacketRow>,
+    error: Option<IndexError>,
+}
+
+impl ReadRows {
+    fn of(index: &MessageIndex<'_>, numbers: &[u64]) -> Self {
+        match index.packet_rows(numbers).into_iter().collect() {
+            Ok(rows) => Self { rows, error: None },
+            Err(error) => Self { rows: Vec::new(), error: Some(error) },
+        }
+    }
+}
 
 pub(super) fn list(arguments: &PacketsArgs, context: &Context) -> anyhow::Result<End> {
     run(&[], context, |index, selected, options, out| {
         let mut list = PacketList::new(arguments.format, options, index.status().first.unwrap_or_default());
-        for numbers in selected {
-            let rows: Vec<_> = index.packet_rows(&numbers).into_iter().collect::<Result<_, _>>()?;
-            out.write_all(&list.lines(&rows))?;
-            out.flush()?;
-        }
+        let read = |numbers: &Vec<u64>, rows: &mut ReadRows| *rows = ReadRows::of(index, numbers);
+        fill_in_order(index.jobs().min(MAX_READERS), selected, read, |ReadRows { rows, error }| {
+            if let Some(error) = error.take() {
+                return Err(error.into());
+            }
+            out.write_all(&list.lines(rows))?;
+            anyhow::Ok(out.flush()?)
+        })?;
         let note = "windows with ? are unscaled, because the handshake wasn't captured";
         Ok(list.lacks_scale.then_some(note))
     })

@@ -3,6 +3,7 @@
 //! The index stores where each packet is, its TCP stream, and what reassembly has noted of it. Headers are read again.
 
 mod dissector;
+mod finder;
 mod log;
 mod parts;
 mod read;
@@ -22,6 +23,7 @@ use kafkascope_traffic::capture::Extras;
 use kafkascope_traffic::packet_tree::PacketTree;
 
 pub use self::dissector::PacketDissector;
+use self::finder::MessageFinder;
 use self::read::PacketBuffer;
 pub(super) use self::select::MatchedConnections;
 pub(super) use self::store::{PacketStore, RecordCounts};
@@ -115,7 +117,8 @@ impl<'p> MessageIndex<'p> {
     /// still come.
     pub fn packet_rows(&self, numbers: &[u64]) -> Vec<Result<PacketRow, IndexError>> {
         let mut buffer = PacketBuffer::sequential();
-        numbers.iter().map(|number| self.read_row(*number, &mut buffer).map(|read| read.row)).collect()
+        let mut finder = MessageFinder::default();
+        numbers.iter().map(|number| self.read_row(*number, &mut buffer, &mut finder).map(|read| read.row)).collect()
     }
 
     /// Reads and dissects a packet.

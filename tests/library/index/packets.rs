@@ -35,6 +35,10 @@ fn packets_and_messages_lead_to_each_other() {
     ] {
         let index = build_index(&catalog, &Input::Files(vec![sample_path(name)]));
         let (rows, mut buffer) = (rows(&index), MessageBuffer::default());
+        // Rows that are read together share what was looked up.
+        for row in &rows {
+            assert_eq!(index.packet_rows(&[row.number])[0].as_ref().unwrap(), row, "{name}");
+        }
         for number in 1..=index.len() {
             let message = index.message(number, &mut buffer).unwrap();
             for chunk in message.frame_chunks().iter().take(if number % 8 == 1 { 3 } else { 0 }) {

@@ -1,11 +1,12 @@
 //! One line for each packet.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
-use std::fmt::Write;
 
 use kafkascope_base::table::columns;
 use kafkascope_base::time::Time;
-use kafkascope_index::packets::PacketRow;
+use kafkascope_base::units::integer;
+use kafkascope_index::packets::{PacketRow, TcpRow};
 
 use crate::colors::Colors;
 use crate::format::FormatOptions;
@@ -20,9 +21,12 @@ pub enum PacketsFormat {
     Ndjson,
 }
 
-const TITLES: [&str; 10] = ["No.", "Time", "Source", "Destination", "Protocol", "Flags", "Seq", "Ack", "Window", "Len"];
+/// The columns before the notes and the contents.
+const COLUMNS: usize = 10;
+const TITLES: [&str; COLUMNS] =
+    ["No.", "Time", "Source", "Destination", "Protocol", "Flags", "Seq", "Ack", "Window", "Len"];
 /// The titles on narrow terminals. Columns without one are left out.
-const SHORT_TITLES: [&str; 10] = ["No.", "Time", "From", "To", "", "Flags", "Seq", "Ack", "Window", "Len"];
+const SHORT_TITLES: [&str; COLUMNS] = ["No.", "Time", "From", "To", "", "Flags", "Seq", "Ack", "Window", "Len"];
 const TEXT_COLUMNS: std::ops::Range<usize> = 2..6;
 /// Narrower terminals get ports instead of addresses.
 const WIDE: usize = 160;
@@ -36,7 +40,7 @@ pub struct PacketList<'o, 'p> {
     options: &'o FormatOptions<'p>,
     start: Time,
     previous: Option<Time>,
-    widths: [usize; 10],
+    widths: [usize; COLUMNS],
     /// Streams whose addresses were printed.
     introduced: HashSet<u32>,
     /// A window was printed without its scale.
@@ -46,7 +50,15 @@ pub struct PacketList<'o, 'p> {
 impl<'o, 'p> PacketList<'o, 'p> {
     /// `start` is the time of the first packet of the capture.
     pub fn new(format: PacketsFormat, options: &'o FormatOptions<'p>, start: Time) -> Self {
-        Self { format, options, start, previous: None, widths: [0; 10], introduced: HashSet::new(), lacks_scale: false }
+        Self {
+            format,
+            options,
+            start,
+            previous: None,
+            widths: [0; COLUMNS],
+            introduced: HashSet::new(),
+            lacks_scale: false,
+        }
     }
 
     /// The lines of the next rows.
@@ -68,70 +80,150 @@ impl<'o, 'p> PacketList<'o, 'p> {
 
     fn text(&mut self, rows: &[PacketRow]) -> String {
         let colors = Colors { enabled: self.options.color };
-        let titles = if self.is_narrow() { SHORT_TITLES } else { TITLES }.map(str::to_owned);
-        let titles = (self.previous.is_none() && !rows.is_empty()).then_some(titles);
-        let cells: Vec<[String; 10]> = rows.iter().map(|row| self.cells(row)).collect();
-        for cells in titles.iter().chain(&cells) {
-            self.widths.iter_mut().zip(cells).for_each(|(width, cell)| *width = cell.len().max(*width));
+        let has_titles = self.previous.is_none() && !rows.is_empty();
+        let mut cells = Cells::default();
+        if has_titles {
+            for title in if self.is_narrow() { SHORT_TITLES } else { TITLES } {
+                cells.push(title);
+            }
         }
-        let mut out = titles.map(|titles| colors.heading(self.aligned(&titles) + "Info") + "\n").unwrap_or_default();
-        for (row, cells) in rows.iter().zip(&cells) {
+        for row in rows {
+            self.add_cells(&mut cells, row);
+        }
+        for (column, cell) in (0..COLUMNS).cycle().zip(cells.texts()) {
+            if let Some(width) = self.widths.get_mut(column) {
+                *width = cell.len().max(*width);
+            }
+        }
+
+        let mut out = String::new();
+        let mut cells = cells.texts();
+        if has_titles {
+            self.write_aligned(&mut out, &mut cells);
+            out = colors.heading(out + "Info") + "\n";
+        }
+        for row in rows {
             if let Some(tcp) = row.tcp.as_ref().filter(|tcp| self.is_narrow() && self.introduced.insert(tcp.stream)) {
                 let text = format!("-- tcp.stream {}: {} → {} --", tcp.stream, row.source, row.destination);
                 out.extend([colors.dim(text).as_str(), "\n"]);
             }
-            let mut line = self.aligned(cells);
-            let notes = if row.notes.is_empty() { String::new() } else { format!("[{}]", row.notes.join(", ")) };
-            let mut contents = row.contents.clone();
-            if self.is_narrow() && row.tcp.is_none() {
-                contents = format!("{} {} → {}: {contents}", row.protocol, row.source, row.destination);
-                line.truncate(line.trim_end().len() + 1);
-            }
-            // Notes are never cut.
-            if let Some(width) = self.options.width {
-                let room = width.saturating_sub(line.len() + columns(&notes) + usize::from(!notes.is_empty()));
-                let fits = room >= MIN_CONTENTS || columns(&contents) <= room;
-                contents = if fits { cut_end(&contents, room).into_owned() } else { String::new() };
-            }
-            if !notes.is_empty() {
-                line.extend([colors.with("33", notes).as_str(), " "]);
-            }
-            line.push_str(&contents);
-            out.extend([line.trim_end(), "\n"]);
+            let start = out.len();
+            self.write_aligned(&mut out, &mut cells);
+            self.write_info(&mut out, start, row);
+            out.truncate(out.trim_end().len());
+            out.push('\n');
         }
         out
     }
 
-    fn cells(&mut self, row: &PacketRow) -> [String; 10] {
-        let FormatOptions { time, zone, .. } = self.options;
-        let time = time.text(row.time, self.start, self.previous.replace(row.time), zone).to_string();
-        let port = |address: &str| address.rsplit(':').next().filter(|_| row.tcp.is_some()).unwrap_or("").to_owned();
-        let [source, destination, protocol] = if self.is_narrow() {
-            [port(&row.source), port(&row.destination), String::new()]
-        } else {
-            [row.source.clone(), row.destination.clone(), row.protocol.to_owned()]
-        };
-        let [flags, sequence, acknowledgment, window, length] = row.tcp.as_ref().map_or_else(Default::default, |tcp| {
-            // No scale changes a window of 0.
-            let is_unknown = tcp.window_scale.is_none() && tcp.window > 0;
-            self.lacks_scale |= is_unknown;
-            let acknowledgment = tcp.acknowledgment.map(|number| number.to_string()).unwrap_or_default();
-            let window = format!("{}{}", tcp.window, if is_unknown { "?" } else { "" });
-            [tcp.flags.clone(), tcp.sequence.to_string(), acknowledgment, window, tcp.length.to_string()]
-        });
-        [row.number.to_string(), time, source, destination, protocol, flags, sequence, acknowledgment, window, length]
+    /// Appends the notes and the contents to the line that begins at `start`.
+    fn write_info(&self, out: &mut String, start: usize, row: &PacketRow) {
+        let notes = if row.notes.is_empty() { String::new() } else { format!("[{}]", row.notes.join(", ")) };
+        let mut contents = Cow::Borrowed(row.contents.as_str());
+        if self.is_narrow() && row.tcp.is_none() {
+            contents = format!("{} {} → {}: {contents}", row.protocol, row.source, row.destination).into();
+            out.truncate(out.trim_end().len() + 1);
+        }
+        // Notes are never cut.
+        if let Some(width) = self.options.width {
+            let room = width.saturating_sub(out.len() - start + columns(&notes) + usize::from(!notes.is_empty()));
+            let fits = room >= MIN_CONTENTS || columns(&contents) <= room;
+            contents = if fits { cut_end(&contents, room).into_owned().into() } else { "".into() };
+        }
+        if !notes.is_empty() {
+            out.extend([Colors { enabled: self.options.color }.with("33", notes).as_str(), " "]);
+        }
+        out.push_str(&contents);
     }
 
-    fn aligned(&self, cells: &[String; 10]) -> String {
-        let (mut line, gap) = (String::new(), if self.is_narrow() { " " } else { "  " });
-        for (column, (cell, width)) in cells.iter().zip(self.widths).enumerate().filter(|(_, (_, width))| *width > 0) {
-            // Writing into a string cannot fail.
-            let _ = if TEXT_COLUMNS.contains(&column) {
-                write!(line, "{cell:width$}{gap}")
-            } else {
-                write!(line, "{cell:>width$}{gap}")
-            };
+    fn add_cells(&mut self, cells: &mut Cells, row: &PacketRow) {
+        let FormatOptions { time, zone, .. } = self.options;
+        cells.push_number(row.number);
+        cells.push(&time.text(row.time, self.start, self.previous.replace(row.time), zone));
+        for address in [&row.source, &row.destination] {
+            cells.push(match (self.is_narrow(), &row.tcp) {
+                (false, _) => address,
+                (true, Some(_)) => address.rsplit(':').next().unwrap_or_default(),
+                (true, None) => "",
+            });
         }
-        line
+        cells.push(if self.is_narrow() { "" } else { row.protocol });
+        match &row.tcp {
+            Some(tcp) => self.add_tcp_cells(cells, tcp),
+            None => cells.end_row(),
+        }
+    }
+
+    fn add_tcp_cells(&mut self, cells: &mut Cells, tcp: &TcpRow) {
+        cells.push(&tcp.flags);
+        cells.push_number(tcp.sequence.into());
+        match tcp.acknowledgment {
+            Some(number) => cells.push_number(number.into()),
+            None => cells.push(""),
+        }
+        // No scale changes a window of 0.
+        let is_unscaled = tcp.window_scale.is_none() && tcp.window > 0;
+        self.lacks_scale |= is_unscaled;
+        cells.push_marked_number(tcp.window.into(), if is_unscaled { "?" } else { "" });
+        cells.push_number(tcp.length.into());
+    }
+
+    /// Appends the next row of `cells`, with a gap after each one.
+    fn write_aligned<'c>(&self, out: &mut String, cells: &mut impl Iterator<Item = &'c str>) {
+        let gap = if self.is_narrow() { 1 } else { 2 };
+        for ((column, width), cell) in self.widths.into_iter().enumerate().zip(cells) {
+            if width == 0 {
+                continue;
+            }
+            let padding = width - cell.len();
+            let before = if TEXT_COLUMNS.contains(&column) { 0 } else { padding };
+            write_spaces(out, before);
+            out.push_str(cell);
+            write_spaces(out, padding - before + gap);
+        }
+    }
+}
+
+#[inline]
+fn write_spaces(out: &mut String, count: usize) {
+    const SPACES: &str = "        ";
+    let end = out.len() + count;
+    while out.len() < end {
+        out.push_str(SPACES);
+    }
+    out.truncate(end);
+}
+
+/// The cells of many rows, in one text. They are all ASCII.
+#[derive(Debug, Default)]
+struct Cells {
+    text: String,
+    ends: Vec<usize>,
+}
+
+impl Cells {
+    fn push(&mut self, cell: &str) {
+        self.text.push_str(cell);
+        self.ends.push(self.text.len());
+    }
+
+    fn push_number(&mut self, number: u64) {
+        integer(&mut self.text, number);
+        self.ends.push(self.text.len());
+    }
+
+    fn push_marked_number(&mut self, number: u64, mark: &str) {
+        integer(&mut self.text, number);
+        self.push(mark);
+    }
+
+    /// Leaves the other cells of the current row empty.
+    fn end_row(&mut self) {
+        self.ends.resize(self.ends.len().next_multiple_of(COLUMNS), self.text.len());
+    }
+
+    fn texts(&self) -> impl Iterator<Item = &str> {
+        let mut start = 0;
+        self.ends.iter().map(move |end| self.text.get(std::mem::replace(&mut start, *end)..*end).unwrap_or_default())
     }
 }

@@ -7,6 +7,7 @@ use kafkascope_base::units::byte_count;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::packet_tree::{self, Kind, Layer, PacketTree};
 
+use super::finder::MessageFinder;
 use super::parts::Part;
 use super::read::PacketBuffer;
 use super::visible::Fields;
@@ -37,7 +38,7 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
 
     /// As [`MessageIndex::packet`].
     pub fn packet(&mut self, number: u64) -> Result<DecodedPacket, IndexError> {
-        let read = self.index.read_row(number, &mut self.buffer)?;
+        let read = self.index.read_row(number, &mut self.buffer, &mut MessageFinder::default())?;
         if !read.packet.is_packet() {
             return Err(IndexError::NoPacket { number });
         }

@@ -2,10 +2,12 @@
 //! reassembly has used a segment or a copy of it.
 
 use std::ops::Range;
+use std::rc::Rc;
 
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::{Direction, Notes};
 
+use super::finder::MessageFinder;
 use super::read::{PacketBuffer, Tcp};
 use super::store::{Header, LAP_BITS, Stored};
 use super::{RST, SYN};
@@ -19,7 +21,7 @@ const MAX_DISTANCE: u64 = 1 << 16;
 pub(super) struct Part {
     pub(super) message: u64,
     /// Such as `Produce request`.
-    pub(super) name: String,
+    pub(super) name: Rc<str>,
     /// Size of the whole message.
     pub(super) size: u64,
     /// Where the first byte is in the message.
@@ -48,7 +50,7 @@ fn start_of([forward, backward]: [Option<u32>; 2], direction: Direction) -> Opti
 }
 
 impl MessageIndex<'_> {
-    pub(super) fn cargo(&self, packet: &Stored, header: &Header) -> Cargo {
+    pub(super) fn cargo(&self, packet: &Stored, header: &Header, finder: &mut MessageFinder) -> Cargo {
         let Some((anchor, direction)) = self.packets().route(packet) else { return Cargo::default() };
         let broker = self.state().connections.get(&anchor.connection).map(|endpoints| endpoints.broker);
         let store = self.packets();
@@ -76,51 +78,24 @@ impl MessageIndex<'_> {
                 records.filter_map(piece).collect()
             }
         };
-        let (Some((head, _)), Some((tail, _)), Some(marks)) = (pieces.first(), pieces.last(), store.marks(stream))
-        else {
-            return cargo;
-        };
-        let (from, to) = (head.start, tail.end);
-        let marks: Vec<_> = marks.seek(|mark| mark[0] <= from).take_while(|mark| mark[0] < to).collect();
         drop(store);
 
-        let mut messages: Vec<(Range<u64>, u64, u64, u32)> = Vec::new();
-        for [_, number] in marks {
-            let Some(page) = self.state().page(number) else { continue };
-            for (record, _) in (number..).map_while(|number| page.get(number)) {
-                if (record.entry.connection, record.entry.side) == stream {
-                    let bytes = record.stream_offset..record.stream_offset.saturating_add(record.entry.size);
-                    // After a gap of unknown length, a message may start before the one before it should end.
-                    if let Some((previous, ..)) = messages.last_mut().filter(|(it, ..)| it.start < bytes.start) {
-                        previous.end = previous.end.min(bytes.start);
-                    }
-                    if bytes.start >= to {
-                        break;
-                    }
-                    messages.pop_if(|(previous, ..)| previous.end <= from);
-                    messages.push((bytes, record.entry.index, record.entry.size, record.message_type));
-                }
-            }
-        }
         for (piece, in_tcp) in pieces {
-            let later = messages.iter().skip(messages.partition_point(|(bytes, ..)| bytes.end <= piece.start));
-            for (bytes, message, size, message_type) in later.take_while(|(bytes, ..)| bytes.start < piece.end) {
-                let (start, end) = (piece.start.max(bytes.start), piece.end.min(bytes.end));
-                let at = |offset: u64| ((in_tcp + (offset - piece.start)).cast_signed() - first).cast_unsigned() as u32;
+            let at = |offset: u64| ((in_tcp + (offset - piece.start)).cast_signed() - first).cast_unsigned() as u32;
+            for message in finder.find(self, stream, &piece) {
+                let (start, end) = (piece.start.max(message.offsets.start), piece.end.min(message.offsets.end));
                 if start < end {
-                    let (name, offset) = (self.type_name(*message_type), (start - bytes.start) as u32);
-                    cargo.parts.push(Part { message: *message, name, size: *size, offset, bytes: at(start)..at(end) });
+                    cargo.parts.push(Part {
+                        message: message.number,
+                        name: Rc::clone(&message.name),
+                        size: message.size,
+                        offset: (start - message.offsets.start) as u32,
+                        bytes: at(start)..at(end),
+                    });
                 }
             }
         }
         cargo
-    }
-
-    fn type_name(&self, message_type: u32) -> String {
-        let Some(found) = self.state().types.get(message_type as usize).copied() else { return String::new() };
-        let api = found.layout.body.map_or("Kafka", |plan| &*plan.name);
-        let api = api.strip_suffix("Request").or(api.strip_suffix("Response")).unwrap_or(api);
-        if found.is_token { "SASL token".to_owned() } else { format!("{api} {}", found.layout.side.as_str()) }
     }
 
     /// The packet that carried a byte of a message, and where the byte is in it. For a decrypted byte, that is the

@@ -2,11 +2,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use kafkascope_base::units::byte_count;
+use kafkascope_base::units::{byte_count, integer, write_endpoint};
 use kafkascope_traffic::capture::{Packet, TcpOutline};
 use kafkascope_traffic::packet_tree::{Kind, PacketTree};
 use kafkascope_traffic::stream::Notes;
 
+use super::finder::MessageFinder;
 use super::parts::{Cargo, Part};
 use super::read::{PacketBuffer, Tcp};
 use super::store::{Header, Placed, Stored};
@@ -43,21 +44,49 @@ pub(super) struct ReadRow {
 impl Part {
     /// Such as `#12 Produce request`.
     pub(super) fn title(&self) -> String {
-        format!("#{} {}", self.message, self.name)
+        let mut text = String::new();
+        self.write_title(&mut text);
+        text
     }
 
     /// Such as `bytes 0-1447 of 6118`. `None` for a whole message.
     pub(super) fn extent(&self) -> Option<String> {
-        let (first, length) = (u64::from(self.offset), self.bytes.len() as u64);
-        (length < self.size).then(|| match length {
-            0 | 1 => format!("byte {first} of {}", self.size),
-            _ => format!("bytes {first}-{} of {}", first + length - 1, self.size),
-        })
+        let length = self.bytes.len() as u64;
+        if length >= self.size {
+            return None;
+        }
+        let mut text = String::new();
+        self.write_extent(&mut text, length);
+        Some(text)
+    }
+
+    fn write_title(&self, out: &mut String) {
+        out.push('#');
+        integer(out, self.message);
+        out.push(' ');
+        out.push_str(&self.name);
+    }
+
+    /// Writes the extent of `length` bytes from its first one on.
+    fn write_extent(&self, out: &mut String, length: u64) {
+        out.push_str(if length > 1 { "bytes " } else { "byte " });
+        integer(out, self.offset);
+        if length > 1 {
+            out.push('-');
+            integer(out, u64::from(self.offset) + length - 1);
+        }
+        out.push_str(" of ");
+        integer(out, self.size);
     }
 }
 
 impl MessageIndex<'_> {
-    pub(super) fn read_row(&self, number: u64, buffer: &mut PacketBuffer) -> Result<ReadRow, IndexError> {
+    pub(super) fn read_row(
+        &self,
+        number: u64,
+        buffer: &mut PacketBuffer,
+        finder: &mut MessageFinder,
+    ) -> Result<ReadRow, IndexError> {
         let packet = buffer.stored(self, number).ok_or(IndexError::NoPacket { number })?;
         let row = PacketRow { number, time: packet.time, size: packet.original_length, ..PacketRow::default() };
         let mut read = ReadRow { row, packet, cargo: Cargo::default() };
@@ -68,7 +97,7 @@ impl MessageIndex<'_> {
         let mut is_generated = self.packets().are_generated.get(usize::from(packet.place.capture)) == Some(&true);
         if let Some((tcp, placed)) = buffer.tcp(self, &packet)?.zip(packet.segment) {
             is_generated |= tcp.is_generated;
-            self.describe_segment(&mut read, (&tcp, &placed), buffer)?;
+            self.describe_segment(&mut read, (&tcp, &placed), buffer, finder)?;
         } else {
             let tree = read.tree(self, buffer)?;
             describe_other(&mut read.row, &tree);
@@ -86,18 +115,20 @@ impl MessageIndex<'_> {
         read: &mut ReadRow,
         (tcp, placed): (&Tcp, &Placed),
         buffer: &mut PacketBuffer,
+        finder: &mut MessageFinder,
     ) -> Result<(), IndexError> {
         let (header, number) = (&tcp.header, read.packet.stream.unwrap_or_default());
         let found = self.packets().stream(number).map(|stream| (stream.ends, stream.sides(placed.is_from_first)));
         let Some(([first, second], [sender, receiver])) = found else { return Ok(()) };
         let (source, destination) = if placed.is_from_first { (first, second) } else { (second, first) };
-        read.cargo = self.cargo(&read.packet, header);
+        read.cargo = self.cargo(&read.packet, header, finder);
         let payload = tcp.payload.and_then(|start| buffer.bytes.get(start as usize..)).unwrap_or_default();
         read.cargo.is_tls |=
             header.length == ALERT_LENGTH && read.cargo.parts.is_empty() && matches!(payload, [21, 3, _, 0, 2, 2, ..]);
 
         let ReadRow { row, cargo, packet } = read;
-        (row.source, row.destination) = (source.to_string(), destination.to_string());
+        write_endpoint(&mut row.source, source);
+        write_endpoint(&mut row.destination, destination);
         row.tcp = Some(tcp_row(number, header, [&sender, &receiver]));
         row.notes.extend(NOTES.iter().filter(|(note, _)| placed.notes.has(*note)).map(|(_, text)| (*text).to_owned()));
         let is_final = self.state().status.finished;
@@ -147,12 +178,11 @@ fn relative(sequence: u32, sender: &Sender) -> u32 {
 }
 
 fn tcp_row(stream: u32, header: &Header, [sender, receiver]: [&Sender; 2]) -> TcpRow {
-    let flags: Vec<&str> = (0..).zip(FLAGS).filter(|(bit, _)| header.has(1 << bit)).map(|(_, name)| name).collect();
     let [.., high, low] = header.flags_and_window;
     let window_scale = if header.has(SYN) { Some(0) } else { sender.scale(receiver) };
     TcpRow {
         stream,
-        flags: flags.join(","),
+        flags: flag_names(header),
         sequence: relative(header.sequence, sender),
         acknowledgment: header.has(ACK).then(|| relative(header.acknowledgment, receiver)),
         window: u32::from(u16::from_be_bytes([high, low])) << window_scale.unwrap_or(0),
@@ -161,17 +191,41 @@ fn tcp_row(stream: u32, header: &Header, [sender, receiver]: [&Sender; 2]) -> Tc
     }
 }
 
+/// Such as `SYN,ACK`.
+fn flag_names(header: &Header) -> String {
+    let mut names = String::new();
+    for (_, name) in (0..).zip(FLAGS).filter(|(bit, _)| header.has(1 << bit)) {
+        if !names.is_empty() {
+            names.push(',');
+        }
+        names.push_str(name);
+    }
+    names
+}
+
 /// Names the messages. One that is in several TLS records counts once.
 fn contents(parts: &[Part]) -> String {
-    let text = |pieces: &[Part]| {
-        let length = pieces.iter().map(|piece| piece.bytes.end - piece.bytes.start).sum();
-        let part = Part { bytes: 0..length, ..pieces.first()?.clone() };
-        Some(part.extent().map_or_else(|| part.title(), |extent| format!("{}, {extent}", part.title())))
-    };
+    const USUAL_LENGTH: usize = 64;
+    let mut text = String::with_capacity(USUAL_LENGTH);
     let mut messages = parts.chunk_by(|one, other| one.message == other.message);
-    let mut texts: Vec<String> = messages.by_ref().take(MAX_NAMED).filter_map(text).collect();
-    texts.extend(Some(messages.count()).filter(|more| *more > 0).map(|more| format!("{more} more")));
-    texts.join("; ")
+    for pieces in messages.by_ref().take(MAX_NAMED) {
+        let Some(first) = pieces.first() else { continue };
+        if !text.is_empty() {
+            text.push_str("; ");
+        }
+        first.write_title(&mut text);
+        let length = pieces.iter().map(|piece| piece.bytes.len() as u64).sum();
+        if length < first.size {
+            text.push_str(", ");
+            first.write_extent(&mut text, length);
+        }
+    }
+    if let more @ 1.. = messages.count() {
+        text.push_str("; ");
+        integer(&mut text, more);
+        text.push_str(" more");
+    }
+    text
 }
 
 /// The ranges of a SACK option. Their ends are exclusive, as in the option.
