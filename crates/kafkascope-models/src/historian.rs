@@ -23,14 +23,26 @@ struct ModelHistorian<'p> {
     observer: Observer<'p>,
     observations: Observations<'p>,
     queue: Queue<'p>,
+    /// Other messages only wait for their turn.
+    followed_apis: &'static [ApiKey],
 }
+
+/// The APIs that say something about batches.
+const BATCH_APIS: &[ApiKey] =
+    &[ApiKey::PRODUCE, ApiKey::FETCH, ApiKey::SHARE_FETCH, ApiKey::END_TXN, ApiKey::WRITE_TXN_MARKERS];
 
 /// Creates the historian that the pipeline needs for records.
 pub fn new<'p>(catalog: &'p Catalog) -> Box<dyn Historian<'p> + 'p> {
     let follower = Follower::new(Needs { partitions: true, batches: true, resends: true, ..Needs::default() });
     let show_secrets = false;
     let observer = follower.observer(catalog, show_secrets);
-    Box::new(ModelHistorian { follower, observer, observations: Observations::default(), queue: Queue::default() })
+    Box::new(ModelHistorian {
+        follower,
+        observer,
+        observations: Observations::default(),
+        queue: Queue::default(),
+        followed_apis: BATCH_APIS,
+    })
 }
 
 impl ModelHistorian<'_> {
@@ -40,6 +52,10 @@ impl ModelHistorian<'_> {
 }
 
 impl<'p> Historian<'p> for ModelHistorian<'p> {
+    fn follow_only_producers(&mut self) {
+        self.followed_apis = &[ApiKey::PRODUCE];
+    }
+
     fn is_empty(&self) -> bool {
         self.queue.is_empty()
     }
@@ -49,11 +65,7 @@ impl<'p> Historian<'p> for ModelHistorian<'p> {
         if let Some(known) = known {
             self.queue.push_message(message, buffer, known);
         }
-        let concerns_batches = matches!(
-            message.key(),
-            Some(ApiKey::PRODUCE | ApiKey::FETCH | ApiKey::SHARE_FETCH | ApiKey::END_TXN | ApiKey::WRITE_TXN_MARKERS)
-        );
-        if concerns_batches {
+        if message.key().is_some_and(|key| self.followed_apis.contains(&key)) {
             let observation = self.observer.read(message, &mut self.observations);
             Observer::add(message, observation, &mut self.observations);
             self.update_histories();

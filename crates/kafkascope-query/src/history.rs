@@ -13,6 +13,9 @@ use crate::filter::Known;
 
 /// Follows all messages, and returns those that it was asked to keep once their history is known.
 pub trait Historian<'p> {
+    /// Leaves out all but the outcomes of Produce requests. Call this before the first message.
+    fn follow_only_producers(&mut self);
+
     /// Learns from the next message, and keeps it if it comes with what the filter knows about it.
     fn message(&mut self, message: &Message<'_, 'p>, buffer: Option<&SharedBuffer>, known: Option<Known>);
 
