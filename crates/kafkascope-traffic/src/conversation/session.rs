@@ -335,6 +335,14 @@ impl DynamicReader<'_, '_> {
             self.pass_traces_on();
         }
         self.tls_stage().tick(packet.time);
+        if self.shared().order.is_enabled {
+            self.release_in_order();
+        }
+    }
+
+    /// Passes on the messages that no later packet can put anything in front of.
+    #[inline]
+    fn release_in_order(&mut self) {
         let floor = self.shared().order.floor;
         let since = earlier(self.reassembler.held_since(floor), self.streams.sink().held_since(floor));
         self.shared().release(since);

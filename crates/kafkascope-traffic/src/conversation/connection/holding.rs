@@ -18,6 +18,9 @@ impl KafkaConnection {
     /// Notes the earliest times of the connection's data, apart from that of one side.
     #[inline]
     pub(super) fn update_hold<S: ?Sized>(&mut self, shared: &mut Shared<'_, S>, except: Option<Side>) {
+        if !shared.order.is_enabled {
+            return;
+        }
         let mut unresolved = self.early_since();
         let mut unfinished_frame = None;
         for (side, stream) in [(Side::Request, &self.requests), (Side::Response, &self.responses)] {
