@@ -10,6 +10,7 @@ pub mod bounded;
 pub mod duration;
 pub mod json_syntax;
 pub mod quantity;
+pub mod right_of_way;
 pub mod saved_text;
 pub mod small_file;
 pub mod sort;

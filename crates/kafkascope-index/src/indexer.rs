@@ -121,6 +121,8 @@ impl<'i, 'p> Indexer<'i, 'p> {
             }
             let is_waiting = matches!(done, Step::Waiting { .. });
             if is_waiting || packets.is_multiple_of(PACKETS_PER_UPDATE) {
+                let is_behind = self.reading.is_behind();
+                self.reading.messages.sink().index.indexing.update(is_behind);
                 self.reading.messages.sink().publish(is_waiting);
                 self.update_status(false);
             }

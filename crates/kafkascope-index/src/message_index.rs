@@ -5,6 +5,7 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use foldhash::HashMap;
+use kafkascope_base::right_of_way::RightOfWay;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Summary;
 use kafkascope_protocol::dissect::TopicNames;
@@ -43,6 +44,8 @@ pub struct MessageIndex<'p> {
     /// It has its own lock, which is taken for each packet, and never together with the other one.
     packets: RwLock<PacketStore>,
     pub(super) matched: Mutex<MatchedConnections>,
+    /// Live traffic that isn't indexed in time is lost, whereas scans can wait.
+    pub(super) indexing: RightOfWay,
     notifier: Notifier,
     jobs: Option<NonZeroUsize>,
 }
@@ -183,7 +186,15 @@ impl<'p> MessageIndex<'p> {
             forgotten: Forgotten::default(),
         };
         let (packets, matched) = Default::default();
-        Self { catalog, state: RwLock::new(state), packets, matched, notifier: Notifier::default(), jobs: None }
+        Self {
+            catalog,
+            state: RwLock::new(state),
+            packets,
+            matched,
+            indexing: RightOfWay::default(),
+            notifier: Notifier::default(),
+            jobs: None,
+        }
     }
 
     /// Sets the number of threads that build and search the index; by default one per core.

@@ -35,6 +35,7 @@ pub fn scan<'p, R: Report<'p>>(
     let worker = |_| {
         let (mut renderer, mut buffer) = (report.renderer(), MessageBuffer::sequential());
         move |_, batch: &mut Vec<u64>| {
+            index.indexing.give_way();
             let (mut part, mut progress) = (Default::default(), Progress::default());
             for number in batch.drain(..).take_while(|_| !is_over()) {
                 match index.message(number, &mut buffer) {

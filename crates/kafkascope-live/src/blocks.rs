@@ -1,6 +1,21 @@
 //! Splits a capture into its blocks while it arrives, without decoding them.
 
+use std::io::{self, Read};
+
 use kafkascope_traffic::capture::ByteOrder;
+
+/// Bytes that are read at once, at most: all that the pipe from a capturing program can hold.
+pub(super) const READ_SIZE: usize = 1 << 20;
+
+/// The bytes of a capture that were read and not consumed yet. They are read in place, because traffic can be as fast as
+/// a few copies.
+#[derive(Debug)]
+pub(super) struct Blocks {
+    format: Format,
+    buffer: Vec<u8>,
+    start: usize,
+    end: usize,
+}
 
 /// The format of a capture, as far as its blocks have shown it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,6 +44,46 @@ const SECTION_HEADER: [u8; 4] = [0x0a, 0x0d, 0x0d, 0x0a];
 const PCAP_HEADER: usize = 24;
 /// Larger blocks are treated as damage.
 const BLOCK_LIMIT: usize = 128 << 20;
+
+impl Blocks {
+    pub(super) fn new() -> Self {
+        Self { format: Format::Unknown, buffer: Vec::new(), start: 0, end: 0 }
+    }
+
+    pub(super) fn format(&self) -> Format {
+        self.format
+    }
+
+    /// Reads once, and returns the number of new bytes.
+    pub(super) fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
+        if self.start > 0 {
+            self.buffer.copy_within(self.start..self.end, 0);
+            self.end -= self.start;
+            self.start = 0;
+        }
+        // Only a block that is larger than any packet makes the buffer grow.
+        self.buffer.resize(READ_SIZE.max(self.end + READ_SIZE / 2), 0);
+        let count = source.read(self.buffer.split_at_mut(self.end).1)?;
+        self.end += count;
+        Ok(count)
+    }
+
+    /// The next block, if it is complete. It has to be [consumed](Blocks::consume) before the next call.
+    pub(super) fn next(&mut self) -> Option<(Kind, usize)> {
+        self.format.next(self.buffer.get(self.start..self.end)?)
+    }
+
+    pub(super) fn unconsumed(&self) -> &[u8] {
+        self.buffer.get(self.start..self.end).unwrap_or_default()
+    }
+
+    /// Removes up to `count` bytes from the start, and returns them.
+    pub(super) fn consume(&mut self, count: usize) -> &[u8] {
+        let start = self.start;
+        self.start = self.end.min(start + count);
+        self.buffer.get(start..self.start).unwrap_or_default()
+    }
+}
 
 impl Format {
     /// Finds the next part and its length, if it is complete.

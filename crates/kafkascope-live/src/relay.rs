@@ -2,6 +2,7 @@
 //!
 //! A source saves its packets while it is read. So a thread of its own reads it, and passes the packets on through a
 //! queue of limited size. That thread never waits for the viewer: if the queue is full, only the viewer misses packets.
+//! If the processors are too few for both, the viewer waits.
 
 #[cfg(test)]
 mod tests;
@@ -12,11 +13,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use super::blocks::{Format, Kind};
+use kafkascope_base::right_of_way::RightOfWay;
+
+use super::blocks::{Blocks, Kind, READ_SIZE};
 use super::lock;
 
-/// Bytes that are read from the source at once.
-const CHUNK: usize = 256 << 10;
+/// A read of this size has found the pipe nearly full, so the capturing program has had to wait.
+const NEARLY_FULL: usize = READ_SIZE / 4 * 3;
 /// Further room in the queue for blocks without packets. They describe interfaces, and count what the system drops.
 const RESERVE: usize = 1 << 20;
 /// An empty queue gives back its memory beyond this.
@@ -50,6 +53,7 @@ pub struct Relayed {
 struct Shared {
     queue: Mutex<Queue>,
     changed: Condvar,
+    recording: RightOfWay,
 }
 
 #[derive(Debug, Default)]
@@ -107,22 +111,19 @@ impl Relay {
     }
 
     fn pass_on(&self, mut source: impl Read) -> io::Result<()> {
-        let mut format = Format::Unknown;
-        let mut chunk = vec![0; CHUNK];
-        let mut pending = Vec::new();
+        let mut blocks = Blocks::new();
         loop {
-            let count = match source.read(&mut chunk) {
+            let count = match blocks.read_from(&mut source) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
                 read => read?,
             };
+            self.0.recording.update(count >= NEARLY_FULL);
             if count == 0 {
                 // The viewer reports an incomplete last block.
-                self.queue().add(Kind::Other, &pending);
+                self.queue().add(Kind::Other, blocks.unconsumed());
                 return Ok(());
             }
-            pending.extend_from_slice(chunk.get(..count).unwrap_or_default());
-            let used = self.queue().add_complete_blocks(&mut format, &pending);
-            pending.drain(..used);
+            self.queue().add_complete(&mut blocks);
             self.0.changed.notify_all();
         }
     }
@@ -150,13 +151,10 @@ impl Relay {
 }
 
 impl Queue {
-    /// Returns the number of bytes that the blocks have.
-    fn add_complete_blocks(&mut self, format: &mut Format, bytes: &[u8]) -> usize {
-        let mut rest = bytes;
-        while let Some((kind, length)) = format.next(rest) {
-            self.add(kind, rest.split_off(..length).unwrap_or_default());
+    fn add_complete(&mut self, blocks: &mut Blocks) {
+        while let Some((kind, length)) = blocks.next() {
+            self.add(kind, blocks.consume(length));
         }
-        bytes.len() - rest.len()
     }
 
     fn add(&mut self, kind: Kind, block: &[u8]) {
@@ -204,6 +202,7 @@ impl Read for Relayed {
         if let Some(report) = self.on_first_skip.take_if(|_| self.relay.skipped() > 0) {
             report();
         }
+        self.relay.0.recording.give_way();
         let mut queue = self.relay.wait_while(|queue| queue.bytes.is_empty() && !queue.is_closed);
         if queue.bytes.is_empty() {
             return queue.error.take().map_or(Ok(0), Err);

@@ -9,19 +9,15 @@
 mod tests;
 mod times;
 
-use std::collections::VecDeque;
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use kafkascope_base::time::Time;
 
 use self::times::PacketTimes;
-use super::blocks::{Format, Kind};
+use super::blocks::{Blocks, Format, Kind};
 use super::{Clock, lock};
-
-/// Bytes that are read from the source at once.
-const CHUNK: usize = 256 << 10;
 
 /// Decides whether packets are kept. All clones are the same switch, which is on at first.
 #[derive(Debug, Clone, Default)]
@@ -59,11 +55,9 @@ pub(super) struct Gate {
 pub struct Switched<R> {
     source: R,
     gate: Gate,
-    format: Format,
-    chunk: Vec<u8>,
-    /// The beginning of a block.
-    incomplete: Vec<u8>,
-    kept: VecDeque<u8>,
+    blocks: Blocks,
+    /// How many bytes at the start of `blocks` are kept, and haven't been passed on yet.
+    kept: usize,
 }
 
 impl Switch {
@@ -97,10 +91,8 @@ impl Switch {
         Switched {
             source,
             gate: Gate { switch: self.clone(), times: PacketTimes::default() },
-            format: Format::Unknown,
-            chunk: vec![0; CHUNK],
-            incomplete: Vec::new(),
-            kept: VecDeque::new(),
+            blocks: Blocks::new(),
+            kept: 0,
         }
     }
 }
@@ -152,33 +144,39 @@ impl Gate {
 }
 
 impl<R: Read> Switched<R> {
-    /// Reads from the source, and keeps or discards the blocks that are complete. Returns false at its end.
-    fn fill(&mut self) -> io::Result<bool> {
-        let count = self.source.read(&mut self.chunk)?;
-        if count == 0 {
-            // The reader reports an incomplete last block.
-            self.kept.extend(self.incomplete.drain(..));
-            return Ok(false);
-        }
-        self.incomplete.extend_from_slice(self.chunk.get(..count).unwrap_or_default());
-        let mut rest = self.incomplete.as_slice();
-        while let Some((kind, length)) = self.format.next(rest) {
-            let block = rest.split_off(..length).unwrap_or_default();
-            if self.gate.discards(self.format, kind, block) {
+    /// Discards complete blocks up to the next one that is kept. Returns whether there are kept bytes.
+    fn find_kept(&mut self) -> bool {
+        while self.kept == 0
+            && let Some((kind, length)) = self.blocks.next()
+        {
+            let block = self.blocks.unconsumed().get(..length).unwrap_or_default();
+            if self.gate.discards(self.blocks.format(), kind, block) {
                 self.gate.switch.0.discarded.fetch_add(1, Ordering::Relaxed);
+                self.blocks.consume(length);
             } else {
-                self.kept.extend(block);
+                self.kept = length;
             }
         }
-        let used = self.incomplete.len() - rest.len();
-        self.incomplete.drain(..used);
-        Ok(true)
+        self.kept > 0
     }
 }
 
 impl<R: Read> Read for Switched<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.kept.is_empty() && self.fill()? {}
-        self.kept.read(buffer)
+        while !self.find_kept() {
+            if self.blocks.read_from(&mut self.source)? == 0 {
+                // The reader reports an incomplete last block.
+                self.kept = self.blocks.unconsumed().len();
+                break;
+            }
+        }
+        let mut free = &mut *buffer;
+        while !free.is_empty() && self.find_kept() {
+            let bytes = self.blocks.consume(self.kept.min(free.len()));
+            self.kept -= bytes.len();
+            free.write_all(bytes)?;
+        }
+        let left = free.len();
+        Ok(buffer.len() - left)
     }
 }

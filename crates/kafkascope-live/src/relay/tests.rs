@@ -69,3 +69,13 @@ fn failure_follows_the_last_packets() {
     assert!(received == capture(3));
     assert_eq!((error.to_string().as_str(), relay.unseen_failure()), ("disk full", None));
 }
+
+/// Its reads fill the whole buffer, as when the pipe is full, so the viewer has to give way.
+#[test]
+fn viewer_gets_all_bytes_of_a_burst_that_fits() {
+    let sent = capture(250).repeat(20);
+    let (relay, mut received) = (Relay::default(), Vec::new());
+    relay.start(Cursor::new(sent.clone()), 8 << 20).read_to_end(&mut received).unwrap();
+    assert!(received == sent);
+    assert_eq!((relay.state(), relay.skipped()), (RelayState::Ended, 0));
+}

@@ -1,3 +1,5 @@
+use std::collections::VecDeque;
+
 use super::*;
 use crate::Recorder;
 
@@ -108,4 +110,37 @@ fn pause_is_not_repeated_when_the_clock_is_set_back() {
     let mut history = lock(&switch.0.history);
     history.changes[2].time = Time::from_nanoseconds(9000 * Time::SECOND);
     assert_eq!(history.was_stopped_at(Time::from_nanoseconds(111 * Time::SECOND)), Some(false));
+}
+
+/// Returns a seeded number of bytes per read.
+struct Trickle<'b>(&'b [u8], fastrand::Rng);
+
+impl Read for Trickle<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let most = 1 << self.1.usize(..22);
+        let count = self.1.usize(1..=most).min(buffer.len());
+        self.0.read(&mut buffer[..count])
+    }
+}
+
+#[test]
+fn all_bytes_pass_whatever_the_sizes_of_blocks_and_reads() {
+    for seed in 0..8 {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let mut sent = HEADER.to_vec();
+        for (content, length) in (1..).zip([0, 1, 1500, 65_536, 3 << 20, 7, 600_000, 600_000, 40_u32]) {
+            sent.extend([0, 0, length, length].into_iter().flat_map(u32::to_le_bytes));
+            sent.resize(sent.len() + length as usize, content);
+        }
+        // The last block is incomplete.
+        sent.truncate(sent.len() - 3);
+        let (mut switched, mut received) = (Switch::default().control(Trickle(&sent, random.fork())), Vec::new());
+        loop {
+            let most = 1 << random.usize(..22);
+            let mut buffer = vec![0; random.usize(1..=most)];
+            let count @ 1.. = switched.read(&mut buffer).unwrap() else { break };
+            received.extend_from_slice(&buffer[..count]);
+        }
+        assert!(received == sent, "{seed}");
+    }
 }
