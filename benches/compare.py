@@ -15,9 +15,14 @@ import tempfile
 import time
 from pathlib import Path
 
-TSHARK = {"list": "-Y kafka", "check": "-q -z expert", "export": "-T json -J kafka -Y kafka"}
+TSHARK = {
+    "list": "-Y kafka",
+    "show": "-V -O kafka -Y kafka",
+    "check": "-q -z expert",
+    "export": "-T json -J kafka -Y kafka",
+}
 TASKS = {
-    **{f"`{name}`": name for name in ("list", "check", "stats", "export")},
+    **{f"`{name}`": name for name in ("list", "show", "check", "stats", "export")},
     **{f"Parquet, {name}": f"export --table {name} --format parquet" for name in ("messages", "exchanges", "records")},
     "`slice`": "slice",
 }

@@ -16,7 +16,11 @@ cd "$(dirname "$0")/.."
 
 readonly SIZE=3MB TOLERANCE=5 COUNTS=benches/instructions.tsv
 # `changing` is like `metadata`, without repeated messages. `binary` is like `produce`, without text values.
-readonly MIXES=(produce binary fetch metadata changing small mixed) COMMANDS=(export list check)
+readonly MIXES=(produce binary fetch metadata changing small mixed)
+# Each has a name in the file, and its arguments.
+readonly COMMANDS=(export list check show tree fields exchanges packets)
+declare -rA ARGUMENTS=([export]=export [list]=list [check]=check [show]=show [tree]='export --format tree'
+    [fields]='export --table fields' [exchanges]='export --exchanges' [packets]=packets)
 # Size of record values and codec.
 readonly RECORDS=(100-none 100-zstd 1024-none 1024-zstd)
 
@@ -47,7 +51,7 @@ compare() { # command mix count
     if [ -n "$before" ]; then
         change=$(awk -v now="$3" -v before="$before" 'BEGIN { printf "%+.1f %%", (now / before - 1) * 100 }')
     fi
-    printf '%-8s%-11s%10s%10s  %s\n' "$1" "$2" "${before:--}" "$3" "$change"
+    printf '%-11s%-11s%10s%10s  %s\n' "$1" "$2" "${before:--}" "$3" "$change"
     [ -z "$before" ] || [ $((before * (100 + TOLERANCE))) -ge $(($3 * 100)) ]
 }
 
@@ -62,12 +66,13 @@ done
 gzip -dc captures/topic-ids.pcap.gz >"$folder/production.pcap"
 
 regressed=0
-printf '%-8s%-11s%10s%10s\n' command mix committed now
+printf '%-11s%-11s%10s%10s\n' command mix committed now
 for command in "${COMMANDS[@]}"; do
-    start=$(instructions "$target/kafkascope" -q "$command" --jobs 1 "$folder/empty.pcap")
+    read -ra arguments <<<"${ARGUMENTS[$command]}"
+    start=$(instructions "$target/kafkascope" -q "${arguments[@]}" --jobs 1 "$folder/empty.pcap")
     compare "$command" start $((start / 1000)) || regressed=1
     for mix in "${MIXES[@]}" production; do
-        count=$(instructions "$target/kafkascope" -q "$command" --jobs 1 "$folder/$mix.pcap")
+        count=$(instructions "$target/kafkascope" -q "${arguments[@]}" --jobs 1 "$folder/$mix.pcap")
         bytes=$(wc -c <"$folder/$mix.pcap")
         compare "$command" "$mix" $(((count - start) * 1000 / bytes)) || regressed=1
     done

@@ -36,19 +36,38 @@ GOALS = (
     Goal("export --table records --format parquet", "export", 3, 200),
     Goal("export --table exchanges --format parquet", "export", 3, 200),
 )
+# The outputs with byte ranges, and exchanges, have goals for two of the captures.
+TREE_CAPTURES = ("production", "small")
+TREE_GOALS = (
+    Goal("show", COPY, 12, 100),
+    Goal("export --format tree", COPY, 15, 100),
+    Goal("export --table fields", COPY, 20, 100),
+    Goal("export --exchanges", COPY, 8, 120),
+    Goal("packets", COPY, 5, 64),
+)
 # Small requests cost more per byte, and compressed ones expand.
-OTHER_RATIOS = {("small", "list"): 3, ("small", "check"): 7, ("small", "describe"): 7, ("lz4", "export"): 14}
+OTHER_RATIOS = {
+    ("small", "list"): 3,
+    ("small", "check"): 7,
+    ("small", "describe"): 7,
+    ("small", "show"): 25,
+    ("small", "export --format tree"): 30,
+    ("small", "export --table fields"): 40,
+    ("small", "packets"): 10,
+    ("lz4", "export"): 14,
+}
 
 
 def check(program: str, capture: Path, runs: int) -> list[bool]:
     """Prints a line for each goal, and returns which ones are met."""
+    goals = GOALS + TREE_GOALS if capture.stem in TREE_CAPTURES else GOALS
     commands = {COPY: ["tcpdump", "-w", "-", "-r", str(capture)]}
-    commands |= {goal.task: [program, *goal.task.split(), str(capture)] for goal in GOALS}
+    commands |= {goal.task: [program, *goal.task.split(), str(capture)] for goal in goals}
     rounds = [{task: measure(command) for task, command in commands.items()} for _ in range(runs)]
     fastest = {task: min(results[task] for results in rounds) for task in commands}
     print(f"{capture.stem}: tcpdump copies it in {fastest[COPY][0]:.3f} s")
     met = []
-    for goal in GOALS:
+    for goal in goals:
         seconds, megabytes = fastest[goal.task]
         ratio, allowed = seconds / fastest[goal.baseline][0], OTHER_RATIOS.get((capture.stem, goal.task), goal.ratio)
         met.append(ratio <= allowed and megabytes <= goal.megabytes)

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 CAPTURE = re.compile(r"\.(pcap|pcapng|cap|snoop)(\.(gz|zst|lz4))?$")
-TABLES = ["messages", "exchanges", "batches", "records"]
+TABLES = ["messages", "exchanges", "batches", "records", "fields"]
 GROUPINGS = ["api", "client", "topic", "partition", "group", "rebalance", "error", "connection", "broker", "member",
              "transaction", "host", "records.key"]
 # The capture is appended to each. `diff` compares it with the file in the place of {first}.
@@ -26,6 +26,7 @@ COMMANDS = [
     "show", "show --format html", "show --packet 1-", "packets", "packets --format ndjson",
     "records", "records --format ndjson",
     "export", "export --show-secrets --summary json", "export --format tree",
+    "export --exchanges", "export --exchanges --format tree",
     *(f"export --table {table} --format {form}" for table in TABLES for form in ["csv", "parquet"]),
     "stats", "stats --format json", *(f"stats --by {grouping} --format json" for grouping in GROUPINGS),
     "describe", "describe --format json", "describe --format html",
