@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
-"""Measures how fast the terminal UI responds to keys. The figures are in docs/performance.md.
+"""Measures how fast the terminal UI responds to keys.
 
     benches/keys.py target/release/kafkascope CAPTURE
 
 Each key is pressed while the program is idle. "first" is the time until it draws, "last" until it stops drawing.
+Keys that move or open a view should respond within 16 ms, also on a million messages (`big_capture --mix small`).
+Sorting and searching take much longer, and run in the background.
 """
 import fcntl
 import os

@@ -6,6 +6,8 @@ fetches and commits.
 
 recorder  Clients come and go. A stand-in for tcpdump passes their packets to `live --keep-on`, so no interface is used.
           Prints the peak of each ten minutes of capture time, and fails if it still grows in the last three.
+          Some growth remains until the tables that are limited by size instead of time are full: closed connections
+          and topic ids (131,072 each), and 16 MiB of Metadata responses for each thread.
 live      The same for `live --check`.
 check     All clients stay connected. Prints the peak of `check` on a pipe.
 """
