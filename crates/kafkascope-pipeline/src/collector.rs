@@ -56,8 +56,13 @@ impl<'q, 'p> Collector<'q, 'p> {
         if needs_history && new_historian.is_none() {
             return Err(io::Error::other("the offsets of records can't be found without a historian"));
         }
-        let mut historian = new_historian.filter(|_| needs_history).map(|new| new(catalog));
-        if let Some(historian) = historian.as_mut().filter(|_| demands.unit == Unit::Exchanges) {
+        let mut historian = match new_historian {
+            Some(new_historian) if needs_history => Some(new_historian(catalog)),
+            _ => None,
+        };
+        if demands.unit == Unit::Exchanges
+            && let Some(historian) = &mut historian
+        {
             historian.follow_only_producers();
         }
         // Filters can search the summaries of messages.

@@ -51,7 +51,7 @@ pub struct TreeWriter {
     /// Notes that don't fit into this many columns are wrapped.
     width: Option<usize>,
     line: NodeLine,
-    /// Those of the last node and its ancestors, without the root.
+    /// One guide for the node that was written last, and one for each of its ancestors except the root.
     guides: Vec<Guide>,
 }
 

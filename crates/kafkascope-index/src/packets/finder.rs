@@ -17,7 +17,7 @@ pub(super) type MessageStream = (ConnectionId, Side);
 #[derive(Debug, Default)]
 pub(super) struct MessageFinder {
     stretches: HashMap<MessageStream, Stretch>,
-    /// By the number of a message type.
+    /// The name of each message type that has been looked up, keyed by the type's number.
     names: HashMap<u32, Rc<str>>,
 }
 
