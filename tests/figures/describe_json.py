@@ -1,0 +1,124 @@
+"""The claims of `describe --format json`: the keys that have the same facts as the default text."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from typing import Any
+
+from describe_claims import Claim, Printed, Subject, client_key, client_keys
+
+Json = dict[str, Any]
+
+# For each kind of object, the query and column that confirm a key.
+PRODUCER = {
+    "records": "writes.records",
+    "acknowledged": "writes.acknowledged",
+    "failed": "writes.refused",
+    "unconfirmed": "writes.unknown_or_unconfirmed",
+    "bytes": "written_bytes.bytes",
+    "transactions": "transactions.count",
+    "queue_ms_p50": "age_when_sent.median",
+    "queue_ms_max": "age_when_sent.most",
+}
+CONSUMER = {
+    "records": "reads.records",
+    "fetched_again": "refetches.records",
+    "commits": "commits.count",
+    "end_to_end_ms_p50": "age_when_fetched.median",
+    "end_to_end_ms_max": "age_when_fetched.most",
+}
+REQUESTS = {"count": "requests.count", "failed": "requests.failed"}
+PARTITION = {
+    "sent": "writes.records",
+    "acknowledged": "writes.acknowledged",
+    "failed": "writes.refused",
+    "unconfirmed": "writes.unknown_or_unconfirmed",
+    "resent": "writes.resent",
+}
+READER = {
+    "fetched": "reads.records",
+    "fetched_again": "refetches.records",
+    "committed": "group_offset.committed",
+    "lag": "row_lag.known_offsets",
+}
+TOTALS = {"written": "row_written", "fetched": "row_fetched", "committed": "row_committed", "lag": "row_lag"}
+ENCRYPTED_BROKER = {
+    "connections": "encrypted.connections",
+    "broker_bytes": "encrypted.sent",
+    "client_bytes": "encrypted.received",
+}
+ENCRYPTED_HOST = ENCRYPTED_BROKER | {"broker_bytes": "encrypted.received", "client_bytes": "encrypted.sent"}
+
+
+def claims(report: Json, origin: datetime) -> Iterator[Claim]:
+    """Returns the claims of a report. The origin is the time of the first packet."""
+    yield from keys(report["flows"], {"duration_ms": "heading.duration"}, {}, "flows")
+    yield from broker_claims(report, origin)
+    for client in report["clients"]:
+        yield from client_claims(client)
+    for partition in report["partitions"]:
+        yield from partition_claims(partition)
+    for topic in report["flows"]["topics"]:
+        yield from topic_claims(topic)
+    for side, figures in (("brokers", ENCRYPTED_BROKER), ("hosts", ENCRYPTED_HOST)):
+        for end in report["encrypted"][side]:
+            yield from keys(end, figures, {"address": end["address"], "is_broker": side == "brokers"}, "encrypted")
+
+
+def keys(parent: Json | None, figures: dict[str, str], subject: Subject, path: str) -> Iterator[Claim]:
+    """Returns a claim for each of the keys whose value isn't null."""
+    for key, figure in figures.items():
+        if parent is not None and (value := parent[key]) is not None:
+            printed = Printed.seconds(value / 1000) if "_ms" in key else Printed.count(value)
+            query, column = figure.split(".")
+            yield Claim(query, column, subject, printed, f"JSON {path}.{key} = {value}")
+
+
+def broker_claims(report: Json, origin: datetime) -> Iterator[Claim]:
+    for broker in report["flows"]["brokers"]:
+        yield from keys(broker, {"p99_ms": "broker_delay.p99"}, broker, "flows.brokers")
+    for node in report["cluster"]["brokers"]:
+        if node["id"] is not None:
+            yield from keys(node, {"leads": "leader.leads"}, node, "cluster.brokers")
+        for key in ("first_response", "last_response"):
+            if node[key] is not None:
+                printed = Printed.seconds((datetime.fromisoformat(node[key]) - origin).total_seconds())
+                yield Claim("broker", key, node, printed, f"JSON cluster.brokers.{key} = {node[key]}")
+
+
+def client_claims(client: Json) -> Iterator[Claim]:
+    key = client_key(client["client_id"], client["host"])
+    subject = {"client": key, "clients": [key]}
+    yield from keys(client["producer"], PRODUCER, subject, "clients.producer")
+    yield from keys(client["consumer"], CONSUMER, subject, "clients.consumer")
+    for api, requests in client["requests"].items():
+        yield from keys(requests, REQUESTS, subject | {"api": api}, "clients.requests")
+
+
+def partition_claims(partition: Json) -> Iterator[Claim]:
+    subject = {key: partition[key] for key in ("cluster", "topic", "partition")}
+    yield from keys(partition, PARTITION, subject, "partitions")
+    for reader in partition["readers"]:
+        readers = {"group": reader["group"], "clients": client_keys(reader["clients"])}
+        row = subject | readers | {"partitions": [partition["partition"]]}
+        yield from keys(reader, READER, row, "partitions.readers")
+
+
+def row_subject(topic: Json, consumer: Json | None) -> Subject:
+    """Says which topic, consumer and partitions a row of the table of topics is about."""
+    return {
+        "cluster": topic["cluster"],
+        "topic": topic["topic"],
+        "group": consumer["group"] if consumer else None,
+        "clients": client_keys(consumer["clients"]) if consumer else [],
+        "partitions": (consumer or topic)["totals"]["partitions"],
+    }
+
+
+def topic_claims(topic: Json) -> Iterator[Claim]:
+    yield from keys(topic, {"partition_count": "row_partitions.size"}, row_subject(topic, None), "flows.topics")
+    for consumer in (None, *topic["consumers"]):
+        totals = (consumer or topic)["totals"]
+        for key, query in TOTALS.items():
+            if total := totals[key]:
+                printed = Printed.count(total["offsets"], is_exact=total["is_exact"])
+                yield Claim(query, "offsets", row_subject(topic, consumer), printed, f"JSON totals.{key} = {total}")
