@@ -38,6 +38,7 @@ mod explain_partial;
 mod export_shapes;
 mod fields;
 #[cfg(unix)]
+mod figures;
 mod files;
 mod filter;
 #[cfg(unix)]

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Default)]
 pub struct Spread {
     /// The number of values, and the largest one.
-    buckets: BTreeMap<u16, (u64, i64)>,
+    buckets: BTreeMap<i16, (u64, i64)>,
 }
 
 impl Spread {
@@ -15,16 +15,25 @@ impl Spread {
         const BITS: u32 = 7;
         let microseconds = nanoseconds.unsigned_abs() / 1000;
         let shift = microseconds.checked_ilog2().unwrap_or(0).saturating_sub(BITS);
-        let bucket = self.buckets.entry(((u64::from(shift) << BITS) + (microseconds >> shift)) as u16).or_default();
-        let is_new = bucket.0 == 0;
-        *bucket = (bucket.0.saturating_add(count), bucket.1.max(nanoseconds));
+        let position = ((u64::from(shift) << BITS) + (microseconds >> shift)) as i16;
+        // A difference between two clocks can be negative.
+        let position = if nanoseconds < 0 { -position } else { position };
+        let (known, largest) = self.buckets.entry(position).or_insert((0, nanoseconds));
+        let is_new = *known == 0;
+        *known = known.saturating_add(count);
+        *largest = nanoseconds.max(*largest);
         is_new
     }
 
     pub fn absorb(&mut self, other: &Self) {
-        for (count, largest) in other.buckets.values() {
-            self.add(*largest, *count);
+        for (value, count) in other.values() {
+            self.add(value, count);
         }
+    }
+
+    /// The largest value of each bucket in ascending order, with the number of values in the bucket.
+    pub fn values(&self) -> impl Iterator<Item = (i64, u64)> {
+        self.buckets.values().map(|(count, largest)| (*largest, *count))
     }
 
     pub fn count(&self) -> u64 {
@@ -61,5 +70,14 @@ mod tests {
             let exact = values[usize::from(percent) * 100 - 1];
             assert!((exact..exact + exact / 100).contains(&spread.percentile(percent).unwrap()), "{percent}");
         }
+    }
+
+    #[test]
+    fn sorts_negative_values_first() {
+        let mut spread = Spread::default();
+        for milliseconds in [5, -900, -20, -7, 300] {
+            spread.add(milliseconds * 1_000_000, 1);
+        }
+        assert_eq!([1, 50, 100].map(|percent| spread.percentile(percent).unwrap() / 1_000_000), [-900, -7, 300]);
     }
 }

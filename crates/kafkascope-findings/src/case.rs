@@ -46,8 +46,6 @@ pub(crate) struct Case {
     pub misfit: Option<Misfit>,
     /// The other side went on after this violation.
     pub is_tolerated: bool,
-    /// The capture shows that, whereas `is_tolerated` may rest on what Kafka is known to overlook.
-    pub is_seen_to_work: bool,
     /// Its cause is a violation of the protocol. Inferences and advice assume that both sides are correct.
     pub follows_violation: bool,
     pub inference: Option<&'static Inference>,
@@ -112,7 +110,6 @@ impl Cases {
             side: None,
             misfit: None,
             is_tolerated: false,
-            is_seen_to_work: false,
             follows_violation: false,
             inference: None,
             count: tally.count,

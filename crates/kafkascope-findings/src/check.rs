@@ -28,7 +28,7 @@ pub struct Checked {
     /// The most serious first, each followed by its consequences.
     pub findings: Vec<Finding>,
     pub unexamined: Unexamined,
-    /// What was seen to work.
+    /// The records that were acknowledged, fetched and committed, as clauses.
     pub achievements: Vec<String>,
     /// What the capture as a whole can't show.
     pub general_blind_spots: Vec<String>,

@@ -58,8 +58,6 @@ pub struct Finding {
     pub about: About,
     /// What changed just before it began, unless it has a cause, or is a note that isn't about partitions.
     pub precursors: Vec<Precursor>,
-    /// It is a violation of the protocol, and the capture shows that the other side went on in each case.
-    pub is_seen_to_work: bool,
     is_prominent: bool,
 }
 
@@ -172,7 +170,6 @@ impl Finding {
             },
             about: About::new(folded.cases()),
             precursors: Vec::new(),
-            is_seen_to_work: folded.cases().all(|case| case.is_seen_to_work),
             is_prominent: case.is_prominent,
             count: folded.cases().map(|case| case.count).fold(0, u64::saturating_add),
             evidence: tally.citations,

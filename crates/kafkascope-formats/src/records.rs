@@ -55,9 +55,11 @@ pub fn write<'p>(
     } else {
         "no message has records"
     };
+    let shows_forwarded = input.has_numbers() || input.filter().is_some_and(|matcher| matcher.filter().names_legs());
     let layout = layout.for_input(&input);
     let aligner = (format == RecordsFormat::Text).then(|| Aligner::new(columns(options.verbose), options));
-    let mut report = RecordsReport { format, options, layout, aligner, start: Time::default(), left: count, out };
+    let mut report =
+        RecordsReport { format, options, shows_forwarded, layout, aligner, start: Time::default(), left: count, out };
     let mut summary = pipeline::run(input, &mut report)?;
     if report.left == count && summary.messages.messages > 0 {
         summary.no_match = Some(without_records.to_owned());
@@ -68,6 +70,8 @@ pub fn write<'p>(
 struct RecordsReport<'o, 'p> {
     format: RecordsFormat,
     options: &'o FormatOptions<'p>,
+    /// The user has asked for the copies that a proxy has forwarded. Otherwise they are left out, as in `stats`.
+    shows_forwarded: bool,
     layout: Arc<TableLayout>,
     /// Only for text.
     aligner: Option<Aligner>,
@@ -90,9 +94,9 @@ impl<'o, 'p> Report<'p> for RecordsReport<'o, 'p> {
     }
 
     fn renderer(&self) -> Self::Renderer {
-        let Self { format, options, start, .. } = *self;
+        let Self { format, options, shows_forwarded, start, .. } = *self;
         let table = RowReader::new(Arc::clone(&self.layout), options.decoding);
-        RecordsRenderer { format, options, start, json: LineWriter::new(&self.layout), table }
+        RecordsRenderer { format, options, shows_forwarded, start, json: LineWriter::new(&self.layout), table }
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {
@@ -149,6 +153,7 @@ impl Part for Lines {
 struct RecordsRenderer<'o, 'p> {
     format: RecordsFormat,
     options: &'o FormatOptions<'p>,
+    shows_forwarded: bool,
     start: Time,
     json: LineWriter,
     table: RowReader<'p>,
@@ -173,6 +178,9 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         part: &mut Lines,
         flush: &mut dyn FnMut(&mut Lines),
     ) -> FaultSummary {
+        if message.is_forwarded() && !self.shows_forwarded {
+            return FaultSummary::default();
+        }
         let mut add = |tallies: &[&Tally], write: &mut dyn FnMut(&mut Vec<u8>)| {
             part.tallies.extend(tallies.iter().map(|tally| (part.ends.len(), Tally::clone(tally))));
             write(&mut part.text);

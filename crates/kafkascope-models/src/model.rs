@@ -19,7 +19,6 @@ mod producers;
 mod timeline;
 mod violations;
 
-use foldhash::HashSet;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::exchange::Exchange;
@@ -38,7 +37,7 @@ pub use self::producers::*;
 pub use self::timeline::*;
 use self::violations::Known;
 pub use self::violations::{Conformance, Expiry, Harm, Rule, Sender, Violation, Violations, violation_layouts};
-use crate::observation::{Field, Needs, Observation, Symbol, Symbols};
+use crate::observation::{Distinct, Field, Needs, Observation, Symbols};
 
 /// What is known so far.
 #[derive(Debug, Default)]
@@ -58,11 +57,9 @@ pub struct Models {
 }
 
 impl Models {
-    /// Number of topics that are written, read or committed.
-    pub fn topics(&self) -> usize {
-        let identity =
-            |topic: Symbol| (self.names.bytes(topic), self.names.generation(topic), self.names.cluster(topic));
-        self.partitions.topics.rows().map(|(topic, _)| identity(*topic)).collect::<HashSet<_>>().len()
+    /// The topics that are written, read or committed.
+    pub fn topics(&self) -> Distinct {
+        Distinct::of_topics(&self.names, self.partitions.topics.rows().map(|(topic, _)| *topic))
     }
 
     /// The connections to brokers, in the order in which they were opened.

@@ -5,6 +5,7 @@
 
 mod acquired;
 mod compacted;
+mod distinct;
 mod enclosed;
 mod event_type;
 mod fields;
@@ -31,6 +32,7 @@ use kafkascope_protocol::protocol::{self, ApiKey, Side, json_name};
 pub use kafkascope_query::exchange::BatchIdentity;
 use kafkascope_traffic::conversation::AnsweredRequest;
 
+pub use self::distinct::Distinct;
 pub use self::event_type::EventType;
 pub use self::fields::{Field, Needs};
 use self::leaders::LeaderList;

@@ -230,7 +230,6 @@ fn escape(out: &mut Vec<u8>, character: char) {
 pub fn integer(out: &mut Vec<u8>, number: impl itoa::Integer + TryInto<u8>) {
     match number.try_into() {
         Ok(digit @ 0..10) => out.push(b'0' + digit),
-        Ok(small @ 10..100) => out.extend_from_slice(&[b'0' + small / 10, b'0' + small % 10]),
         _ => out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes()),
     }
 }

@@ -2,6 +2,7 @@
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::units;
+use kafkascope_models::observation::Distinct;
 
 pub(crate) fn number(number: u64) -> String {
     units::text(units::grouped, number)
@@ -29,6 +30,12 @@ pub(crate) fn counted(count: u64, what: &str) -> Option<String> {
 /// `1 more client` or `3 more clients`, or nothing for 0.
 pub(crate) fn any_amount(count: usize, noun: &str) -> Option<String> {
     (count > 0).then(|| units::amount(count as u64, noun))
+}
+
+/// `5 topics` or `at least 5 topics`, or nothing for 0.
+pub(crate) fn topic_count(topics: Distinct) -> Option<String> {
+    let bound = if topics.is_exact() { "" } else { "at least " };
+    (topics.at_least() > 0).then(|| format!("{bound}{}", units::amount(topics.at_least(), "topic")))
 }
 
 /// Joins the parts that exist with commas.

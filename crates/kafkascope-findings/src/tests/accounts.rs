@@ -7,7 +7,7 @@ use kafkascope_models::scene::Connectivity;
 use kafkascope_models::scene::{Account, Description, Reader};
 use kafkascope_protocol::encode::{Datum, Record, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_query::codes::{MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER};
+use kafkascope_query::codes::{FENCED_LEADER_EPOCH, MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER};
 
 use super::{Link, Scenario, Set, int, summaries, text};
 
@@ -241,6 +241,36 @@ fn a_record_that_tries_several_partitions_counts_once() {
     assert_eq!(fates(&scenario), (2, 1, 1));
     write(&mut scenario, WRITER, 2, 0..1, Ok(0));
     assert_eq!(fates(&scenario), (2, 0, 2));
+}
+
+#[test]
+fn a_retry_may_go_to_a_broker_outside_the_capture() {
+    for (closed_by, expected) in [(Side::Response, 0), (Side::Request, 1)] {
+        let mut scenario = Scenario::new();
+        let brokers = [("brokers[0].nodeId", int(1)), ("brokers[1].nodeId", int(2))];
+        scenario.exchange(WRITER, ApiKey::METADATA, 4, &[], &brokers);
+        write(&mut scenario, WRITER, 0, 0..1, Ok(0));
+        scenario.request(WRITER, ApiKey::PRODUCE, 9, &records(0, 1..2));
+        scenario.close(WRITER, closed_by);
+        scenario.wait(10_000);
+        poll(&mut scenario);
+        assert_eq!(summaries(&scenario.findings(), "undelivered-records").len(), expected, "{closed_by:?}");
+    }
+}
+
+#[test]
+fn a_fetch_with_an_older_epoch_does_not_move_a_partition() {
+    let has_moved = |scenario: &Scenario| {
+        scenario.analyze(|analysis| analysis.models().partitions.partitions.rows().next().unwrap().1.has_moved())
+    };
+    let mut scenario = Scenario::new();
+    fetch(&mut scenario, 0..5, 5);
+    let refusal =
+        [("responses[0].topic", text("t")), ("responses[0].partitions[0].errorCode", int(FENCED_LEADER_EPOCH))];
+    scenario.exchange(READER, ApiKey::FETCH, 11, &[("replicaId", int(-1)), ("topics[0].topic", text("t"))], &refusal);
+    assert!(has_moved(&scenario));
+    fetch(&mut scenario, 5..10, 10);
+    assert!(!has_moved(&scenario));
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn brokers_with_names_follow_the_client_that_was_sent_there() {
         "- broker - 10.0.0.31",
     ];
     assert_eq!(described(&scenario), expected);
-    assert_eq!(scenario.analyze(|it| it.models().topics()), 3);
+    assert_eq!(scenario.analyze(|it| it.models().topics().at_least()), 3);
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn a_connection_keeps_the_cluster_that_it_was_told() {
     metadata(&mut scenario, older, "a", &["ingress"]);
     write(&mut scenario, older);
     write(&mut scenario, newer);
-    assert_eq!(scenario.analyze(|it| it.models().topics()), 2);
+    assert_eq!(scenario.analyze(|it| it.models().topics().at_least()), 2);
 }
 
 #[test]

@@ -26,10 +26,11 @@ use foldhash::HashSet;
 use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::exchange::Exchange;
+use kafkascope_query::exchange::{Exchange, Outcome};
+use kafkascope_traffic::conversation::Unanswered;
 
 pub use self::activity::{Activity, RemovedVersions};
-pub use self::ages::{Ages, NewBatch, OldestRecord};
+pub use self::ages::{Ages, NewBatch, OldestRecord, RecordAges};
 pub use self::calls::{Calls, carries_records};
 pub(crate) use self::clock::fraction_of;
 pub use self::clock::{Clock, State, Totals};
@@ -92,7 +93,7 @@ impl Clients {
         names: &Symbols,
     ) {
         let request = exchange.request();
-        let Some(response) = exchange.response() else { return };
+        let Some(response) = exchange.response() else { return self.count_if_dropped(exchange, connections) };
         if response.key == Some(ApiKey::FETCH) {
             self.fetching.response(request, response, nodes, names);
         }
@@ -112,6 +113,22 @@ impl Clients {
         {
             let (_, activity) = self.instances.row(request.instance());
             activity.add_metadata_refresh(request);
+        }
+    }
+
+    /// Clients that stop close their connections while fetches and lookups are waiting, which is no failure.
+    fn count_if_dropped(&mut self, exchange: &Exchange<Observation<'_>>, connections: &Connections) {
+        let (Some(request), Outcome::Unanswered(Unanswered::Closed, _)) = (exchange.request(), exchange.outcome) else {
+            return;
+        };
+        let connection = connections.get(request.connection);
+        let has_broker_closed = connection.is_some_and(|connection| connection.closed_by_broker().is_some());
+        if !has_broker_closed && request.key != Some(ApiKey::PRODUCE) {
+            return;
+        }
+        let Some(activity) = self.instances.find(&request.instance()) else { return };
+        if let Some(calls) = activity.calls.iter_mut().find(|calls| Some(calls.api) == request.key) {
+            calls.dropped += 1;
         }
     }
 

@@ -5,6 +5,7 @@ mod ranges;
 mod sample;
 mod subject;
 mod tally;
+mod times;
 mod track;
 
 pub use self::offset::Offset;
@@ -12,4 +13,5 @@ pub use self::ranges::*;
 pub use self::sample::*;
 pub use self::subject::*;
 pub use self::tally::*;
+pub use self::times::Times;
 pub use self::track::{Point, Track};

@@ -104,6 +104,11 @@ impl Coverage {
         self.last_message
     }
 
+    /// The time of the last packet of any TCP connection.
+    pub fn last_packet(&self) -> Option<Time> {
+        self.last_packet
+    }
+
     pub fn use_spans(&mut self, spans: Arc<Spans>) {
         self.invalidate_clients();
         self.spans = spans;

@@ -8,6 +8,7 @@
 //! 65,536 each of groups, members, rebalances and events of members (4,096 for one client), and the histories of 16,384
 //! groups. It reports when there were more.
 
+mod admissions;
 mod assignments;
 mod coordination;
 mod group;
@@ -28,6 +29,8 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_traffic::conversation::ConnectionEvent;
 
+pub use self::admissions::Admission;
+use self::admissions::Admissions;
 pub use self::assignments::{Assignments, ForeignTopic};
 use self::coordination::{LastFetch, Step};
 pub use self::group::Group;
@@ -59,6 +62,7 @@ pub struct Groups {
     members: Members,
     rebalances: Vec<Rebalance>,
     history: History,
+    admissions: Admissions,
     /// The pairs of group and member id that [`Group::members`] has counted.
     counted_ids: Table<(Symbol, Symbol), (), MAX_MEMBER_IDS>,
     roster_entries: usize,
@@ -111,6 +115,11 @@ impl Groups {
     /// A number for the [`Member`] that sent a request. It stays the same when the member id changes.
     pub fn sender(&self, group: Symbol, request: &Observation<'_>) -> Option<usize> {
         self.members.find(group, request.single(Field::Member), request.connection)
+    }
+
+    /// Whether a client was ever a member of a group.
+    pub fn admission(&self, group: Symbol, client: Instance) -> Admission {
+        self.admissions.get(group, client)
     }
 
     /// The history of each group with captured members, by the group's name.
@@ -173,6 +182,7 @@ impl Groups {
         let has_overflowed = self.has_overflowed
             || self.by_name.has_overflowed()
             || self.counted_ids.has_overflowed()
+            || self.admissions.has_overflowed()
             || self.history.has_overflowed();
         [(has_overflowed, "groups, members or rebalances"), (self.owners().has_overflowed(), "assignments")]
     }
@@ -200,6 +210,9 @@ impl Groups {
         }
         let Some(name) = request.top().name(Field::Group) else { return };
         self.count_generation_and_ids(name, request);
+        if needs.findings {
+            self.admissions.request(name, request);
+        }
         if request.key == Some(ApiKey::LEAVE_GROUP) {
             // Since version 3, one request can remove several members.
             for (row, id) in request.rows_with(Field::Member) {
@@ -222,6 +235,7 @@ impl Groups {
         let Some(name) = request.top().name(Field::Group) else { return GroupNews::default() };
         let news = self.follow_response(name, request, response, needs).unwrap_or_default();
         if needs.findings {
+            self.admissions.response(name, request, response);
             self.history.record_response(name, request, response);
         }
         if needs.details {

@@ -38,7 +38,7 @@ mod writes;
 use kafkascope_base::bounded::{Recent, Table};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER};
+use kafkascope_query::codes::NOT_COORDINATOR;
 use kafkascope_query::exchange::Exchange;
 pub use kafkascope_query::history::Role;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind};
@@ -172,7 +172,7 @@ impl Partitions {
         }
         match (response.key, request) {
             (Some(ApiKey::PRODUCE), Some(request)) => self.produce_response(request, response, needs),
-            (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch_response(response, needs),
+            (Some(ApiKey::FETCH | ApiKey::SHARE_FETCH), _) => self.fetch_response(request, response, needs),
             (Some(ApiKey::LIST_OFFSETS), Some(request)) => self.list_offsets_response(request, response, needs),
             (Some(ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT), Some(request)) => {
                 self.commit_response(request, response);
@@ -260,6 +260,11 @@ impl Partitions {
     }
 
     fn produce_response(&mut self, request: &Observation<'_>, response: &Observation<'_>, needs: Needs) {
+        for (row, error) in response.rows_with(Field::Error) {
+            if let Some(partition) = row.place().and_then(|place| self.partitions.find(&place)) {
+                partition.note_refusal(response, error.int());
+            }
+        }
         self.base_offsets.clear();
         self.base_offsets.extend(Self::assigned_offsets(response));
         self.base_offsets.sort_unstable();
@@ -270,7 +275,7 @@ impl Partitions {
             let Some(carried) = row.carried() else { continue };
             let Some(partition) = self.partitions.entry(place) else { continue };
             let end = Offset::new(base.get().saturating_add_unsigned(carried.all.records));
-            partition.note_server(response);
+            partition.note_server(response, true);
             partition.acknowledge(end, response.time, is_replicated);
             if needs.findings {
                 partition.track_initial_end(request.time, base);
@@ -295,16 +300,18 @@ impl Partitions {
         }
     }
 
-    fn fetch_response(&mut self, response: &Observation<'_>, needs: Needs) {
+    fn fetch_response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>, needs: Needs) {
+        // A consumer with a rack may be fetching from a follower (KIP-392).
+        let is_from_leader = request.is_some_and(|request| !request.has(Field::Rack));
         let role = Role::of_fetch(response.is_replication);
         for (row, place) in response.partitions() {
             self.count_records(response, row, place, role);
             let Some(partition) = self.partitions.entry(place) else { continue };
             if let Some(error) = row.int(Field::Error) {
-                partition.has_moved |= matches!(error, NOT_LEADER_OR_FOLLOWER | FENCED_LEADER_EPOCH);
+                partition.note_refusal(response, error);
                 continue;
             }
-            partition.note_server(response);
+            partition.note_server(response, is_from_leader);
             if let Some(watermark) = valid_offset(row, Field::HighWatermark) {
                 partition.report_watermark(watermark, response.time);
             }
@@ -313,6 +320,7 @@ impl Partitions {
             }
             if needs.findings {
                 partition.track_end(response.time);
+                partition.note_markers(row.batches());
             }
             if let Some(start @ 1..) = row.int(Field::LogStartOffset) {
                 self.writes.log_starts(place, Offset::new(start));

@@ -150,11 +150,6 @@ impl Violation {
         self.deferred + self.ignored + self.closed + self.rejected + self.failed_otherwise > 0
     }
 
-    /// Whether the capture shows that the other side went on. A lack of complaints doesn't show that.
-    pub fn is_seen_to_work(&self) -> bool {
-        self.is_accepted() && self.successes() > 0 && self.ignored == 0
-    }
-
     /// Stores the figures, unless an earlier message has given them.
     fn describe(&mut self, figures: impl Figures) -> &mut Self {
         self.figures.get_or_insert_with(|| Filled::new(figures));

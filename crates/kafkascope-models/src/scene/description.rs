@@ -29,9 +29,11 @@ impl<'m> Description<'m> {
         let partitions = accounts::all(connectivity, &mut clients);
 
         let moved_clients = time::moved_clients(connectivity);
+        let distances = time::Distances::new(connectivity);
         let offset_resets = OffsetResets::new(models);
         for client in clients.values_mut() {
             let situation = time::Situation {
+                distances: &distances,
                 may_have_moved: moved_clients.contains(&client.instance),
                 is_consumer_behind: backlog::is_behind(client, &partitions),
             };

@@ -50,6 +50,7 @@ impl<'a> Flows<'a> {
         let (_, end) = period;
         let mut topics = flow::all(description, period);
         aliases::find(&mut topics, &description.models.names);
+        aliases::mark_commits_by_name(&mut topics, &description.models.names);
         Self {
             period,
             idle_members: idle::members(&topics, description),

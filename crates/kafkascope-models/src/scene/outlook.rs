@@ -1,11 +1,11 @@
-//! What a capture shows to be working, and what it can't show.
+//! The work that a capture has, the clients that make no progress, and what it can't show.
 
-use foldhash::{HashMap, HashSet};
+use foldhash::HashSet;
 use kafkascope_base::units::{amount, counted};
 
 use crate::model::{Connection, Fate};
 use crate::observation::Instance;
-use crate::scene::{Count, Flow, Offsets, Profile, Scene, followers, nodes};
+use crate::scene::{Count, Flow, Offsets, Profile, Scene, nodes};
 
 /// More brokers are only counted.
 const MAX_NAMED_BROKERS: usize = 6;
@@ -18,7 +18,7 @@ impl Scene<'_> {
         if self.connectivity.models.coverage.is_filtered {
             return Vec::new();
         }
-        let parts = [self.acknowledgments(), self.fetches(), self.commits(), self.followers_without_lag()];
+        let parts = [self.acknowledgments(), self.fetches(), self.commits()];
         parts.into_iter().flatten().collect()
     }
 
@@ -42,18 +42,6 @@ impl Scene<'_> {
         let total: Count<Offsets> = Count::sum(moved.iter().map(|progress| progress.total_committed()))?;
         let groups: HashSet<_> = moved.iter().map(|progress| progress.reader.group).collect();
         Some(format!("{} committed {total} as read", amount(groups.len() as u64, "group")))
-    }
-
-    /// Counts the brokers that have caught up with all leaders from which they fetch.
-    fn followers_without_lag(&self) -> Option<String> {
-        let models = self.connectivity.models;
-        let mut is_caught_up = HashMap::default();
-        for follower in followers(models) {
-            let cluster = models.nodes.cluster_at(follower.leader).map(|cluster| cluster.key);
-            *is_caught_up.entry((cluster, follower.id)).or_insert(true) &= follower.lag == Some(0);
-        }
-        let count = is_caught_up.into_values().map(u64::from).sum();
-        (count > 0).then(|| format!("{} had no lag", amount(count, "follower")))
     }
 
     /// The first clients that make no progress, each as a clause. No verdict may call such a capture free of problems.

@@ -67,10 +67,13 @@ pub(super) fn is_uneven(partitions: &[&Progress<'_>]) -> bool {
 /// The one thing that matters most about a reader of a topic.
 pub(super) fn remark(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -> Option<String> {
     let partitions = Vec::from_iter(&reader.partitions);
+    if reader.may_be_fetched_by_id() {
+        return Some("may be listed by id too".to_owned());
+    }
     standstill(&partitions)
         .or_else(|| empty_log(&partitions))
         .or_else(|| gets_nothing(facts, reader).then(|| without_records(&partitions)))
-        .or_else(|| change(&partitions))
+        .or_else(|| change(facts, &partitions))
         .or_else(|| unread(flow, reader))
         .or_else(|| mishap(&partitions))
         .or_else(|| sparse(&partitions))
@@ -78,11 +81,11 @@ pub(super) fn remark(facts: &Facts<'_>, flow: &Flow<'_>, reader: &Outflow<'_>) -
 }
 
 /// The one thing that matters most about a reader of a single partition.
-pub(super) fn remark_of_partition(progress: &Progress<'_>) -> Option<String> {
+pub(super) fn remark_of_partition(facts: &Facts<'_>, progress: &Progress<'_>) -> Option<String> {
     let partitions = [progress];
     standstill(&partitions)
         .or_else(|| empty_log(&partitions))
-        .or_else(|| change(&partitions))
+        .or_else(|| change(facts, &partitions))
         .or_else(|| mishap(&partitions))
         .or_else(|| sparse(&partitions))
 }
@@ -122,9 +125,13 @@ fn stall(partitions: &[&Progress<'_>], stage: Stage) -> Option<String> {
     Some(format!("{which} {} for {shortest}", stage_name(stage)))
 }
 
-fn change(partitions: &[&Progress<'_>]) -> Option<String> {
+fn change(facts: &Facts<'_>, partitions: &[&Progress<'_>]) -> Option<String> {
     let (stage, trend) = trend(partitions)?;
     let verb = if trend.growth() > 0 { "grew" } else { "shrank" };
+    // The figures of a trend are of a period that only the trend defines.
+    if facts.is_brief() {
+        return Some(format!("lag {verb}"));
+    }
     let followed =
         partitions.iter().filter(|progress| progress.points(stage).iter().any(|point| point.lag().is_some()));
     // The lag beside it may be that of more partitions.

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use foldhash::HashSet;
+use kafkascope_base::duration::Duration;
 use kafkascope_base::table::truncate;
 use kafkascope_findings::Finding;
 use kafkascope_models::observation::{EventType, Symbol};
@@ -10,7 +11,7 @@ use kafkascope_models::scene::StoryEvent;
 
 use super::facts::Facts;
 use super::nodes;
-use crate::wording::{any_amount, joined};
+use crate::wording::{any_amount, joined, topic_count};
 
 const MAX_CHANGES: usize = 2;
 const MAX_CHANGE_WIDTH: usize = 160;
@@ -22,10 +23,19 @@ pub(super) fn heading(facts: &Facts<'_>) -> Option<String> {
     let groups = models.groups.all().filter(|(_, group)| group.is_selected).count();
     let counts = joined([
         any_amount(models.clients.selected(), "client"),
-        any_amount(models.topics(), "topic"),
+        topic_count(models.topics()),
         any_amount(groups, "group"),
     ]);
-    Some(format!("{}{}: {counts}", facts.flows.duration(), vantage_point(facts)))
+    Some(format!("{}{}: {counts}", duration(facts), vantage_point(facts)))
+}
+
+/// All times in the text count from the first packet, so the heading does too, unless the user has chosen a period.
+fn duration(facts: &Facts<'_>) -> Duration {
+    let coverage = &facts.models.coverage;
+    match (facts.summary.start, coverage.last_packet()) {
+        (Some(first), Some(last)) if !coverage.has_range() => last.max(facts.flows.end()) - first,
+        _ => facts.flows.duration(),
+    }
 }
 
 /// Names the host or the broker if the capture has only one.
@@ -66,7 +76,9 @@ pub(super) fn changes(facts: &Facts<'_>) -> Vec<String> {
         let what = truncate(&event.summary(names), MAX_CHANGE_WIDTH);
         lines.push(format!("At {}, {who}{what} ({})", facts.clock.at(event.time), event.evidence));
     }
-    lines.extend(any_amount(earlier, "earlier change").map(|changes| format!("`list --events` has {changes}")));
+    if earlier > 0 {
+        lines.push("`list --events` has earlier changes".to_owned());
+    }
     lines
 }
 

@@ -1,14 +1,12 @@
-//! Which topics, partitions and readers deserve a row, and how the rest are summed up.
+//! Which topics, partitions and readers deserve a row.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_models::scene::{Flow, Outflow, Progress};
 
 use super::facts::Facts;
 use super::lag;
-use crate::wording::{any_amount, counted, joined};
 
 /// The readers of one topic or partition that fit on a screen.
 pub(super) const MAX_READERS: usize = 4;
@@ -86,32 +84,6 @@ impl State {
 
     pub(super) fn is_quiet(self) -> bool {
         matches!(self, Self::Idle | Self::Unseen)
-    }
-
-    /// `39 more topics: 2 without a growing lag, 37 idle`.
-    pub(super) fn summary(states: impl Iterator<Item = Self>, noun: &str) -> Option<String> {
-        let mut counts = BTreeMap::<Self, usize>::new();
-        for state in states {
-            *counts.entry(state).or_default() += 1;
-        }
-        let more = any_amount(counts.values().sum(), &format!("more {noun}"))?;
-        if counts.len() == 1 {
-            return Some(format!("{more}, {}", counts.keys().next()?.text()));
-        }
-        let parts = counts.into_iter().map(|(state, count)| counted(count as u64, state.text()));
-        Some(format!("{more}: {}", joined(parts)))
-    }
-
-    fn text(self) -> &'static str {
-        match self {
-            Self::Marked => "with findings",
-            Self::Uneven => "with uneven flows",
-            Self::Unread => "without a captured consumer",
-            Self::Read => "with an unknown lag",
-            Self::KeepsUp => "without a growing lag",
-            Self::Idle => "idle",
-            Self::Unseen => "without captured records",
-        }
     }
 }
 

@@ -5,6 +5,7 @@ use kafkascope_models::model::{Committed, Fate, Fates};
 use kafkascope_models::observation::Instance;
 use kafkascope_models::scene::{Again, Gap, Origin, Reader, Share, Written};
 
+use super::facts::Facts;
 use crate::wording::{counted, joined, number};
 
 /// What became of the records that some producers have sent.
@@ -133,7 +134,7 @@ impl Read {
     }
 
     /// `None` if no fetch is known.
-    pub(super) fn text(&self) -> Option<String> {
+    pub(super) fn text(&self, facts: &Facts<'_>) -> Option<String> {
         let is_exact = self.gap.is_none();
         let bound = if is_exact { "" } else { "at least " };
         let extent = if self.partitions_with_fetches < self.partitions {
@@ -148,11 +149,7 @@ impl Read {
         };
         let counts = joined([
             Some(format!("{bound}{} fetched{extent}", number(self.fetched?))),
-            counted(self.again.seek, "again after going back"),
-            counted(self.again.rebalance, "again after a rebalance or rejoin"),
-            counted(self.again.restart, "again on a new connection"),
-            counted(self.again.concurrent, "also by another client"),
-            counted(self.overlap, "again on other connections with the same client id"),
+            Some(self.repeats(facts)),
             (is_exact && !self.has_repeats() && !self.is_stuck).then(|| "none twice".to_owned()),
             counted(self.aborted, "more in aborted transactions"),
             (self.jumped > 0).then(|| format!("{} jumped over", amount(self.jumped, "offset"))),
@@ -164,10 +161,24 @@ impl Read {
         })
     }
 
+    /// The causes are inferred, so the first screen only has the sum.
+    fn repeats(&self, facts: &Facts<'_>) -> String {
+        if facts.is_brief() {
+            return joined([counted(self.again.total().saturating_add(self.overlap), "fetched again")]);
+        }
+        joined([
+            counted(self.again.seek, "again after going back"),
+            counted(self.again.rebalance, "again after a rebalance or rejoin"),
+            counted(self.again.restart, "again on a new connection"),
+            counted(self.again.concurrent, "also by another client"),
+            counted(self.overlap, "again on other connections with the same client id"),
+        ])
+    }
+
     /// Where the reader began, unless that was at the start of the logs.
     pub(super) fn beginning(&self) -> String {
         let clause = |how: &str, earlier: u64| {
-            (earlier > 0).then(|| format!("{how}, after {} in the log", amount(earlier, "earlier offset")))
+            (earlier > 0).then(|| format!("{how}, {} after the start of the log", amount(earlier, "offset")))
         };
         joined([
             clause("at the group's committed offsets", self.before_commits),

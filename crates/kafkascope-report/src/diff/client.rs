@@ -80,15 +80,10 @@ impl Client {
             client.facts.occur(Kind::Error, (format!("errors.{name}"), name), Value::count(*count, 0), CONNECTIONS);
         }
         if let Some(role) = &profile.producer {
-            client.role(profile, role, &PRODUCER, [profile.sent.total(), profile.sent.get(Fate::Refused)]);
+            client.role(role, &PRODUCER, [profile.sent.total(), profile.sent.get(Fate::Refused)]);
         }
         if let Some(role) = &profile.consumer {
-            client.role(
-                profile,
-                role,
-                &CONSUMER,
-                [profile.fetched.unwrap_or(role.pace.data.records), profile.again.total()],
-            );
+            client.role(role, &CONSUMER, [profile.fetched.unwrap_or(role.pace.data.records), profile.again.total()]);
         }
         let Identity { writes, reads, .. } = &client.identity;
         for (name, topics) in [("topics_written", writes), ("topics_read", reads)] {
@@ -200,7 +195,7 @@ impl Client {
         }
     }
 
-    fn role(&mut self, profile: &Profile<'_>, role: &Role<'_>, words: &Words, [records, mishaps]: [u64; 2]) {
+    fn role(&mut self, role: &Role<'_>, words: &Words, [records, mishaps]: [u64; 2]) {
         let (Words { name, verb, request, commit, mishap }, pace, time) = (words, role.pace, &role.time);
         let (data, count) = (&pace.data, pace.data.requests.count);
         let mut add = |key: &str, label: String, unit, value| {
@@ -244,10 +239,7 @@ impl Client {
             Unit::Milliseconds,
             Value::median(&pace.commits.latencies),
         );
-        // Without a handshake, it may include a delayed acknowledgment.
-        if let Some(round_trip) = time.round_trip
-            && profile.connections.iter().all(|connection| connection.has_start())
-        {
+        if let Some(round_trip) = time.handshake_round_trip {
             let milliseconds = round_trip.nanoseconds() as f64 / 1e6;
             add("round_trip", format!("{name}'s round trip"), Unit::Milliseconds, Value::Timer(vec![milliseconds]));
         }

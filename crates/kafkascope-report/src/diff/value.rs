@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kafkascope_base::duration::Duration;
 use kafkascope_base::sort::ColdSort;
-use kafkascope_models::model::Sample;
+use kafkascope_models::model::Times;
 
 /// What a capture shows of a fact. Those of several instances can be added up.
 #[derive(Debug, Clone)]
@@ -151,9 +150,8 @@ impl Value {
         Self::Ratio { part: sum as f64, whole: count as f64, doubt: 0.0, events }
     }
 
-    pub(super) fn median(times: &Sample<Duration>) -> Self {
-        let weight = times.count as f64 / times.values().len().max(1) as f64;
-        let values = times.values().iter().map(|time| (time.nanoseconds() as f64 / 1e6, weight)).collect();
+    pub(super) fn median(times: &Times) -> Self {
+        let values = times.values().map(|(time, count)| (time.nanoseconds() as f64 / 1e6, count as f64)).collect();
         Self::Median { values, events: times.count }
     }
 

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use foldhash::HashMap;
 use kafkascope_base::table::wrap;
 use kafkascope_base::units;
 use kafkascope_findings::{Finding, Severity, Thresholds, infos, setting};
@@ -30,8 +31,14 @@ pub(super) fn page(
 ) -> String {
     let shows_notes = check.all || check.only.is_given() || facts.has_focus();
     let is_shown = |finding: &&Finding| finding.is_marked() || shows_notes;
-    let (shown, notes): (Vec<&Finding>, Vec<&Finding>) = results.findings.iter().partition(is_shown);
-    let Screenful { paragraphs, left_out } = screenful(&shown, check, options);
+    let (shown, mut notes): (Vec<&Finding>, Vec<&Finding>) = results.findings.iter().partition(is_shown);
+    let Screenful { mut paragraphs, left_out } = screenful(&shown, check, options);
+    let has_abridged_findings = !left_out.is_empty() || !notes.is_empty();
+    // Without anything serious, a note is the best lead that there is.
+    if !results.has_serious_finding() {
+        let room = check.height.saturating_sub(paragraphs.len() + CLOSING).max(MAX_SAME);
+        paragraphs.extend(take_note_lines(&mut notes, room, options));
+    }
     let tables = if facts.has_focus() { describe::table_lines(facts, options) } else { Vec::new() };
 
     let mut lines = Vec::new();
@@ -45,17 +52,36 @@ pub(super) fn page(
         lines.push(format!("{} more: {}", left_out.len(), kinds(&left_out)));
     }
     if !notes.is_empty() {
-        lines.push(format!("{}: {}", units::counted(notes.len() as u64, "note", "notes"), kinds(&notes)));
+        let noun = if results.has_serious_finding() { "note" } else { "more note" };
+        lines.push(format!("{}: {}", units::amount(notes.len() as u64, noun), kinds(&notes)));
     }
     if !results.findings.is_empty() {
         // A report with the description comes from another command, which has neither option.
         let command = if check.is_described { "check " } else { "" };
-        let all =
-            if left_out.is_empty() && notes.is_empty() || check.is_described { "" } else { "--all shows everything; " };
+        let all = if has_abridged_findings && !check.is_described { "--all shows everything; " } else { "" };
         lines.push(format!("{all}{command}--explain NAME says more about a finding"));
     }
     lines.extend(results.closing());
     lines.join("\n") + "\n"
+}
+
+/// Removes the first notes of each kind, as far as there is room, and returns a line for each.
+fn take_note_lines(notes: &mut Vec<&Finding>, room: usize, options: &FormatOptions<'_>) -> Vec<String> {
+    let colors = Colors { enabled: options.color };
+    let mut lines = Vec::new();
+    let mut counts = HashMap::<&str, usize>::default();
+    let mut rest = Vec::new();
+    for note in notes.drain(..) {
+        let of_its_kind = counts.entry(note.info.name).or_default();
+        *of_its_kind += 1;
+        if *of_its_kind <= MAX_SAME && lines.len() < room {
+            lines.push(format!("{}: {} [{}]", colors.with("1", Severity::Note.name()), note.summary, note.info.name));
+        } else {
+            rest.push(note);
+        }
+    }
+    *notes = rest;
+    lines
 }
 
 struct Screenful<'f> {

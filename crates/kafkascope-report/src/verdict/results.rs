@@ -3,14 +3,14 @@
 use std::fmt::Write;
 
 use kafkascope_base::units::{self, amount};
-use kafkascope_findings::{Area, Checked, Finding, Severity};
+use kafkascope_findings::{Checked, Finding, Severity};
 use kafkascope_models::analysis::Analysis;
 use kafkascope_pipeline::Summary;
 
 use super::baseline::Baseline;
 use super::only::Only;
 use crate::completeness::{ONLY_FORWARDED, losses};
-use crate::wording::any_amount;
+use crate::wording::{any_amount, joined, topic_count};
 
 /// What decides whether a capture passes `--fail-on`.
 #[derive(Debug, Clone, Copy)]
@@ -118,20 +118,22 @@ impl<'c, 'p> Results<'c, 'p> {
         } else if !self.is_quiet() {
             return None;
         } else if self.summary.messages.invalid_lengths > 0 {
-            format!("no findings{place}, but not all bytes could be split into messages")
+            format!("no rule matched{place}, but not all bytes could be split into messages")
         } else if !self.standstills().is_empty() {
-            "no findings, but not every client makes progress".to_owned()
+            "no rule matched, but not every client makes progress".to_owned()
         } else {
-            let new = if self.known > 0 { "new " } else { "" };
-            let quirks = || self.findings.iter().filter(|finding| finding.info.area == Area::Protocol);
-            match quirks().count() as u64 {
-                0 => format!("no {new}problems found{place}"),
-                count if quirks().all(|quirk| quirk.is_seen_to_work) => {
-                    format!("only {} without visible harm{place}", amount(count, "protocol quirk"))
-                }
-                count => format!("{}{place}; the capture doesn't rule out harm", amount(count, "protocol quirk")),
-            }
+            format!("no rule matched{place}{}", self.exceptions())
         })
+    }
+
+    /// What did match although the verdict is that no rule has.
+    fn exceptions(&self) -> &'static str {
+        match (self.findings.is_empty(), self.known) {
+            (true, 0) => "",
+            (true, _) => ", apart from the baseline",
+            (false, 0) => ", apart from notes",
+            (false, _) => ", apart from notes and the baseline",
+        }
     }
 
     /// The clients that make no progress, unless findings or options say what matters.
@@ -140,28 +142,30 @@ impl<'c, 'p> Results<'c, 'p> {
         if is_open { &self.standstills } else { &[] }
     }
 
-    /// What was seen to work, and what wasn't. `describe` has both in its tables.
-    fn progress(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        if let standstills @ [_, ..] = self.standstills() {
-            lines.push(format!("No progress: {}", standstills.join("; ")));
-        }
+    /// The clients that make no progress. `describe` has them in its tables.
+    fn lack_of_progress(&self) -> Option<String> {
+        let standstills = self.standstills();
+        (!standstills.is_empty()).then(|| format!("No progress: {}", standstills.join("; ")))
+    }
+
+    /// A test with `--only` passes just as well if the traffic did nothing, so this says what it did. For a diagnosis, the
+    /// same line would read as an all-clear.
+    fn tested_work(&self) -> Option<String> {
         let achievements = &self.checked.achievements;
-        if self.is_clear() && !self.is_scoped && !achievements.is_empty() {
-            lines.push(format!("Seen to work: {}", achievements.join("; ")));
-        }
-        lines
+        let has_passed = self.only.is_given() && self.is_quiet() && self.inconclusive().is_none();
+        (has_passed && !self.is_scoped && !achievements.is_empty())
+            .then(|| format!("In this capture: {}", achievements.join("; ")))
     }
 
-    fn is_clear(&self) -> bool {
-        self.is_quiet() && self.inconclusive().is_none()
+    /// Whether there is a warning or an error.
+    pub(crate) fn has_serious_finding(&self) -> bool {
+        self.findings.iter().any(|finding| finding.severity > Severity::Note)
     }
 
-    /// Where to look if no rule has found anything.
+    /// Where to look if the rules have found nothing serious, which they do for most causes.
     fn next_step(&self) -> Option<String> {
-        let is_general = self.known == 0 && !self.is_scoped && !self.only.is_given();
-        (self.is_clear() && is_general)
-            .then(|| "The rules don't know every cause: `list --fold` shows what each client repeats".to_owned())
+        let is_open = !self.has_serious_finding() && self.inconclusive().is_none() && !self.only.is_given();
+        is_open.then(|| "Many causes have no rule: `list --fold` shows what each client does".to_owned())
     }
 
     /// What couldn't be seen, and what was left out.
@@ -190,7 +194,8 @@ impl<'c, 'p> Results<'c, 'p> {
         let mut lines = Vec::new();
         let has_messages = self.analysis.models().coverage.selected.times.is_some();
         if has_messages && self.mismatch.is_none() {
-            lines.extend(self.verdict().map(capitalized));
+            let caution = if self.next_step().is_some() { "; many causes have no rule" } else { "" };
+            lines.extend(self.verdict().map(|verdict| capitalized(verdict) + caution));
         }
         let (marked, notes): (Vec<&Finding>, Vec<&Finding>) = rest.iter().partition(|finding| finding.is_marked());
         for (findings, noun) in [(marked, "more finding"), (notes, "note")] {
@@ -210,20 +215,28 @@ impl<'c, 'p> Results<'c, 'p> {
             return [vec![self.without_messages()], self.caveats()].concat();
         };
         let groups = &models.groups;
-        let subjects = [
-            (models.clients.selected(), models.clients.instances.has_overflowed(), "client", "clients"),
-            (models.topics(), models.partitions.topics.others().is_some(), "topic", "topics"),
-            (groups.all().filter(|(_, group)| group.is_selected).count(), groups.others().is_some(), "group", "groups"),
-        ];
-        let subjects = subjects.iter().filter(|(count, ..)| *count > 0).map(|(count, has_more, one, many)| {
-            let prefix = if *has_more { "more than " } else { "" };
-            format!("{prefix}{}", units::counted(*count as u64, one, many))
-        });
-        let subjects = subjects.collect::<Vec<_>>().join(", ");
+        let selected_groups = groups.all().filter(|(_, group)| group.is_selected).count();
+        let unless_limited = |count: Option<String>, has_more: bool| {
+            count.map(
+                |count| if has_more { format!("more than {}", count.trim_start_matches("at least ")) } else { count },
+            )
+        };
+        let subjects = joined([
+            unless_limited(any_amount(models.clients.selected(), "client"), models.clients.instances.has_overflowed()),
+            unless_limited(topic_count(models.topics()), models.partitions.topics.others().is_some()),
+            unless_limited(any_amount(selected_groups, "group"), groups.others().is_some()),
+        ]);
         let messages = amount(examined.messages, "message");
         let verdict = self.verdict().map(|verdict| format!("; {verdict}")).unwrap_or_default();
         let text = format!("Examined {messages} of {subjects} in {}{verdict}", units::duration(last.since(first)));
-        [vec![text], self.progress(), self.outlook(), Vec::from_iter(self.next_step()), self.caveats()].concat()
+        [
+            vec![text],
+            Vec::from_iter(self.lack_of_progress().or_else(|| self.tested_work())),
+            self.outlook(),
+            self.caveats(),
+            Vec::from_iter(self.next_step()),
+        ]
+        .concat()
     }
 
     fn without_messages(&self) -> String {
@@ -236,9 +249,10 @@ impl<'c, 'p> Results<'c, 'p> {
             if is_filtered { "No message matches the filter" } else { "No Kafka messages to examine" }.to_owned();
         if let count @ 1.. = self.checked.connections {
             let is_certain = self.known == 0 && self.summary.streams.gaps == 0 && self.checked.findings.is_empty();
-            let verdict = if is_certain && !self.only.is_given() { "no problems with" } else { "examined" };
+            let verdict = if is_certain && !self.only.is_given() { "no rule matched" } else { "examined" };
             // Writing to a string can't fail.
-            let _ = write!(text, "; {verdict} TCP and TLS of {}", units::counted(count, "connection", "connections"));
+            let _ =
+                write!(text, "; {verdict} the TCP and TLS of {}", units::counted(count, "connection", "connections"));
         }
         text
     }

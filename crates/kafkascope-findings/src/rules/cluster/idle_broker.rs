@@ -35,7 +35,7 @@ fn check_cluster(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
     let total = partitions().count() as u64;
     let has_enough_partitions = total >= cx.threshold("partitions").saturating_mul(brokers.len() as u64);
     // A partition whose leader isn't known may be led by the broker that seems idle.
-    let has_all_leaders = brokers.iter().map(|broker| broker.leads).sum::<u64>() >= total;
+    let has_all_leaders = brokers.iter().map(|broker| broker.listed_leads).sum::<u64>() >= total;
     if !has_enough_partitions || !has_all_leaders {
         return;
     }

@@ -6,7 +6,7 @@
 
 use std::net::SocketAddr;
 
-use kafkascope_models::model::{EventKind, Fate, Fates, Mishaps};
+use kafkascope_models::model::{EventKind, Fate, Fates, Mishaps, Partition};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_models::scene::Written;
 use kafkascope_protocol::dissect::ClusterKey;
@@ -117,7 +117,7 @@ fn topics_with_new_leaders(cx: &Context<'_>) -> HashSet<Symbol> {
     for (&place, account) in &cx.description.partitions {
         let (topic, _) = place;
         let is_redirected = account.writers.iter().filter_map(Written::mishaps).any(Mishaps::is_redirected);
-        if is_redirected || cx.partitions.get(place).is_some_and(|partition| partition.has_moved) {
+        if is_redirected || cx.partitions.get(place).is_some_and(Partition::has_moved) {
             topics.insert(topic);
         }
     }

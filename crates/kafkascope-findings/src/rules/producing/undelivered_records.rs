@@ -33,7 +33,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 fn failed_by_writer(cx: &Context<'_>) -> Ordered<TopicWriter, Failed> {
     let mut by_writer = Ordered::<TopicWriter, Failed>::default();
     for TroubledWrites { writer, written, mishaps } in troubled_writes(cx) {
-        let fates = written.stream.fates;
+        let fates = written.fates;
         // A client that is sent to the leader of the partition goes on with a broker that the capture may not have.
         let refused = if mishaps.is_redirected() { 0 } else { fates.get(Fate::Refused) };
         let unanswered = fates.get(Fate::Unanswered);

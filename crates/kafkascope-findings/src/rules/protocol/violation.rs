@@ -60,7 +60,6 @@ pub(super) fn add<'c>(cx: &Context<'_>, cases: &'c mut Cases, broken: Broken<'_>
     case.side = Some(sender.side());
     case.kind = (!rule.variant.is_empty()).then_some(rule.variant);
     case.is_tolerated = is_accepted;
-    case.is_seen_to_work = violation.is_seen_to_work();
     case.topics.clone_from(&violation.topics);
     if let Some(counterpart) = &violation.counterpart {
         case.tally.cite_counterpart(counterpart);

@@ -141,7 +141,7 @@ impl Activity {
 
     /// Adds an exchange to the pace of each role that it serves.
     pub(in crate::model) fn exchange(&mut self, exchange: &Exchange<Observation<'_>>, served: &Served) {
-        let Some(request) = exchange.request() else { return };
+        let Some(request) = exchange.request() else { return self.add_lone_response(exchange) };
         if request.is_replication {
             return;
         }
@@ -152,6 +152,16 @@ impl Activity {
         }
         if purpose.serves_consumer {
             self.consuming.get_or_insert_default().exchange(client_start, purpose.state, exchange, served);
+        }
+    }
+
+    /// A capture can begin between a Fetch request and its response, whose records count too.
+    fn add_lone_response(&mut self, exchange: &Exchange<Observation<'_>>) {
+        if let Some(response) = exchange.response()
+            && !response.is_replication
+            && response.has_records()
+        {
+            self.consuming.get_or_insert_default().data.add_without_times(response);
         }
     }
 

@@ -3,11 +3,13 @@
 //! The age of a sent record is the time that it has waited in the producer, provided that the producer stamped it on
 //! arrival, with a correct clock. Applications can set any timestamp, so the signs against that are counted too.
 
+use std::ops::RangeInclusive;
+
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
 use super::timestamps::{FetchedTimestamps, Implausible, Timestamp, is_wall_clock};
-use crate::model::{Sample, Tally};
+use crate::model::{Sample, Tally, Times};
 use crate::observation::{Batch, Field, Observation, Row};
 
 /// A margin for comparing a timestamp with the time of a request, which takes a moment to reach the capture point.
@@ -30,7 +32,9 @@ pub struct NewBatch<'o, 'p> {
 #[derive(Debug, Default)]
 pub struct Ages {
     /// The age of the first record of each batch.
-    pub batches: Sample<Duration>,
+    pub batches: Times,
+    /// The age of each record that a consumer has fetched.
+    pub fetched: RecordAges,
     /// For each Produce request, the age of the oldest record that may have waited for just that request.
     pub requests: Sample<Duration>,
     /// The record with the highest age in `requests`.
@@ -51,6 +55,39 @@ pub struct Ages {
     stamped_requests: u64,
     /// Number of Produce requests with a timestamp that their host has fetched before.
     copied_requests: u64,
+}
+
+/// The ages of single records. Only the headers of batches are read, so a record's timestamp is known to lie between the
+/// first and the highest one of its batch.
+#[derive(Debug, Default)]
+pub struct RecordAges {
+    at_least: Times,
+    at_most: Times,
+}
+
+impl RecordAges {
+    /// The range in which the median lies.
+    pub fn median_range(&self) -> Option<RangeInclusive<Duration>> {
+        Some(self.at_least.median()?..=self.at_most.median()?)
+    }
+
+    /// The middle of [`RecordAges::median_range`], which is right if the records of a batch came at a steady pace.
+    pub fn median(&self) -> Option<Duration> {
+        let (lowest, highest) = self.median_range()?.into_inner();
+        Some(lowest + (highest - lowest) / 2)
+    }
+
+    pub fn max(&self) -> Option<Duration> {
+        self.at_most.max
+    }
+
+    /// Adds some records of a batch whose first record has this age.
+    pub(in crate::model) fn add(&mut self, batch: &Batch, first_age: Duration, records: u64) {
+        let Some((first, highest)) = batch.timestamps else { return };
+        let span = Duration::from_milliseconds(highest.saturating_sub(first));
+        self.at_most.add_repeated(first_age, records);
+        self.at_least.add_repeated(first_age - span, records);
+    }
 }
 
 /// The record that may have waited longest in a producer.

@@ -16,6 +16,8 @@ pub struct Calls {
     pub bytes: u64,
     /// Number of responses with errors that aren't routine.
     pub failures: u64,
+    /// Number of requests whose connection the broker closed instead of answering, and of writes that the client gave up.
+    pub(super) dropped: u64,
     /// The first request or response.
     pub first: Reference,
     /// The last request that did more than close a fetch session, or else the first message.
@@ -35,6 +37,7 @@ impl Calls {
             requests: 0,
             bytes: 0,
             failures: 0,
+            dropped: 0,
             first: first.reference(),
             last: first.reference(),
             error: None,
@@ -52,6 +55,11 @@ impl Calls {
         } else if !only_closes_fetch_session(message) {
             self.last = message.reference();
         }
+    }
+
+    /// The number of requests that got an error that isn't routine, or lost their connection.
+    pub fn failed_requests(&self) -> u64 {
+        self.failures + self.dropped
     }
 
     /// Whether only brokers and controllers send these requests.

@@ -6,7 +6,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Codec;
 
-use crate::model::{Sample, Tally};
+use crate::model::{Sample, Tally, Times};
 use crate::observation::Observation;
 
 /// The percentage of requests that may differ from what "nearly every request" does. It is a margin.
@@ -28,7 +28,7 @@ pub struct Lane {
     pub overlapping: u64,
     /// The times of the exchanges. Fetches that may have waited for records are left out, because the broker's own part
     /// of their time isn't known.
-    pub latencies: Sample<Duration>,
+    pub latencies: Times,
     /// The times from a response to the next request.
     pub gaps: Sample<Duration>,
     /// The total time from the first to the last byte of the messages with records, as if none overlapped.
@@ -52,8 +52,7 @@ impl Lane {
     /// Adds an exchange. `carrier` is its message with the records or offsets, and `long_poll` the part of its `period`
     /// in which the broker may have waited for records.
     pub(super) fn add(&mut self, carrier: &Observation<'_>, period: Range<Time>, long_poll: Duration) {
-        self.requests.sample(carrier, None);
-        self.count_records(carrier);
+        self.add_without_times(carrier);
         if long_poll == Duration::ZERO {
             self.latencies.add(period.end - period.start);
         }
@@ -66,7 +65,9 @@ impl Lane {
         }
     }
 
-    fn count_records(&mut self, carrier: &Observation<'_>) {
+    /// Counts an exchange and its records. That is all that a response shows whose request wasn't captured.
+    pub(super) fn add_without_times(&mut self, carrier: &Observation<'_>) {
+        self.requests.sample(carrier, None);
         let mut records = 0;
         for batches in carrier.carried.iter().map(|carried| carried.all) {
             records += batches.records;

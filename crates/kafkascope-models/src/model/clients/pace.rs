@@ -17,7 +17,7 @@ use super::clock::{Clock, State};
 use super::lane::Lane;
 use super::timestamps::FetchedTimestamps;
 use crate::model::connections::Progress;
-use crate::model::{Offset, Sample, Tally};
+use crate::model::{Offset, Sample, Tally, Times};
 use crate::observation::{Field, Observation, Place, Row, Symbol};
 
 const MAX_CONNECTIONS: usize = 16;
@@ -33,6 +33,8 @@ pub struct Pace {
     pub clock: Clock,
     /// Produce or Fetch exchanges with records.
     pub data: Lane,
+    /// The latencies of Produce requests as `list` has them. Those of `data` include the time to transfer the request.
+    pub write_latencies: Times,
     /// Successful commits of offsets, and successful ends of transactions.
     pub commits: Lane,
     /// Number of transactions in `commits` that were aborted.
@@ -228,6 +230,7 @@ impl Pace {
         self.clock.add(State::Transfer, first_byte..request.time);
         if request.has_records() {
             self.data.add(request, request.time.min(first_byte)..response.time, waited);
+            self.write_latencies.add(Duration::from_nanoseconds(answer.latency));
             self.data.transfer += transfer;
             self.data.service += (response.time - service_start).max(Duration::ZERO);
         }
@@ -309,7 +312,8 @@ impl Pace {
         let is_commit =
             matches!(request.key, Some(ApiKey::OFFSET_COMMIT | ApiKey::END_TXN | ApiKey::SHARE_ACKNOWLEDGE));
         if is_commit && !response.has_failure() {
-            self.commits.add(request, request.time..response.time, Duration::ZERO);
+            let end = request.time + Duration::from_nanoseconds(answer.latency);
+            self.commits.add(request, request.time..end, Duration::ZERO);
             let is_abort = request.top().int(Field::Committed) == Some(0);
             self.aborts += u64::from(is_abort);
             self.add_step(request);

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_query::codes::{LISTENER_NOT_FOUND, NOT_LEADER_OR_FOLLOWER};
+use kafkascope_query::codes::{FENCED_LEADER_EPOCH, LISTENER_NOT_FOUND, NOT_LEADER_OR_FOLLOWER};
 
 use super::PROPAGATION;
 use crate::model::{EventKind, Subject, Timeline};
@@ -156,9 +156,11 @@ impl Leadership {
 
     /// Applies the entry of the partition in a list such as a Metadata response.
     pub(super) fn apply_listed(&mut self, listed: &Led, source: &mut Source<'_, '_>) -> bool {
-        // Brokers learn of a change one after the other. If the same one goes back, the topic was created again.
+        // Brokers learn of a change one after the other. If the same one goes back in a list, the topic was created again.
+        // A refusal names the leader from the state of its replica, which can be behind the broker's own lists.
         let has_older_epoch = listed.epoch.is_some() && listed.epoch < self.epoch;
-        if has_older_epoch && source.message.broker != self.named_by {
+        let is_refusal = matches!(i64::from(listed.error), NOT_LEADER_OR_FOLLOWER | FENCED_LEADER_EPOCH);
+        if has_older_epoch && (is_refusal || source.message.broker != self.named_by) {
             return false;
         }
         let mut has_changed = self.set_replicas(&listed.replicas, source);

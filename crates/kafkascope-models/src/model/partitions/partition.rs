@@ -9,11 +9,12 @@ use std::net::SocketAddr;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::spread::Spread;
 use kafkascope_base::time::Time;
+use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
 
 use super::send_times::AcknowledgedBatches;
 use super::topic::Volume;
-use crate::model::common::{Offset, Point, Track};
-use crate::observation::Observation;
+use crate::model::common::{Offset, Point, Ranges, Track};
+use crate::observation::{Batch, Observation};
 
 /// Healthy followers fetch new records sooner than this. It is twice the default of `replica.fetch.wait.max.ms`.
 pub(crate) const MAX_REPLICATION: Duration = Duration::SECOND;
@@ -27,8 +28,12 @@ pub struct Partition {
     pub volume: Volume,
     /// The broker that last accepted or returned its records.
     pub broker: Option<SocketAddr>,
+    /// The last broker that served it as only a leader does, unless that broker has refused it since.
+    pub leader: Option<SocketAddr>,
     /// More than one broker has served it, or one has said that it doesn't.
-    pub has_moved: bool,
+    has_other_server: bool,
+    /// The last answer refused a request for its older leader epoch. That doesn't say who leads in the newer one.
+    is_fenced: bool,
     /// The addresses that last served clients and followers. One broker may have different listeners for them.
     client_listener: Option<SocketAddr>,
     follower_listener: Option<SocketAddr>,
@@ -48,6 +53,9 @@ pub struct Partition {
     /// The time from producing a record to fetching it, if both were captured.
     pub end_to_end: Spread,
     pub(super) batches: AcknowledgedBatches,
+    /// The offsets that Fetch responses have had, and the transaction markers among them. Statistics leave both empty.
+    pub(crate) served: Ranges,
+    pub(crate) markers: Ranges,
 }
 
 /// Acknowledged records that only the leader is known to have.
@@ -58,6 +66,16 @@ struct Unreplicated {
 }
 
 impl Partition {
+    /// Whether another broker has served it, or may serve it now.
+    pub fn has_moved(&self) -> bool {
+        self.has_other_server || self.is_fenced
+    }
+
+    /// Whether it has batches of transactions, so that not all of its offsets are records.
+    pub fn is_transactional(&self) -> bool {
+        self.volume.total.is_transactional || !self.markers.is_empty()
+    }
+
     /// The offset after the last record that the capture knows of.
     pub fn end(&self) -> Option<Offset> {
         self.high_watermark.max(self.acknowledged)
@@ -91,12 +109,36 @@ impl Partition {
     }
 
     /// Notes the broker that has accepted or returned its records.
-    pub(super) fn note_server(&mut self, response: &Observation<'_>) {
+    pub(super) fn note_server(&mut self, response: &Observation<'_>, is_leader: bool) {
         self.broker = Some(response.broker);
+        self.is_fenced = false;
+        if is_leader {
+            self.leader = Some(response.broker);
+        }
         self.reported = response.time;
         let listener = if response.is_replication { &mut self.follower_listener } else { &mut self.client_listener };
-        self.has_moved |= listener.is_some_and(|known| known != response.broker);
+        self.has_other_server |= listener.is_some_and(|known| known != response.broker);
         *listener = Some(response.broker);
+    }
+
+    /// Notes the error code with which a broker has answered Produce or Fetch.
+    pub(super) fn note_refusal(&mut self, response: &Observation<'_>, code: i64) {
+        match code {
+            NOT_LEADER_OR_FOLLOWER => self.has_other_server = true,
+            FENCED_LEADER_EPOCH => self.is_fenced = true,
+            _ => return,
+        }
+        self.leader.take_if(|leader| *leader == response.broker);
+    }
+
+    /// Notes which offsets of fetched batches are transaction markers.
+    pub(super) fn note_markers(&mut self, batches: &[Batch]) {
+        let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return };
+        let offsets = |first: &Batch, last: &Batch| Offset::new(first.offset)..Offset::new(last.end());
+        self.served.insert(offsets(first, last));
+        for marker in batches.iter().filter(|batch| batch.control.is_some()) {
+            self.markers.insert(offsets(marker, marker));
+        }
     }
 
     /// Records are replicated if they were sent with `acks=all`: the high watermark passes them before they are acknowledged.
@@ -140,7 +182,11 @@ impl Partition {
     /// Adds what was seen of the partition under another name.
     pub(super) fn absorb(&mut self, later: &Self) {
         self.is_used |= later.is_used;
-        self.has_moved |= later.has_moved;
+        self.has_other_server |= later.has_other_server;
+        self.is_fenced = later.is_fenced;
+        self.leader = later.leader.or(self.leader);
+        self.served.absorb(&later.served);
+        self.markers.absorb(&later.markers);
         self.watermark_held = self.watermark_held.max(later.watermark_held);
         self.reported = self.reported.max(later.reported);
         self.volume.absorb(&later.volume);

@@ -36,6 +36,8 @@ pub struct Reading {
     /// The first and the last response with records.
     pub first_response: Option<Reference>,
     pub last_response: Option<Reference>,
+    /// The times of the first and the last response that had [`Reading::records`].
+    pub deliveries: Option<(Time, Time)>,
     /// The offset after the last batch.
     position: Option<Offset>,
     /// The offset up to which the broker last had records for its isolation level.
@@ -197,6 +199,10 @@ impl Reading {
         }
 
         let received = self.add_batches(fetch, data, start);
+        if received.end.is_some() {
+            let (_, last) = self.deliveries.get_or_insert((response.time, response.time));
+            *last = response.time;
+        }
         if let Some(moves) = &mut self.moves {
             moves.count_repeated(received.repeated);
         }
@@ -306,6 +312,9 @@ impl Reading {
                 received.repeated += repeated;
                 if repeated == 0 {
                     let age = fetch.ages.add(fetch.response, data.row, batch);
+                    if let Some(age) = age {
+                        fetch.ages.fetched.add(batch, age, count.into());
+                    }
                     received.age = received.age.or(age);
                 }
             }

@@ -77,9 +77,13 @@ impl Writes {
             if self.refusals.are_recent(request, topic) && resent < records {
                 resent += self.take_over_refused(request.instance(), place, records - resent);
             }
+            let Some(stream) = self.streams.find(&(request.instance(), place)) else { continue };
+            let bytes = row.carried().map_or(0, |carried| carried.all.bytes);
+            let resent_bytes = bytes.saturating_mul(resent).checked_div(records).unwrap_or(0);
+            stream.bytes += bytes.saturating_sub(resent_bytes);
             if resent == 0 {
                 new_batches.push(NewBatch { row, previous });
-            } else if let Some(stream) = self.streams.find(&(request.instance(), place)) {
+            } else {
                 stream.mishaps.get_or_insert_default().add_resend(request, row, resent);
             }
         }

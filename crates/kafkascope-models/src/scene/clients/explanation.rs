@@ -7,7 +7,7 @@ use kafkascope_protocol::protocol::ApiKey;
 use super::bottleneck::MIN_EXCHANGES;
 use super::profile::{Profile, Role};
 use super::time_use::{Bottleneck, Limit};
-use crate::model::{Sample, State};
+use crate::model::State;
 
 impl Role<'_> {
     /// `225 commits of 1 offset each`. The size leaves out the first commit of each partition.
@@ -51,7 +51,7 @@ impl Role<'_> {
             }
             Limit::Linger => format!(
                 "it sends one record at a time, and each waits {} (median) for a batch that doesn't fill",
-                median(&pace.ages.requests)
+                brief_or_zero(pace.ages.requests.median())
             ),
             Limit::Transfer(obstacle) => format!(
                 "on average, a transfer of {} takes {}, and {obstacle}",
@@ -60,13 +60,13 @@ impl Role<'_> {
             ),
             Limit::OtherPoll => format!(
                 "it leaves records at a broker for {} (median), until a fetch from another one returns empty after up to {}",
-                median(&pace.pauses),
+                brief_or_zero(pace.pauses.median()),
                 brief(pace.longest_poll)
             ),
             Limit::Other(State::Paused) => format!(
                 "it waits up to {} before it fetches records that are available (median {})",
-                brief(pace.pauses.max.unwrap_or_default()),
-                median(&pace.pauses)
+                brief_or_zero(pace.pauses.max),
+                brief_or_zero(pace.pauses.median())
             ),
             Limit::Other(State::RoundTrip | State::Broker) => {
                 format!("batches queue up, and each request takes {}", self.time_per_request())
@@ -78,9 +78,10 @@ impl Role<'_> {
     /// Names the round trip if the network takes longer than the broker, and otherwise the latency.
     fn time_per_request(&self) -> String {
         if self.time.get(State::RoundTrip) > self.time.get(State::Broker) {
-            format!("a round trip of {}", brief(self.time.round_trip.unwrap_or_default()))
+            let bound = if self.time.handshake_round_trip.is_some() { "" } else { "up to " };
+            format!("a round trip of {bound}{}", brief_or_zero(self.time.max_round_trip))
         } else {
-            format!("{} (median)", median(&self.pace.data.latencies))
+            format!("{} (median)", brief_or_zero(self.pace.data.latencies.median()))
         }
     }
 }
@@ -89,8 +90,8 @@ fn brief(time: Duration) -> String {
     units::brief(time.nanoseconds())
 }
 
-fn median(times: &Sample<Duration>) -> String {
-    brief(times.median().unwrap_or_default())
+fn brief_or_zero(time: Option<Duration>) -> String {
+    brief(time.unwrap_or_default())
 }
 
 fn size(bytes: u64) -> String {

@@ -10,7 +10,7 @@ use kafkascope_base::units::brief;
 
 use super::bottleneck::MIN_EXCHANGES;
 use super::profile::{Difference, Profile, Role};
-use crate::model::{Sample, without_number};
+use crate::model::{Times, without_number};
 use crate::observation::{Instance, Symbol, Symbols};
 use crate::scene::Ordered;
 
@@ -132,7 +132,9 @@ fn medians_by_property(family: &[Peer<'_>]) -> Ordered<&'static str, Vec<Median>
         if let Some(time) = reliable_median(&role.pace.data.latencies) {
             add("median latency", Median { instance, time, can_stand_out: true });
         }
-        if let Some(time) = reliable_median(&role.pace.ages.batches) {
+        let ages = &role.pace.ages;
+        if let Some(of_batches) = reliable_median(&ages.batches) {
+            let time = ages.fetched.median().unwrap_or(of_batches);
             // Otherwise, the records were already old when the client got them.
             let can_stand_out = role.time.has_queue_times || role.time.is_behind;
             add("median age of records", Median { instance, time, can_stand_out });
@@ -144,7 +146,7 @@ fn medians_by_property(family: &[Peer<'_>]) -> Ordered<&'static str, Vec<Median>
     properties
 }
 
-fn reliable_median(times: &Sample<Duration>) -> Option<Duration> {
+fn reliable_median(times: &Times) -> Option<Duration> {
     if times.count >= MIN_EXCHANGES { times.median() } else { None }
 }
 

@@ -10,7 +10,7 @@ use kafkascope_protocol::protocol::ApiKey;
 
 use super::again::Again;
 use super::time_use::TimeUse;
-use crate::model::{Activity, Connection, Fates, Library, Models, Pace, SettingValue};
+use crate::model::{Activity, Admission, Connection, Fates, Library, Models, Pace, SettingValue};
 use crate::observation::{Instance, Place, Symbol, Symbols};
 use crate::scene::Connectivity;
 
@@ -30,6 +30,8 @@ pub struct Profile<'m> {
     pub consumer: Option<Role<'m>>,
     /// What became of the records that it has sent.
     pub sent: Fates,
+    /// The size of the batches with these records, without retries.
+    pub sent_bytes: u64,
     /// The time from its first message to the end of its last connection.
     pub period: (Time, Time),
     /// Number of distinct records fetched; `None` for a share consumer, whose fetches also have the records of others.
@@ -51,6 +53,8 @@ pub struct Role<'m> {
     /// The partitions that it writes or reads.
     pub places: IndexSet<Place, RandomState>,
     pub time: TimeUse,
+    /// The times of the first and the last message with records of its application. Unknown for a share consumer.
+    pub record_period: Option<(Time, Time)>,
     /// The brokers with which it has exchanged records.
     pub(in crate::scene) brokers: IndexSet<SocketAddr, RandomState>,
 }
@@ -93,6 +97,7 @@ impl<'m> Profile<'m> {
             producer: None,
             consumer: None,
             sent: Fates::default(),
+            sent_bytes: 0,
             period: activity.times.unwrap_or_default(),
             fetched: if activity.has_called(ApiKey::SHARE_FETCH) { None } else { Some(0) },
             again: Again::default(),
@@ -147,6 +152,12 @@ impl<'m> Profile<'m> {
         self.consumer.as_ref().map_or(0, |consumer| self.fetched.unwrap_or(consumer.pace.data.records))
     }
 
+    /// Its groups, without those that never let it join.
+    pub fn unrefused_groups(&self, models: &Models) -> Vec<Symbol> {
+        let is_refused = |group: Symbol| models.groups.admission(group, self.instance) == Admission::Refused;
+        self.groups.iter().copied().filter(|group| !is_refused(*group)).collect()
+    }
+
     /// The protocol type of its group, if that isn't a group of consumers.
     pub fn foreign_protocol(&self, models: &Models) -> Option<Symbol> {
         let protocol_type = models.groups.get(*self.groups.first()?)?.protocol_type?;
@@ -186,7 +197,20 @@ impl<'m> Profile<'m> {
 
 impl<'m> Role<'m> {
     fn new(pace: &'m Pace) -> Self {
-        Self { pace, places: IndexSet::default(), time: TimeUse::default(), brokers: IndexSet::default() }
+        Self {
+            pace,
+            places: IndexSet::default(),
+            time: TimeUse::default(),
+            record_period: None,
+            brokers: IndexSet::default(),
+        }
+    }
+
+    /// Extends the period of its records to include another one.
+    pub(in crate::scene) fn cover(&mut self, period: Option<(Time, Time)>) {
+        let Some((first, last)) = period else { return };
+        let (start, end) = self.record_period.unwrap_or((first, last));
+        self.record_period = Some((start.min(first), end.max(last)));
     }
 }
 

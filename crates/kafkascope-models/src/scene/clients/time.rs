@@ -3,7 +3,9 @@
 //! The clock only sees messages pass the capture point. From there, the way to the broker looks like the broker's own
 //! time, and the way to the client like a pause. TCP's round trips tell them apart.
 
-use foldhash::HashSet;
+use std::net::SocketAddr;
+
+use foldhash::{HashMap, HashSet};
 use kafkascope_base::duration::Duration;
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER};
 use kafkascope_traffic::stream::Transport;
@@ -20,10 +22,43 @@ const REDIRECTIONS: [i64; 3] = [NOT_LEADER_OR_FOLLOWER, FENCED_LEADER_EPOCH, NOT
 
 /// What a client's own requests don't show.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Situation {
+pub(crate) struct Situation<'d> {
+    pub distances: &'d Distances,
     /// It is one of the [`moved_clients`].
     pub may_have_moved: bool,
     pub is_consumer_behind: bool,
+}
+
+/// The shortest round trip from the capture point to each broker's address, on any connection.
+///
+/// A broker that answers promptly acknowledges a request with its response, so a producer's connection only shows the
+/// broker's latency. The acknowledgments on other connections to that broker are often much quicker.
+#[derive(Debug, Default)]
+pub(crate) struct Distances {
+    by_broker: HashMap<SocketAddr, Duration>,
+}
+
+impl Distances {
+    pub(crate) fn new(connectivity: &Connectivity<'_>) -> Self {
+        let mut by_broker = HashMap::<SocketAddr, Duration>::default();
+        let transports = connectivity.connections().filter_map(|connection| connection.transport.as_deref());
+        for transport in transports.filter(|transport| !transport.is_generated) {
+            let [Some(to_broker), _] = transport.round_trips() else { continue };
+            let to_broker = Duration::from_nanoseconds(to_broker);
+            let shortest = by_broker.entry(transport.server.address).or_insert(to_broker);
+            *shortest = to_broker.min(*shortest);
+        }
+        Self { by_broker }
+    }
+
+    /// A connection with a handshake has measured its own path, which may be slower than those of others.
+    fn to_broker(&self, transport: &Transport) -> Option<Duration> {
+        if transport.server.round_trip.is_none() {
+            return self.by_broker.get(&transport.server.address).copied();
+        }
+        let [to_broker, _] = transport.round_trips();
+        to_broker.map(Duration::from_nanoseconds)
+    }
 }
 
 /// The clients that may have gone on with a broker outside the capture: their host is only seen with one broker, which
@@ -48,7 +83,7 @@ pub(crate) fn moved_clients(connectivity: &Connectivity<'_>) -> HashSet<Instance
 }
 
 /// Fills in the time of each role of a client.
-pub(crate) fn divide(client: &mut Profile<'_>, situation: Situation) {
+pub(crate) fn divide(client: &mut Profile<'_>, situation: Situation<'_>) {
     if let Some(time) = time_as_producer(client, situation)
         && let Some(producer) = &mut client.producer
     {
@@ -61,7 +96,7 @@ pub(crate) fn divide(client: &mut Profile<'_>, situation: Situation) {
     }
 }
 
-fn time_as_producer(client: &Profile<'_>, situation: Situation) -> Option<TimeUse> {
+fn time_as_producer(client: &Profile<'_>, situation: Situation<'_>) -> Option<TimeUse> {
     let producer = client.producer.as_ref()?;
     let transports = transports(client, producer);
     let mut time = measure(client, producer, &transports, situation);
@@ -73,7 +108,7 @@ fn time_as_producer(client: &Profile<'_>, situation: Situation) -> Option<TimeUs
     Some(time)
 }
 
-fn time_as_consumer(client: &Profile<'_>, situation: Situation) -> Option<TimeUse> {
+fn time_as_consumer(client: &Profile<'_>, situation: Situation<'_>) -> Option<TimeUse> {
     let consumer = client.consumer.as_ref()?;
     let transports = transports(client, consumer);
     let mut time = measure(client, consumer, &transports, situation);
@@ -89,11 +124,11 @@ fn transports<'m>(client: &Profile<'m>, role: &Role<'_>) -> Vec<&'m Transport> {
     used.filter_map(|connection| connection.transport.as_deref()).filter(|transport| !transport.is_generated).collect()
 }
 
-fn measure(client: &Profile<'_>, role: &Role<'_>, transports: &[&Transport], situation: Situation) -> TimeUse {
+fn measure(client: &Profile<'_>, role: &Role<'_>, transports: &[&Transport], situation: Situation<'_>) -> TimeUse {
     // These are the shortest round trips from the capture point to either side.
-    let round_trips = || transports.iter().map(|transport| transport.round_trips());
-    let to_broker = round_trips().filter_map(|[to_broker, _]| to_broker).min().map(Duration::from_nanoseconds);
-    let to_client = round_trips().filter_map(|[_, to_client]| to_client).min().map(Duration::from_nanoseconds);
+    let to_broker = transports.iter().filter_map(|transport| situation.distances.to_broker(transport)).min();
+    let round_trips = transports.iter().map(|transport| transport.round_trips());
+    let to_client = round_trips.filter_map(|[_, to_client]| to_client).min().map(Duration::from_nanoseconds);
 
     let mut totals = role.pace.clock.totals(client.start(), client.end());
     if let Some(to_broker) = to_broker {
@@ -106,8 +141,19 @@ fn measure(client: &Profile<'_>, role: &Role<'_>, transports: &[&Transport], sit
         // The time until its next attempt with this broker is no backoff.
         totals.reassign(&[State::Backoff], State::Idle, Duration::MAX);
     }
-    let round_trip = to_broker.zip(to_client).map(|(to_broker, to_client)| to_broker + to_client);
-    TimeUse { totals, round_trip, is_partial: situation.may_have_moved, ..TimeUse::default() }
+    TimeUse {
+        totals,
+        handshake_round_trip: transports.iter().filter_map(|transport| handshake_round_trip(transport)).min(),
+        max_round_trip: to_broker.zip(to_client).map(|(to_broker, to_client)| to_broker + to_client),
+        is_partial: situation.may_have_moved,
+        ..TimeUse::default()
+    }
+}
+
+fn handshake_round_trip(transport: &Transport) -> Option<Duration> {
+    let to_broker = Duration::from_nanoseconds(transport.server.round_trip?);
+    let to_client = Duration::from_nanoseconds(transport.client.round_trip?);
+    Some(to_broker + to_client)
 }
 
 /// Each exchange includes one round trip to the broker. Exchanges overlap on the clock, so the network gets the same

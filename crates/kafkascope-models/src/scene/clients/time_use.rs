@@ -12,8 +12,11 @@ use crate::scene::percent_of_time;
 #[derive(Debug, Default)]
 pub struct TimeUse {
     pub(super) totals: Totals,
-    /// The shortest round trip between the client and its brokers. Without it, [`State::Broker`] includes the network.
-    pub round_trip: Option<Duration>,
+    /// The shortest round trip in the TCP handshakes between the client and its brokers.
+    pub handshake_round_trip: Option<Duration>,
+    /// The shortest round trip that handshakes and acknowledgments show. An acknowledgment may wait for the response, so
+    /// the network can be much faster. Without it, [`State::Broker`] includes the network.
+    pub max_round_trip: Option<Duration>,
     /// There is only a bottleneck if something shows that the client is held back.
     pub bottleneck: Option<Bottleneck>,
     /// It is a producer whose timestamps show how long records wait in it. Otherwise, [`State::Queue`] counts as idle.

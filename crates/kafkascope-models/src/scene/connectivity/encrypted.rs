@@ -24,7 +24,8 @@ pub struct Traffic {
     pub broker_bytes: Option<u64>,
     /// How often a broker has sent data after its client. `None` unless both directions were captured.
     pub turns: Option<u64>,
-    /// The shortest time from the capture point to this end and back.
+    /// The shortest time from the capture point to this end and back in a TCP handshake. Later acknowledgments may wait for a
+    /// response.
     pub round_trip: Option<Duration>,
     /// The longest time for which a client has waited for data. It may have been a long poll.
     pub longest_wait: Option<Duration>,
@@ -35,7 +36,8 @@ impl Encrypted {
         let mut all = Self::default();
         for connection in connections.into_iter().filter(|connection| connection.is_undecrypted()) {
             let Some(transport) = connection.transport.as_deref() else { continue };
-            let [to_broker, to_client] = transport.round_trips().map(|time| time.map(Duration::from_nanoseconds));
+            let [to_broker, to_client] =
+                [&transport.server, &transport.client].map(|peer| peer.round_trip.map(Duration::from_nanoseconds));
             all.brokers.entry(connection.broker).or_default().add(transport, to_broker);
             all.hosts.entry(connection.client.ip()).or_default().add(transport, to_client);
         }

@@ -45,9 +45,6 @@ fn for_resource(subject: Subject, names: &Symbols) -> String {
 
 fn write_outcome(text: &mut String, failure: &Failure<'_>) {
     let errors = failure.errors;
-    if errors.episodes > 1 {
-        let _ = write!(text, ", in {} episodes", errors.episodes);
-    }
     // A much later success may be of another process, or follow a time in which the client had no need to ask.
     if failure.resolution.is_some()
         && let Some(success) = errors.resolution()

@@ -51,7 +51,7 @@ impl TimelineEvent {
                 let Some(rebalance) = self.rebalance(&models.groups) else { return String::new() };
                 let group = self.subject.name(names);
                 let cause = rebalance.cause.name().map(|cause| format!(", {cause}")).unwrap_or_default();
-                format!("{group}, generation {}{cause}, {}", rebalance.generation, rebalance.duration())
+                format!("{group}, generation {}{cause}, took {}", rebalance.generation, rebalance.duration())
             }
             EventKind::Leader { before, after } => {
                 format!("leader {} instead of {}", id_or_none(*after), id_or_none(*before))

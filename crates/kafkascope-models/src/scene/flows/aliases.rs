@@ -6,7 +6,7 @@
 use std::net::SocketAddr;
 use std::ops::Range;
 
-use foldhash::HashMap;
+use foldhash::{HashMap, HashSet};
 
 use super::flow::Flow;
 use crate::model::Offset;
@@ -42,6 +42,20 @@ pub(super) fn find(topics: &mut Ordered<Symbol, Flow<'_>>, names: &Symbols) {
     for (id, name) in pairs {
         topics.entry(id).and_modify(|flow| flow.alias = Some(name));
         topics.entry(name).and_modify(|flow| flow.alias = Some(id));
+    }
+}
+
+/// Sets [`Progress::may_be_fetched_by_id`](super::Progress::may_be_fetched_by_id).
+pub(super) fn mark_commits_by_name(topics: &mut Ordered<Symbol, Flow<'_>>, names: &Symbols) {
+    let unnamed = topics.values().filter(|flow| names.generation(flow.topic).is_none());
+    let mut fetched_by_id = HashSet::default();
+    for progress in unnamed.flat_map(Flow::progress) {
+        fetched_by_id.extend(progress.reader.shares.keys().map(|client| (*client, progress.number())));
+    }
+    let without_id = topics.values_mut().filter(|flow| names.topic_id(flow.topic).is_none());
+    for progress in without_id.flat_map(|flow| &mut flow.readers).flat_map(|reader| &mut reader.partitions) {
+        let has_candidate = progress.holder.is_some_and(|holder| fetched_by_id.contains(&(holder, progress.number())));
+        progress.may_be_fetched_by_id = has_candidate && progress.fetched.is_none();
     }
 }
 

@@ -15,6 +15,8 @@ pub struct Balance {
     pub partitions: Vec<i64>,
     /// The number of partitions of the whole topic, if the cluster has named them.
     pub size: Option<u64>,
+    /// The number of its partitions that the capture shows.
+    seen: u64,
     pub written: Option<Count<Offsets>>,
     pub fetched: Option<Count<Offsets>>,
     pub committed: Option<Count<Offsets>>,
@@ -28,6 +30,7 @@ impl Balance {
         Self {
             partitions: known.iter().map(|inflow| inflow.number()).collect(),
             size: flow.size,
+            seen: flow.partitions.len() as u64,
             written: Count::sum(known.iter().map(|inflow| inflow.total())),
             fetched: None,
             committed: None,
@@ -55,6 +58,7 @@ impl Balance {
         Self {
             partitions: each().map(Progress::number).collect(),
             size: flow.size,
+            seen: flow.partitions.len() as u64,
             written: Count::sum(each().map(written)),
             fetched: if is_fetched_elsewhere { None } else { Count::sum(each().map(Progress::total_fetched)) },
             committed: Count::sum(each().filter(|progress| !is_idle(progress)).map(Progress::total_committed)),
@@ -68,7 +72,7 @@ impl Balance {
         grown.all(|inflow| self.partitions.binary_search(&inflow.number()).is_ok())
     }
 
-    /// `all 6`, `2 of 6`, or `2 seen` if the size of the topic is unknown.
+    /// `all 6`, `2 of 6`, or `2 seen` and `1 of 2 seen` if the size of the topic is unknown.
     pub fn extent(&self) -> String {
         let count = self.partitions.len() as u64;
         match self.size {
@@ -76,6 +80,7 @@ impl Balance {
             Some(1) if count == 1 => "1 of 1".to_owned(),
             Some(size) if count == size => format!("all {size}"),
             Some(size) if count < size => format!("{count} of {size}"),
+            _ if count < self.seen => format!("{count} of {} seen", self.seen),
             _ => format!("{count} seen"),
         }
     }

@@ -4,6 +4,7 @@
 //! the last known end of the log. The larger one counts.
 
 use std::net::SocketAddr;
+use std::ops::Range;
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
@@ -26,6 +27,8 @@ pub struct Inflow<'a> {
     pub written: Option<Growth>,
     /// `written` is all of its growth in the time of the capture.
     is_whole: bool,
+    /// The capture would show if the log had grown until its last moments, so the lag at its end is known.
+    pub(super) has_final_end: bool,
     /// The combined shape of the batches that clients have sent and fetched.
     pub shape: Shape,
 }
@@ -34,7 +37,8 @@ pub struct Inflow<'a> {
 #[derive(Debug, Clone, Copy)]
 pub struct Growth {
     pub offsets: u64,
-    pub per_second: f64,
+    /// The rate without transaction markers. `None` if the capture doesn't show which offsets are markers.
+    pub records_per_second: Option<f64>,
 }
 
 /// The periods in which writes can be seen.
@@ -47,16 +51,29 @@ pub(super) struct Periods {
 
 impl Growth {
     pub(super) fn plus(self, other: Self) -> Self {
-        Self { offsets: self.offsets.saturating_add(other.offsets), per_second: self.per_second + other.per_second }
+        let rates = self.records_per_second.zip(other.records_per_second);
+        Self {
+            offsets: self.offsets.saturating_add(other.offsets),
+            records_per_second: rates.map(|(one, other)| one + other),
+        }
     }
 }
 
 impl<'a> Inflow<'a> {
     pub(super) fn new(models: &'a Models, place: Place, account: &'a Account<'a>, periods: Periods) -> Self {
         let partition = models.partitions.get(place);
-        let mut inflow = Self { place, account, partition, written: None, is_whole: false, shape: shape(account) };
+        let mut inflow = Self {
+            place,
+            account,
+            partition,
+            written: None,
+            is_whole: false,
+            has_final_end: false,
+            shape: shape(account),
+        };
         let sent = inflow.sent_records();
-        let advance = inflow.advance_of_end();
+        let added = inflow.added_offsets();
+        let advance = added.as_ref().map(length);
         // Producers and followers show each write.
         let watched = if sent.is_some() || inflow.is_replicated() {
             Some(periods.capture)
@@ -68,10 +85,15 @@ impl<'a> Inflow<'a> {
             && let Some((start, end)) = watched
             && end - start >= MIN_SPAN.min((capture_end - capture_start) / 2)
         {
-            inflow.written = Some(Growth { offsets, per_second: per_second(offsets, end - start) });
+            let records = sent.max(added.and_then(|added| inflow.records_among(added)));
+            let records_per_second = records.map(|records| per_second(records, end - start));
+            inflow.written = Some(Growth { offsets, records_per_second });
         }
         let is_all_sent = sent.is_some() && sent >= advance && inflow.has_all_requests(models);
-        inflow.is_whole = is_all_sent || inflow.was_followed_throughout(models, periods);
+        let known = inflow.period_of_known_end(models, periods);
+        let has_initial_end = inflow.was_empty() || known.is_some_and(|(from, _)| from - capture_start <= EDGE);
+        inflow.has_final_end = is_all_sent || known.is_some_and(|(_, until)| capture_end - until <= EDGE);
+        inflow.is_whole = is_all_sent || has_initial_end && inflow.has_final_end;
         inflow
     }
 
@@ -107,13 +129,30 @@ impl<'a> Inflow<'a> {
         Some(sent)
     }
 
-    /// By how many offsets the end of the log was seen to move.
-    fn advance_of_end(&self) -> Option<u64> {
+    /// The offsets over which the end of the log was seen to move.
+    fn added_offsets(&self) -> Option<Range<Offset>> {
         let ends = &self.partition?.ends;
         // The first known end may already include records that a waiting consumer has just got.
         let fresh = sessions(self.account).filter_map(|session| session.reading.fresh_from);
         let start = fresh.fold(ends.first()?.offset, Offset::min);
-        Some(length(&(start..ends.last()?.offset)))
+        Some(start..ends.last()?.offset)
+    }
+
+    /// How many of these offsets are no transaction markers. `None` if the capture lacks many of their batches.
+    fn records_among(&self, offsets: Range<Offset>) -> Option<u64> {
+        /// The last batches may not have been fetched yet.
+        const MAX_UNSEEN_ONE_IN: u64 = 20;
+
+        let partition = self.partition?;
+        let all = length(&offsets);
+        if !partition.is_transactional() {
+            return Some(all);
+        }
+        let seen = partition.served.count(offsets.clone());
+        if partition.markers.has_forgotten() || all.saturating_sub(seen) > all / MAX_UNSEEN_ONE_IN {
+            return None;
+        }
+        Some(seen.saturating_sub(partition.markers.count(offsets)))
     }
 
     /// The time from the first known end of the log to the last one.
@@ -137,17 +176,22 @@ impl<'a> Inflow<'a> {
     fn has_all_requests(&self, models: &Models) -> bool {
         let coverage = &models.coverage;
         let mut producers = self.account.writers.iter().map(|written| written.instance);
-        self.partition.is_some_and(|partition| !partition.has_moved)
+        self.partition.is_some_and(|partition| !partition.has_moved())
             && producers.all(|producer| coverage.is_partly_seen(producer.host) && coverage.has_contents(producer))
     }
 
-    /// Whether the end of its log is known at both ends of the capture.
-    fn was_followed_throughout(&self, models: &Models, periods: Periods) -> bool {
-        let Some(partition) = self.partition else { return false };
-        let Some(mut known) = self.period_of_ends() else { return false };
-        let (capture_start, capture_end) = periods.capture;
+    /// Whether its log had no offsets at first, so that its end is known for all earlier times.
+    fn was_empty(&self) -> bool {
+        self.partition.and_then(|partition| partition.ends.first()).is_some_and(|first| first.offset == Offset::ZERO)
+    }
+
+    /// From when until when the capture shows where its log ends.
+    fn period_of_known_end(&self, models: &Models, periods: Periods) -> Option<Period> {
+        let partition = self.partition?;
+        let mut known = self.period_of_ends()?;
+        let (capture_start, _) = periods.capture;
         // A fetch that waits would have been answered if anything had been written, but only by the leader.
-        if !partition.has_moved {
+        if !partition.has_moved() {
             for reader in &self.account.readers {
                 let sessions = reader.fetches.sessions.iter();
                 known = sessions
@@ -160,9 +204,7 @@ impl<'a> Inflow<'a> {
                 known = hull(known, replication);
             }
         }
-        let (known_from, known_until) = known;
-        let was_empty = partition.ends.first().is_some_and(|first| first.offset == Offset::ZERO);
-        (was_empty || known_from - capture_start <= EDGE) && capture_end - known_until <= EDGE
+        Some(known)
     }
 }
 

@@ -40,6 +40,16 @@ impl<'a> Outflow<'a> {
         self.partitions.iter().filter_map(|progress| progress.fetched).reduce(u64::saturating_add)
     }
 
+    /// The sum of [`Progress::fetched_records`].
+    pub fn fetched_records(&self) -> Option<u64> {
+        self.partitions.iter().filter_map(Progress::fetched_records).reduce(u64::saturating_add)
+    }
+
+    /// Whether all of its partitions [may be fetched by id](Progress::may_be_fetched_by_id).
+    pub fn may_be_fetched_by_id(&self) -> bool {
+        self.partitions.iter().all(|progress| progress.may_be_fetched_by_id)
+    }
+
     /// The partitions whose end is known, or else all. A broker coordinates the partitions that others lead, too.
     pub fn comparable(&self) -> impl Iterator<Item = &Progress<'a>> {
         let has_ends = self.partitions.iter().any(|progress| progress.end.is_some());

@@ -10,10 +10,11 @@ use crate::model::{Committed, Landmark, Models, Offset, Partition, Point, Sessio
 use crate::observation::{Instance, Place, Shape, Symbol};
 use crate::scene::{Behind, Count, Description, Gap, Offsets, Reader};
 
-/// A lag in a Fetch response says little once the log has grown for this long.
+/// A reader that had reached the end is taken to have left once the log has grown for this long without it.
 const OUTDATED: Duration = Duration::from_seconds(10);
 
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Progress<'a> {
     pub place: Place,
     pub reader: &'a Reader<'a>,
@@ -30,8 +31,13 @@ pub struct Progress<'a> {
     pub stall: Option<Stall>,
     /// When the end of the log was last seen to move.
     pub grown: Option<Time>,
-    /// The end of the log may be the high watermark of a follower, which lags behind that of the leader.
-    may_read_follower: bool,
+    /// Only its commits name the topic, and its consumers fetch a topic that is only known by id, which may be this one.
+    pub may_be_fetched_by_id: bool,
+    /// The log may be longer than the capture shows: its end was last seen some time ago, or is the high watermark of a
+    /// follower.
+    may_have_later_end: bool,
+    /// Some of its offsets are transaction markers.
+    is_transactional: bool,
     /// Members of its group outside of the capture may have had the partition for some of the time.
     may_have_other_holders: bool,
     /// Its positions and its committed offsets, in order of time.
@@ -83,7 +89,9 @@ impl<'a> Progress<'a> {
             lag: None,
             stall: None,
             grown: inflow.partition.and_then(|partition| partition.ends.moved),
-            may_read_follower: may_read_follower(description, inflow, reader),
+            may_be_fetched_by_id: false,
+            may_have_later_end: !inflow.has_final_end || may_read_follower(description, inflow, reader),
+            is_transactional: inflow.partition.is_some_and(Partition::is_transactional),
             may_have_other_holders: may_have_other_holders(description.models, reader),
             fetches,
             commits: reader.committed.map(|committed| commit_points(committed, inflow.partition)).unwrap_or_default(),
@@ -107,11 +115,9 @@ impl<'a> Progress<'a> {
             Some(lag) if self.reader.stuck_at.is_none() => lag.unsigned_abs(),
             _ => self.reader.backlog?,
         };
-        if self.grown.is_none_or(|grown| grown - last_fetch.time < OUTDATED) {
-            return Some(lag_then);
-        }
+        let Some(grown) = self.grown.filter(|grown| *grown > last_fetch.time) else { return Some(lag_then) };
         // A reader that had reached the end may have finished, or have a successor.
-        if lag_then == 0 {
+        if lag_then == 0 && grown - last_fetch.time >= OUTDATED {
             return None;
         }
         inflow.partition?.lag(self.position?).map(i64::unsigned_abs)
@@ -126,6 +132,11 @@ impl<'a> Progress<'a> {
     pub fn number(&self) -> i64 {
         let (_, number) = self.place;
         number
+    }
+
+    /// The offsets that it got, without transaction markers and the aborted records that it had to drop.
+    pub fn fetched_records(&self) -> Option<u64> {
+        if self.is_transactional { self.reader.fetched } else { self.fetched }
     }
 
     pub(super) fn total_fetched(&self) -> Option<Count<Offsets>> {
@@ -152,7 +163,7 @@ impl<'a> Progress<'a> {
     }
 
     pub fn total_lag(&self) -> Option<Count<Behind>> {
-        Count::new(self.lag?, !self.may_read_follower)
+        Count::new(self.lag?, !self.may_have_later_end)
     }
 
     /// Whether its group's offset has moved on.

@@ -11,7 +11,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 
 use super::replication::replicated_in;
 use crate::model::{Cluster, ClusterNode, Models, Server, address_of};
-use crate::observation::{Listener, NodeState, Symbols, shown};
+use crate::observation::{Distinct, Listener, METADATA_LOG, NodeState, Place, Symbols, shown};
 use crate::scene::Attempts;
 
 /// A broker or controller. If it is neither, it is an address that may lead to any of the other nodes. Texts are escaped.
@@ -31,8 +31,12 @@ pub struct Node<'m> {
     pub state: Option<NodeState>,
     /// The times of its first and its last response.
     pub answering: Option<(Time, Time)>,
-    /// The number of known partitions that it leads.
+    /// The number of partitions that it is known to lead, because messages say so or because it serves them.
     pub leads: u64,
+    /// The number of partitions whose leader it is said to be, in Metadata responses for example.
+    pub listed_leads: u64,
+    /// It hasn't answered under its id, but it may be one of the servers whose ids aren't known.
+    pub may_be_unidentified: bool,
     /// The number of known partitions of which it has a replica.
     pub replicas: u64,
     /// The addresses at which it has answered.
@@ -63,9 +67,10 @@ pub fn nodes<'m>(models: &'m Models, cluster: &'m Cluster, catalog: &Catalog) ->
     count_partitions(models, cluster, &mut by_id);
     for (id, node) in &mut by_id {
         node.id = Some(*id);
-        node.is_broker |= !node.is_controller || node.leads > 0 || node.replicas > 0;
+        node.is_broker |= !node.is_controller || node.listed_leads > 0 || node.replicas > 0;
     }
-    decide_roles(models, cluster, &by_id, &mut without_id);
+    decide_roles(models, cluster, &mut by_id, &mut without_id);
+    count_led_partitions(models, cluster, &mut by_id, &mut without_id);
 
     let all = by_id.into_values().chain(without_id.into_values());
     all.map(|node| Node { cluster: cluster.key, ..node }).collect()
@@ -76,7 +81,7 @@ fn count_partitions(models: &Models, cluster: &Cluster, by_id: &mut BTreeMap<i64
         if !cluster.has_leader_left(leadership)
             && let Some(leader) = leadership.leader().and_then(|id| by_id.get_mut(&id))
         {
-            leader.leads += 1;
+            leader.listed_leads += 1;
         }
         for id in leadership.replicas() {
             if let Some(node) = by_id.get_mut(&i64::from(*id)) {
@@ -86,11 +91,48 @@ fn count_partitions(models: &Models, cluster: &Cluster, by_id: &mut BTreeMap<i64
     }
 }
 
+/// Adds the partitions whose leaders no message names. A capture from the middle may have no Metadata response at all.
+fn count_led_partitions<'m>(
+    models: &Models,
+    cluster: &Cluster,
+    by_id: &mut BTreeMap<i64, Node<'m>>,
+    without_id: &mut BTreeMap<SocketAddr, Node<'m>>,
+) {
+    let mut led = HashMap::<Identity, Vec<Place>>::default();
+    let mut listed = HashSet::default();
+    for (place, leadership) in replicated_in(models, cluster) {
+        if leadership.is_offline() || cluster.has_leader_left(leadership) {
+            listed.insert(place);
+        } else if let Some(id) = leadership.leader() {
+            listed.insert(place);
+            led.entry(Identity::Id(cluster.key, id)).or_default().push(place);
+        }
+    }
+    for (place @ (topic, _), partition) in models.partitions.partitions.rows() {
+        let is_unlisted = !listed.contains(place) && models.names.bytes(*topic) != METADATA_LOG;
+        if let Some(leader) = partition.leader
+            && is_unlisted
+            && models.names.cluster(*topic) == cluster.key
+        {
+            led.entry(Identity::of(models, leader)).or_default().push(*place);
+        }
+    }
+    for (identity, places) in led {
+        let node = match identity {
+            Identity::Id(_, id) => by_id.get_mut(&id),
+            Identity::Address(address) => without_id.get_mut(&address),
+        };
+        if let Some(node) = node {
+            node.leads = Distinct::of_partitions(&models.names, places).at_least();
+        }
+    }
+}
+
 /// A server without an id only counts as a further broker or controller if it can't be any of the known ones.
 fn decide_roles(
     models: &Models,
     cluster: &Cluster,
-    by_id: &BTreeMap<i64, Node<'_>>,
+    by_id: &mut BTreeMap<i64, Node<'_>>,
     without_id: &mut BTreeMap<SocketAddr, Node<'_>>,
 ) {
     let fetchers = models.nodes.followers().fetchers().filter_map(|(_, fetcher)| fetcher.identity);
@@ -99,12 +141,16 @@ fn decide_roles(
     for (&address, server) in without_id {
         let are_all_known =
             if server.is_controller { cluster.quorum.has_all_voters } else { cluster.has_all_brokers() };
-        let may_be = |(id, node): (&i64, &Node<'_>)| {
+        let mut may_be_known = false;
+        for (id, node) in by_id.iter_mut() {
             let has_same_role = if server.is_controller { node.is_controller } else { node.is_broker };
             let would_follow_itself = followed_servers.contains(&(*id, address));
-            has_same_role && !would_follow_itself && !node.is_elsewhere_than(address)
-        };
-        if are_all_known || by_id.iter().any(may_be) {
+            if has_same_role && !would_follow_itself && !node.is_elsewhere_than(address) {
+                may_be_known = true;
+                node.may_be_unidentified = node.answering.is_none();
+            }
+        }
+        if are_all_known || may_be_known {
             server.is_controller = false;
         } else {
             server.is_broker = !server.is_controller;
@@ -119,15 +165,20 @@ enum Identity {
     Address(SocketAddr),
 }
 
+impl Identity {
+    fn of(models: &Models, address: SocketAddr) -> Self {
+        match models.nodes.key_at(address) {
+            Some((cluster, id)) => Self::Id(cluster, id),
+            None => Self::Address(address),
+        }
+    }
+}
+
 /// For each node, the time since which all attempts to connect to it have failed, and it hasn't answered or come back.
 pub fn unreachable(models: &Models, failed_attempts: &[Attempts], nodes: &[Node<'_>]) -> Vec<Option<Time>> {
     let mut lasting = HashMap::<Identity, Vec<&Attempts>>::default();
     for attempts in failed_attempts.iter().filter(|attempts| attempts.back.is_none() && !attempts.is_blocked) {
-        let identity = match models.nodes.key_at(attempts.broker) {
-            Some((cluster, id)) => Identity::Id(cluster, id),
-            None => Identity::Address(attempts.broker),
-        };
-        lasting.entry(identity).or_default().push(attempts);
+        lasting.entry(Identity::of(models, attempts.broker)).or_default().push(attempts);
     }
     nodes.iter().map(|node| node.unreachable_since(models, lasting.get(&node.identity()?)?)).collect()
 }

@@ -79,10 +79,12 @@ fn gather<'m>(models: &'m Models, clients: &mut Profiles<'m>) -> Ordered<Place, 
     let united = |(topic, number): Place| (successors.get(&topic).copied().unwrap_or(topic), number);
     let mut all = Ordered::<Place, Gathered<'m>>::default();
     for (&(instance, place), stream) in partitions.writes.streams.rows() {
-        let written = Written::new(models, instance, stream);
-        if let Some(Profile { producer: Some(producer), sent, .. }) = clients.get_mut(&instance) {
+        let written = Written::new(models, instance, place, stream);
+        if let Some(Profile { producer: Some(producer), sent, sent_bytes, .. }) = clients.get_mut(&instance) {
             producer.places.insert(united(place));
+            producer.cover(stream.began.zip(stream.last_sent()));
             sent.absorb(&written.fates);
+            *sent_bytes += stream.bytes;
         }
         let gathered = all.entry(united(place)).or_default();
         gathered.log = partitions.writes.logs.get(&place).or(gathered.log);
@@ -202,6 +204,7 @@ fn credit_fetches(reader: &Reader<'_>, clients: &mut Profiles<'_>) {
     for session in reader.fetches.sessions.iter().filter(|session| session.reading.first_response.is_some()) {
         if let Some(consumer) = consumer_mut(clients, session.peers.instance) {
             consumer.brokers.insert(session.peers.broker);
+            consumer.cover(session.reading.deliveries);
         }
     }
     for (instance, share) in &reader.shares {

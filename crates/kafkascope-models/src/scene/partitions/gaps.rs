@@ -52,7 +52,7 @@ fn may_have_fetched_elsewhere(
     committed: Option<&Committed>,
 ) -> bool {
     let Some(latest) = fetches.last_served() else { return false };
-    let has_other_broker = partition.is_some_and(|partition| partition.has_moved) || fetches.was_sent_away();
+    let has_other_broker = partition.is_some_and(Partition::has_moved) || fetches.was_sent_away();
     if !has_other_broker {
         return false;
     }

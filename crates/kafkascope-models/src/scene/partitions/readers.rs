@@ -194,7 +194,7 @@ impl<'m> Reader<'m> {
         }
         // The partition may have been read at another broker before it came to this one.
         let is_prompt = reset.responses.first().is_some_and(|lookup| fetch.message.time - lookup <= MAX_STARTUP);
-        is_prompt && !models.partitions.get(place).is_some_and(|partition| partition.has_moved)
+        is_prompt && !models.partitions.get(place).is_some_and(Partition::has_moved)
     }
 }
 

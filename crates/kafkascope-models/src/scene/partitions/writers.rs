@@ -1,16 +1,21 @@
 //! What each producer has written to a partition, and which of its records are in the log twice.
 
+use kafkascope_base::duration::Duration;
+use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 
-use crate::model::{Connection, Fates, Log, Mishaps, Models, Stream, enclosing};
-use crate::observation::Instance;
+use crate::model::{Connection, Fate, Fates, Log, Mishaps, Models, Partition, Stream, enclosing};
+use crate::observation::{Instance, Place};
+
+/// A margin for a client to look up the new leader and retry. It is twice the default of `retry.backoff.max.ms`.
+const MAX_RETRY_DELAY: Duration = Duration::from_seconds(2);
 
 /// The records of one producer.
 #[derive(Debug)]
 pub struct Written<'m> {
     pub instance: Instance,
     pub stream: &'m Stream,
-    /// The fates of the stream's records, without the refusals that another broker may have made good.
+    /// The fates of the stream's records, without the failures that another broker may have made good.
     pub fates: Fates,
     /// Second copies that are in the log.
     pub duplicates: u64,
@@ -19,11 +24,15 @@ pub struct Written<'m> {
 }
 
 impl<'m> Written<'m> {
-    pub(super) fn new(models: &Models, instance: Instance, stream: &'m Stream) -> Self {
-        let fates = match models.coverage.last_message() {
-            Some(end) if models.coverage.is_partly_seen(instance.host) => stream.fates_at_one_broker(end),
-            _ => stream.fates,
-        };
+    pub(super) fn new(models: &Models, instance: Instance, place: Place, stream: &'m Stream) -> Self {
+        let mut fates = stream.fates;
+        if models.coverage.is_partly_seen(instance.host)
+            && let Some(mishaps) = &stream.mishaps
+        {
+            for fate in failures_with_unseen_retries(models, place, mishaps) {
+                fates.change(fate, Fate::Unknown, fates.get(fate));
+            }
+        }
         Self { instance, stream, fates, duplicates: 0, possible_duplicates: 0 }
     }
 
@@ -46,6 +55,28 @@ impl<'m> Written<'m> {
     fn is_fully_seen(&self, models: &Models) -> bool {
         models.coverage.client(self.instance).is_some() && self.mishaps().is_none_or(|mishaps| !mishaps.has_open_window)
     }
+}
+
+/// The kinds of failed records that a producer has probably sent on to a broker outside the capture: it was told to, or
+/// this broker has lost the partition or hung up.
+fn failures_with_unseen_retries(models: &Models, place: Place, mishaps: &Mishaps) -> Vec<Fate> {
+    let (Some(last_failure), Some(end)) = (mishaps.failures.last(), models.coverage.last_message()) else {
+        return Vec::new();
+    };
+    let has_moved = mishaps.is_redirected() || models.partitions.get(place).is_some_and(Partition::has_moved);
+    let last_connection = mishaps.unanswered.back().and_then(|batch| models.connections.get(batch.connection));
+    let has_broker_hung_up = last_connection.is_some_and(|connection| connection.closed_by_broker().is_some());
+
+    let mut fates = Vec::new();
+    // A producer that is still refused when the capture ends hasn't gone elsewhere.
+    if has_moved && !mishaps.has_lasting_error && end - last_failure > MAX_RETRY_DELAY {
+        fates.push(Fate::Refused);
+    }
+    let has_returned = |time: Time| models.partitions.written.get(&place).is_some_and(|all| all.last() > Some(time));
+    if has_moved || has_broker_hung_up && !has_returned(last_failure + MAX_RETRY_DELAY) {
+        fates.push(Fate::Unanswered);
+    }
+    fates
 }
 
 /// Fills in the duplicates of all producers of a partition. `fates` is the sum of theirs.

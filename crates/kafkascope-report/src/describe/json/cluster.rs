@@ -41,7 +41,7 @@ fn node_object(facts: &Facts<'_>, node: &Node<'_>, unreachable_since: Option<Tim
         "rack": node.rack,
         "min_release": node.release,
         "state": node.state.is_some().then(|| nodes::unusual_state(node).unwrap_or("active")),
-        "leads": node.leads,
+        "leads": (node.leads > 0 || node.replicas > 0 || !node.is_broker).then_some(node.leads),
         "cluster": facts.names.cluster_id(node.cluster),
         "first_response": node.answering.map(|(first, _)| first.to_string()),
         "last_response": node.answering.map(|(_, last)| last.to_string()),

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::units::amount;
-use kafkascope_models::model::{Lane, Subject, short_commits};
+use kafkascope_models::model::{Admission, Lane, Subject, short_commits};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_models::scene::{Count, Profile, Progress, Records, Role};
 use kafkascope_protocol::protocol::ApiKey;
@@ -17,7 +17,7 @@ use crate::describe::facts::Facts;
 use crate::describe::sums::{Read, Sent};
 use crate::describe::{Ordered, lag};
 use crate::settings::name_in;
-use crate::wording::{any_amount, counted, cut_off, joined, listed, number, size};
+use crate::wording::{counted, cut_off, joined, listed, number, size};
 
 /// Two of the default intervals of commits, and some time to join a group.
 const COMMIT_PERIOD: Duration = Duration::from_seconds(12);
@@ -36,11 +36,11 @@ pub(in crate::describe) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> S
     let mut section = facts.section(title(facts, client), Subject::of(client.instance));
     if let Some(producer) = &client.producer {
         add_writes(facts, client, producer, &mut section);
-        pace::add_of_producer(producer, &mut section);
+        pace::add_of_producer(facts, producer, &mut section);
         section.add_all("commits", pace::transactions(client, producer));
     }
     match &client.consumer {
-        Some(consumer) if is_only_member(client, consumer) => section.add("member", membership(facts, client)),
+        Some(consumer) if is_only_member(client, consumer) => add_membership(facts, client, &mut section),
         Some(consumer) => add_reads(facts, client, consumer, &mut section),
         None => {}
     }
@@ -52,7 +52,9 @@ pub(in crate::describe) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> S
         section.add_all("heartbeats", pace::heartbeats(client));
     }
     section.add_all("settings", settings::lines(facts, client));
-    section.add("differs", differences(client));
+    if !facts.is_brief() {
+        section.add("differs", differences(client));
+    }
     events::add_of_client(facts, client, &mut section);
     section
 }
@@ -83,8 +85,7 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
     let is_exact = facts.has_all_of(client.instance);
     let records = Count::<Records>::new(sent.fates.total(), is_exact);
     let records = records.map_or_else(|| NOT_CAPTURED.to_owned(), |count| count.to_string());
-    let volume =
-        format!("{}: {records}{}", topics(facts, client, &producer.places), period(facts, &producer.pace.data));
+    let volume = format!("{}: {records}{}", topics(facts, client, &producer.places), period(facts, producer));
     if sent.is_plain() && is_exact {
         section.add("writes", volume + ", all acknowledged");
     } else {
@@ -103,18 +104,26 @@ fn is_only_member(client: &Profile<'_>, consumer: &Role<'_>) -> bool {
     !client.groups.is_empty() && !fetches && consumer.places.is_empty()
 }
 
-fn membership(facts: &Facts<'_>, client: &Profile<'_>) -> String {
-    let groups = groups(facts, client);
-    match client.foreign_protocol(facts.models) {
-        Some(protocol) => format!("of {groups}, whose protocol type is {}", facts.names.quoted(protocol)),
-        None => format!("of {groups}; this capture has no Fetch request from it"),
-    }
+fn add_membership(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section) {
+    let with_admission = |wanted| {
+        let all = client.groups.iter().copied();
+        let chosen: Vec<_> =
+            all.filter(|group| facts.models.groups.admission(*group, client.instance) == wanted).collect();
+        (!chosen.is_empty()).then(|| groups(facts, &chosen))
+    };
+    let about_records = match client.foreign_protocol(facts.models) {
+        Some(protocol) => format!(", whose protocol type is {}", facts.names.quoted(protocol)),
+        None => "; this capture has no Fetch request from it".to_owned(),
+    };
+    section.add_all("member", with_admission(Admission::Member).map(|groups| format!("of {groups}{about_records}")));
+    section.add_all("refused", with_admission(Admission::Refused).map(|groups| format!("by {groups}")));
+    section.add_all("uses", with_admission(Admission::Unknown).map(|groups| format!("{groups}{about_records}")));
 }
 
 /// `group "billing"`, or `groups "a", "b"`.
-fn groups(facts: &Facts<'_>, client: &Profile<'_>) -> String {
-    let noun = if client.groups.len() == 1 { "group" } else { "groups" };
-    format!("{noun} {}", listed(client.groups.iter().map(|group| facts.names.quoted(*group)), MAX_NAMES))
+fn groups(facts: &Facts<'_>, groups: &[Symbol]) -> String {
+    let noun = if groups.len() == 1 { "group" } else { "groups" };
+    format!("{noun} {}", listed(groups.iter().map(|group| facts.names.quoted(*group)), MAX_NAMES))
 }
 
 fn add_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: &mut Section) {
@@ -135,14 +144,16 @@ fn add_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, secti
 
     section.add("reads", what_it_reads(facts, client, consumer, &places));
     section.add_all("lag", lags(facts, client));
-    section.add("began", read.beginning());
+    if !facts.is_brief() {
+        section.add("began", read.beginning());
+    }
     if !read.is_plain() || read.fetched > Some(0) && !facts.is_brief() {
-        section.add_all("records", read.text());
+        section.add_all("records", read.text(facts));
     }
     if !facts.is_brief() {
         section.add_all("batches", batching(&consumer.pace.data, "response with records"));
     }
-    pace::add_of_consumer(consumer, section);
+    pace::add_of_consumer(facts, consumer, section);
     section.add_all("commits", commits(facts, client, consumer, &read));
 }
 
@@ -155,10 +166,11 @@ fn what_it_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, p
     } else {
         "no partition in this capture".to_owned()
     };
-    let groups = if client.groups.is_empty() { String::new() } else { format!(", in {}", groups(facts, client)) };
+    let own_groups = client.unrefused_groups(facts.models);
+    let groups = if own_groups.is_empty() { String::new() } else { format!(", in {}", groups(facts, &own_groups)) };
     let volume = match facts.flows.fetched_by(client) {
         Some(records) if records.at_least() == 0 => records.to_string(),
-        Some(records) => format!("{records}{}", period(facts, &consumer.pace.data)),
+        Some(records) => format!("{records}{}", period(facts, consumer)),
         None => NOT_CAPTURED.to_owned(),
     };
     format!("{partitions}{groups}: {volume}")
@@ -167,7 +179,7 @@ fn what_it_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, p
 /// A client's lag in each of its groups. The lag of a partition that it has handed over is its successor's.
 fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
     let mut by_group = Ordered::<Option<Symbol>, Vec<&Progress<'_>>>::default();
-    for progress in facts.last_held_by(client.instance) {
+    for progress in facts.last_held_by(client.instance).iter().filter(|progress| !progress.may_be_fetched_by_id) {
         by_group.entry(progress.reader.group).or_default().push(progress);
     }
     let mut lines = Vec::new();
@@ -178,8 +190,8 @@ fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
             _ => lag,
         });
     }
-    if let Some(more) = any_amount(cut_off(&mut lines, MAX_LAGS).len(), "more group") {
-        lines.push(format!("{more} (--format json has all)"));
+    if !cut_off(&mut lines, MAX_LAGS).is_empty() {
+        lines.push("more groups in --format json".to_owned());
     }
     lines
 }
@@ -248,9 +260,9 @@ fn topic_with_extent(facts: &Facts<'_>, topic: Symbol, used: u64) -> String {
     format!("{} ({basis}{extent})", facts.names.text(topic))
 }
 
-/// ` from 0.2 s to 11.0 s`, when the requests with records were made. A burst isn't spread over the whole capture.
-fn period(facts: &Facts<'_>, lane: &Lane) -> String {
-    let Some((first, last)) = lane.requests.times else { return String::new() };
+/// ` from 0.2 s to 11.0 s`, when the messages with records passed. A burst isn't spread over the whole capture.
+fn period(facts: &Facts<'_>, role: &Role<'_>) -> String {
+    let Some((first, last)) = role.record_period.or(role.pace.data.requests.times) else { return String::new() };
     let first = facts.clock.at(first);
     let last = facts.clock.at(last);
     if first == last { format!(" at {first}") } else { format!(" from {first} to {last}") }
@@ -275,9 +287,10 @@ fn looked_up(facts: &Facts<'_>, client: &Profile<'_>) -> String {
 /// The requests of a client that is neither a producer nor a consumer, those with errors first.
 fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {
     let mut apis: Vec<_> = client.activity.calls.iter().filter(|calls| calls.requests > 0).collect();
-    apis.cold_sort_by_key(|calls| Reverse((calls.failures > 0, calls.requests)));
+    apis.cold_sort_by_key(|calls| Reverse((calls.failed_requests() > 0, calls.requests)));
     let texts = apis.iter().map(|calls| {
-        let failed = counted(calls.failures, "failed").map(|failed| format!(" ({failed})")).unwrap_or_default();
+        let failed =
+            counted(calls.failed_requests(), "failed").map(|failed| format!(" ({failed})")).unwrap_or_default();
         format!("{} {}{failed}", number(calls.requests), codes::api(facts.scene.catalog, calls.api))
     });
     listed(texts, if facts.is_brief() { MAX_BRIEF_APIS } else { MAX_APIS })

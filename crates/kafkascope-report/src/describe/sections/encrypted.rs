@@ -39,11 +39,12 @@ pub(in crate::describe) fn section(facts: &Facts<'_>) -> Section {
     let mut section = facts.section("TLS that wasn't decrypted".to_owned(), Subject::ALL);
     let limit = if facts.scope.is_all() { MAX_LINES } else { usize::MAX };
     for (broker, traffic) in slowest_first(&brokers).take(limit) {
-        let line = line(broker, traffic, traffic.broker_bytes, traffic.client_bytes);
-        section.add("broker", joined([Some(line), longest_pause(facts, *broker)]));
+        let volume = volume(broker, traffic, traffic.broker_bytes, traffic.client_bytes);
+        section.add("broker", joined([Some(volume), timing(facts, traffic), longest_pause(facts, *broker)]));
     }
     for (host, traffic) in slowest_first(&hosts).take(limit) {
-        section.add("host", line(host, traffic, traffic.client_bytes, traffic.broker_bytes));
+        let volume = volume(host, traffic, traffic.client_bytes, traffic.broker_bytes);
+        section.add("host", joined([Some(volume), timing(facts, traffic)]));
     }
     let more = joined([
         any_amount(brokers.len().saturating_sub(limit), "broker"),
@@ -61,19 +62,31 @@ fn slowest_first<A>(by_address: &BTreeMap<A, Traffic>) -> impl Iterator<Item = (
     all.into_iter()
 }
 
-fn line(address: impl Display, traffic: &Traffic, sent: Option<u64>, received: Option<u64>) -> String {
-    let latency = |time: Duration| units::text(units::latency, time.nanoseconds());
+fn volume(address: impl Display, traffic: &Traffic, sent: Option<u64>, received: Option<u64>) -> String {
     joined([
         Some(format!("{address}: {}", amount(traffic.connections, "connection"))),
         sent.map(|bytes| format!("sent {}", size(bytes))),
         received.map(|bytes| format!("received {}", size(bytes))),
-        traffic.turns.map(|turns| format!("{} of request and reply", amount(turns, "turn"))),
-        traffic.round_trip.map(|time| format!("round trip {}", latency(time))),
-        traffic.longest_wait.map(|time| format!("slowest reply or long poll {}", latency(time))),
     ])
 }
 
+/// These figures are inferred from the direction of packets, so the first screen leaves them out.
+fn timing(facts: &Facts<'_>, traffic: &Traffic) -> Option<String> {
+    if facts.is_brief() {
+        return None;
+    }
+    let latency = |time: Duration| units::text(units::latency, time.nanoseconds());
+    Some(joined([
+        traffic.turns.map(|turns| format!("{} of request and reply", amount(turns, "turn"))),
+        traffic.round_trip.map(|time| format!("round trip {} in the TCP handshake", latency(time))),
+        traffic.longest_wait.map(|time| format!("slowest reply or long poll {}", latency(time))),
+    ]))
+}
+
 fn longest_pause(facts: &Facts<'_>, broker: SocketAddr) -> Option<String> {
+    if facts.is_brief() {
+        return None;
+    }
     let longest = facts.scene.connectivity.pauses.get(&broker)?.iter().map(Pause::duration).max()?;
     (longest >= MIN_PAUSE).then(|| format!("answered nothing for up to {}", brief(longest)))
 }

@@ -12,7 +12,7 @@ use kafkascope_query::document::Section;
 
 use crate::describe::facts::Facts;
 use crate::describe::{Ordered, restarts};
-use crate::wording::{any_amount, cut_off};
+use crate::wording::cut_off;
 
 /// The lines of events on the first screen, and elsewhere.
 const MAX_BRIEF_LINES: usize = 3;
@@ -83,9 +83,10 @@ fn lines(facts: &Facts<'_>, mut events: Vec<&StoryEvent>, owner: Option<Client>)
     let limit = if facts.is_brief() { MAX_BRIEF_LINES } else { MAX_LINES };
     let mut folds = fold(&events, limit);
     folds.cold_sort_by_key(|fold| (!fold.first.is_notable, is_of_connection(fold.first)));
-    let left_out = cut_off(&mut folds, limit).iter().map(|fold| fold.count).sum();
+    let has_more = !cut_off(&mut folds, limit).is_empty();
     folds.cold_sort_by_key(|fold| fold.first.time);
-    folds.iter().map(|fold| line(facts, fold, owner)).chain(any_amount(left_out, "more event")).collect()
+    let more = has_more.then(|| "more in list --events".to_owned());
+    folds.iter().map(|fold| line(facts, fold, owner)).chain(more).collect()
 }
 
 /// Whether healthy clients have such events. `joins` is how often the subject joined a group.
@@ -125,6 +126,6 @@ fn line(facts: &Facts<'_>, &Fold { first, count }: &Fold<'_>, owner: Option<Clie
         None => first.subject.host.map(Client::Address),
     };
     let who = actor.map(|client| facts.names.quoted_client(client) + " ").unwrap_or_default();
-    let later = any_amount(count - 1, "similar event").map(|events| format!("; {events} later")).unwrap_or_default();
+    let later = if count > 1 { "; similar events follow" } else { "" };
     format!("at {}, {who}{} ({}){later}", facts.clock.at(first.time), first.summary(facts.names), first.evidence)
 }

@@ -1,7 +1,7 @@
 //! The sections of groups.
 
 use kafkascope_base::units::amount;
-use kafkascope_models::model::{Group, Subject};
+use kafkascope_models::model::{Admission, Group, Subject};
 use kafkascope_models::observation::{Instance, Symbol};
 use kafkascope_query::document::Section;
 
@@ -13,10 +13,10 @@ use crate::wording::{joined, listed};
 
 const MAX_MEMBERS: usize = 8;
 
-/// The members and the topics of a group that are in the scope.
+/// The clients and the topics of a group that are in the scope.
 #[derive(Default)]
 struct Activity<'a> {
-    members: Vec<Instance>,
+    clients: Vec<Instance>,
     topics: Ordered<Symbol, Reading<'a>>,
 }
 
@@ -30,7 +30,7 @@ fn activities<'a>(facts: &Facts<'a>) -> Ordered<Symbol, Activity<'a>> {
     let mut groups = Ordered::<Symbol, Activity<'a>>::default();
     for client in facts.selection.clients() {
         for group in &client.groups {
-            groups.entry(*group).or_default().members.push(client.instance);
+            groups.entry(*group).or_default().clients.push(client.instance);
         }
     }
     for (place @ (topic, _), account) in facts.selection.partitions() {
@@ -45,12 +45,20 @@ fn activities<'a>(facts: &Facts<'a>) -> Ordered<Symbol, Activity<'a>> {
 fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Option<Section> {
     let names = facts.names;
     let subject = Subject::ALL.group(name);
-    let members = activity.members.iter().map(|member| format!("{} at {}", names.client(member.client()), member.host));
-    let topics = activity.topics.iter().map(|(topic, reading)| reading.line(&names.text(*topic)));
+    let clients_with = |admission| {
+        let chosen =
+            activity.clients.iter().filter(|client| facts.models.groups.admission(name, **client) == admission);
+        let texts: Vec<_> =
+            chosen.map(|client| format!("{} at {}", names.client(client.client()), client.host)).collect();
+        listed(texts.into_iter(), MAX_MEMBERS)
+    };
+    let topics = activity.topics.iter().map(|(topic, reading)| reading.line(facts, &names.text(*topic)));
 
     let mut section = facts.section(format!("group {}", names.text(name)), subject);
     section.add("state", state(facts, facts.models.groups.get(name)?));
-    section.add("members", listed(members, MAX_MEMBERS));
+    section.add("members", clients_with(Admission::Member));
+    section.add("refused", clients_with(Admission::Refused));
+    section.add("others", clients_with(Admission::Unknown));
     section.add_all("reads", first_lines(facts, topics));
     section.add_all("events", events::of_subject(facts, subject, subject.cluster(names)));
     Some(section)

@@ -2,29 +2,44 @@
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::units::amount;
-use kafkascope_models::model::{Sample, Timestamp};
+use kafkascope_models::model::{RecordAges, Times, Timestamp};
 use kafkascope_models::scene::{Profile, Role};
 use kafkascope_query::document::Section;
 
+use crate::describe::facts::Facts;
 use crate::wording::{brief, joined, number};
 
 /// `median 6.2 ms, at most 36 ms`.
-fn spread(sample: &Sample<Duration>) -> Option<String> {
-    let median = brief(sample.median()?);
-    let max = brief(sample.max?);
-    Some(if sample.count == 1 { max } else { format!("median {median}, at most {max}") })
+fn spread(times: &Times) -> Option<String> {
+    let median = brief(times.median()?);
+    let max = brief(times.max?);
+    Some(if times.count == 1 { max } else { format!("median {median}, at most {max}") })
 }
 
-pub(super) fn add_of_producer(producer: &Role<'_>, section: &mut Section) {
-    if let Some(latency) = spread(&producer.pace.data.latencies) {
+/// `median between 12 ms and 110 ms, at most 140 ms`.
+fn spread_of_records(ages: &RecordAges) -> Option<String> {
+    /// A narrower range than one in so many of its value is within the precision of the median.
+    const PRECISION: i64 = 50;
+
+    let (lowest, highest) = ages.median_range()?.into_inner();
+    let median = if highest - lowest <= highest.abs() / PRECISION || brief(lowest) == brief(highest) {
+        brief(ages.median()?)
+    } else {
+        format!("between {} and {}", brief(lowest), brief(highest))
+    };
+    Some(format!("median {median}, at most {}", brief(ages.max()?)))
+}
+
+pub(super) fn add_of_producer(facts: &Facts<'_>, producer: &Role<'_>, section: &mut Section) {
+    if let Some(latency) = spread(&producer.pace.write_latencies) {
         section.add("latency", format!("Produce responses: {latency}"));
     }
-    add_round_trip(producer, section);
+    if !facts.is_brief() {
+        section.add_all("latency", round_trip(producer));
+    }
     let ages = &producer.pace.ages;
     if let Some(age) = spread(&ages.batches) {
-        let what =
-            if producer.time.has_queue_times { "time of records in the producer" } else { "age of records when sent" };
-        section.add("latency", format!("{what}: {age}"));
+        section.add("latency", format!("age of a batch's first record when sent: {age}"));
     }
     if producer.time.has_queue_times && ages.are_queued() {
         section.add("latency", "most batches wait behind earlier ones".to_owned());
@@ -32,34 +47,38 @@ pub(super) fn add_of_producer(producer: &Role<'_>, section: &mut Section) {
     add_timestamps(producer, section);
 }
 
-pub(super) fn add_of_consumer(consumer: &Role<'_>, section: &mut Section) {
-    if let Some(age) = spread(&consumer.pace.ages.batches) {
-        section.add("latency", format!("end-to-end, up to the client's library: {age}"));
+pub(super) fn add_of_consumer(facts: &Facts<'_>, consumer: &Role<'_>, section: &mut Section) {
+    if let Some(age) = spread_of_records(&consumer.pace.ages.fetched) {
+        section.add("latency", format!("age of records when fetched: {age}"));
     }
-    add_round_trip(consumer, section);
-    if let count @ 1.. = consumer.pace.underfilled.count {
-        let fetches = amount(count, "Fetch request");
-        section.add("latency", format!("the broker had records for {fetches}, but waited for more bytes"));
+    if !facts.is_brief() {
+        section.add_all("latency", round_trip(consumer));
+        section.add_all("latency", underfilled_fetches(consumer));
     }
     add_timestamps(consumer, section);
 }
 
-fn add_round_trip(role: &Role<'_>, section: &mut Section) {
-    if let Some(time) = role.time.round_trip.filter(|time| *time >= Duration::MILLISECOND) {
-        section.add("latency", format!("round trip of the network: {}", brief(time)));
-    }
+fn round_trip(role: &Role<'_>) -> Option<String> {
+    let time = role.time.handshake_round_trip.filter(|time| *time >= Duration::MILLISECOND)?;
+    Some(format!("round trip in the TCP handshake: {}", brief(time)))
+}
+
+fn underfilled_fetches(consumer: &Role<'_>) -> Option<String> {
+    let count = consumer.pace.underfilled.count;
+    (count > 0)
+        .then(|| format!("the broker had records for {}, but waited for more bytes", amount(count, "Fetch request")))
 }
 
 fn add_timestamps(role: &Role<'_>, section: &mut Section) {
     let ages = &role.pace.ages;
     if let Some(odd) = &ages.implausible {
         let what = match odd.kind {
-            Timestamp::Unit(unit) => format!("look like {unit}"),
-            Timestamp::Future => "are ahead of the capture's clock".to_owned(),
-            Timestamp::Expired => "are older than 7 days".to_owned(),
+            Timestamp::Unit(unit) => format!("looks like {unit}"),
+            Timestamp::Future => "is ahead of the capture's clock".to_owned(),
+            Timestamp::Expired => "is older than 7 days".to_owned(),
         };
         let batches = number(odd.batches.count);
-        section.add("timestamps", format!("those in {batches} of its batches {what}, such as {}", odd.date()));
+        section.add("timestamps", format!("in {batches} of its batches, the first one {what}, such as {}", odd.date()));
     }
     let [in_format_0, in_format_1] = ages.legacy;
     if in_format_0 > 0 {

@@ -7,7 +7,6 @@ use kafkascope_models::scene::{Progress, Reader};
 use crate::describe::facts::Facts;
 use crate::describe::lag;
 use crate::describe::sums::Read;
-use crate::wording::counted;
 
 /// The lines with one label on the first screen, and elsewhere.
 const MAX_BRIEF_LINES: usize = 3;
@@ -34,9 +33,14 @@ impl<'a> Reading<'a> {
         self.read.fetched.is_some()
     }
 
-    pub(super) fn line(&self, name: &str) -> String {
-        let records = self.read.text().unwrap_or_else(|| match self.blind {
+    fn may_be_fetched_by_id(&self) -> bool {
+        self.partitions.iter().any(|progress| progress.may_be_fetched_by_id)
+    }
+
+    pub(super) fn line(&self, facts: &Facts<'_>, name: &str) -> String {
+        let records = self.read.text(facts).unwrap_or_else(|| match self.blind {
             Some(blind) => format!("fetches unknown, because {}", blind.text()),
+            None if self.may_be_fetched_by_id() => "committed by name, and perhaps fetched by id".to_owned(),
             None => "no fetch in this capture".to_owned(),
         });
         let lag = lag::text(&self.partitions).map(|lag| format!("; lag {lag}")).unwrap_or_default();
@@ -54,9 +58,9 @@ fn why_hidden(facts: &Facts<'_>, place: Place, reader: &Reader<'_>) -> Option<Bl
     hosts.into_iter().flat_map(|host| facts.models.coverage.hidden_fetches(facts.names, host, place)).min()
 }
 
-/// The first lines, and one that counts the others.
+/// The first lines, and one that says where the others are.
 pub(super) fn first_lines(facts: &Facts<'_>, lines: impl ExactSizeIterator<Item = String>) -> Vec<String> {
     let limit = if facts.is_brief() { MAX_BRIEF_LINES } else { MAX_LINES };
-    let more = counted(lines.len().saturating_sub(limit) as u64, "more (--format json has all)");
+    let more = (lines.len() > limit).then(|| "more in --format json".to_owned());
     lines.take(limit).chain(more).collect()
 }

@@ -45,7 +45,7 @@ fn section(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>) -> Section
     section.add_all("written", written(facts, accounts));
     section.add("lost", lost(accounts));
     section.add_all("deleted", counted(deleted, "without a fetch in this capture"));
-    section.add_all("read by", first_lines(facts, readers.iter().map(|(name, reading)| reading.line(name))));
+    section.add_all("read by", first_lines(facts, readers.iter().map(|(name, reading)| reading.line(facts, name))));
     section.add_all("unread", unread(facts, topic, accounts, &readers));
     if !facts.scope.is_all() {
         let partitions = accounts.iter().map(|(place, account)| partition(facts, *place, account));

@@ -19,7 +19,7 @@ use super::cells;
 use crate::describe::facts::Facts;
 use crate::describe::nodes;
 use crate::describe::values::{milliseconds, rounded};
-use crate::wording::{any_amount, brief, cut_off};
+use crate::wording::{any_amount, brief, cut_off, listed};
 
 const MAX_ROWS: usize = 5;
 /// A broker that clients use answers a heartbeat or a long poll in that time.
@@ -46,7 +46,7 @@ fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, BrokerRow<'a>> {
         .priority(2)
         .in_json(|row| facts.names.cluster_id(row.node.cluster));
     columns.add("requests", "Requests", |row| row.shows_load().then_some(row.node.requests)).priority(1).not_in_json();
-    columns.add("p99_ms", "p99 without waiting", BrokerRow::latency).in_json(|row| milliseconds(row.p99));
+    columns.add("p99_ms", "p99 processing time", |row| row.latency(facts)).in_json(|row| milliseconds(row.p99));
     columns.add("state", "State", |row| Phrase::words(row.state(facts))).remark().not_in_json();
     columns.add_json("requests_per_second", |row| row.request_rate(facts));
     columns.add_json("is_marked", |row| row.is_marked);
@@ -54,7 +54,7 @@ fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, BrokerRow<'a>> {
 }
 
 pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
-    let mut rows = rows(facts);
+    let (unidentified, mut rows): (Vec<_>, Vec<_>) = rows(facts).into_iter().partition(BrokerRow::may_repeat_another);
     let limit = facts.limit(MAX_ROWS);
     if rows.len() > limit {
         rows.cold_sort_by_key(|row| {
@@ -63,14 +63,24 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
         });
     }
     let more = any_amount(cut_off(&mut rows, limit).len(), "more node");
-    let notes = Vec::from_iter(more.map(|more| format!("{more} (choose with --broker)")));
+    let mut notes = Vec::from_iter(more.map(|more| format!("{more} (choose with --broker)")));
+    notes.extend(note_about_unidentified(&unidentified));
     let annotate = |row: &BrokerRow<'_>| Row { is_marked: row.is_marked, link: row.link(facts), ..Row::default() };
     Table { style: Style::Summary, notes, ..columns(facts).table_with("Brokers", &rows, annotate) }
 }
 
 pub(in crate::describe) fn json<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = Value> {
     let columns = columns(facts);
-    rows(facts).into_iter().map(move |row| columns.object(&row))
+    rows(facts).into_iter().filter(|row| !row.may_repeat_another()).map(move |row| columns.object(&row))
+}
+
+fn note_about_unidentified(rows: &[BrokerRow<'_>]) -> Option<String> {
+    if rows.is_empty() {
+        return None;
+    }
+    let name = |row: &BrokerRow<'_>| format!("{} ({})", row.name.text(), row.address());
+    let noun = if rows.len() == 1 { "broker" } else { "brokers" };
+    Some(format!("The addresses with an unknown id may include {noun} {}", listed(rows.iter().map(name), MAX_ROWS)))
 }
 
 fn rows<'a>(facts: &Facts<'a>) -> Vec<BrokerRow<'a>> {
@@ -103,6 +113,13 @@ fn name(node: &Node<'_>) -> Option<Phrase> {
 }
 
 impl BrokerRow<'_> {
+    /// Whether the row would only say that the node didn't answer, although it may have done so at an address without an id.
+    fn may_repeat_another(&self) -> bool {
+        let stands_out =
+            self.is_marked || self.unreachable_since.is_some() || nodes::unusual_state(&self.node).is_some();
+        self.node.may_be_unidentified && !stands_out
+    }
+
     /// The address at which clients reach the node, as it is advertised. `--broker` shows all its addresses.
     fn address(&self) -> String {
         let Node { addresses, host, .. } = &self.node;
@@ -116,7 +133,11 @@ impl BrokerRow<'_> {
         self.node.answering.is_some() && (self.client_address.is_some() || self.is_marked)
     }
 
-    fn latency(&self) -> Option<Phrase> {
+    /// The figure leaves out several kinds of waiting and of requests, which takes more words than the first screen has.
+    fn latency(&self, facts: &Facts<'_>) -> Option<Phrase> {
+        if facts.is_brief() {
+            return None;
+        }
         let p99 = self.p99?;
         self.shows_load().then(|| Phrase::figure(brief(p99), p99.nanoseconds().unsigned_abs()))
     }
@@ -132,6 +153,9 @@ impl BrokerRow<'_> {
         if let Some(state) = nodes::unusual_state(&self.node) {
             let reported = facts.models.nodes.cluster(self.node.cluster).and_then(Cluster::last_report);
             return format!("{state} {}", facts.clock.when_last_seen(reported));
+        }
+        if self.node.may_be_unidentified {
+            return "may be at an address with an unknown id".to_owned();
         }
         let Some((_, last_response)) = self.node.answering else { return "no response captured".to_owned() };
         let (_, end) = facts.flows.period;

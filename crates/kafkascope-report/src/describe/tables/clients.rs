@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use foldhash::HashSet;
 use kafkascope_base::sort::ColdSort;
-use kafkascope_models::model::{Fate, Subject};
+use kafkascope_models::model::{Calls, Fate, Subject};
 use kafkascope_models::scene::{Count, Motion, Profile, Records};
 use kafkascope_query::document::{Cell, Columns, Phrase, Row, Style, Table};
 use serde_json::Value;
@@ -134,7 +134,8 @@ impl<'a> ClientRow<'a> {
     }
 
     fn role(&self, facts: &Facts<'_>) -> Option<Phrase> {
-        let Profile { producer, consumer, groups, .. } = self.client;
+        let Profile { producer, consumer, .. } = self.client;
+        let groups = self.client.unrefused_groups(facts.models);
         if consumer.is_none() {
             return producer.is_some().then(|| Phrase::words("producer"));
         }
@@ -160,6 +161,6 @@ impl<'a> ClientRow<'a> {
     }
 
     fn failed_requests(&self) -> u64 {
-        self.client.activity.calls.iter().map(|calls| calls.failures).sum()
+        self.client.activity.calls.iter().map(Calls::failed_requests).sum()
     }
 }

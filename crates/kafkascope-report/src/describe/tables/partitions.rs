@@ -17,7 +17,7 @@ use crate::describe::facts::Facts;
 use crate::describe::ranking::{MAX_READERS, State, is_chosen_reader};
 use crate::describe::values::{instance, rounded};
 use crate::describe::{Ordered, lag, nodes};
-use crate::wording::{joined, size};
+use crate::wording::{any_amount, joined, size};
 
 const MAX_ROWS: usize = 9;
 /// With more topics in the scope, their partitions aren't listed.
@@ -71,7 +71,7 @@ fn partition_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, PartitionRow<'a>> 
         .priority(1)
         .in_json(|row| largest_record(row.shape));
     columns.add_json("largest_batch", |row| largest_batch(row.shape));
-    columns.add_json("written_per_second", |row| row.inflow?.written.map(|growth| rounded(growth.per_second)));
+    columns.add_json("written_per_second", |row| row.inflow?.written?.records_per_second.map(rounded));
     columns
 }
 
@@ -86,11 +86,11 @@ fn reader_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, PartitionRow<'a>> {
     columns.add("committed", "Committed", |row| cells::total(row.balance(facts)?.committed)).priority(3).not_in_json();
     columns.add("lag", "Lag", |row| cells::total(row.balance(facts)?.lag)).in_json(|row| row.progress()?.lag);
     columns
-        .add("remark", "Remark", |row| lag::remark_of_partition(row.progress()?).map(Phrase::words))
+        .add("remark", "Remark", |row| lag::remark_of_partition(facts, row.progress()?).map(Phrase::words))
         .remark()
         .not_in_json();
     columns.add_json("partition", |row| row.number);
-    columns.add_json("fetched_per_second", |row| Some(rounded(flows.rate(row.progress()?.fetched?))));
+    columns.add_json("fetched_per_second", |row| Some(rounded(flows.rate(row.progress()?.fetched_records()?))));
     columns.add_json("committed_per_second", |row| commit_rate(&[row.progress()?], flows.period).map(rounded));
     columns.add_json("trend", |row| lag::trend_json(&[row.progress()?]));
     columns.add_json("stall", |row| lag::stall_json(row.progress()?));
@@ -106,10 +106,10 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
     });
 
     let mut rows = Vec::new();
-    let mut left_out = Vec::new();
-    for Candidate { place, readings, state, .. } in candidates {
+    let mut left_out = 0;
+    for Candidate { place, readings, .. } in candidates {
         if rows.len() >= facts.limit(MAX_ROWS) {
-            left_out.push(state);
+            left_out += 1;
             continue;
         }
         let mut readings = readings.into_iter().take(facts.limit(MAX_READERS));
@@ -126,7 +126,7 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
     let columns = Columns::nested(partition_columns(facts), reader_columns(facts));
     let mut table = columns.table_with("Partitions", &rows, |row| row.annotate(facts));
     table.style = Style::Summary;
-    table.notes.extend(State::summary(left_out.into_iter(), "partition"));
+    table.notes.extend(any_amount(left_out, "more partition"));
     cells::pin_if_distinguishing(&mut table, "cluster");
     table
 }

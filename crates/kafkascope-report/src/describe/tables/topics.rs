@@ -12,7 +12,7 @@ use crate::describe::facts::Facts;
 use crate::describe::lag;
 use crate::describe::ranking::{self, MAX_READERS, RankedTopic, State, has_share_consumers, is_chosen_reader};
 use crate::describe::values::{instances, raw_name, rounded};
-use crate::wording::cut_off;
+use crate::wording::{any_amount, cut_off};
 
 const MAX_ROWS: usize = 12;
 
@@ -20,7 +20,6 @@ struct TopicRow<'a> {
     flow: &'a Flow<'a>,
     kind: Kind<'a>,
     is_marked: bool,
-    is_first_of_topic: bool,
 }
 
 enum Kind<'a> {
@@ -49,7 +48,7 @@ fn topic_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
         .in_json(|row| instances(names, &row.flow.producers));
     columns.add_json("is_marked", |row| row.is_marked);
     columns.add_json("partition_count", |row| row.flow.size);
-    columns.add_json("written_per_second", |row| row.flow.written().map(|growth| rounded(growth.per_second)));
+    columns.add_json("written_per_second", |row| row.flow.written()?.records_per_second.map(rounded));
     columns.add_json("partitions", |row| partitions::json_of_topic(facts, row.flow));
     columns.add_json("consumers", |row| consumers_json(facts, row.flow));
     columns.add_json("totals", |row| total_columns(facts).object(row));
@@ -91,18 +90,19 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
     let shows_quiet =
         facts.is_complete() || facts.scope.chooses_flows() || topics.iter().all(|topic| topic.state.is_quiet());
     let mut rows = Vec::new();
-    let mut left_out = Vec::new();
+    let mut left_out = 0;
     for topic in topics {
         if rows.len() < facts.limit(MAX_ROWS) && (shows_quiet || !topic.state.is_quiet()) {
             rows.extend(rows_of_topic(facts, topic));
         } else {
-            left_out.push(topic.state);
+            left_out += 1;
         }
     }
     let columns = Columns::nested(topic_columns(facts), total_columns(facts));
     let mut table = columns.table_with("Topics", &rows, |row| row.annotate(facts));
     table.style = Style::Summary;
-    table.notes.extend(State::summary(left_out.into_iter(), "topic"));
+    let bound = if facts.models.topics().is_exact() { "" } else { "up to " };
+    table.notes.extend(any_amount(left_out, "more topic").map(|more| format!("{bound}{more} (see --all)")));
     table.notes.push(legend(&table));
     cells::pin_if_distinguishing(&mut table, "cluster");
     table
@@ -123,12 +123,11 @@ fn rows_of_topic<'a>(facts: &Facts<'_>, RankedTopic { flow, state }: RankedTopic
     if !shows_all_writes || has_share_consumers(flow) {
         rows.insert(0, TopicRow::of_writes(flow));
     }
-    if let Some(summary) = State::summary(left_out.iter().map(|(state, _)| *state), "consumer") {
+    if let Some(summary) = any_amount(left_out.len(), "more consumer") {
         rows.push(TopicRow::new(flow, Kind::MoreReaders(summary)));
     }
     let has_marked_reader = rows.iter().any(|row| row.is_marked);
     if let Some(first) = rows.first_mut() {
-        first.is_first_of_topic = true;
         first.is_marked |= state == State::Marked && !has_marked_reader;
     }
     rows
@@ -138,7 +137,7 @@ fn legend(table: &Table) -> String {
     let is_bound = |cell: &Cell| matches!(cell, Cell::Phrase(phrase) if phrase.text().starts_with('≥'));
     let has_bounds = table.columns.iter().any(|column| column.is_numeric() && column.cells.iter().any(is_bound));
     let bounds = if has_bounds { "; ≥ means at least" } else { "" };
-    format!("In offsets: totals of the capture, and the lag at its end{bounds}")
+    format!("Counts are offsets (records and transaction markers); the lag is that at the end{bounds}")
 }
 
 pub(in crate::describe) fn json<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = Value> {
@@ -155,7 +154,7 @@ fn consumers_json(facts: &Facts<'_>, flow: &Flow<'_>) -> Value {
         json!({
             "group": raw_name(facts.names, reader.group),
             "clients": instances(facts.names, &reader.clients),
-            "fetched_per_second": reader.fetched().map(|offsets| rounded(facts.flows.rate(offsets))),
+            "fetched_per_second": reader.fetched_records().map(|records| rounded(facts.flows.rate(records))),
             "committed_per_second": reader.committed(facts.flows.period).map(rounded),
             "lag": reader.lag().map(|lag| lag.offsets),
             "trend": lag::trend_json(&Vec::from_iter(&reader.partitions)),
@@ -168,7 +167,7 @@ fn consumers_json(facts: &Facts<'_>, flow: &Flow<'_>) -> Value {
 
 impl<'a> TopicRow<'a> {
     fn new(flow: &'a Flow<'a>, kind: Kind<'a>) -> Self {
-        Self { flow, kind, is_marked: false, is_first_of_topic: false }
+        Self { flow, kind, is_marked: false }
     }
 
     fn of_writes(flow: &'a Flow<'a>) -> Self {
@@ -209,11 +208,6 @@ impl<'a> TopicRow<'a> {
     fn annotate(&self, facts: &Facts<'_>) -> Row {
         let group = if let Kind::Reader(reader, _) = self.kind { reader.group } else { None };
         let link = cells::link(facts, Subject { group, ..Subject::ALL.topic(self.flow.topic) });
-        Row {
-            is_marked: self.is_marked,
-            continues_subject: !self.is_first_of_topic,
-            link: Some(link),
-            ..Row::default()
-        }
+        Row { is_marked: self.is_marked, link: Some(link), ..Row::default() }
     }
 }

@@ -60,7 +60,7 @@ impl Fates {
         }
     }
 
-    pub(super) fn change(&mut self, from: Fate, to: Fate, records: u64) {
+    pub(crate) fn change(&mut self, from: Fate, to: Fate, records: u64) {
         self.remove(from, records);
         self.add(to, records);
     }

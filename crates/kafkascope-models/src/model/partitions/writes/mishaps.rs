@@ -4,7 +4,10 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use kafkascope_base::time::Time;
-use kafkascope_query::codes::{NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER};
+use kafkascope_query::codes::{
+    KAFKA_STORAGE_ERROR, NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_OR_FOLLOWER,
+    OUT_OF_ORDER_SEQUENCE_NUMBER, REQUEST_TIMED_OUT,
+};
 
 use super::attempt::Attempt;
 use crate::model::{Offset, Tally};
@@ -12,6 +15,14 @@ use crate::observation::{BatchIdentity, Field, Observation, Row};
 
 /// Older batches without a response are only counted.
 const MAX_UNANSWERED: usize = 256;
+/// Producers retry after these errors, and the next leader of the partition may accept the records.
+const ERRORS_OF_ONE_LEADER: [i64; 5] = [
+    NOT_LEADER_OR_FOLLOWER,
+    KAFKA_STORAGE_ERROR,
+    REQUEST_TIMED_OUT,
+    NOT_ENOUGH_REPLICAS,
+    NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+];
 
 #[derive(Debug, Default)]
 pub struct Mishaps {
@@ -34,8 +45,8 @@ pub struct Mishaps {
     pub window: Option<Range<Offset>>,
     /// No offset of the partition was known when one of these copies was sent, so the window has no real start.
     pub has_open_window: bool,
-    /// Some refusal did more than send the producer to another leader.
-    has_other_error: bool,
+    /// Some refusal was of a kind that another leader would give too.
+    pub has_lasting_error: bool,
     /// The first batch that was refused for its sequence number, until the broker accepts it unchanged.
     out_of_sequence: Option<BatchIdentity>,
     has_resumed_sequence: bool,
@@ -72,11 +83,6 @@ impl Mishaps {
         self.last_refusal.is_some_and(|refusal| refusal.code == NOT_LEADER_OR_FOLLOWER)
     }
 
-    /// Whether there were refusals, and all of them sent the producer to another leader.
-    pub(super) fn is_only_redirected(&self) -> bool {
-        self.is_redirected() && !self.has_other_error
-    }
-
     pub(super) fn add_resend<'p>(&mut self, request: &Observation<'p>, partition: Row<'_, 'p>, records: u64) {
         self.resends.add(request, partition.get(Field::Records));
         self.resent += records;
@@ -98,7 +104,7 @@ impl Mishaps {
     }
 
     fn add_refusal(&mut self, attempt: &Attempt, code: i64) {
-        self.has_other_error |= code != NOT_LEADER_OR_FOLLOWER;
+        self.has_lasting_error |= !ERRORS_OF_ONE_LEADER.contains(&code);
         // The outcome of an attempt can become known after those of later ones.
         if self.last_refusal.is_none_or(|last| last.request < attempt.request) {
             self.last_refusal = Some(LastRefusal { request: attempt.request, code });

@@ -18,8 +18,6 @@ use crate::observation::Shape;
 
 /// Clients rarely give up sooner without closing the connection.
 const MIN_TIMEOUT: Duration = Duration::from_milliseconds(500);
-/// A margin for a client to look up the new leader and retry. It is twice the default of `retry.backoff.max.ms`.
-const MAX_RETRY_DELAY: Duration = Duration::from_seconds(2);
 /// How many attempts are searched for each new one, and kept after their acknowledgment. This is a wide margin over the
 /// five requests that an idempotent producer may have in flight.
 const RECENT_ATTEMPTS: usize = 64;
@@ -32,6 +30,8 @@ pub struct Stream {
     pub mishaps: Option<Box<Mishaps>>,
     /// The codecs and sizes of all batches, including the refused ones.
     pub shape: Shape,
+    /// The size of the batches, without the share of the records that were sent before.
+    pub bytes: u64,
     /// When the first batch was sent.
     pub began: Option<Time>,
     last_sent: Option<Time>,
@@ -45,20 +45,8 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// The fates as far as a capture knows them that lacks other brokers. Records that were sent on to their leader, and not
-    /// again to this broker until `end`, may well have been accepted there.
-    pub fn fates_at_one_broker(&self, end: Time) -> Fates {
-        let mut fates = self.fates;
-        if let Some(mishaps) = &self.mishaps
-            && mishaps.is_only_redirected()
-            && mishaps.failures.last().is_some_and(|last| end - last > MAX_RETRY_DELAY)
-        {
-            fates.change(Fate::Refused, Fate::Unknown, fates.get(Fate::Refused));
-        }
-        fates
-    }
-
-    pub(super) fn last_sent(&self) -> Option<Time> {
+    /// When the last batch was sent.
+    pub fn last_sent(&self) -> Option<Time> {
         self.last_sent
     }
 

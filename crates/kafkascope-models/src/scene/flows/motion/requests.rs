@@ -5,7 +5,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::{Motion, NOTABLE};
-use crate::model::{Fate, Models};
+use crate::model::{Fate, Models, Partition};
 use crate::scene::{Ending, Profile};
 
 /// A silence is this many times as long as any earlier pause of the client. It is a margin for irregular traffic.
@@ -97,7 +97,7 @@ fn has_progress(client: &Profile<'_>) -> bool {
 fn may_have_moved(client: &Profile<'_>, models: &Models) -> bool {
     let places = client.roles().flat_map(|role| &role.places);
     let mut partitions = places.filter_map(|place| models.partitions.get(*place));
-    !models.coverage.is_of_one_host() && partitions.any(|partition| partition.has_moved)
+    !models.coverage.is_of_one_host() && partitions.any(Partition::has_moved)
 }
 
 /// Whether it sent heartbeats of the classic protocol, and never left its group. Static members are meant to stay.

@@ -1,7 +1,7 @@
 //! The nested parts of a client's JSON object.
 
 use kafkascope_findings::is_default;
-use kafkascope_models::model::{Fate, Sample};
+use kafkascope_models::model::{Fate, Times};
 use kafkascope_models::scene::{Profile, Role};
 use kafkascope_query::codes;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ pub(super) fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> Value {
             "count": calls.requests,
             "version": calls.version,
             "bytes": calls.bytes,
-            "failed": calls.failures,
+            "failed": calls.failed_requests(),
         });
         (codes::api(facts.scene.catalog, calls.api), object)
     });
@@ -51,12 +51,12 @@ pub(super) fn producer(client: &Profile<'_>) -> Option<Value> {
         "acknowledged": client.sent.get(Fate::Acknowledged),
         "failed": client.sent.get(Fate::Refused),
         "unconfirmed": client.sent.unconfirmed(),
-        "queue_ms_p50": milliseconds(queue_times.and_then(Sample::median)),
+        "queue_ms_p50": milliseconds(queue_times.and_then(Times::median)),
         "queue_ms_max": milliseconds(queue_times.and_then(|times| times.max)),
         "transactions": producer.pace.commits.requests.count,
-        "bytes": producer.pace.data.bytes,
+        "bytes": client.sent_bytes,
         "time_percent": time_percent(producer),
-        "round_trip_ms": milliseconds(producer.time.round_trip),
+        "round_trip_ms": milliseconds(producer.time.handshake_round_trip),
         "limit": producer.explain_limit(client),
     }))
 }
@@ -69,11 +69,11 @@ pub(super) fn consumer(client: &Profile<'_>) -> Option<Value> {
         "records": client.fetched,
         "fetched_again": has_counts.then(|| client.again.total()),
         "commits": has_counts.then_some(consumer.pace.commits.requests.count),
-        "end_to_end_ms_p50": milliseconds(consumer.pace.ages.batches.median()),
-        "end_to_end_ms_max": milliseconds(consumer.pace.ages.batches.max),
+        "end_to_end_ms_p50": milliseconds(consumer.pace.ages.fetched.median()),
+        "end_to_end_ms_max": milliseconds(consumer.pace.ages.fetched.max()),
         "bytes": consumer.pace.data.bytes,
         "time_percent": time_percent(consumer),
-        "round_trip_ms": milliseconds(consumer.time.round_trip),
+        "round_trip_ms": milliseconds(consumer.time.handshake_round_trip),
         "limit": consumer.explain_limit(client),
     }))
 }

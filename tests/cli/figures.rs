@@ -1,0 +1,144 @@
+//! Figures of `describe` that are easy to get wrong. The expected values are those in `tests/data/figures/README.md`, or are
+//! counted in the exported tables. `tests/figures` confirms all figures with queries.
+
+use kafkascope_testing::capture_path;
+use serde_json::Value;
+
+use crate::stdout;
+
+fn run(arguments: &[&str], name: &str) -> String {
+    stdout(&[arguments, &["-q", capture_path(name).to_str().unwrap()]].concat())
+}
+
+/// The description with single spaces.
+fn text(name: &str) -> String {
+    run(&["describe"], name).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn json(name: &str) -> Value {
+    serde_json::from_str(&run(&["describe", "--format", "json"], name)).unwrap()
+}
+
+fn table(table: &str, name: &str) -> Vec<Value> {
+    run(&["export", "--table", table], name).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn find<'v>(rows: &'v Value, key: &str, value: &str) -> &'v Value {
+    rows.as_array().unwrap().iter().find(|row| row[key] == value).unwrap()
+}
+
+#[test]
+fn each_record_counts_in_the_median_age() {
+    let description = json("catching-up");
+    let consumer = &find(&description["clients"], "client_id", "archive")["consumer"];
+    assert_eq!(consumer["records"], 2671);
+    assert!((6700.0..6900.0).contains(&consumer["end_to_end_ms_p50"].as_f64().unwrap()), "{consumer}");
+}
+
+#[test]
+fn round_trips_need_a_handshake() {
+    let description = json("catching-up");
+    assert_eq!(find(&description["clients"], "client_id", "till")["producer"]["round_trip_ms"], Value::Null);
+    let measured = &find(&description["clients"], "client_id", "archive")["consumer"]["round_trip_ms"];
+    assert!(measured.as_f64().unwrap() < 1.0, "{measured}");
+    assert!(!run(&["describe", "--all"], "catching-up").contains("round trip"));
+}
+
+#[test]
+fn a_response_without_its_request_begins_the_period() {
+    assert!(text("brokers-by-name").contains("53 records from 0.0 s to 44.1 s"));
+}
+
+#[test]
+fn a_broker_that_may_have_answered_has_one_row() {
+    assert_eq!(json("brokers-by-name")["flows"]["brokers"].as_array().unwrap().len(), 3);
+    let text = text("brokers-by-name");
+    assert!(text.contains("unknown id may include broker 3 (kafka-3.shop.test:9092)"), "{text}");
+    assert!(!text.contains("no response captured"), "{text}");
+}
+
+#[test]
+fn a_topic_by_id_and_by_name_counts_once() {
+    let text = text("ids-and-names");
+    assert!(text.contains("5 clients, at least 5 topics, 2 groups"), "{text}");
+    assert_eq!(text.matches("may be listed by id too").count(), 2, "{text}");
+    assert!(!text.contains("and unknown in"), "{text}");
+}
+
+#[test]
+fn a_lag_after_an_old_watermark_is_a_lower_bound() {
+    let description = json("ids-and-names");
+    let lag = |topic| &find(&description["flows"]["topics"], "topic", topic)["consumers"][0]["totals"]["lag"];
+    assert_eq!(*lag("follows"), serde_json::json!({ "offsets": 125, "is_exact": false }));
+    assert_eq!(lag("page-views")["is_exact"], true);
+}
+
+#[test]
+fn a_refused_client_is_no_member() {
+    let text = text("refused-member");
+    assert!(text.contains("members notifier-a at 10.86.0.102 refused notifier-b at 10.86.0.104"), "{text}");
+    assert!(text.contains("(KafkaJS) refused by group \"notifier\""), "{text}");
+}
+
+#[test]
+fn brokers_lead_the_partitions_that_they_serve() {
+    let description = json("refused-member");
+    let leads: Vec<_> =
+        description["cluster"]["brokers"].as_array().unwrap().iter().map(|node| &node["leads"]).collect();
+    assert_eq!(leads, [5, 5, 5]);
+}
+
+#[test]
+fn retries_are_not_among_the_bytes_of_a_producer() {
+    let name = "brokers-by-name";
+    let accepted = table("batches", name)
+        .into_iter()
+        .filter(|batch| batch["type"] == "request" && !batch["base_offset"].is_null());
+    let expected: u64 = accepted.map(|batch| batch["size"].as_u64().unwrap()).sum();
+    assert_eq!(find(&json(name)["clients"], "client_id", "checkout")["producer"]["bytes"], expected);
+}
+
+#[test]
+fn requests_that_lose_their_connection_have_failed() {
+    let name = "plain-to-sasl-kafkajs-client";
+    let lost = table("exchanges", name)
+        .into_iter()
+        .filter(|row| row["api"] == "Metadata" && row["outcome"] == "connection closed");
+    let lost = lost.count();
+    assert_eq!(lost, 6);
+    assert_eq!(json(name)["clients"][0]["requests"]["Metadata"]["failed"], lost);
+}
+
+#[test]
+fn rates_leave_out_transaction_markers() {
+    let name = "44-java-txn";
+    let records = table("records", name);
+    assert!(records.iter().any(|record| record["topic"] == "txn" && !record["control"].is_null()));
+    let is_written =
+        |record: &&Value| record["topic"] == "txn" && record["action"] == "produced" && !record["offset"].is_null();
+    let written = records.iter().filter(is_written).count() as f64;
+
+    let flows = &json(name)["flows"];
+    let rate = find(&flows["topics"], "topic", "txn")["written_per_second"].as_f64().unwrap();
+    let counted = rate * flows["duration_ms"].as_f64().unwrap() / 1000.0;
+    assert!((counted - written).abs() < 0.5, "{counted} for {written}");
+}
+
+#[test]
+fn records_and_stats_count_alike_behind_a_proxy() {
+    let count = |filter| run(&["records", "--format", "ndjson", "-f", filter], "load-balancer").lines().count();
+    let topics: Value =
+        serde_json::from_str(&run(&["stats", "--by", "topic", "--format", "json"], "load-balancer")).unwrap();
+    assert_eq!(topics[0]["records_produced"], 120);
+    assert_eq!((count("Produce"), count("Produce forwarded")), (120, 120));
+}
+
+#[test]
+fn check_gives_no_all_clear() {
+    let report = run(&["check"], "brokers-by-name");
+    assert!(report.contains("; no rule matched, apart from notes\n"), "{report}");
+    let notes: Vec<_> = report.lines().filter(|line| line.starts_with("note: ") && line.ends_with(']')).collect();
+    assert_eq!(notes.len(), 2, "{report}");
+    assert!(report.lines().last().unwrap().contains("list --fold"), "{report}");
+    assert!(!report.contains("harm"), "{report}");
+}
