@@ -14,10 +14,9 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-import duckdb
-
 import describe_json
 import describe_text
+import duckdb
 import tables
 from describe_claims import Claim
 
@@ -74,8 +73,8 @@ def read_sql() -> str:
 
 
 def numbers(output: str) -> set[str]:
-    """Returns the numbers of the text or the Markdown, without those in the suggested command and in shortened names."""
-    return set(re.findall(r"\d+", re.sub(r"^Next: .*(\n  .*)*|\S*…\S*", "", output, flags=re.MULTILINE)))
+    """Returns the numbers of the text or the Markdown, except in the suggested command and in shortened names."""
+    return set(re.findall(r"\d+", re.sub(r"^Next: .*|\S*\.pcap\S*|\S*…\S*", "", output, flags=re.MULTILINE)))
 
 
 def disagreements(program: Path, capture: Path, comparisons: Counter[str]) -> Iterator[str]:

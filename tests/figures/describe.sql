@@ -1,7 +1,7 @@
 -- A second computation of the figures that `describe` prints, from their words and from Kafka's semantics.
 --
 -- The first part derives shared tables from the exported ones. Each query after it returns one row, whose columns are
--- figures. A list [low, high] is the range of a percentile, and NULL is a figure that the capture doesn't show.
+-- figures. A list [low, high] is a range, as for a percentile, and NULL is a figure that the capture doesn't show.
 -- If a column `x_is_exact` is false, `x` must be printed as a lower bound. Times are seconds since the first packet.
 --
 -- Only names come from `describe` itself: `inferred_names` has the topic ids that it marks as inferred, and
@@ -38,12 +38,13 @@ FROM exchanges LEFT JOIN clusters USING (broker_ip, broker_port) WHERE NOT forwa
 
 CREATE MACRO named(topic_or_id) AS coalesce((SELECT name FROM inferred_names WHERE id = topic_or_id), topic_or_id);
 
--- The connections on which a follower fetches, and those on which a consumer reads committed records only.
+-- What the Fetch requests of a connection say about their sender.
 CREATE TABLE fetch_connections AS
 SELECT connection,
     coalesce(bool_or(coalesce(number(question, '$.replicaState.replicaId'), number(question, 'replicaId')) >= 0), false)
         AS is_follower,
-    coalesce(bool_or(number(question, 'isolationLevel') = 1), false) AS reads_committed
+    coalesce(bool_or(number(question, 'isolationLevel') = 1), false) AS reads_committed,
+    coalesce(bool_or(text(question, 'rackId') <> ''), false) AS may_use_followers
 FROM calls WHERE api IN ('Fetch', 'ShareFetch') GROUP BY ALL;
 
 -- Each partition of a request or response, for the APIs whose bodies list topics with partitions.
@@ -53,7 +54,8 @@ WITH bodies AS (
     UNION ALL SELECT response, false, answer, * FROM calls
 ), topics AS (
     SELECT * EXCLUDE (body, question, answer), unnest(
-        json_extract(body, '$.topics[*]') || json_extract(body, '$.topicData[*]') || json_extract(body, '$.responses[*]')
+        json_extract(body, '$.topics[*]') || json_extract(body, '$.topicData[*]')
+            || json_extract(body, '$.responses[*]')
     ) AS entry
     FROM bodies WHERE api IN ('Produce', 'Fetch', 'ShareFetch', 'ListOffsets', 'OffsetCommit', 'TxnOffsetCommit',
         'OffsetFetch', 'Metadata', 'DescribeTopicPartitions')
@@ -66,31 +68,38 @@ WITH bodies AS (
 )
 SELECT message, is_request, request, response, api, connection, client, address, cluster, group_id, sent, answered,
     topic_or_id, topic_id, named(topic_or_id) AS topic, part, coalesce(number(part, 'errorCode'), 0) AS error_code,
+    text(part, '_errorCode') AS error_name,
     coalesce(number(part, 'partitionIndex'), number(part, 'partition'), number(part, 'index')) AS partition
 FROM partitions;
 
--- Each sending of a record. It is a retry if the same content was sent before, and wasn't written elsewhere in the log.
--- The outcome is unknown after an error that can follow the append, or that sends the client to another broker.
+-- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the
+-- same timestamp on another connection. The outcome is unknown without a response, after an error that can follow the
+-- append, and if the only captured broker has lost the partition, because the client then tries another one.
 CREATE TABLE attempts AS
 WITH sendings AS (
-    SELECT message, client, cluster, named(topic) AS topic, partition, "offset", sent, aborted, records.rowid AS position,
-        seconds(timestamp) AS created, hash(topic, key, value, key_bytes, value_bytes, headers, timestamp) AS content,
+    SELECT message, calls.connection, client, cluster, named(topic) AS topic, partition, "offset", sent,
+        records.rowid AS position, seconds(timestamp) AS created,
+        hash(topic, key, value, key_bytes, value_bytes, headers) AS content,
         row_number() OVER (PARTITION BY message, content ORDER BY position) AS twin,
+        count(DISTINCT address) OVER () = 1 AND hosts > 1
+            AND count("offset") OVER (PARTITION BY topic, partition) > 0 AS was_led_here,
         CASE WHEN number(question, 'acks') = 0 THEN 'unconfirmed'
-            WHEN records.error IN ('REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND', 'NOT_LEADER_OR_FOLLOWER',
-                'KAFKA_STORAGE_ERROR') THEN 'unknown'
+            WHEN records.error IN ('REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') THEN 'unknown'
+            WHEN records.error = 'NOT_LEADER_OR_FOLLOWER' AND was_led_here THEN 'unknown'
             WHEN records.error IS NOT NULL THEN 'refused'
             WHEN "offset" IS NULL THEN 'unknown' ELSE 'acknowledged' END AS fate
-    FROM records JOIN calls ON message = request WHERE action = 'produced'
+    FROM records JOIN calls ON message = request, (SELECT count(DISTINCT host) AS hosts FROM calls)
+    WHERE action = 'produced'
 ), retries AS (
-    SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'refused') OR lag((partition, "offset")) OVER same
-        = (partition, "offset") AND "offset" IS NOT NULL, false) AS is_retry
+    SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'refused')
+        OR lag(created) OVER same = created AND lag(connection) OVER same <> connection, false) AS is_retry
     FROM sendings WINDOW same AS (PARTITION BY client, content, twin ORDER BY message)
 )
 SELECT *, NOT coalesce(lead(is_retry) OVER (PARTITION BY client, content, twin ORDER BY message), false) AS is_last
 FROM retries;
 
--- Each partition of a Fetch response. In a fetch session, the fetch offset is the last one that the connection named.
+-- Each partition of a Fetch response that has ended. In a fetch session, the fetch offset is the last one that was
+-- named.
 CREATE TABLE fetches AS
 WITH asked AS (
     SELECT connection, topic, partition, request, number(part, 'fetchOffset') AS fetch_offset
@@ -98,6 +107,7 @@ WITH asked AS (
 ), answers AS (
     SELECT * REPLACE (coalesce(request, 0) AS request), json_extract(part, '$.records[*]') AS batches
     FROM parts WHERE api IN ('Fetch', 'ShareFetch') AND NOT is_request
+        AND message NOT IN (SELECT message FROM messages WHERE gap > 0 AND latency_ms IS NULL AND request IS NOT NULL)
 )
 SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_offset,
     number(part, 'highWatermark') AS high_watermark, number(part, 'lastStableOffset') AS last_stable_offset,
@@ -106,7 +116,8 @@ SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_of
         AS first_offset,
     list_max([number(batch, 'baseOffset') + coalesce(number(batch, 'lastOffsetDelta'), 0) + 1
         FOR batch IN batches IF json_exists(batch, 'records')]) AS next_offset
-FROM answers ASOF LEFT JOIN asked USING (connection, topic, partition, request) JOIN fetch_connections USING (connection);
+FROM answers ASOF LEFT JOIN asked USING (connection, topic, partition, request)
+JOIN fetch_connections USING (connection);
 
 -- Each record that a consumer got, from the fetch offset on. A consumer with `read_committed` drops aborted records.
 CREATE TABLE deliveries AS
@@ -124,7 +135,7 @@ WITH endings AS (
     SELECT client, request, (question->'committed')::BOOLEAN AS is_committed
     FROM calls WHERE api = 'EndTxn' AND response IS NOT NULL AND error IS NULL
 )
-SELECT asked.request, asked.client, asked.cluster, asked.group_id, asked.topic, asked.partition,
+SELECT asked.request, asked.sent, asked.client, asked.cluster, asked.group_id, asked.topic, asked.partition,
     number(asked.part, 'committedOffset') AS "offset"
 FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
 ASOF LEFT JOIN endings ON asked.client = endings.client AND asked.request < endings.request
@@ -144,21 +155,25 @@ SELECT response, client, cluster, group_id, named(topic) AS topic, number(part, 
     number(part, 'committedOffset') AS "offset"
 FROM partitions;
 
--- Each sight of the end of a log: before and after an append, in a high watermark, or as the latest offset. If a fetch
--- session has been silent about a partition, its log ended where its next records begin.
+-- Each sight of the end of a log: before and after an append, in a high watermark, or as the latest offset.
 CREATE TABLE log_ends AS
 SELECT message, cluster, topic, partition, unnest([min("offset"), max("offset") + 1]) AS "offset"
 FROM attempts WHERE fate = 'acknowledged' GROUP BY message, cluster, topic, partition
 UNION ALL
 SELECT message, cluster, topic, partition, high_watermark FROM fetches WHERE error_code = 0 AND high_watermark >= 0
 UNION ALL
-SELECT message, cluster, topic, partition, first_offset
-FROM fetches WHERE fetch_offset IS NULL AND request > 0 AND NOT is_follower AND api = 'Fetch' AND first_offset IS NOT NULL
-UNION ALL
 SELECT answer.message, answer.cluster, topic, partition, number(answer.part, 'offset')
 FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
 WHERE asked.api = 'ListOffsets' AND asked.is_request AND NOT answer.is_request AND answer.error_code = 0
     AND number(asked.part, 'timestamp') = -1;
+
+-- If an earlier response of a fetch session omitted a partition, its log ended where its first records begin.
+INSERT INTO log_ends
+SELECT message, cluster, topic, partition, first_offset
+FROM fetches SEMI JOIN (SELECT min(message) AS message, topic, partition FROM log_ends GROUP BY ALL)
+    USING (message, topic, partition)
+WHERE fetch_offset IS NULL AND first_offset IS NOT NULL AND NOT is_follower
+    AND message > (SELECT min(response) FROM calls WHERE calls.connection = fetches.connection);
 
 -- The number of partitions of each topic, as the last Metadata response gave it.
 CREATE TABLE topic_sizes AS
@@ -168,18 +183,19 @@ FROM (SELECT message, cluster, topic, count(*) AS size FROM parts WHERE api = 'M
 -- The last committed offset of each group.
 CREATE TABLE group_offsets AS
 SELECT cluster, group_id, topic, partition, arg_max("offset", message) AS "offset"
-FROM (SELECT request AS message, * EXCLUDE (request) FROM commits UNION ALL FROM lookups)
+FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION ALL FROM lookups)
 WHERE "offset" >= 0 GROUP BY ALL;
 
--- The next offset that each consumer would fetch.
+-- The next offset that each consumer would fetch. It is unknown after a broker has sent the consumer elsewhere.
 CREATE TABLE positions AS
-SELECT client, cluster, topic, partition, max(message) AS message, arg_max("offset", message) AS "offset"
+SELECT client, cluster, topic, partition, max(message) AS message, arg_max_null("offset", message) AS "offset"
 FROM (
-    SELECT message, client, cluster, topic, partition, next_offset AS "offset" FROM fetches WHERE NOT is_follower
+    SELECT message, client, cluster, topic, partition, next_offset AS "offset" FROM fetches
+    WHERE next_offset IS NOT NULL OR error_name IN ('NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH')
     UNION ALL
     SELECT message, client, cluster, topic, partition, number(part, 'fetchOffset') FROM parts
     WHERE api = 'Fetch' AND is_request
-) WHERE "offset" IS NOT NULL GROUP BY ALL;
+) GROUP BY ALL;
 
 -- The last known end of each log, and when it was last known. A response in a fetch session omits what hasn't changed.
 CREATE TABLE final_ends AS
@@ -189,7 +205,8 @@ WITH sights AS (
     SELECT parts.cluster, topic, partition, (SELECT max(answered) FROM calls WHERE connection = parts.connection)
     FROM (SELECT DISTINCT cluster, topic, partition, connection FROM parts WHERE api = 'Fetch') AS parts
 )
-SELECT cluster, topic, partition, log_end, seen >= (SELECT max(seconds(time)) - 2 FROM packets) AS is_current
+SELECT cluster, topic, partition, log_end,
+    seen >= (SELECT max(seconds(time)) - 2 FROM packets WHERE tcp IS NOT NULL) AS is_current
 FROM (SELECT cluster, topic, partition, max("offset") AS log_end FROM log_ends GROUP BY ALL)
 JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition);
 
@@ -199,8 +216,9 @@ WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS
     SELECT cluster, topic, partition, arg_max("offset", message) AS position
     FROM positions WHERE client IN readers GROUP BY ALL
 )
-SELECT cluster, topic, partition, log_end - least(log_end, coalesce("offset", position)) AS lag, is_current
-FROM committed FULL JOIN fetched USING (cluster, topic, partition) JOIN final_ends USING (cluster, topic, partition);
+SELECT cluster, topic, partition, greatest(log_end - coalesce("offset", position), 0) AS lag, is_current
+FROM committed FULL JOIN fetched USING (cluster, topic, partition) JOIN final_ends USING (cluster, topic, partition)
+WHERE coalesce("offset", position) IS NOT NULL;
 
 -- The partitions that a client reads: it asks for them, gets them, commits them, or looks up their committed offsets.
 CREATE TABLE read_partitions AS
@@ -233,6 +251,17 @@ SELECT packet, seconds(time) AS second, source, destination, protocol, tcp.strea
     tcp.flags AS flags, tcp.sequence AS sequence, tcp.length AS length, len(messages) > 0 AS has_message
 FROM packets WHERE tcp IS NOT NULL;
 
+-- The first FIN or RST of each connection.
+CREATE TABLE closings AS
+SELECT connection, client, min(second) AS second, arg_min(source, packet) = any_value(address) AS is_by_broker
+FROM (SELECT DISTINCT connection, client, address FROM calls) JOIN (
+    SELECT *, unnest([source || '-' || destination, destination || '-' || source]) AS connection
+    FROM segments WHERE list_has_any(flags, ['FIN', 'RST'])
+) USING (connection) GROUP BY ALL;
+
+-- The number of groups for which each client reads a topic.
+CREATE TABLE group_counts AS SELECT client, topic, count(DISTINCT group_id) AS groups FROM commits GROUP BY ALL;
+
 -- name: heading
 -- "34.9 s of host 10.86.0.101: 9 clients, at least 3 topics, 2 groups", "up to 4 more topics". Clients are counted by
 -- their ids. A topic that is only known by id may be one that is only known by name.
@@ -243,27 +272,30 @@ WITH used AS (
     SELECT cluster, topic, bool_or(topic = topic_id) AS lacks_name, count(topic_id) = 0 AS lacks_id
     FROM used LEFT JOIN parts USING (cluster, topic) GROUP BY ALL
 ), groups AS (
-    SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL UNION SELECT cluster, group_id FROM lookups
+    SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL 
+    UNION SELECT cluster, unnest(text(question, '$.groups[*].groupId')) FROM calls WHERE api = 'OffsetFetch'
 )
-SELECT (SELECT max(seconds(time)) FROM packets) AS duration,
+SELECT (SELECT max(second) FROM segments) AS duration,
     (SELECT count(DISTINCT if(client_id = '', host, client_id)) FROM calls WHERE api IS NOT NULL) AS clients,
     count(*) AS most_topics, most_topics - least(count(*) FILTER (lacks_name), count(*) FILTER (lacks_id)) AS topics,
     topics = most_topics AS topics_is_exact, (SELECT count(*) FROM groups) AS groups
 FROM known;
 
 -- name: broker
--- "Requests" (answered ones, even if they were sent before the capture), "last response at 7.4 s"
+-- "Requests": answered ones, even if they were sent before the capture, and writes with acks=0; "last response at 7.4
+-- s"
 SELECT count(*) AS requests, min(answered) AS first_response, max(answered) AS last_response
-FROM calls WHERE address IN $addresses AND response IS NOT NULL;
+FROM calls WHERE address IN $addresses AND (response IS NOT NULL OR outcome = 'no response requested');
 
 -- name: broker_delay
 -- JSON `p99_ms`: the delay of unthrottled requests that a broker answers at once, without transfer and round trip
 SELECT percentile(greatest(delay_ms - coalesce(transfer_ms, 0) - coalesce(rtt_ms, 0), 0) / 1000, 0.99) AS p99
 FROM calls
 WHERE address IN $addresses AND delay_ms IS NOT NULL AND coalesce(number(answer, 'throttleTimeMs'), 0) = 0
-    AND api IN ('Produce', 'Fetch', 'ListOffsets', 'Metadata', 'ApiVersions', 'OffsetCommit', 'OffsetFetch', 'Heartbeat',
-        'ConsumerGroupHeartbeat', 'FindCoordinator', 'SaslHandshake', 'SaslAuthenticate', 'InitProducerId',
-        'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn');
+    AND api IN ('Produce', 'Fetch', 'ListOffsets', 'Metadata', 'ApiVersions', 'OffsetCommit', 'OffsetFetch',
+        'Heartbeat', 'ConsumerGroupHeartbeat', 'FindCoordinator', 'SaslHandshake', 'SaslAuthenticate', 'InitProducerId',
+        'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn', 'ShareAcknowledge',
+        'ShareGroupHeartbeat', 'StreamsGroupHeartbeat');
 
 -- name: silent_broker
 -- "no response captured". An address of an unknown broker may be this one, unless their ports or IP addresses differ.
@@ -279,70 +311,101 @@ FROM segments WHERE destination IN $addresses AND flags = ['SYN'] AND packet > (
     SELECT coalesce(max(packet), 0) FROM segments WHERE source IN $addresses AND flags = ['SYN', 'ACK']);
 
 -- name: leader
--- JSON `leads`: the partitions whose last known leader is this broker. Only a leader accepts records or serves a
--- follower. A deleted topic has no partitions.
+-- JSON `leads`: the partitions whose last known leader is this broker. Only a leader accepts records, or serves a
+-- consumer without a rack. A deleted topic has no partitions.
 WITH leaders AS (
     SELECT message, cluster, topic, partition, leader FROM partition_states
     UNION ALL
     SELECT message, cluster, topic, partition, id
     FROM parts JOIN node_addresses USING (address) LEFT JOIN fetch_connections USING (connection)
-    WHERE NOT is_request AND error_code = 0 AND (api = 'Produce' OR api = 'Fetch' AND is_follower)
+    WHERE NOT is_request AND error_code = 0
+        AND (api = 'Produce' OR api = 'Fetch' AND (is_follower OR NOT may_use_followers))
 ), deletions AS (
     SELECT response, each(answer, '$.responses[*]') AS entry FROM calls WHERE api = 'DeleteTopics'
 ), latest AS (
     SELECT cluster, topic, partition, arg_max_null(leader, message) AS leader FROM leaders
-    ANTI JOIN deletions ON topic = topic_of(entry) AND message < response AND number(entry, 'errorCode') = 0 GROUP BY ALL
+    ANTI JOIN deletions ON topic = topic_of(entry) AND message < response AND number(entry, 'errorCode') = 0
+    GROUP BY ALL
 )
-SELECT count(*) AS leads FROM latest WHERE leader = $id AND matches(cluster, $cluster) AND topic <> '__cluster_metadata';
+SELECT count(*) AS leads FROM latest
+WHERE leader = $id AND matches(cluster, $cluster) AND topic <> '__cluster_metadata';
 
 -- name: restart
 -- "began a controlled shutdown at 22.2 s, and was back at 43.5 s", "closed its connections at 8.1 s", "was out of the
--- cluster at 4.4 s". A broker can restart several times, so each column is the sign that is nearest to the printed time.
-WITH changes AS (
+-- cluster at 4.4 s", "became unreachable at 10.0 s, and was reached again at 36.1 s". A broker can restart several
+-- times, so each column is the sign of its kind that is nearest to the printed time.
+WITH addresses AS (SELECT $address UNION SELECT address FROM node_addresses WHERE id = $id), changes AS (
     SELECT seconds(time) AS second, value_decoded AS change FROM records
     WHERE topic = '__cluster_metadata' AND number(value_decoded, 'brokerId') = $id
 ), own AS (FROM calls WHERE number(question, 'brokerId') = $id), signs AS (
     SELECT 'shutdown' AS kind, second FROM changes WHERE number(change, 'inControlledShutdown') = 1
-    UNION ALL SELECT 'shutdown', sent FROM own WHERE api = 'ControlledShutdown' OR text(question, 'wantShutDown') = 'true'
-    UNION ALL SELECT if(number(change, 'fenced') = 1, 'out', 'back'), second FROM changes WHERE number(change, 'fenced') <> 0
-    UNION ALL SELECT 'out', answered FROM calls
-        WHERE api = 'Metadata' AND $id NOT IN json_extract(answer, '$.brokers[*].nodeId')::BIGINT[]
-    UNION ALL SELECT 'closed', second FROM segments WHERE list_has_any(flags, ['FIN', 'RST'])
-        AND (source = $address OR source IN (SELECT address FROM node_addresses WHERE id = $id))
+    UNION ALL SELECT 'shutdown', sent FROM own
+        WHERE api = 'ControlledShutdown' OR text(question, 'wantShutDown') = 'true'
+    UNION ALL SELECT if(number(change, 'fenced') = 1, 'out', 'back'), second FROM changes
+        WHERE number(change, 'fenced') <> 0
+    UNION ALL SELECT if($id IN json_extract(answer, '$.brokers[*].nodeId')::BIGINT[], 'back', 'out'), answered
+        FROM calls WHERE api = 'Metadata' AND response IS NOT NULL
+    UNION ALL SELECT unnest(['closed', 'unreachable']), second FROM segments WHERE list_has_any(flags, ['FIN', 'RST'])
+        AND source IN (FROM addresses)
+    UNION ALL SELECT 'unreachable', second FROM segments WHERE flags = ['SYN'] AND destination IN (FROM addresses)
+        AND stream NOT IN (SELECT stream FROM segments WHERE flags = ['SYN', 'ACK'])
+    UNION ALL SELECT 'reached', second FROM segments WHERE flags = ['SYN', 'ACK'] AND source IN (FROM addresses)
 )
-PIVOT signs ON kind IN ('shutdown', 'back', 'out', 'closed') USING arg_min(second, abs(second - $printed));
+PIVOT signs ON kind IN ('shutdown', 'back', 'out', 'closed', 'unreachable', 'reached')
+ USING arg_min(second, abs(second - $printed));
 
 -- name: requests
--- "Failed requests", "sent 3 Metadata (1 failed)": a request has failed if its response has an error, except for the two
--- errors that are regular steps of the protocol
-SELECT count(request) AS count,
-    count(*) FILTER (error <> 'MEMBER_ID_REQUIRED' AND (api, error) <> ('ApiVersions', 'UNSUPPORTED_VERSION')) AS failed
-FROM calls WHERE client = $client AND api = coalesce($api, api);
+-- "Failed requests", "sent 3 Metadata (1 failed)": the response has an error that isn't a routine step of the protocol,
+-- or the connection was closed before the response. A client may abandon any request but Produce.
+SELECT count(request) AS count, count(*) FILTER (
+    error NOT IN ('MEMBER_ID_REQUIRED', 'CONCURRENT_TRANSACTIONS', 'ELECTION_NOT_NEEDED',
+        'OFFSET_MOVED_TO_TIERED_STORAGE')
+        AND (api, error) NOT IN (('ApiVersions', 'UNSUPPORTED_VERSION'), ('Heartbeat', 'REBALANCE_IN_PROGRESS'))
+    OR outcome = 'connection closed' AND (api = 'Produce' OR is_by_broker)
+) AS failed
+FROM calls LEFT JOIN closings USING (connection, client) WHERE client = $client AND api = coalesce($api, api);
 
 -- name: client_end
--- "disconnected 4.6 s before the end", "sent no Produce in the last 13 s"
-WITH own AS (FROM calls WHERE client = $client), closings AS (
-    SELECT stream, min(second) AS second FROM segments
-    WHERE list_has_any(flags, ['FIN', 'RST'])
-        AND (source || '-' || destination IN (SELECT connection FROM own)
-            OR destination || '-' || source IN (SELECT connection FROM own))
-    GROUP BY ALL
+-- "disconnected 4.6 s before the end", "sent no Produce in the last 13 s", "last Fetch 19.8 s before the end"
+WITH own AS (FROM calls WHERE client = $client)
+SELECT max(second) - (SELECT max(second) FROM closings WHERE client = $client) AS disconnected,
+    max(second) - (SELECT max(sent) FROM own WHERE api = $api) AS silence
+FROM segments;
+
+-- name: stall
+-- "keeps fetching from offset 28 of orders[1]", "hasn't committed past offset 216 of orders[0] for 27.7 s",
+-- "nothing committed for 11.4 s": since the last commit or, without one, since the first record
+WITH repeats AS (
+    SELECT fetch_offset FROM fetches
+    WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition)
+        AND next_offset IS NOT NULL
+    GROUP BY partition, fetch_offset HAVING count(*) > 1 ORDER BY max(message) DESC
 )
-SELECT max(seconds(time)) - (SELECT max(second) FROM closings) AS disconnected,
-    max(seconds(time)) - (SELECT max(sent) FROM own WHERE api = 'Produce') AS without_produce,
-    max(seconds(time)) - (SELECT max(sent) FROM own WHERE api = 'Fetch') AS without_fetch
-FROM packets;
+SELECT (FROM repeats LIMIT 1) AS fetch_offset,
+    max("offset") AS committed,
+    (SELECT max(second) FROM segments) - coalesce(
+        max(sent), (SELECT min(answered) FROM deliveries WHERE client IN $clients AND topic = $topic)) AS period
+FROM commits WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition);
+
+-- name: lower_commits
+-- "6 commits, ..., 1 to a lower offset"
+SELECT count(DISTINCT request) AS commits FROM (
+    SELECT request, client FROM commits
+    QUALIFY "offset" < lag("offset") OVER (PARTITION BY cluster, group_id, topic, partition ORDER BY request)
+) WHERE client = $client;
 
 -- name: writes
 -- "writes orders: 44 records from 0.5 s to 34.3 s, all acknowledged", "Records acked", "written 82 records by ...",
--- "0 acknowledged, 1 refused, 2 with an unknown outcome, 3 unconfirmed (acks=0), 4 sent again in retries"
+-- "0 acknowledged, 1 refused, 2 with an unknown outcome, 3 unconfirmed (acks=0), 4 sent again in retries, 5 written
+-- twice"
 SELECT count(*) FILTER (is_last) AS records, min(sent) AS first, max(sent) AS last,
     count(*) FILTER (is_last AND fate = 'acknowledged') AS acknowledged,
     count(*) FILTER (is_last AND fate = 'refused') AS refused,
     count(*) FILTER (is_last AND fate = 'unknown') AS unknown,
     count(*) FILTER (is_last AND fate = 'unconfirmed') AS unconfirmed,
     unknown + unconfirmed AS unknown_or_unconfirmed, records - acknowledged AS unacknowledged,
-    count(*) FILTER (is_retry) AS resent
+    count(*) FILTER (is_retry) AS resent,
+    count(DISTINCT (topic, partition, "offset")) FILTER (fate = 'acknowledged') - acknowledged AS duplicates
 FROM attempts
 WHERE client = coalesce($client, client) AND topic = coalesce($topic, topic)
     AND partition = coalesce($partition, partition) AND matches(cluster, $cluster);
@@ -387,21 +450,23 @@ WITH ages AS (
 SELECT percentile(age, 0.5) AS median, max(age) AS most FROM ages;
 
 -- name: timestamps
--- "those in 4 of its batches are older than 7 days", "are ahead of the capture's clock", "look like seconds"
+-- "in 4 of its batches, the first one is older than 7 days", "is ahead of the capture's clock", "looks like seconds"
 WITH own AS (
-    SELECT min(sent - created) AS least_age, max(sent - created) AS age
-    FROM attempts WHERE client = $client GROUP BY message, topic, partition
+    SELECT arg_min(created, position) AS created, min(sent) AS second
+    FROM attempts WHERE client = $client AND NOT is_retry GROUP BY message, topic, partition
     UNION ALL
-    SELECT min(answered - created), max(answered - created)
-    FROM deliveries WHERE client = $client GROUP BY message, topic, partition
+    SELECT arg_min(created, "offset"), min(answered)
+    FROM deliveries WHERE client = $client AND is_record GROUP BY message, topic, partition
+), judged AS (
+    SELECT *, abs((created + microseconds / 1e6) * 1000 - microseconds / 1e6) < 365 * 86400 AS is_seconds
+    FROM own, origin
 )
-SELECT count(*) FILTER (age > 7 * 86400) AS old, count(*) FILTER (least_age < 0) AS ahead, 7 AS days,
-    (SELECT count(*) FROM batches JOIN calls ON message = request
-        WHERE client = $client AND abs(epoch_ms(max_timestamp) - epoch(batches.time)) < 7 * 86400) AS in_seconds
-FROM own;
+SELECT 7 AS days, count(*) FILTER (second - created > 7 * 86400 AND NOT is_seconds) AS old,
+    count(*) FILTER (created > second) AS ahead, count(*) FILTER (is_seconds) AS in_seconds
+FROM judged;
 
 -- name: reads
--- "reads page-views: 36 records from 0.4 s to 34.1 s", "Records fetched", "28 fetched, none twice, 12 more in aborted
+-- "reads page-views: ... from 0.4 s to 34.1 s", "28 fetched, none twice, 12 more in aborted
 -- transactions", "only 207 fetched offsets have records", "60 fetched from 1 of its 6 partitions"
 SELECT count(DISTINCT (cluster, topic, partition, "offset")) FILTER (is_record) AS records,
     min(answered) FILTER (is_record) AS first, max(answered) FILTER (is_record) AS last,
@@ -413,15 +478,26 @@ WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coa
     AND matches(cluster, $cluster);
 
 -- name: refetches
--- "68 fetched again", "none twice": records that the client, or another member of its group, has got before
+-- "68 fetched again", "none twice": records that the client, or another member of its group, has got before. A client
+-- with several groups gets each record once for each of them.
 WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP BY ALL), repeats AS (
-    SELECT client, cluster, topic, partition FROM deliveries LEFT JOIN readers USING (client) WHERE is_record
-    QUALIFY row_number() OVER (
-        PARTITION BY coalesce(group_id, client), cluster, topic, partition, "offset" ORDER BY message) > 1
+    SELECT client, cluster, topic, partition
+    FROM deliveries LEFT JOIN readers USING (client) LEFT JOIN group_counts USING (client, topic) WHERE is_record
+    QUALIFY coalesce(groups, 1) < row_number() OVER (
+        PARTITION BY coalesce(group_id, client), cluster, topic, partition, "offset" ORDER BY message)
 )
 SELECT count(*) AS records FROM repeats
 WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coalesce($partition, partition)
     AND matches(cluster, $cluster);
+
+-- name: client_records
+-- "reads page-views: 36 records", "Records fetched": each record once for each group that the client reads it for
+WITH copies AS (
+    SELECT client, topic, count(DISTINCT connection) AS copies
+    FROM deliveries WHERE client = $client AND is_record GROUP BY client, cluster, topic, partition, "offset"
+)
+SELECT coalesce(sum(least(copies, coalesce(groups, 1))), 0) AS records
+FROM copies LEFT JOIN group_counts USING (client, topic);
 
 -- name: skipped
 -- "none skipped": offsets that a group committed past, after its first fetch, without fetching them
@@ -440,19 +516,22 @@ SELECT coalesce(sum(greatest(least(resumed, "offset") - paused, 0)), 0) AS offse
 FROM gaps JOIN committed USING (topic, partition);
 
 -- name: client_lag
--- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client reads
+-- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client reads.
+-- A lag of at least 0 may be called unknown.
 WITH own AS (
     SELECT DISTINCT cluster, topic, partition FROM read_partitions
     WHERE client IN $clients AND (group_id IS NULL OR group_id = $group) AND topic = coalesce($topic, topic)
 )
-SELECT sum(lag) AS lag, bool_and(is_current) AS lag_is_exact, count(lag) AS known, count(*) - count(lag) AS unknown
+SELECT sum(lag) AS lag, bool_and(is_current) AS lag_is_exact,
+    [count(*) FILTER (is_current OR lag > 0), count(lag)] AS known,
+    [count(*) - known[2], count(*) - known[1]] AS unknown
 FROM own LEFT JOIN lags($group, $clients) USING (cluster, topic, partition);
 
 -- name: commits
 -- "6 commits, every 6 s, answered in a median of 8.8 ms": those that the coordinator accepted
 WITH own AS (
     SELECT latency_ms, sent - lag(sent) OVER (PARTITION BY group_id ORDER BY request) AS pause
-    FROM calls WHERE client = $client AND api = 'OffsetCommit' AND request IN (SELECT request FROM commits)
+    FROM calls WHERE client = $client AND api = 'OffsetCommit' AND response IS NOT NULL AND error IS NULL
 )
 SELECT count(*) AS count, percentile(pause, 0.5) AS every, percentile(latency_ms / 1000, 0.5) AS median FROM own;
 
@@ -464,16 +543,17 @@ SELECT count(*) FILTER (error IS NULL AND (question->'committed')::BOOLEAN) AS c
 FROM calls WHERE client = $client AND api = 'EndTxn' AND response IS NOT NULL;
 
 -- name: row_partitions
--- "Partitions": "all 6", "2 of 6", "3 seen" or "1 of 6 seen". A row has those of its consumer or, without a consumer,
--- those with any traffic.
+-- "Partitions": "all 6", "2 of 6", "3 seen" or "1 of 6 seen". The row's consumer must read those that the row covers.
 WITH seen AS (
     SELECT DISTINCT partition FROM parts WHERE topic = $topic AND matches(cluster, $cluster) AND api <> 'Metadata'
+    UNION SELECT partition FROM lookups WHERE topic = $topic AND matches(cluster, $cluster)
 ), own AS (
     SELECT partition FROM read_partitions
     WHERE (client IN $clients OR group_id = $group) AND topic = $topic AND matches(cluster, $cluster)
     UNION FROM seen WHERE len($clients) = 0 AND $group IS NULL
 )
-SELECT (SELECT count(*) FROM own) AS partitions, (SELECT count(*) FROM seen) AS seen, max(size) AS size
+SELECT (SELECT count(*) FROM own WHERE partition IN $partitions) AS partitions, (SELECT count(*) FROM seen) AS seen,
+    max(size) AS size
 FROM topic_sizes WHERE topic = $topic AND matches(cluster, $cluster);
 
 -- name: row_written
@@ -483,7 +563,8 @@ WITH growths AS (
     SELECT partition, max("offset") - min("offset") AS growth FROM log_ends
     WHERE topic = $topic AND matches(cluster, $cluster) GROUP BY ALL
 ), writes AS (
-    SELECT partition, count("offset") - count(DISTINCT "offset") AS reused, count(*) FILTER (fate = 'unconfirmed') AS sent
+    SELECT partition, count("offset") - count(DISTINCT "offset") AS reused,
+        count(*) FILTER (fate = 'unconfirmed') AS sent
     FROM attempts WHERE topic = $topic AND matches(cluster, $cluster) AND is_last GROUP BY ALL
 )
 SELECT sum(greatest(growth + coalesce(reused, 0), sent)) AS offsets
@@ -503,13 +584,15 @@ SELECT coalesce(sum(greatest(stop - greatest(start, covered), 0)), 0) AS offsets
 -- name: row_committed
 -- "Committed", in offsets: how far the commits moved, from the offset that was looked up or first fetched
 WITH moves AS (
-    SELECT partition, min(request) AS first_request, arg_min("offset", request) AS first, arg_max("offset", request) AS last
+    SELECT partition, min(request) AS first_request, arg_min("offset", request) AS first,
+        arg_max("offset", request) AS last
     FROM commits WHERE group_id = $group AND topic = $topic AND partition IN $partitions AND matches(cluster, $cluster)
     GROUP BY ALL
 )
 SELECT coalesce(sum(last - coalesce(
     (SELECT arg_min("offset", response) FROM lookups
-        WHERE (group_id, topic, partition) = ($group, $topic, moves.partition) AND response < first_request AND "offset" >= 0),
+        WHERE (group_id, topic, partition) = ($group, $topic, moves.partition) AND response < first_request
+            AND "offset" >= 0),
     least(first, (SELECT arg_min(coalesce(fetch_offset, first_offset), message) FROM fetches
         WHERE client IN $clients AND (topic, partition) = ($topic, moves.partition)))
 )), 0) AS offsets
@@ -526,13 +609,19 @@ SELECT max("offset") AS committed FROM group_offsets
 WHERE (group_id, topic, partition) = ($group, $topic, $partition) AND matches(cluster, $cluster);
 
 -- name: group
--- "generation 5, 0 rebalances": a rebalance ends with the JoinGroup responses of a new generation
+-- "generation 5, 0 rebalances": a rebalance ends when a JoinGroup response names a leader, or a heartbeat a new epoch
 WITH accepted AS (
-    SELECT api, coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'),
-        number(question, 'generationIdOrMemberEpoch')) AS generation
+    SELECT api, text(answer, 'leader') = text(answer, 'memberId')
+            AND text(answer, 'skipAssignment') IS DISTINCT FROM 'true' AS is_leader,
+        number(answer, 'memberEpoch') > number(question, 'memberEpoch') AS is_new_epoch,
+        coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'),
+            number(question, 'generationIdOrMemberEpoch')) AS generation
     FROM group_calls WHERE group_id = $group AND response IS NOT NULL AND error IS NULL
 )
-SELECT max(generation) AS generation, count(DISTINCT generation) FILTER (api = 'JoinGroup') AS rebalances FROM accepted;
+SELECT max(generation) AS generation,
+    greatest(count(*) FILTER (is_leader), count(DISTINCT generation) FILTER (api = 'JoinGroup' OR is_new_epoch))
+        AS rebalances
+FROM accepted;
 
 -- name: member
 -- "members notifier-a at 10.86.0.102", "member of group ...", "refused notifier-b at 10.86.0.104": whether the
@@ -550,7 +639,8 @@ WITH streams AS (
             < split_part(any_value(destination), ':', -1)::INT) = $is_broker AS is_own
     FROM segments SEMI JOIN streams USING (stream) WHERE length > 0 GROUP BY stream, source
 )
-SELECT count(DISTINCT stream) AS connections, sum(bytes) FILTER (is_own) AS sent, sum(bytes) FILTER (NOT is_own) AS received
+SELECT count(DISTINCT stream) AS connections, sum(bytes) FILTER (is_own) AS sent,
+    sum(bytes) FILTER (NOT is_own) AS received
 FROM directions WHERE $address IS NULL OR stream IN (SELECT stream FROM directions WHERE is_own);
 
 -- name: citation
@@ -559,7 +649,8 @@ SELECT coalesce((SELECT seconds(time) FROM messages WHERE message = $message),
         (SELECT seconds(time) FROM packets WHERE packet = $packet)) AS time,
     (SELECT coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'))
         FROM calls WHERE $message IN (request, response)) AS generation,
-    (SELECT count(*) FROM calls JOIN segments ON connection IN (source || '-' || destination, destination || '-' || source)
+    (SELECT count(*) FROM calls JOIN segments
+        ON connection IN (source || '-' || destination, destination || '-' || source)
         WHERE packet = $packet AND response IS NULL AND outcome <> 'no response requested') AS unanswered;
 
 -- name: repeated_error
@@ -567,15 +658,23 @@ SELECT coalesce((SELECT seconds(time) FROM messages WHERE message = $message),
 SELECT count(*) AS times, max(answered) - min(answered) AS period
 FROM calls
 WHERE client = (SELECT client FROM calls WHERE response = $message) AND response >= $message
-    AND contains(answer::VARCHAR, '"' || $error || '"') AND contains(question::VARCHAR, coalesce('"' || $name || '"', ''));
+    AND contains(answer::VARCHAR, '"' || $error || '"') 
+    AND contains(concat(question, answer), coalesce('"' || $name || '"', ''));
 
 -- name: rewinds
 -- "fetched from an earlier offset in reservations[0] 4 times in 32.9 s (#222)": below the end of the previous response
 WITH steps AS (
-    SELECT sent, fetch_offset < lag(next_offset) OVER (ORDER BY message) AS is_back
-    FROM fetches WHERE (client, topic, partition) = ($client, $topic, $partition) AND next_offset IS NOT NULL
+    SELECT sent, fetch_offset < lag(next_offset) OVER (ORDER BY message) AS is_back FROM fetches
+    WHERE client = (SELECT client FROM calls WHERE $message IN (request, response))
+        AND (topic, partition) = ($topic, $partition) AND next_offset IS NOT NULL
 )
 SELECT count(*) AS times, max(sent) - min(sent) AS period FROM steps WHERE is_back;
+
+-- name: idle
+-- "was disconnected by 127.0.0.1:9092 after 4.2 s idle (packet 30)"
+SELECT any_value(cited.second) - max(segments.second) AS period
+FROM segments JOIN segments AS cited USING (stream) WHERE cited.packet = $packet AND segments.length > 0
+    AND segments.packet < cited.packet;
 
 -- name: created_topic
 -- "sent CreateTopics: orders (3 partitions, 1 replica) (#19)"
@@ -583,13 +682,13 @@ SELECT number(entry, 'numPartitions') AS partitions, number(entry, 'replicationF
 FROM (SELECT each(question, '$.topics[*]') AS entry FROM calls WHERE $message IN (request, response))
 WHERE text(entry, 'name') = $topic;
 
--- name: under_replicated
--- "6 under-replicated when last seen at 8.1 s": fewer replicas in sync than assigned
+-- name: unhealthy_partitions
+-- "6 under-replicated when last seen at 8.1 s": fewer replicas in sync than assigned; "1 offline": without a leader
 WITH latest AS (
-    SELECT arg_max(is_under_replicated, message) AS is_under_replicated, max(seen) AS seen
+    SELECT arg_max(if($state = 'offline', leader = -1, is_under_replicated), message) AS has_state, max(seen) AS seen
     FROM partition_states GROUP BY cluster, topic, partition
 )
-SELECT count(*) AS partitions, max(seen) AS seen FROM latest WHERE is_under_replicated;
+SELECT count(*) AS partitions, max(seen) AS seen FROM latest WHERE has_state;
 
 -- name: lost
 -- "5 truncated after their acknowledgment": a later record was acknowledged with the same offset or a lower one;
@@ -600,13 +699,19 @@ WITH written AS (
     FROM attempts WHERE topic = $topic AND fate = 'acknowledged' AND is_last
 )
 SELECT count(*) AS records, min(reused) AS "offset"
-FROM written WHERE reused <= "offset" AND partition = coalesce($partition, partition) AND message < coalesce($message, 1e18);
+FROM written WHERE reused <= "offset" AND partition = coalesce($partition, partition)
+    AND message < coalesce($message, 1e18);
 
 -- name: rebalance
--- "generation 1, member joined, took 220 ms (#250)": from the first JoinGroup of the generation to its last SyncGroup
-WITH own AS (FROM group_calls WHERE group_id = (SELECT any_value(group_id) FROM calls WHERE $message IN (request, response)))
-SELECT (SELECT max(answered) FROM own WHERE api = 'SyncGroup' AND number(question, 'generationId') = $generation)
-    - (SELECT min(sent) FROM own WHERE api = 'JoinGroup' AND number(answer, 'generationId') = $generation) AS took;
+-- "generation 1, member joined, took 220 ms (#250)": from the first JoinGroup of the generation to the next SyncGroup
+-- response. Without these requests, a heartbeat does it all.
+WITH cited AS (FROM calls WHERE $message IN (request, response)), own AS (
+    FROM group_calls WHERE group_id = (SELECT group_id FROM cited) AND error IS NULL
+), synced AS (SELECT min(answered) AS ended FROM own WHERE api = 'SyncGroup' AND response >= $message)
+SELECT coalesce(
+    ended - (SELECT min(sent) FROM own WHERE number(answer, 'generationId') = $generation AND answered <= ended),
+    (SELECT latency_ms / 1000 FROM cited)) AS took
+FROM synced;
 
 -- name: deleted
 -- "the log is empty: its 30 offsets are deleted", "deleted 30 without a fetch in this capture"
@@ -620,3 +725,8 @@ WHERE topic = $topic AND is_last AND "offset" < start;
 -- name: hosts
 -- "warehouse at 127.0.1.12, one of 5 hosts with this id"
 SELECT count(DISTINCT host) AS hosts FROM calls WHERE client_id = $client_id;
+
+-- name: truncation
+-- "otel-in[5], replica 1 truncates its log from offset 83 to 81 (#4186)"
+SELECT max(number(part, 'fetchOffset')) AS before, max(number(part, '$.divergingEpoch.endOffset')) AS after
+FROM parts WHERE $message IN (request, response) AND (topic, partition) = ($topic, $partition);

@@ -41,10 +41,11 @@ class Printed:
         """Reads a QUANTITY. The last digit of one with a unit may be rounded or cut off."""
         is_lower_bound = text.startswith(("≥", "at least"))
         terms = re.findall(rf"({NUMBER})(?: ({UNIT})\b)?", text.replace("none", "0"))
-        value = sum(float(digits.replace(",", "")) * UNITS.get(unit, 1) for digits, unit in terms)
+        size = sum(abs(float(digits.replace(",", ""))) * UNITS.get(unit, 1) for digits, unit in terms)
         digits, unit = terms[-1]
         step = 0 if unit in ("", "B") else UNITS[unit] / 10 ** len(digits.partition(".")[2])
-        return cls(value - step / 2, value + step, is_lower_bound)
+        low, high = size - step / 2 - (TIME_RESOLUTION if unit in SECONDS else 0), size + step
+        return cls(-high, -low, is_lower_bound) if "-" in text else cls(low, high, is_lower_bound)
 
     def agrees_with(self, computed: float | list[float | None] | None) -> bool:
         """Compares with the value of a query, which is a list of the neighbouring ranks for a percentile."""

@@ -20,7 +20,7 @@ PRODUCER = {
     "queue_ms_max": "age_when_sent.most",
 }
 CONSUMER = {
-    "records": "reads.records",
+    "records": "client_records.records",
     "fetched_again": "refetches.records",
     "commits": "commits.count",
     "end_to_end_ms_p50": "age_when_fetched.median",
@@ -51,7 +51,6 @@ ENCRYPTED_HOST = ENCRYPTED_BROKER | {"broker_bytes": "encrypted.received", "clie
 
 def claims(report: Json, origin: datetime) -> Iterator[Claim]:
     """Returns the claims of a report. The origin is the time of the first packet."""
-    yield from keys(report["flows"], {"duration_ms": "heading.duration"}, {}, "flows")
     yield from broker_claims(report, origin)
     for client in report["clients"]:
         yield from client_claims(client)

@@ -1,0 +1,155 @@
+"""The claims of the paragraphs about clients, groups, topics, clusters and TLS, and of events."""
+
+import re
+from collections.abc import Iterator
+
+from describe_claims import Printed, Subject, client_key, client_keys
+from describe_json import Json, row_subject
+from describe_line import PARTITION, Line, own_lines, unescape
+
+FATES = (
+    "<acknowledged> acknowledged",
+    "<refused> refused",
+    "<duplicates> written twice",
+    "<unconfirmed> unconfirmed",
+    "<resent> sent again",
+)
+PERIODS = ("records? from <first> to <last>", "records? at <first>", "records? at <last>")
+MEDIANS = (": median <median>, at most <most>", ": <median>$", ": <most>$")
+LAGS = ("lag:? <lag>", "in <known> partitions? and unknown in <unknown>")
+
+
+def title_line(title: str) -> Line:
+    line = Line(title)
+    line.claim("hosts", {}, r"^(?P<client_id>\S+) at .* one of <hosts> hosts with this id")
+    line.skip(r"^\S+ at \S+( \(.*\))?")
+    return line
+
+
+def paragraph_lines(title: str, block: str, report: Json) -> Iterator[Line]:
+    groups = re.findall(r'in group "([^"]*)"', unescape(block))
+    for text in own_lines(block):
+        line = Line(re.sub(r"^- \*(.*?)\*", r"\1", unescape(text)), title)
+        kind, _, name = title.partition(" ")
+        subject = {}
+        if client := re.match(r"(.*?) at ([^ ,]+)", title):
+            key = client_key(client[1], client[2])
+            subject = {"client": key, "clients": [key], "group": groups[0] if groups else None}
+            claim_client_line(line, subject)
+        elif kind == "group":
+            claim_group_line(line, name.partition(" in cluster ")[0], report)
+        elif kind == "topic":
+            claim_topic_line(line, name.partition(" in cluster ")[0], report)
+        elif kind == "cluster":
+            line.claim(
+                "unhealthy_partitions", {}, "<partitions> (?P<state>under-replicated|offline) when last seen at <seen>"
+            )
+        elif kind == "TLS":
+            pattern = r": (?P<address>\S+): <connections> connections?, sent <sent>, received <received>"
+            line.claim("encrypted", {"is_broker": line.text.startswith("broker")}, pattern)
+        claim_event(line, subject)
+        yield line
+
+
+def claim_client_line(line: Line, subject: Subject) -> None:
+    label = line.text.partition(":")[0]
+    if label in ("writes", "reads"):
+        line.claim("writes" if label == "writes" else "client_records", subject, ": <records> records?")
+        line.claim(label, subject, *PERIODS)
+        line.imply("writes", "unacknowledged", subject, "all acknowledged", 0)
+        pattern = r"(?P<topic>\S+) \((?:name inferred, )?<partitions>(?: of <size>)? partition"
+        line.claim("client_partitions", subject | {"verb": label}, pattern)
+    elif label == "records":
+        claim_fates(line, subject)
+        claim_fetched(line, subject)
+    elif label == "lag":
+        group = re.search(r'for group "([^"]*)"', line.text)
+        line.claim("client_lag", subject | ({"group": group[1]} if group else {}), *LAGS)
+    elif label == "latency":
+        line.claim("produce_latency", subject, *("Produce responses" + pattern for pattern in MEDIANS))
+        line.claim("age_when_sent", subject, *("when sent" + pattern for pattern in MEDIANS))
+        line.claim("age_when_fetched", subject, *("when fetched" + pattern for pattern in MEDIANS))
+        line.claim("age_when_fetched", subject, "when fetched: median between .*, at most <most>")
+        line.claim_range("age_when_fetched", "median", subject)
+    elif label == "timestamps":
+        line.claim("timestamps", subject, "<old> of its batches, the first one is older than <days> days")
+        line.claim("timestamps", subject, "<ahead> of its batches, the first one is ahead")
+        line.claim("timestamps", subject, "<in_seconds> of its batches, the first one looks like seconds")
+    elif label == "commits" and "transaction" in line.text:
+        line.claim("transactions", subject, "<count> transactions?,", "median of <median>")
+        line.claim("transactions", subject, "<committed> transactions? committed and <aborted> aborted")
+    elif label == "commits":
+        line.claim("commits", subject, "<count> commits?", "every <every>", "median of <median>")
+        line.claim("lower_commits", subject, "<commits> to a lower offset")
+    elif label == "sent":
+        line.claim("requests", subject, r"<count> (?P<api>[A-Z]\w+)(?: \(<failed> failed\))?")
+    elif label in ("member", "refused"):
+        for group in re.findall(r'"([^"]*)"', line.text.partition("whose protocol")[0]):
+            line.add("member", "is_member", subject | {"group": group}, Printed.count(label == "member"))
+
+
+def claim_fates(line: Line, subject: Subject) -> None:
+    """Reads "14 acknowledged, 1 without a response, 26 with an unknown outcome", of which the last two count as one."""
+    line.claim("writes", subject, *FATES)
+    pattern = r"(\d[\d,]*) (?:without a response|with an unknown outcome)"
+    if counts := re.findall(pattern, line.text):
+        line.add("writes", "unknown", subject, Printed.count(sum(int(count.replace(",", "")) for count in counts)))
+        line.skip(pattern)
+
+
+def claim_fetched(line: Line, subject: Subject) -> None:
+    """Reads "28 fetched, none twice, none skipped; lag 0", which clients, groups and topics have in common."""
+    line.claim("reads", subject, "<records> fetched(?! again)", "<aborted> more in aborted")
+    line.claim("reads", subject, "from <partitions> of its <size> partitions")
+    line.claim("refetches", subject, "<records> twice", "<records> fetched again")
+    line.claim("skipped", subject, "<offsets> skipped", "<offsets> offsets? committed without a fetch")
+    line.claim("client_lag", subject, *LAGS)
+
+
+def group_subject(group: str, topic: str, report: Json) -> Subject:
+    flows = (flow for flow in report["flows"]["topics"] if flow["topic"] == topic)
+    rows = (row_subject(flow, reader) for flow in flows for reader in flow["consumers"] if reader["group"] == group)
+    return next(rows, {"group": group, "topic": topic})
+
+
+def claim_group_line(line: Line, group: str, report: Json) -> None:
+    label, _, text = line.text.partition(": ")
+    if label == "state":
+        line.claim("group", {"group": group}, "generation <generation>", "<rebalances> rebalances?")
+    elif label in ("members", "refused"):
+        for client_id, host in re.findall(r"(\S+) at ([^ ,]+)", text):
+            subject = {"group": group, "client": client_key(client_id, host)}
+            line.add("member", "is_member", subject, Printed.count(label == "members"))
+    elif label == "reads":
+        claim_fetched(line, group_subject(group, text.partition(":")[0], report))
+
+
+def claim_topic_line(line: Line, topic: str, report: Json) -> None:
+    subject = {"topic": topic}
+    if line.text.startswith("written"):
+        line.claim("writes", subject, "<records> records? by")
+        claim_fates(line, subject)
+    elif group := re.match(r'read by: group "([^"]*)"', line.text):
+        claim_fetched(line, group_subject(group[1], topic, report))
+    elif reader := re.match(r'read by: "([^"]*)"', line.text):
+        clients = [client for client in report["clients"] if client["client_id"] == reader[1]]
+        claim_fetched(line, subject | {"clients": client_keys(clients)})
+    line.claim("lost", subject, "<records> truncated after")
+    line.claim("deleted", subject, "<unread> without a fetch")
+
+
+def claim_event(line: Line, subject: Subject) -> None:
+    cited = re.search(r"\((?:#(?P<message>\d+)|packet (?P<packet>\d+))\)", line.text)
+    if cited is None:
+        return
+    subject = subject | {key: int(value) for key, value in cited.groupdict().items() if value}
+    line.claim("citation", subject, r"\b[Aa]t <time>,", "generation <generation>", "<unanswered> requests? unanswered")
+    line.claim(
+        "repeated_error", subject, r'got (?P<error>[A-Z_]+)(?: for "(?P<name>[^"]*)")? <times> times in <period>'
+    )
+    line.claim("rewinds", subject, f"earlier offset in {PARTITION} <times> times in <period>")
+    line.claim("rebalance", subject, r"generation (?P<generation>\d+), .*took <took>")
+    line.claim("idle", subject, "after <period> idle")
+    line.claim("lost", subject, PARTITION + ", the (?:new )?leader reused offset <offset>(?:: <records> records)?")
+    line.claim("truncation", subject, PARTITION + r", replica \d+ truncates its log from offset <before> to <after>")
+    line.claim("created_topic", subject, r"(?P<topic>\S+) \(<partitions> par[a-z]*(?:, <replicas> replica)?")
