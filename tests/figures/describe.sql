@@ -186,28 +186,43 @@ SELECT cluster, group_id, topic, partition, arg_max("offset", message) AS "offse
 FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION ALL FROM lookups)
 WHERE "offset" >= 0 GROUP BY ALL;
 
--- The next offset that each consumer would fetch. It is unknown after a broker has sent the consumer elsewhere.
+-- The next offset that each consumer would fetch. It doesn't advance while the consumer asks for the same records
+-- again, and it is unknown after a broker has sent the consumer elsewhere.
 CREATE TABLE positions AS
 SELECT client, cluster, topic, partition, max(message) AS message, arg_max_null("offset", message) AS "offset"
 FROM (
-    SELECT message, client, cluster, topic, partition, next_offset AS "offset" FROM fetches
+    SELECT message, client, cluster, topic, partition, if(next_offset IS NOT NULL AND count(next_offset) OVER (
+        PARTITION BY connection, topic, partition, fetch_offset) > 1, fetch_offset, next_offset) AS "offset"
+    FROM fetches
     WHERE next_offset IS NOT NULL OR error_name IN ('NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH')
     UNION ALL
     SELECT message, client, cluster, topic, partition, number(part, 'fetchOffset') FROM parts
     WHERE api = 'Fetch' AND is_request
 ) GROUP BY ALL;
 
--- The last known end of each log, and when it was last known. A response in a fetch session omits what hasn't changed.
+-- The end of each log at the broker that showed it last, because a new leader may have a shorter log, and whether it
+-- was known in the last 2 s. A response in a fetch session omits what hasn't changed.
 CREATE TABLE final_ends AS
-WITH sights AS (
+WITH by_broker AS (
+    SELECT cluster, topic, partition, max(message) AS message, max("offset") AS "offset"
+    FROM log_ends JOIN messages USING (message) GROUP BY cluster, topic, partition, broker_ip, broker_port
+), forgotten AS (
+    SELECT connection, request, topic_of(entry) AS topic_or_id, each(entry, '$.partitions[*]')::BIGINT AS partition
+    FROM (SELECT connection, request, each(question, '$.forgottenTopicsData[*]') AS entry FROM calls)
+), sessions AS (
+    SELECT cluster, topic, topic_or_id, partition, connection, max(message) AS message
+    FROM parts WHERE api = 'Fetch' GROUP BY ALL
+), sights AS (
     SELECT cluster, topic, partition, seconds(time) AS seen FROM log_ends JOIN messages USING (message)
     UNION ALL
-    SELECT parts.cluster, topic, partition, (SELECT max(answered) FROM calls WHERE connection = parts.connection)
-    FROM (SELECT DISTINCT cluster, topic, partition, connection FROM parts WHERE api = 'Fetch') AS parts
+    SELECT cluster, topic, partition, (SELECT max(answered) FROM calls WHERE connection = sessions.connection)
+    FROM sessions WHERE message > ALL (
+        SELECT request FROM forgotten WHERE (connection, topic_or_id, partition)
+            = (sessions.connection, sessions.topic_or_id, sessions.partition))
 )
 SELECT cluster, topic, partition, log_end,
     seen >= (SELECT max(seconds(time)) - 2 FROM packets WHERE tcp IS NOT NULL) AS is_current
-FROM (SELECT cluster, topic, partition, max("offset") AS log_end FROM log_ends GROUP BY ALL)
+FROM (SELECT cluster, topic, partition, arg_max("offset", message) AS log_end FROM by_broker GROUP BY ALL)
 JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition);
 
 -- The offsets after the last commit of a group or, without commits, after the last fetch of the given clients.
@@ -411,11 +426,15 @@ WHERE client = coalesce($client, client) AND topic = coalesce($topic, topic)
     AND partition = coalesce($partition, partition) AND matches(cluster, $cluster);
 
 -- name: written_bytes
--- JSON `producer.bytes`: the size of the batches, without retries
-SELECT coalesce(sum(size), 0) AS bytes
-FROM batches JOIN calls ON message = request
-WHERE client = $client
-    AND (message, named(topic), partition) NOT IN (SELECT (message, topic, partition) FROM attempts WHERE is_retry);
+-- JSON `producer.bytes`: the size of the batches, without retries. A batch with retries and new records counts in part.
+WITH retries AS (
+    SELECT message, topic AS name, partition, bool_or(is_retry) AS has_some, bool_and(is_retry) AS has_only
+    FROM attempts GROUP BY ALL
+)
+SELECT [coalesce(sum(size) FILTER (has_some IS NOT true), 0), coalesce(sum(size) FILTER (has_only IS NOT true), 0)]
+    AS bytes
+FROM (SELECT *, named(topic) AS name FROM batches) JOIN calls ON message = request
+LEFT JOIN retries USING (message, name, partition) WHERE client = $client;
 
 -- name: client_partitions
 -- "writes uploads (1 of at least 6 partitions)", "reads orders (3 partitions seen)", "reads txn (1 partition)"
@@ -436,7 +455,7 @@ FROM calls WHERE client = $client AND api = 'Produce';
 -- "age of a batch's first record when sent: median 21 ms, at most 22 ms". Implausible timestamps have their own line.
 WITH ages AS (
     SELECT arg_min(sent - created, position) AS age
-    FROM attempts WHERE client = $client AND NOT is_retry GROUP BY message, topic, partition
+    FROM attempts WHERE client = $client GROUP BY message, topic, partition HAVING NOT bool_or(is_retry)
 )
 SELECT percentile(age, 0.5) AS median, max(age) AS most FROM ages WHERE age < 7 * 86400;
 
@@ -569,6 +588,20 @@ WITH growths AS (
 )
 SELECT sum(greatest(growth + coalesce(reused, 0), sent)) AS offsets
 FROM growths FULL JOIN writes USING (partition) WHERE partition IN $partitions;
+
+-- name: written_records
+-- JSON `written_per_second`, times the duration: at most the growth of the logs without the markers that were fetched
+WITH spans AS (
+    SELECT partition, min("offset") AS start, max("offset") AS stop FROM log_ends
+    WHERE topic = $topic AND matches(cluster, $cluster) GROUP BY ALL
+), markers AS (
+    SELECT DISTINCT partition, "offset" FROM deliveries JOIN spans USING (partition)
+    WHERE topic = $topic AND matches(cluster, $cluster) AND is_marker AND "offset" >= start AND "offset" < stop
+)
+SELECT greatest(
+    sum(stop - start) - (SELECT count(*) FROM markers),
+    (SELECT count(*) FROM attempts WHERE topic = $topic AND matches(cluster, $cluster) AND is_last)) AS records
+FROM spans;
 
 -- name: row_fetched
 -- "Fetched", in offsets: the distinct offsets from each fetch offset to the end of its response

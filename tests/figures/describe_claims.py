@@ -48,11 +48,11 @@ class Printed:
         return cls(-high, -low, is_lower_bound) if "-" in text else cls(low, high, is_lower_bound)
 
     def agrees_with(self, computed: float | list[float | None] | None) -> bool:
-        """Compares with the value of a query, which is a list of the neighbouring ranks for a percentile."""
+        """Compares with the value of a query, which may be a range. A range of fractions is that of a percentile."""
         low, high = computed if isinstance(computed, list) else (computed, computed)
         if low is None or high is None:
             return False
-        if isinstance(computed, list):
+        if isinstance(computed, list) and isinstance(low, float):
             low, high = low - abs(low) * PERCENTILE_ERROR, high + abs(high) * PERCENTILE_ERROR
         return self.low <= high and (self.is_lower_bound or low <= self.high)
 

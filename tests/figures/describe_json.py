@@ -8,6 +8,9 @@ from describe_claims import Claim, Printed, Subject, client_key, client_keys
 
 Json = dict[str, Any]
 
+# Rates have three decimals.
+RATE_RESOLUTION = 0.001
+
 # For each kind of object, the query and column that confirm a key.
 PRODUCER = {
     "records": "writes.records",
@@ -58,6 +61,7 @@ def claims(report: Json, origin: datetime) -> Iterator[Claim]:
         yield from partition_claims(partition)
     for topic in report["flows"]["topics"]:
         yield from topic_claims(topic)
+        yield from rate_claims(topic, report["flows"]["duration_ms"] / 1000)
     for side, figures in (("brokers", ENCRYPTED_BROKER), ("hosts", ENCRYPTED_HOST)):
         for end in report["encrypted"][side]:
             yield from keys(end, figures, {"address": end["address"], "is_broker": side == "brokers"}, "encrypted")
@@ -121,3 +125,12 @@ def topic_claims(topic: Json) -> Iterator[Claim]:
             if total := totals[key]:
                 printed = Printed.count(total["offsets"], is_exact=total["is_exact"])
                 yield Claim(query, "offsets", row_subject(topic, consumer), printed, f"JSON totals.{key} = {total}")
+
+
+def rate_claims(topic: Json, duration: float) -> Iterator[Claim]:
+    """Claims that a rate leaves out transaction markers. It is a lower bound, because not all markers are fetched."""
+    # Without a captured producer, a rate covers a shorter period than the duration.
+    if (rate := topic["written_per_second"]) and topic["producers"]:
+        records = (rate - RATE_RESOLUTION) * duration
+        printed = Printed(records, records, is_lower_bound=True)
+        yield Claim("written_records", "records", topic, printed, f"JSON written_per_second = {rate} for {duration} s")
