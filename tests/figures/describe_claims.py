@@ -13,7 +13,9 @@ SECONDS = {"µs": 1e-6, "ms": 1e-3, "s": 1, "min": 60, "h": 3600, "d": 86400}
 UNITS = SECONDS | {"B": 1, "KiB": 2**10, "MiB": 2**20, "GiB": 2**30}
 NUMBER = r"-?\d+(?:,\d{3})*(?:\.\d+)?"
 UNIT = "|".join(UNITS)
-QUANTITY = rf"(?<![\w.,-])(?:≥ |at least )?(?:none|{NUMBER}(?: (?:{UNIT})\b(?: \d+ (?:{UNIT})\b)?)?)"
+QUANTITY = (
+    rf"(?<![\w.,-])(?:≥ |at least )?(?:none|{NUMBER}(?: (?:{UNIT})\b(?: \d+ (?:{UNIT})\b)?)?)(?: when last seen)?"
+)
 
 Subject = dict[str, Any]
 
@@ -39,7 +41,7 @@ class Printed:
     @classmethod
     def parse(cls, text: str) -> "Printed":
         """Reads a QUANTITY. The last digit of one with a unit may be rounded or cut off."""
-        is_lower_bound = text.startswith(("≥", "at least"))
+        is_lower_bound = text.startswith(("≥", "at least")) or text.endswith("when last seen")
         terms = re.findall(rf"({NUMBER})(?: ({UNIT})\b)?", text.replace("none", "0"))
         size = sum(abs(float(digits.replace(",", ""))) * UNITS.get(unit, 1) for digits, unit in terms)
         digits, unit = terms[-1]
