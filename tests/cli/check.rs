@@ -204,10 +204,7 @@ fn writes_reports_for_services() {
 fn a_report_with_a_problem_calls_nothing_healthy() {
     for path in [capture("repeated-errors.pcap"), capture("group-type-clash.pcap.gz")] {
         let text = stdout(&["check", "-q", &path]);
-        assert!(
-            text.contains("Examined ") && !text.contains("no problems") && !text.contains("Seen to work"),
-            "{text}"
-        );
+        assert!(text.contains("Examined ") && !text.contains("no rule matched"), "{text}");
     }
 }
 
@@ -285,7 +282,7 @@ fn one_direction_is_neither_complete_nor_healthy() {
     for file in ["requests-only.pcap", "responses-only.pcap"].map(capture) {
         for command in ["check", "stats"] {
             let text = stdout(&[command, "-q", &file]);
-            assert!(text.contains("captured in one direction only") && !text.contains("no problems"), "{text}");
+            assert!(text.contains("captured in one direction only") && !text.contains("no rule matched"), "{text}");
         }
         kafkascope(&["check", "--fail-on", "warning", &file]).assert().code(2);
         assert_eq!(stdout(&["list", "-q", "--exchanges", "-f", "unanswered", &file]), "");
@@ -331,7 +328,7 @@ fn only_selects_findings_and_families() {
     kafkascope(&["check", "--only", "sasl-failure", "--fail-on", "error", file]).assert().code(1);
     for format in ["text", "markdown", "junit", "html"] {
         let text = stdout(&["check", "--only", "protocol", "--fail-on", "note", "--format", format, file]);
-        assert!(text.contains("no findings with") && !text.contains("no problems"), "{text}");
+        assert!(text.contains("no findings with") && !text.contains("no rule matched"), "{text}");
     }
     for format in ["sarif", "junit"] {
         let text = stdout(&["check", "--only", "protocol", "--format", format, file]);

@@ -75,7 +75,7 @@ fn a_filter_for_second_legs_is_no_all_clear() {
     let file = project_path("tests/data/clusters/load-balancer.pcap.gz");
     for command in ["check", "stats"] {
         let text = crate::stdout(&[command, "-q", "-f", "broker=10.90.0.12", file.to_str().unwrap()]);
-        assert!(text.contains("only copies that a proxy has forwarded") && !text.contains("no problems"), "{text}");
+        assert!(text.contains("only copies that a proxy has forwarded") && !text.contains("no rule matched"), "{text}");
     }
 }
 

@@ -207,7 +207,7 @@ fn fetches_of_unknown_groups_with_one_client_id_are_not_called_unique() {
     let slice = slice.to_str().unwrap();
     run(&["slice", "-f", "api in {Fetch, OffsetCommit}", "-o", slice], "two-groups");
     let text = stdout(&["describe", "-q", slice]).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.contains("300 fetched, 300 again on other connections with the same client id"), "{text}");
+    assert!(text.contains("300 fetched, 300 fetched again"), "{text}");
     assert!(!text.contains("none twice"), "{text}");
 }
 
@@ -260,7 +260,7 @@ fn a_broker_that_went_away_leads_nothing() {
 #[test]
 fn logins_and_lag_are_those_in_the_log_of_a_static_member() {
     let text = words(&["describe", "--all", "--client", "tracking-1"], "reauthentication");
-    assert!(text.contains("SCRAM-SHA-512 (#3); 13 similar events later"), "{text}");
+    assert!(text.contains("SCRAM-SHA-512 (#3); similar events follow"), "{text}");
     assert!(text.contains("(5 of 9 partitions)") && text.contains(" lag 0 "), "{text}");
     // Most fetches were cut out, so the commits have moved much further than these.
     assert!(text.contains("group tracking ≥ 182 "), "{text}");

@@ -56,12 +56,15 @@ fn rates_and_sizes_equal_a_count_of_the_exported_requests() {
 #[test]
 fn the_first_screen_shows_where_records_stop() {
     for (name, expected) in [
-        ("unread-partition", "alerts monitor 2 seen 147 ! 1 seen 79 pager 79 0 partition 1 not fetched"),
+        (
+            "unread-partition",
+            "alerts monitor 2 seen 147 ! alerts monitor 1 of 2 seen 79 pager 79 0 partition 1 not fetched",
+        ),
         (
             "earlier-session",
             "! rideTimes ride-job 1 seen 145 none captured ! ridetimes 1 seen group ride-board gets no records",
         ),
-        ("prefetching", "! auctions auction-feed 4 seen 336 group compute 336 157 267 lag grew by 147"),
+        ("prefetching", "! auctions auction-feed 4 seen 336 group compute 336 157 267 lag grew"),
         (
             "large-record",
             "the batch at offset 91 of jobs[0] (#431) has a record of 1.4 MiB, whereas the 90 records before",
@@ -87,22 +90,21 @@ fn what_is_marked_is_a_finding_and_the_reverse() {
         for finding in marked.iter().take(5) {
             assert!(words(&text).contains(&words(finding["summary"].as_str().unwrap())), "{name}: {finding}");
         }
-        assert!(marked.is_empty() || !text.contains("problems found"), "{name}: {text}");
+        assert!(marked.is_empty() || !text.contains("No rule matched"), "{name}: {text}");
         verdicts[usize::from(marked.is_empty())] += 1;
     }
     assert!(verdicts.iter().all(|count| *count >= 5), "{verdicts:?}");
 }
 
 #[test]
-fn without_a_finding_check_says_what_works_and_what_it_cannot_see() {
+fn without_a_finding_check_says_what_it_cannot_see() {
     let text = run(&["check"], "binary-values");
     let lines: Vec<&str> = text.lines().collect();
-    assert!(
-        lines[0].ends_with("; no problems found") && lines[1].starts_with("Seen to work: 1 consumer fetched 1"),
-        "{text}"
-    );
-    assert_eq!(lines[2], "Not in this capture: who writes trades");
-    assert!(lines[3].contains("`list --fold`"), "{text}");
+    assert!(lines[0].ends_with("; no rule matched"), "{text}");
+    assert_eq!(lines[1], "Not in this capture: who writes trades");
+    assert!(lines[2].contains("`list --fold`"), "{text}");
+    let of_test = run(&["check", "--only", "protocol"], "binary-values");
+    assert!(of_test.contains("\nIn this capture: 1 consumer fetched 1"), "{of_test}");
 }
 
 #[test]
@@ -117,7 +119,7 @@ fn check_follows_the_flows_of_its_subject() {
     let text = words(&run(&["check", "--fail-on", "warning", "--topic", "orders"], "prefetching"));
     for expected in [
         "orders orders-api all 4 52 group fulfilment",
-        "no problems found in these flows",
+        "no rule matched in these flows",
         "2 findings about other flows",
     ] {
         assert!(text.contains(expected), "{text}");
@@ -145,7 +147,7 @@ fn many_topics_fold_in_text_but_not_on_the_page() {
     let (name, flows) = ("topic-ids", parsed(&["describe"], "topic-ids"));
     let (text, page) = (run(&["describe"], name), run(&["describe", "--format", "html"], name));
     let topics = rows(&flows["flows"]["topics"]);
-    assert!(topics.len() > 40 && text.lines().take(25).any(|line| line.contains(" more topics: ")), "{text}");
+    assert!(topics.len() > 40 && text.lines().take(25).any(|line| line.contains(" more topics (see --all)")), "{text}");
     let clients = rows(&flows["clients"]).iter().map(|it| &it["client_id"]);
     for name in topics.iter().map(|it| &it["topic"]).chain(clients).filter_map(Value::as_str) {
         assert!(page.contains(name), "{name}");

@@ -73,7 +73,7 @@ fn advice_has_the_names_of_the_library() {
 #[test]
 fn a_note_is_shown_in_full_if_nothing_is_worse() {
     let text = stdout(&["check", "-q", &path("hot-partition-kafkajs-broker")]);
-    assert!(text.starts_with("note: 3000 of 3000 records") && !text.contains("problems found"), "{text}");
+    assert!(text.starts_with("note: 3000 of 3000 records") && !text.contains("no rule matched"), "{text}");
 }
 
 #[test]

@@ -22,7 +22,7 @@ fn at_one_broker_a_row_compares_the_same_partitions() {
     assert!(text.contains("usage-events usage-api 3 seen 196 group usage-processor ≥ "), "{text}");
     let records = run(&["records", "-f", "topic=orders"], "one-of-three");
     let count = |role| records.lines().filter(|line| line.split_whitespace().nth(1) == Some(role)).count();
-    let row = format!("1 seen {} fulfilment-1 {} 0", count("produced"), count("fetched"));
+    let row = format!("1 of 3 seen {} fulfilment-1 {} 0", count("produced"), count("fetched"));
     assert!(count("fetched") > 10 && text.contains(&row), "{row}: {text}");
     assert!(text.contains("2 10.86.0.12:9092 answering other brokers"), "{text}");
 }
@@ -43,12 +43,12 @@ fn the_totals_in_json_name_their_partitions() {
 fn a_client_that_stands_still_is_never_called_free_of_problems() {
     for command in ["check", "describe"] {
         let text = words(&[command], "full-queue");
-        assert!(text.contains("o findings, but not every client makes progress"), "{text}");
-        assert!(text.contains("sent no Produce in the last 33.6 s") && !text.contains("problems found"), "{text}");
+        assert!(text.contains("o rule matched, but not every client makes progress"), "{text}");
+        assert!(text.contains("sent no Produce in the last 33.6 s"), "{text}");
     }
     let text = words(&["describe", "--topic", "access-logs"], "full-queue");
     assert!(text.contains("610 records from 0.1 s to 11.1 s, all acknowledged") && !text.contains("unread"), "{text}");
-    assert!(words(&["describe", "--topic", "orders"], "full-queue").contains("No problems found in these flows"));
+    assert!(words(&["describe", "--topic", "orders"], "full-queue").contains("No rule matched in these flows"));
 }
 
 /// The times in `all-hosts.truth.json` are those at which the lab stopped each broker, counted from the first packet.
@@ -63,7 +63,7 @@ fn a_restart_takes_one_sentence_unless_all_is_asked_for() {
     for routine in ["connected to", "ISR shrank", "replicates from"] {
         assert!(!text.contains(routine) && all.contains(routine), "{routine}: {text}\n{all}");
     }
-    assert!(text.contains("228 group billing 228 228 0"), "{text}");
+    assert!(text.contains("228 group billing 228 228") && text.contains(" lag 0 when last seen "), "{text}");
 }
 
 #[test]

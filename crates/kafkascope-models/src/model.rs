@@ -199,6 +199,7 @@ impl Models {
         if matches!(event.kind, ConnectionEventKind::LostFraming { .. }) {
             return;
         }
+        self.clients.connection(event);
         self.groups.connection(event);
         self.partitions.connection(event);
         self.producers.connection(event);

@@ -85,16 +85,16 @@ fn placeholders_are_no_evidence() {
 }
 
 #[test]
-fn a_flaw_is_only_called_harmless_if_the_broker_went_on() {
+fn a_flaw_is_not_called_harmless() {
     // The subscription lacks its user data.
     let protocols = json!([{ "name": "range", "metadata": "AAAAAAABAAF0" }]);
     let join = request("JoinGroup", 5, &json!({ "groupId": "g", "protocolType": "consumer", "protocols": protocols }));
-    for (error, is_harmless) in [(0, true), (79, false)] {
+    for error in [0, 79] {
         let mut answer = response("JoinGroup", 5);
         answer["body"] =
             json!({ "errorCode": error, "generationId": 1, "protocolName": "range", "leader": "a", "memberId": "b" });
         let report = check(run(&["encode", "--format=pcapng"], json!([join, answer]).to_string()), &[]);
         assert!(report.contains("malformed-request"), "{report}");
-        assert_eq!(report.contains("without visible harm"), is_harmless, "{report}");
+        assert!(!report.contains("harm"), "{report}");
     }
 }

@@ -248,7 +248,7 @@ fn is_a_gate() {
         assert_closed(&mut broker);
         run.send(own_code)
     };
-    assert!(run(0, &[], "0").end(0).contains("no problems found"));
+    assert!(run(0, &[], "0").end(0).contains("no rule matched"));
     assert!(run(58, &["-w", "a.pcapng"], "0").end(1).contains("\ncheck --explain NAME says more"));
     run(58, &[], "9").end(9);
     let known = crate::stdout(&["check", "--format", "json", folder.path().join("a.pcapng").to_str().unwrap()]);

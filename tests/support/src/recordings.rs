@@ -12,6 +12,7 @@ const SUBJECTS: &[&str] = &[
     "connections",
     "consumers",
     "diff",
+    "figures",
     "groups",
     "malformed",
     "network",

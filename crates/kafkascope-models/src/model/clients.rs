@@ -22,12 +22,14 @@ mod settings;
 mod throttling;
 mod timestamps;
 
+use std::collections::VecDeque;
+
 use foldhash::HashSet;
 use kafkascope_base::bounded::{SmallTable, Table};
 use kafkascope_base::time::Time;
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::exchange::{Exchange, Outcome};
-use kafkascope_traffic::conversation::Unanswered;
+use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, Unanswered};
 
 pub use self::activity::{Activity, RemovedVersions};
 pub use self::ages::{Ages, NewBatch, OldestRecord, RecordAges};
@@ -51,6 +53,9 @@ use super::connections::Connections;
 use super::nodes::Nodes;
 use crate::observation::{Field, Instance, Observation, Symbols};
 
+/// The event follows the requests of its connection at once, and clients have few requests in flight.
+const MAX_CUT_OFF: usize = 256;
+
 /// All clients in a capture, including brokers that call other brokers.
 #[derive(Debug, Default)]
 pub struct Clients {
@@ -59,6 +64,16 @@ pub struct Clients {
     pub errors: Errors,
     pub fetching: Fetching,
     fetched_timestamps: FetchedTimestamps,
+    /// The latest requests that lost their connection, until its event says which side closed it.
+    cut_off: VecDeque<CutOff>,
+}
+
+/// A request whose connection was closed before its response.
+#[derive(Debug, Clone, Copy)]
+struct CutOff {
+    connection: u64,
+    client: Instance,
+    api: ApiKey,
 }
 
 impl Clients {
@@ -116,18 +131,37 @@ impl Clients {
         }
     }
 
-    /// Clients that stop close their connections while fetches and lookups are waiting, which is no failure.
+    /// Clients that stop close their connections while fetches and lookups are waiting, which is no failure. So these only
+    /// count once the broker is known to have closed the connection.
     fn count_if_dropped(&mut self, exchange: &Exchange<Observation<'_>>, connections: &Connections) {
         let (Some(request), Outcome::Unanswered(Unanswered::Closed, _)) = (exchange.request(), exchange.outcome) else {
             return;
         };
-        let connection = connections.get(request.connection);
-        let has_broker_closed = connection.is_some_and(|connection| connection.closed_by_broker().is_some());
-        if !has_broker_closed && request.key != Some(ApiKey::PRODUCE) {
-            return;
+        let Some(api) = request.key else { return };
+        let call = CutOff { connection: request.connection, client: request.instance(), api };
+        let has_broker_closed =
+            connections.get(call.connection).is_some_and(|known| known.closed_by_broker().is_some());
+        if has_broker_closed || api == ApiKey::PRODUCE {
+            return self.count_dropped(call);
         }
-        let Some(activity) = self.instances.find(&request.instance()) else { return };
-        if let Some(calls) = activity.calls.iter_mut().find(|calls| Some(calls.api) == request.key) {
+        if self.cut_off.len() == MAX_CUT_OFF {
+            self.cut_off.pop_front();
+        }
+        self.cut_off.push_back(call);
+    }
+
+    pub(super) fn connection(&mut self, event: &ConnectionEvent) {
+        let (Some(connection), ConnectionEventKind::Closed { by, .. }) = (event.connection, event.kind) else { return };
+        let (own, others) = self.cut_off.drain(..).partition(|call| call.connection == connection.0);
+        self.cut_off = others;
+        if by == Some(Side::Response) {
+            own.into_iter().for_each(|call| self.count_dropped(call));
+        }
+    }
+
+    fn count_dropped(&mut self, call: CutOff) {
+        let Some(activity) = self.instances.find(&call.client) else { return };
+        if let Some(calls) = activity.calls.iter_mut().find(|calls| calls.api == call.api) {
             calls.dropped += 1;
         }
     }

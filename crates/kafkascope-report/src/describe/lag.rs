@@ -2,7 +2,7 @@
 
 use kafkascope_base::units::amount;
 use kafkascope_models::observation::{Instance, Place};
-use kafkascope_models::scene::{Flow, NOTABLE, Outflow, Progress, Stage, Trend};
+use kafkascope_models::scene::{Count, Flow, NOTABLE, Outflow, Progress, Stage, Trend};
 use kafkascope_protocol::protocol::ApiKey;
 use serde_json::{Value, json};
 
@@ -16,14 +16,18 @@ const MIN_CHANGE: u64 = 10;
 const SPARSE_ONE_IN: u64 = 10;
 const MAX_NUMBERS: usize = 4;
 
-/// `3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any.
+/// `3`, `at least 3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any.
 pub(super) fn text(partitions: &[&Progress<'_>]) -> Option<String> {
-    let known: Vec<_> = partitions.iter().filter_map(|progress| progress.total_lag()).collect();
-    let sum = number(known.iter().map(|lag| lag.at_least()).reduce(u64::saturating_add)?);
-    let bound = if known.iter().all(|lag| lag.is_exact()) { "" } else { "at least " };
+    let known: Vec<_> = partitions.iter().filter(|progress| progress.lag.is_some()).collect();
+    let sum = known.iter().filter_map(|progress| progress.lag).reduce(u64::saturating_add)?;
+    let figure = match Count::sum(known.iter().map(|progress| progress.total_lag())) {
+        Some(total) if total.is_exact() => number(sum),
+        Some(_) => format!("at least {}", number(sum)),
+        None => "0 when last seen".to_owned(),
+    };
     Some(match partitions.len() - known.len() {
-        0 => format!("{bound}{sum}"),
-        unknown => format!("{bound}{sum} in {} and unknown in {unknown}", amount(known.len() as u64, "partition")),
+        0 => figure,
+        unknown => format!("{figure} in {} and unknown in {unknown}", amount(known.len() as u64, "partition")),
     })
 }
 

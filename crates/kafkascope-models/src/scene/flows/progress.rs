@@ -10,7 +10,7 @@ use crate::model::{Committed, Landmark, Models, Offset, Partition, Point, Sessio
 use crate::observation::{Instance, Place, Shape, Symbol};
 use crate::scene::{Behind, Count, Description, Gap, Offsets, Reader};
 
-/// A reader that had reached the end is taken to have left once the log has grown for this long without it.
+/// A lag in a Fetch response says little once the log has grown for this long.
 const OUTDATED: Duration = Duration::from_seconds(10);
 
 #[derive(Debug)]
@@ -115,9 +115,11 @@ impl<'a> Progress<'a> {
             Some(lag) if self.reader.stuck_at.is_none() => lag.unsigned_abs(),
             _ => self.reader.backlog?,
         };
-        let Some(grown) = self.grown.filter(|grown| *grown > last_fetch.time) else { return Some(lag_then) };
+        if self.grown.is_none_or(|grown| grown - last_fetch.time < OUTDATED) {
+            return Some(lag_then);
+        }
         // A reader that had reached the end may have finished, or have a successor.
-        if lag_then == 0 && grown - last_fetch.time >= OUTDATED {
+        if lag_then == 0 {
             return None;
         }
         inflow.partition?.lag(self.position?).map(i64::unsigned_abs)
@@ -163,7 +165,11 @@ impl<'a> Progress<'a> {
     }
 
     pub fn total_lag(&self) -> Option<Count<Behind>> {
-        Count::new(self.lag?, !self.may_have_later_end)
+        let lag = self.lag?;
+        // Without commits, the lag is that in its last response, and the log may have grown since.
+        let unfetched = self.position.zip(self.end).map_or(0, |(position, end)| length(&(position..end)));
+        let is_outdated = self.reader.committers().is_empty() && unfetched > lag;
+        Count::new(lag, !self.may_have_later_end && !is_outdated)
     }
 
     /// Whether its group's offset has moved on.
