@@ -54,13 +54,15 @@ pub fn write<'p>(
 
 fn write_json(folded: &Folded, out: &mut dyn Write) -> io::Result<()> {
     for section in &folded.sections {
+        let mut reasons: Vec<&str> = section.reasons.iter().map(Reason::name).collect();
+        reasons.dedup();
         for line in &section.lines {
             let object = json!({
                 "kind": if line.kind == LineKind::Exchange { "exchange" } else { "connection" },
                 "client_id": section.client_id,
                 "hosts": section.hosts.iter().map(ToString::to_string).collect::<Vec<_>>(),
                 "clients": section.clients,
-                "reasons": section.reasons.iter().map(Reason::name).collect::<Vec<_>>(),
+                "reasons": reasons,
                 "api": line.action,
                 "count": line.count,
                 "first": line.first.time.to_string(),
@@ -80,7 +82,7 @@ fn write_json(folded: &Folded, out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-/// The title of a section with its reasons: `"billing" at 10.0.0.7: errors, loops`.
+/// The title of a section with its reasons: `"billing" at 10.0.0.7: error responses, repeats Metadata`.
 pub fn heading(section: &Section) -> String {
     let reasons: Vec<String> = section.reasons.iter().map(ToString::to_string).collect();
     if reasons.is_empty() { section.title.clone() } else { format!("{}: {}", section.title, reasons.join(", ")) }
@@ -152,6 +154,9 @@ fn write_text(folded: &Folded, options: &FormatOptions<'_>, out: &mut dyn Write)
         *api = "FindCoordinator".len().min(*api);
     }
     let mut writer = Writer { options, widths, text: Vec::new() };
+    for sentence in &folded.introduction {
+        writer.paragraph(sentence);
+    }
     let scope = format!("Summary ({})", clock.period(folded.start, folded.end));
     writer.row(&TITLES.map(str::to_owned), &scope, Ink::Header, Ink::Header);
     for section in &folded.sections {
@@ -176,6 +181,14 @@ impl Writer<'_, '_> {
     /// Nothing is truncated, because any part may be what matters.
     fn line(&mut self) -> Line<'_> {
         Line::new(&mut self.text, &ListOptions { color: self.options.color, ..ListOptions::default() })
+    }
+
+    fn paragraph(&mut self, text: &str) {
+        for part in wrap(text, self.options.width.unwrap_or(usize::MAX)) {
+            let mut line = self.line();
+            line.put(part, Ink::Plain);
+            line.end();
+        }
     }
 
     fn heading(&mut self, section: &Section) {

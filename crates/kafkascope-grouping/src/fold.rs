@@ -7,6 +7,7 @@
 //! 4. In the end, `connections` adds what happened besides messages, and `sections` orders and merges the clients.
 
 mod activity;
+mod brokers;
 mod clients;
 mod connections;
 mod cursors;
@@ -38,7 +39,7 @@ use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use self::folder::Folder;
-pub use self::reasons::Reason;
+pub use self::reasons::{Failure, Reason};
 use crate::FieldColumns;
 
 /// How to fold.
@@ -78,6 +79,8 @@ pub struct Folded {
     /// The first packet, and the last activity of any client or broker.
     pub start: Time,
     pub end: Time,
+    /// Lines that say which hosts and brokers the input has, whatever the filter selects.
+    pub introduction: Vec<String>,
     /// Those with the most important reasons come first.
     pub sections: Vec<Section>,
     /// The numbers of the messages that only repeat an earlier exchange, in ascending order.

@@ -6,6 +6,7 @@
 
 mod collector;
 mod errors;
+mod note;
 pub mod outline;
 mod program;
 mod rule;
@@ -25,6 +26,7 @@ use kafkascope_protocol::select::PlanMap;
 use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_repair::Repairer;
 use kafkascope_traffic::conversation::{Envelope, Message};
+use note::for_each_note;
 use program::Program;
 use rule::Rule;
 pub use slot::write_text;
@@ -48,6 +50,8 @@ pub struct Summarizer<'p> {
     errors: String,
     text: String,
     notes: String,
+    /// Where the last malformed message had its first fault.
+    faulty_field: String,
     is_within_group: bool,
     has_short_members: bool,
 }
@@ -78,6 +82,7 @@ impl<'p> Summarizer<'p> {
             errors: String::new(),
             text: String::new(),
             notes: String::new(),
+            faulty_field: String::new(),
             is_within_group: false,
             has_short_members: false,
         }
@@ -109,6 +114,7 @@ impl<'p> Summarizer<'p> {
         notes(&mut self.notes, message, anomalies);
         let is_faulty = anomalies.faults > 0;
         if is_faulty {
+            self.faulty_field.clone_from(&anomalies.faulty_field);
             self.leave_out_misread(message);
         }
         truncate(&mut self.text, MAX_SUMMARY);
@@ -246,61 +252,15 @@ fn remarks(text: &mut String, message: &Message<'_, '_>) {
 
 /// Writes what is wrong or uncertain about a message, most important first.
 fn notes(out: &mut String, message: &Message<'_, '_>, anomalies: &Anomalies) {
-    let mut note = |text: std::fmt::Arguments<'_>| {
-        if !out.is_empty() {
-            out.push_str(", ");
-        }
-        // Writing into a string can't fail.
-        let _ = out.write_fmt(text);
-    };
-    if anomalies.faults > 0 {
-        note(format_args!("{}", anomalies.fault));
-    }
+    out.push_str(&anomalies.fault);
+    // Writing into a string can't fail.
     if anomalies.faults > 1 {
-        note(format_args!("{} faults in all", anomalies.faults));
+        let _ = write!(out, ", {} faults in all", anomalies.faults);
     }
-    let size = |bytes: u64| {
-        let mut text = String::new();
-        units::bytes(&mut text, bytes);
-        text
-    };
-    if message.missing > 0 && !message.is_cut_by_end() {
-        note(format_args!("{} missing", size(message.missing)));
-    }
-    let is_earlier = message.answers_earlier_request();
-    let is_unmatched = message.side() == Side::Response && message.request.is_none() && !is_earlier;
-    if is_unmatched {
-        match message.expected_correlation {
-            Some(expected) => note(format_args!("request not seen (expected {expected})")),
-            None => note(format_args!("request not seen")),
-        }
-    }
-    if message.request.is_some_and(|request| request.is_out_of_order) {
-        note(format_args!("out of order"));
-    }
-    if message.layout.marks.has(Marks::OTHER_SUBJECTS) {
-        note(format_args!("results don't match the request"));
-    }
-    if message.inferred && is_unmatched && message.key().is_some() {
-        note(format_args!("API guessed"));
-    } else if message.is_doubtful() {
-        note(format_args!("beginning guessed"));
-    }
-    if let Some(version) = message.assumed_version {
-        note(format_args!("read as v{version}"));
-    } else if message.layout.body.is_none() && message.key().is_some() {
-        note(format_args!("unknown API or version"));
-    }
-    if anomalies.undecoded > 0 && anomalies.faults == 0 && message.missing == 0 && !is_earlier {
-        if message.layout.marks.has(Marks::SEALED) && message.layout.body.is_some() {
-            note(format_args!("body withheld, may hold a secret"));
-        } else {
-            note(format_args!("{} undecoded", size(anomalies.undecoded)));
-        }
-    }
-    if anomalies.trailing > 0 {
-        note(format_args!("{} too many", size(anomalies.trailing)));
-    }
+    for_each_note(message, anomalies, |note| {
+        let separator = if out.is_empty() { "" } else { ", " };
+        let _ = write!(out, "{separator}{note}");
+    });
 }
 
 /// Describes a fault in a few words.

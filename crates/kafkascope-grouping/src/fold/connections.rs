@@ -11,15 +11,14 @@ use std::sync::Arc;
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::exchange::Exchange;
 use kafkascope_query::filter::{Extent, Field, Filter, StreamFacts};
 use kafkascope_query::names::is_usual_port;
-use kafkascope_query::summary::outline::{Sense, Term};
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
 use kafkascope_traffic::stream::{ConnectionId, Spans, Start, Transport};
 
 use self::wording::{Aspect, Story};
+use super::brokers::Brokers;
 use super::clients::{ClientNumber, Clients};
 use super::reading::Said;
 use super::sample::Closing;
@@ -83,13 +82,7 @@ impl Connections {
 
     pub(crate) fn add_exchange(&mut self, exchange: &Exchange<Said>, client: ClientNumber, is_selected: bool) {
         let Some(last) = exchange.halves().last() else { return };
-        if last.data.action.is_one_of(&[ApiKey::METADATA, ApiKey::FIND_COORDINATOR]) {
-            for term in last.data.outline.all_terms() {
-                if let Term::Number(Sense::Port, port) = term {
-                    self.advertised_ports.extend(u16::try_from(*port));
-                }
-            }
-        }
+        self.advertised_ports.extend(last.data.advertised.iter().map(|broker| broker.port));
         if !is_followed(last.link.connection) {
             return;
         }
@@ -158,7 +151,13 @@ impl Connections {
         ends
     }
 
-    pub(crate) fn fold(&self, filter: Option<&Filter>, clients: &mut Clients, tallies: &mut Tallies) {
+    pub(crate) fn fold(
+        &self,
+        filter: Option<&Filter>,
+        clients: &mut Clients,
+        brokers: &mut Brokers,
+        tallies: &mut Tallies,
+    ) {
         let mut stories: Vec<Story> = self.stories(&|story| self.is_to_broker(story), clients);
         if stories.is_empty() && self.talks.is_empty() {
             // Nothing says where the brokers are. Clients of HTTP offer application protocols.
@@ -169,12 +168,15 @@ impl Connections {
             };
             stories = self.stories(&may_be_kafka, clients);
         }
+        for Story { transport, .. } in &stories {
+            brokers.add_connection(transport.client.address.ip(), transport.server.address, !transport.has_failed());
+        }
         for aspect in Aspect::ALL {
             let mut moments: Vec<_> = stories.iter().filter_map(|story| Some((story.moment(aspect)?, story))).collect();
             moments.cold_sort_by_key(|(at, _)| *at);
             for (at, story) in moments {
                 if filter.is_none_or(|filter| self.is_selected(filter, story, at.time)) {
-                    tallies.add_happening(&story.happening(aspect, at));
+                    tallies.add_happening(&story.happening(aspect, at, brokers));
                 }
             }
         }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use kafkascope_base::bounded::Recent;
-use kafkascope_query::summary::outline::{Outline, Phrase, Place, Sense, Term, Watermark, hash_of};
+use kafkascope_query::summary::outline::{Outline, Phrase, PhraseBuilder, Place, Sense, Term, Watermark, hash_of};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::clients::ClientNumber;
@@ -134,9 +134,6 @@ impl Cursors {
             sample.lead = sample.lead.max(delivery.lead);
             describe(sample, watermark, &delivery);
         }
-        if let Some((lead, response)) = sample.lead.zip(sample.response.as_mut()) {
-            response.data.outline.phrase().words("watermark ").number(Sense::Lead, lead).words(" ahead").end();
-        }
     }
 
     /// Passes on the cursor of an exchange's connection and, if that is new, that of the last one.
@@ -176,20 +173,25 @@ fn describe(sample: &mut Sample, watermark: &Watermark, delivery: &Delivery) {
     }
     let response = &mut response.data.outline;
     let topic = response.text(watermark.topic).to_owned();
-    let add = |outline: &mut Outline, words: &str, offset: i64| {
-        let phrase = outline.phrase().text(Sense::Topic, &topic).words("[");
-        phrase.number(Sense::Partition, watermark.place.partition).words(words).number(Sense::Offset, offset).end();
-    };
+    let partition = watermark.place.partition;
     if let Some((offset, request)) = delivery.implied_offset.zip(request.as_mut()) {
         // In the words of the rule, so that it has the same form as the partitions that the request names.
-        add(&mut request.data.outline, "] from ", offset);
+        about(&mut request.data.outline, &topic, partition).words("] from ").number(Sense::Offset, offset).end();
     }
     if is_starved {
-        add(response, "]: nothing, with the watermark at ", watermark.high);
+        about(response, &topic, partition).words("]: nothing although the log has more").end();
     }
     if let Some(stable) = held_at {
-        add(response, "]: last stable offset ", stable);
+        about(response, &topic, partition)
+            .words("]: an open transaction blocks at ")
+            .number(Sense::Offset, stable)
+            .end();
     }
+}
+
+/// Starts a phrase with `topic[partition`.
+fn about<'o>(outline: &'o mut Outline, topic: &str, partition: i64) -> PhraseBuilder<'o> {
+    outline.phrase().text(Sense::Topic, topic).words("[").number(Sense::Partition, partition)
 }
 
 /// A phrase with several offsets has a range, and not a position.

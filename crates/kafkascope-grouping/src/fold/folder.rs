@@ -15,6 +15,7 @@ use kafkascope_traffic::conversation::{Event, Item};
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::activity::Activities;
+use super::brokers::Brokers;
 use super::clients::{Client, ClientNumber, Clients};
 use super::connections::Connections;
 use super::cursors::Cursors;
@@ -53,6 +54,7 @@ pub(crate) struct Folder<'o, 'p> {
     /// The changes in earlier windows, by client, API and subject.
     phases: HashMap<(ClientNumber, Action), BTreeMap<u64, u32>>,
     clients: Clients,
+    brokers: Brokers,
     activities: Activities,
     cursors: Cursors,
     scopes: Scopes,
@@ -79,6 +81,7 @@ impl<'o, 'p> Folder<'o, 'p> {
             window_size: 0,
             phases: HashMap::default(),
             clients: Clients::default(),
+            brokers: Brokers::default(),
             activities: Activities::default(),
             cursors: Cursors::default(),
             scopes: Scopes::default(),
@@ -122,6 +125,13 @@ impl<'o, 'p> Folder<'o, 'p> {
         }
         let end = exchange.halves().map(|half| half.link.time).max();
         self.end = self.end.max(end);
+        // How many exchanges follow the last one to fold depends on the number of threads.
+        if self.left > 0 {
+            self.brokers.add_connection(*host, first.link.broker, true);
+            for broker in exchange.halves().flat_map(|half| &half.data.advertised) {
+                self.brokers.add_advertised(broker);
+            }
+        }
         self.connections.add_exchange(&exchange, client, is_selected);
         let Some(mut sample) = Sample::new(exchange, client) else { return };
         // A filter doesn't change what the other exchanges say.
@@ -186,7 +196,7 @@ impl<'o, 'p> Folder<'o, 'p> {
         // How far the connections were followed then depends on the number of threads.
         self.scopes.is_partial = self.left == 0;
         if !self.scopes.is_partial {
-            self.connections.fold(filter, &mut self.clients, &mut self.tallies);
+            self.connections.fold(filter, &mut self.clients, &mut self.brokers, &mut self.tallies);
             self.notices.fold(filter, &self.connections, &mut self.clients, &mut self.tallies);
             self.end = self.end.max(self.connections.end);
         }
@@ -211,12 +221,19 @@ impl<'o, 'p> Folder<'o, 'p> {
         let arrangement = Arrangement {
             options: self.options,
             clients: &self.clients,
+            brokers: &self.brokers,
             scopes: &self.scopes,
             activities: &self.activities,
             watched_until: &|client| sees_silence.then(|| ends.get(&client).copied().unwrap_or(end)),
         };
         self.repeats.messages.sort_unstable();
-        Folded { start: self.start, end, sections: arrangement.sections(self.tallies), repeats: self.repeats.messages }
+        Folded {
+            start: self.start,
+            end,
+            introduction: self.brokers.introduction(&self.clients),
+            sections: arrangement.sections(self.tallies),
+            repeats: self.repeats.messages,
+        }
     }
 }
 

@@ -62,6 +62,7 @@ pub(crate) struct Outcome {
     pub(crate) errors: u64,
     /// It has an error that isn't routine, or a fault.
     pub(crate) has_failure: bool,
+    pub(crate) is_malformed: bool,
     pub(crate) is_throttled: bool,
     pub(crate) is_resend: bool,
     pub(crate) is_replication: bool,

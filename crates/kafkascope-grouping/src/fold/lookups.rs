@@ -97,7 +97,12 @@ impl Notices {
                         [false, false] => continue,
                     };
                     subject.phrase().text(Sense::Plain, &ends[1].to_string()).end();
-                    result.phrase().words(reason).words(", says ").text(Sense::Plain, &reporter.to_string()).end();
+                    result
+                        .phrase()
+                        .words(reason)
+                        .words(", reported by ")
+                        .text(Sense::Plain, &reporter.to_string())
+                        .end();
                     (Action::Icmp, ends, *reason)
                 }
             };

@@ -5,8 +5,11 @@ use std::fmt::Write as _;
 
 use kafkascope_base::time::Time;
 use kafkascope_base::units;
+use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::summary::outline::{Outline, Phrase, Place, Sense, Term, hash_of};
 
+use super::LineKind;
+use super::key::Action;
 use super::room::Room;
 use super::values;
 use super::values::{MAX_PARTITIONS, Numbers, Texts, write_partitions};
@@ -33,6 +36,8 @@ struct Form {
     /// Number of outlines that have it, and the last of them.
     messages: u64,
     last_message: u64,
+    /// An outline has it more than once.
+    is_repeated: bool,
     parts: Vec<Part>,
     /// Which topic has which partitions. The parts only know both separately.
     places: BTreeSet<Place>,
@@ -102,32 +107,41 @@ impl Phrases {
     }
 
     /// The partitions of the first phrase that starts with some: `orders[0-2]`.
-    fn place(&self) -> Option<String> {
-        self.forms.iter().find_map(|form| Some(form.text_of(form.split_place()?.0)))
+    fn places(&self) -> Option<String> {
+        self.forms.iter().find_map(|form| form.places_at(&form.parts))
     }
 
     /// Joins the phrases of requests.
-    pub(crate) fn request_text(&self, is_fetch: bool) -> String {
-        self.text(None, is_fetch)
+    pub(crate) fn request_text(&self, action: Action) -> String {
+        self.text(action, Side::Request, None)
     }
 
     /// Joins the phrases of responses. They don't repeat the partitions that their requests have.
-    pub(crate) fn response_text(&self, requests: &Self) -> String {
-        self.text(requests.place().as_deref(), false)
+    pub(crate) fn response_text(&self, action: Action, requests: &Self) -> String {
+        self.text(action, Side::Response, requests.places().as_deref())
     }
 
-    fn text(&self, known_place: Option<&str>, is_fetch: bool) -> String {
-        let with_topics = self.forms.iter().filter(|form| !form.is_implied && form.starts_with_topic()).count();
+    fn text(&self, action: Action, side: Side, known_places: Option<&str>) -> String {
+        let has_topics = self.forms.iter().any(|form| !form.is_implied && form.starts_with_topic());
+        let is_fetch_request = action.is_fetch() && side == Side::Request;
+        let noun = match (action.kind(), side) {
+            (LineKind::Connection, _) => "connection",
+            (LineKind::Exchange, Side::Request) => "request",
+            (LineKind::Exchange, Side::Response) => "response",
+        };
         let mut texts = Vec::new();
         for form in &self.forms {
-            if form.is_implied && with_topics > 0 || form.is_negligible() {
+            if form.is_implied && has_topics || form.is_negligible() {
                 continue;
             }
-            let mut text = form.text(known_place);
+            let mut text = form.text(action);
+            if let Some(rest) = known_places.and_then(|places| text.strip_prefix(places)?.strip_prefix(": ")) {
+                text = rest.to_owned();
+            }
             // In a fetch session, requests leave out the partitions that haven't changed.
-            let is_always_meant = form.is_implied || is_fetch && form.starts_with_topic() || form.has(Sense::Lead);
+            let is_always_meant = form.is_implied || is_fetch_request && form.starts_with_topic();
             if form.messages < self.messages && !is_always_meant {
-                let _ = write!(text, " ({}×)", units::text(units::grouped, form.messages));
+                let _ = write!(text, " (in {})", units::amount(form.messages, noun));
             }
             texts.push(text);
         }
@@ -148,7 +162,7 @@ impl Form {
             Term::Number(sense, _) => Part::Numbers(sense, Box::default()),
         };
         let terms = outline.terms(phrase);
-        // Apart, the ids, hosts and ports of brokers would no longer say which belong together.
+        // Apart, the names, hosts and ports of listeners would no longer say which belong together.
         let has_address = terms.iter().any(|term| matches!(term, Term::Number(Sense::Port, _)));
         let parts = if has_address {
             vec![Part::Texts(Sense::Port, Texts::default())]
@@ -160,6 +174,7 @@ impl Form {
             is_implied: phrase.is_implied,
             messages: 0,
             last_message: 0,
+            is_repeated: false,
             parts,
             places: BTreeSet::new(),
             has_more_places: false,
@@ -167,7 +182,9 @@ impl Form {
     }
 
     fn add(&mut self, outline: &Outline, phrase: &Phrase, message: u64, room: &mut Room) {
-        if self.last_message != message {
+        if self.last_message == message {
+            self.is_repeated = true;
+        } else {
             self.last_message = message;
             self.messages += 1;
         }
@@ -196,6 +213,7 @@ impl Form {
 
     fn absorb(&mut self, other: &Self) {
         self.messages += other.messages;
+        self.is_repeated |= other.is_repeated;
         self.places.extend(&other.places);
         self.has_more_places |= other.has_more_places;
         for parts in self.parts.iter_mut().zip(&other.parts) {
@@ -221,56 +239,27 @@ impl Form {
     fn is_negligible(&self) -> bool {
         match &*self.parts {
             [Part::Words(_), Part::Texts(Sense::Member, ids)] => ids.is_constant(),
-            [Part::Words(_), Part::Numbers(Sense::Age, ages)] => ages.magnitude() < MIN_AGE,
+            [Part::Words(_), Part::Numbers(Sense::Age, ages), ..] => ages.magnitude() < MIN_AGE,
             _ => false,
         }
     }
 
-    /// Splits it after `topic[partition`.
-    fn split_place(&self) -> Option<(&[Part], &[Part])> {
-        match &*self.parts {
-            [Part::Texts(Sense::Topic, _), Part::Words(_), Part::Numbers(Sense::Partition, _), ..] => {
-                self.parts.split_at_checked(3)
-            }
-            _ => None,
-        }
-    }
-
-    fn text(&self, known_place: Option<&str>) -> String {
-        if let Some((place, rest)) = self.split_place()
-            && known_place == Some(&self.text_of(place))
-            && let Some(rest) = self.text_of(rest).strip_prefix("]: ")
-        {
-            return rest.to_owned();
-        }
-        self.text_of(&self.parts)
-    }
-
-    fn text_of(&self, parts: &[Part]) -> String {
+    fn text(&self, action: Action) -> String {
         let mut text = String::new();
         let mut is_one = false;
         // They follow the unit of their value.
         let mut notes: Vec<String> = Vec::new();
-        let mut rest = parts;
+        let mut rest = &*self.parts;
         while let Some((part, after)) = rest.split_first() {
-            rest = after;
-            if let (
-                Part::Texts(Sense::Topic, topics),
-                [Part::Words(bracket), Part::Numbers(Sense::Partition, _), after @ ..],
-            ) = (part, rest)
-                && &**bracket == "["
-                && let Some(places) = self.partitions_by_topic(topics)
+            if let Some(places) = self.places_at(rest)
+                && let [_topics, _bracket, _partitions, Part::Words(words), after @ ..] = rest
             {
-                text.push_str(&places);
+                text.extend([&places, words.trim_start_matches(']')]);
                 rest = after;
                 continue;
             }
+            rest = after;
             match part {
-                Part::Words(words) if let Some(rest) = words.strip_prefix(']') => {
-                    text.push(']');
-                    write_notes(&mut text, &mut notes);
-                    text.push_str(rest);
-                }
                 Part::Words(words) => {
                     if words.starts_with(',') {
                         write_notes(&mut text, &mut notes);
@@ -285,48 +274,82 @@ impl Form {
                     notes.extend(texts.majority(*sense).map(|common| format!("mostly {common}")));
                 }
                 Part::Numbers(sense, numbers) => {
+                    notes.extend(self.note(numbers, *sense, &text, action));
+                    // Offsets bring their own noun, which may be a plural.
+                    if let (Sense::Offset, Some(before)) = (sense, text.strip_suffix("offset ")) {
+                        text.truncate(before.len());
+                    }
                     numbers.write(&mut text, *sense);
                     is_one = numbers.is_always(1);
-                    notes.extend(numbers.notes(*sense, &|place| self.name_of(place)));
                 }
             }
         }
         write_notes(&mut text, &mut notes);
+        if self.is_repeated && self.has(Sense::Partition) && self.has(Sense::Bytes) {
+            text.push_str(" per partition");
+        }
         text
     }
 
-    /// Writes `items[0,1]|orders[0-2`, without the last bracket. `None` if all topics have the same partitions.
-    fn partitions_by_topic(&self, topics: &Texts) -> Option<String> {
-        let partitions_of = |topic: &str| -> Vec<i64> {
-            let topic = hash_of(topic);
-            let all = Place { topic, partition: i64::MIN }..=Place { topic, partition: i64::MAX };
-            self.places.range(all).map(|place| place.partition).collect()
-        };
-        let (shown, others) = topics.shown(Sense::Topic);
-        let first = partitions_of(shown.first()?);
-        let are_alike = !self.has_more_places
-            && self.places.len() == first.len() * topics.iter().count()
-            && topics.iter().all(|topic| partitions_of(topic) == first);
-        if are_alike || topics.is_constant() {
-            return None;
+    /// What the range of a number doesn't show. `before` is the text that leads up to the number.
+    fn note(&self, numbers: &Numbers, sense: Sense, before: &str, action: Action) -> Option<String> {
+        // An idle partition is fetched from the same offset as well, and a stuck one gets a line or a phrase of its own.
+        if sense == Sense::Offset && action.is_one_of(&[ApiKey::OFFSET_COMMIT, ApiKey::TXN_OFFSET_COMMIT]) {
+            return numbers.standstill(&|place| self.name_of(place));
         }
-        let mut texts = Vec::new();
-        for topic in shown {
-            let mut text = format!("{topic}[");
-            write_partitions(&mut text, &partitions_of(topic));
-            text.push_str(if self.has_more_places { "…" } else { "" });
-            texts.push(text);
+        if action.is_one_of(&[ApiKey::METADATA])
+            && before.ends_with("leader ")
+            && let Some(changes @ 1..) = numbers.changes()
+        {
+            return Some(units::amount(changes, "leader change"));
         }
-        texts.extend(others.map(|others| format!("{others}[…")));
-        Some(texts.join("]|"))
+        numbers.majority(sense).map(|common| format!("mostly {common}"))
     }
 
-    fn name_of(&self, place: Place) -> String {
+    /// If some of its parts start with topics and their partitions: `items[0,1] and orders[0-2]`.
+    fn places_at(&self, parts: &[Part]) -> Option<String> {
+        let [Part::Texts(Sense::Topic, topics), Part::Words(bracket), Part::Numbers(Sense::Partition, partitions), ..] =
+            parts
+        else {
+            return None;
+        };
+        if &**bracket != "[" {
+            return None;
+        }
+        let mut text = String::new();
+        if !topics.is_constant() {
+            topics.write_each(&mut text, Sense::Topic, &|topic| self.with_partitions(topic));
+            return Some(text);
+        }
+        topics.write(&mut text, Sense::Topic);
+        text.push('[');
+        partitions.write(&mut text, Sense::Partition);
+        text.push(']');
+        if let Some(common) = partitions.majority(Sense::Partition) {
+            let _ = write!(text, " (mostly {common})");
+        }
+        Some(text)
+    }
+
+    /// Writes `orders[0-2]`, or only the name if some partitions weren't kept.
+    fn with_partitions(&self, topic: &str) -> String {
+        if self.has_more_places {
+            return topic.to_owned();
+        }
+        let hash = hash_of(topic);
+        let all = Place { topic: hash, partition: i64::MIN }..=Place { topic: hash, partition: i64::MAX };
+        let partitions: Vec<i64> = self.places.range(all).map(|place| place.partition).collect();
+        let mut text = format!("{topic}[");
+        write_partitions(&mut text, &partitions);
+        text + "]"
+    }
+
+    fn name_of(&self, place: Place) -> Option<String> {
         let topic = self.parts.iter().find_map(|part| match part {
             Part::Texts(Sense::Topic, topics) => topics.iter().find(|topic| hash_of(topic) == place.topic),
             _ => None,
-        });
-        format!("{}[{}]", topic.unwrap_or("…"), place.partition)
+        })?;
+        Some(format!("{topic}[{}]", place.partition))
     }
 }
 

@@ -13,6 +13,7 @@ use kafkascope_query::names::host_name;
 use kafkascope_query::summary::outline::{Outline, Outliner, Sense, hash_of};
 use kafkascope_traffic::conversation::{AnsweredRequest, Event, Item, Message, MessageKind};
 
+use super::brokers::{Advertised, take_advertised};
 use super::key::Action;
 use crate::{FieldColumns, FieldReader};
 
@@ -33,6 +34,8 @@ pub(crate) struct Said {
     pub(crate) port: u16,
     pub(crate) client_id: Box<[u8]>,
     pub(crate) host_name: Option<String>,
+    /// The brokers in a response. The outline no longer has their addresses.
+    pub(crate) advertised: Vec<Advertised>,
     pub(crate) is_replication: bool,
     /// It was still being sent when the capture ended.
     pub(crate) is_cut: bool,
@@ -80,7 +83,7 @@ impl<'p> Reader<'_, 'p> {
         let outline = self.outliner.outline(message);
         // Records have their sizes already.
         if outline.record_bytes == 0 && message.size() >= MIN_NOTABLE_SIZE {
-            outline.phrase().number(Sense::Bytes, message.size().cast_signed()).words(" in all").end();
+            outline.phrase().number(Sense::Bytes, message.size().cast_signed()).words(" per message").end();
         }
         if let Some((columns, reader)) = &mut self.fields {
             reader.read(message);
@@ -142,7 +145,7 @@ impl<'p> Renderer<'p> for Reader<'_, 'p> {
     const SEARCHES_REPAIRS: bool = true;
 
     fn message(&mut self, message: &Message<'_, 'p>, part: &mut Items, _: &mut dyn FnMut(&mut Items)) -> FaultSummary {
-        let outline = self.outline(message);
+        let mut outline = self.outline(message);
         let faults = FaultSummary { faulty: outline.is_faulty && self.counts_faults, limited: false };
         let client_id = message.client_id().map(|id| id.name(self.decoding.show_secrets)).unwrap_or_default();
         let has_names = message.side() == Side::Request && message.names.hosts() > 0;
@@ -154,6 +157,7 @@ impl<'p> Renderer<'p> for Reader<'_, 'p> {
             port: message.client.port(),
             client_id: client_id.into(),
             host_name: if has_names { host_name(message.names, message.client.ip()) } else { None },
+            advertised: take_advertised(&mut outline, action),
             is_replication: message.is_replication(),
             is_cut: message.is_cut_by_end(),
             answered: message.request,
@@ -165,7 +169,7 @@ impl<'p> Renderer<'p> for Reader<'_, 'p> {
         if let Some(filter) = &mut self.filter {
             (link.conditions, link.elements) = filter.all(message);
         }
-        let size = said.outline.size() + said.client_id.len();
+        let size = said.outline.size() + said.client_id.len() + size_of_val(&*said.advertised);
         part.size += size_of::<Item<Half<Said>>>() + size;
         part.items.push(Item::Message(Half { link, data: said, size }));
         faults

@@ -1,4 +1,4 @@
-//! Why a client is listed before others. docs/fold.md states the criteria for users. Durations are in nanoseconds.
+//! Why a client is listed before others. Durations are in nanoseconds.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -25,32 +25,80 @@ const MAX_LEAD_AGE: i64 = 10 * Time::SECOND;
 /// What stands out about a client, the most important first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Reason {
-    /// Errors, faults, missing responses, or connections that failed.
-    Errors,
+    Failed(Failure),
     Throttled,
-    Loops,
+    /// It repeats this API, or connects, again and again.
+    Loops(String),
     /// It has sent nothing for this long when the capture ends.
     Silent(i64),
     /// The same for one API, while it goes on with others.
     Stopped(String, i64),
     /// In its last fetch from a broker, the watermark was far ahead.
     Behind,
+    /// It fetches or commits below an offset that it had reached.
+    Rewinds,
+    /// Its requests pause, or their pace, delay or size changes.
     Changes,
-    Outliers,
+    Slow,
+    Large,
+}
+
+/// What has gone wrong for a client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Failure {
+    ErrorCode,
+    Malformed,
+    NoResponse,
+    Connect,
+    ClosedByBroker,
+    Lookup,
+    /// Data was held up on an open connection.
+    Network,
+    /// Its lines were merged for lack of memory.
+    Unknown,
+}
+
+impl Failure {
+    /// The most important failure of a line that has failed.
+    fn of(key: LineKey) -> Self {
+        match key.action {
+            _ if key.variant == Variant::Overflow => Self::Unknown,
+            Action::Connect => Self::Connect,
+            Action::Close => Self::ClosedByBroker,
+            Action::Lookup => Self::Lookup,
+            Action::Tls | Action::Tcp | Action::Icmp => Self::Network,
+            _ if key.outcome.fate.is_lost() => Self::NoResponse,
+            _ if key.outcome.errors == 0 && key.outcome.is_malformed => Self::Malformed,
+            _ => Self::ErrorCode,
+        }
+    }
+
+    fn words(self) -> &'static str {
+        match self {
+            Self::ErrorCode => "error responses",
+            Self::Malformed => "malformed messages",
+            Self::NoResponse => "missing responses",
+            Self::Connect => "failed connects",
+            Self::ClosedByBroker => "disconnected by a broker",
+            Self::Lookup => "failed DNS lookups",
+            Self::Network => "connection trouble",
+            Self::Unknown => "failures",
+        }
+    }
 }
 
 impl Reason {
-    /// Its name in JSON.
+    /// Its name in JSON, which similar reasons share.
     pub fn name(&self) -> &'static str {
         match self {
-            Self::Errors => "errors",
+            Self::Failed(_) => "errors",
             Self::Throttled => "throttled",
-            Self::Loops => "loops",
+            Self::Loops(_) => "loops",
             Self::Silent(_) => "silent",
             Self::Stopped(..) => "stopped",
             Self::Behind => "behind",
-            Self::Changes => "changes",
-            Self::Outliers => "outliers",
+            Self::Rewinds | Self::Changes => "changes",
+            Self::Slow | Self::Large => "outliers",
         }
     }
 
@@ -65,9 +113,9 @@ impl Reason {
 
     pub(crate) fn rank(&self) -> u8 {
         match self {
-            Self::Errors | Self::Throttled | Self::Loops => 0,
-            Self::Silent(_) | Self::Stopped(..) | Self::Behind | Self::Changes => 1,
-            Self::Outliers => 2,
+            Self::Failed(_) | Self::Throttled | Self::Loops(_) => 0,
+            Self::Silent(_) | Self::Stopped(..) | Self::Behind | Self::Rewinds | Self::Changes => 1,
+            Self::Slow | Self::Large => 2,
         }
     }
 }
@@ -77,7 +125,14 @@ impl fmt::Display for Reason {
         match self {
             Self::Silent(duration) => write!(formatter, "silent for the last {}", brief(*duration)),
             Self::Stopped(api, duration) => write!(formatter, "no {api} for the last {}", brief(*duration)),
-            _ => formatter.write_str(self.name()),
+            Self::Failed(failure) => formatter.write_str(failure.words()),
+            Self::Throttled => formatter.write_str("throttled"),
+            Self::Loops(action) => write!(formatter, "repeats {action}"),
+            Self::Behind => formatter.write_str("lags behind"),
+            Self::Rewinds => formatter.write_str("goes back to earlier offsets"),
+            Self::Changes => formatter.write_str("traffic changes over time"),
+            Self::Slow => formatter.write_str("some slow responses"),
+            Self::Large => formatter.write_str("some large requests"),
         }
     }
 }
@@ -126,12 +181,13 @@ impl Standing {
     fn add_line(&mut self, key: LineKey, tally: &Tally, catalog: &Catalog) {
         let outcome = key.outcome;
         let reason = match key.variant {
-            _ if outcome.has_failed() => Reason::Errors,
+            _ if outcome.has_failed() => Reason::Failed(Failure::of(key)),
             _ if outcome.is_throttled => Reason::Throttled,
-            _ if is_loop(key, tally, catalog) => Reason::Loops,
-            _ if outcome.goes_back => Reason::Changes,
+            _ if is_loop(key, tally, catalog) => Reason::Loops(key.action.name(catalog).to_owned()),
+            _ if outcome.goes_back => Reason::Rewinds,
             Variant::Phase(1..) => Reason::Changes,
-            Variant::Slow | Variant::SlowBroker(_) | Variant::Large => Reason::Outliers,
+            Variant::Slow | Variant::SlowBroker(_) => Reason::Slow,
+            Variant::Large => Reason::Large,
             Variant::Phase(0) | Variant::Overflow => return,
         };
         if reason.rank() == 0 {

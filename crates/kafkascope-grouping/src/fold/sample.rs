@@ -47,11 +47,13 @@ impl Sample {
     pub(crate) fn new(exchange: Exchange<Said>, client: ClientNumber) -> Option<Self> {
         let first = exchange.halves().next()?;
         let at = Occurrence { time: first.link.time, number: first.link.number };
-        let response = exchange.response().map(|response| &response.outline);
+        // A response that the end of the capture has cut off lacks the rest of its values, so it counts as missing.
+        let response = exchange.response().filter(|response| !response.is_cut).map(|response| &response.outline);
         let outcome = Outcome {
             fate: fate(&exchange),
             errors: response.map_or(0, |response| response.errors),
             has_failure: exchange.halves().any(|half| half.data.outline.has_failure || half.data.outline.is_faulty),
+            is_malformed: exchange.halves().any(|half| half.data.outline.is_faulty),
             is_throttled: response.is_some_and(|response| response.is_throttled),
             is_unawaited: exchange.request().is_none() && first.link.request.is_some(),
             is_resend: exchange.resends.is_some(),
@@ -93,17 +95,18 @@ impl Sample {
         self.answered()?.delay()
     }
 
+    /// The latency without what the request has waited by design.
+    pub(crate) fn unwanted_latency(&self) -> Option<i64> {
+        let answered = self.answered()?;
+        Some(answered.latency()?.saturating_sub(answered.waited()?))
+    }
+
     pub(crate) fn records(&self) -> u64 {
         self.halves().map(|half| half.data.outline.records).sum()
     }
 
     pub(crate) fn record_bytes(&self) -> u64 {
         self.halves().map(|half| half.data.outline.record_bytes).sum()
-    }
-
-    /// Whether the start or the end of the capture has cut off a part of it.
-    pub(crate) fn is_cut(&self) -> bool {
-        self.request.is_none() || self.key.outcome.fate == Fate::Cut
     }
 
     /// Hashes of the groups and transactions that the request names, or else of its topics.
@@ -151,7 +154,7 @@ impl Sample {
         };
     }
 
-    /// What stands in place of a missing response.
+    /// What stands in place of a response that is missing or cut off.
     pub(crate) fn instead_of_response(&self) -> Option<Outline> {
         let waited = self.unanswered_for;
         let mut outline = Outline::default();
@@ -159,19 +162,21 @@ impl Sample {
             && let Some(waited) = waited
             && waited < 0
         {
-            let phrase = outline.phrase().words("no answer, sent ").number(Sense::Nanoseconds, waited.saturating_abs());
+            let phrase =
+                outline.phrase().words("no response: sent ").number(Sense::Nanoseconds, waited.saturating_abs());
             phrase.words(" after the broker had closed the connection").end();
             return Some(outline);
         }
         let (words, waited) = match self.key.outcome.fate {
-            Fate::Answered | Fate::Cut => return None,
+            Fate::Answered => return None,
+            Fate::Cut => ("unanswered when the capture ends", None),
             Fate::NotRequested => ("no response requested", None),
             Fate::NotCaptured => ("response not captured", None),
-            Fate::Skipped => ("no answer, but later requests got one", None),
-            Fate::Overdue => ("still no answer after ", waited),
-            Fate::Abandoned | Fate::ClosedByClient => ("no answer, closed by the client after ", waited),
-            Fate::ClosedByBroker => ("no answer, closed by the broker after ", waited),
-            Fate::Closed => ("no answer, connection closed after ", waited),
+            Fate::Skipped => ("no response, but later requests got one", None),
+            Fate::Overdue => ("still no response after ", waited),
+            Fate::Abandoned | Fate::ClosedByClient => ("no response: the client closed the connection after ", waited),
+            Fate::ClosedByBroker => ("no response: the broker closed the connection after ", waited),
+            Fate::Closed => ("no response: the connection was closed after ", waited),
         };
         match waited {
             Some(waited) => outline.phrase().words(words).number(Sense::Nanoseconds, waited.max(0)).end(),

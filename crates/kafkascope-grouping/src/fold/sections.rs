@@ -12,9 +12,10 @@ use kafkascope_base::units::amount;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::activity::Activities;
+use super::brokers::Brokers;
 use super::clients::{ClientNumber, Clients, stem};
 use super::filters::{Scopes, in_ranges};
-use super::key::{Action, LineKey, Outcome, Variant};
+use super::key::{Action, Fate, LineKey, Outcome, Variant};
 use super::reasons::{Reason, Standing, Watch};
 use super::tally::{Tallies, Tally};
 use super::{Line, LineKind, Options, Section, Selector};
@@ -34,6 +35,7 @@ const MAX_LISTED: usize = 3;
 pub(crate) struct Arrangement<'a, 'p> {
     pub(crate) options: Options<'a, 'p>,
     pub(crate) clients: &'a Clients,
+    pub(crate) brokers: &'a Brokers,
     pub(crate) scopes: &'a Scopes,
     pub(crate) activities: &'a Activities,
     /// Until when everything that a client sent was folded, if that is so at all.
@@ -129,6 +131,10 @@ impl Arrangement<'_, '_> {
         let is_busy = party.lines.iter().any(|(_, tally)| tally.count >= MIN_BUSY);
         let gets_records = party.lines.iter().any(|(key, _)| key.outcome.has_records);
         let is_incidental = |key: &LineKey, tally: &Tally| {
+            // So is whether a request is in flight when the capture ends.
+            if key.outcome.fate == Fate::Cut && key.is_routine() {
+                return true;
+            }
             // Fetches with and without records are one loop, but a consumer that gets none at all differs.
             if key.action.is_fetch() && key.outcome.is_plain() && gets_records {
                 return !key.outcome.has_records && key.is_routine();
@@ -191,7 +197,7 @@ impl Arrangement<'_, '_> {
 
     fn line(&self, key: LineKey, mut tally: Tally, owners: &[ClientNumber], brokers: usize) -> Line {
         let catalog = self.options.decoding.catalog;
-        let mut line = tally.line(key, brokers, catalog);
+        let mut line = tally.line(key, brokers, self.brokers, catalog);
         if owners == [ClientNumber::OTHERS] {
             // The pace is that of one client, and these aren't told apart.
             line.pace = None;
@@ -207,7 +213,7 @@ impl Arrangement<'_, '_> {
     }
 }
 
-/// Moves the fetches of all followers about which nothing stands out into one line.
+/// Moves the answered fetches of all followers about which nothing stands out into one line, and the open ones into another.
 fn take_replication(parties: &mut Vec<Party>) -> Option<Party> {
     let is_routine = |(key, _): &(LineKey, Tally)| {
         let is_fetch = key.action.is_one_of(&[ApiKey::FETCH]) && key.outcome.is_replication;
@@ -224,8 +230,10 @@ fn take_replication(parties: &mut Vec<Party>) -> Option<Party> {
     if followers.is_empty() {
         return None;
     }
-    let outcome = Outcome { is_replication: true, has_records: true, ..Outcome::default() };
-    let party = Party::merge(followers, |key| LineKey::new(key.client, key.action, outcome));
+    let party = Party::merge(followers, |key| {
+        let outcome = Outcome { fate: key.outcome.fate, is_replication: true, has_records: true, ..Outcome::default() };
+        LineKey::new(key.client, key.action, outcome)
+    });
     Some(Party { is_replication: true, ..party })
 }
 

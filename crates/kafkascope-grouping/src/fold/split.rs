@@ -1,6 +1,6 @@
 //! Decides which exchanges of one client and API differ too much to share a line. Durations are in nanoseconds.
 //!
-//! The criteria are ratios, so they need no knowledge of the application. docs/fold.md states them for users.
+//! The criteria are ratios, so they need no knowledge of the application.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -47,7 +47,11 @@ pub(crate) fn split(samples: &mut [&mut Sample], phases: &mut BTreeMap<u64, u32>
             phases.insert(subject, earlier + changes);
         }
     }
-    join_cut_exchanges(samples);
+    join_responses_without_requests(samples);
+    // One line is enough for the requests that are in flight when the capture ends.
+    for sample in samples.iter_mut().filter(|sample| sample.key.outcome.fate == Fate::Cut) {
+        sample.key = LineKey::new(sample.key.client, sample.key.action, sample.key.outcome);
+    }
 }
 
 /// Topics and groups are one subject if any requests connect them, so the mix in each request doesn't matter.
@@ -155,7 +159,8 @@ fn mark_slow_brokers(samples: &mut [&mut Sample]) {
 }
 
 fn mark_outliers(samples: &mut [&mut Sample]) {
-    mark_above(samples, Sample::delay, MIN_SLOW, Variant::Slow);
+    // A request that is queued behind a slow one is just as slow for its client.
+    mark_above(samples, Sample::unwanted_latency, MIN_SLOW, Variant::Slow);
     // The size of a fetch only reflects those of the writes, and how long the consumer was away.
     if samples.first().is_some_and(|sample| !sample.key.action.is_fetch()) {
         mark_above(samples, |sample| positive(sample.records()), MIN_LARGE_RECORDS, Variant::Large);
@@ -339,19 +344,6 @@ impl Level {
     }
 }
 
-/// What an exchange that is cut off has in common with the line that it joins.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum CapturedHalf {
-    Request { subject: u64, goes_back: bool, is_resend: bool },
-    Response(Outcome),
-}
-
-impl CapturedHalf {
-    fn request(key: LineKey) -> Self {
-        Self::Request { subject: key.subject, goes_back: key.outcome.goes_back, is_resend: key.outcome.is_resend }
-    }
-}
-
 /// Where the neighbor of an exchange is looked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum Neighborhood {
@@ -366,37 +358,24 @@ impl Neighborhood {
     }
 }
 
-/// Moves exchanges that the capture's start or end has cut off to the line of their nearest complete neighbor, if what
-/// was captured of them fits that line.
-fn join_cut_exchanges(samples: &mut [&mut Sample]) {
-    if !samples.iter().any(|sample| sample.is_cut()) {
+/// Moves each response whose request wasn't captured to the first line with such responses, preferably of its connection.
+fn join_responses_without_requests(samples: &mut [&mut Sample]) {
+    if samples.iter().all(|sample| sample.request.is_some()) {
         return;
     }
-    // Responses are cut off by the start, so they join the first line that fits. Requests join the last one.
-    let mut lines: HashMap<(Neighborhood, CapturedHalf), LineKey> = HashMap::default();
-    for sample in samples.iter().filter(|sample| !sample.is_cut()) {
+    let mut lines: HashMap<(Neighborhood, Outcome), LineKey> = HashMap::default();
+    for sample in samples.iter().filter(|sample| sample.request.is_some()) {
         let key = sample.key;
         if !matches!(key.variant, Variant::Phase(_) | Variant::SlowBroker(_)) {
             continue;
         }
-        // Without its request, a response has no known offset, and often no subject.
-        let response = CapturedHalf::Response(Outcome { is_starved: false, goes_back: false, ..key.outcome });
         for neighborhood in Neighborhood::around(sample) {
-            lines.entry((neighborhood, response)).or_insert(key);
-            if key.outcome.fate == Fate::Answered && !key.outcome.has_failure {
-                lines.insert((neighborhood, CapturedHalf::request(key)), key);
-            }
+            lines.entry((neighborhood, key.outcome)).or_insert(key);
         }
     }
-    for sample in samples.iter_mut().filter(|sample| sample.is_cut()) {
-        let outcome = sample.key.outcome;
-        let half = match outcome.fate {
-            Fate::Cut if outcome.has_failure => continue,
-            Fate::Cut => CapturedHalf::request(sample.key),
-            _ => CapturedHalf::Response(outcome),
-        };
+    for sample in samples.iter_mut().filter(|sample| sample.request.is_none()) {
         let mut neighborhoods = Neighborhood::around(sample).into_iter();
-        if let Some(key) = neighborhoods.find_map(|neighborhood| lines.get(&(neighborhood, half))) {
+        if let Some(key) = neighborhoods.find_map(|neighborhood| lines.get(&(neighborhood, sample.key.outcome))) {
             sample.key = *key;
         }
     }

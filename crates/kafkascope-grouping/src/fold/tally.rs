@@ -12,10 +12,12 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::summary::outline::Outline;
 use kafkascope_traffic::conversation::AnsweredRequest;
 
+use super::brokers::Brokers;
 use super::key::{Action, LineKey, Variant};
 use super::phrases::Phrases;
 use super::room::Room;
 use super::sample::Sample;
+use super::values::list;
 use super::{Line, LineKind, Occurrence};
 
 /// Brokers that are told apart in a line.
@@ -47,13 +49,17 @@ pub(crate) struct Tally {
     lasts: bool,
     /// For each broker: its last fetch that shows the watermark.
     pub(crate) leads: BTreeMap<SocketAddr, Lead>,
+    /// The most offsets by which a watermark was ahead after any of its fetches.
+    longest_lead: Option<i64>,
+    /// It has absorbed another line.
+    is_merged: bool,
     /// The number of gaps between consecutive ones of the same client, and their sum.
     gaps: u64,
     gap_sum: i64,
     /// The longest [`Sample::pause`] within its period.
     longest_pause: i64,
     latencies: Spread,
-    /// The parts of those latencies in which they make up more than half.
+    /// The parts of those latencies.
     waited: Spread,
     queued: Spread,
     transfers: Spread,
@@ -103,6 +109,7 @@ impl Tallies {
         if tally.brokers.len() < MAX_BROKERS {
             tally.brokers.insert(sample.broker);
         }
+        tally.longest_lead = tally.longest_lead.max(sample.lead);
         if let Some(offsets) = sample.lead
             && tally.brokers.contains(&sample.broker)
         {
@@ -122,11 +129,10 @@ impl Tallies {
                 tally.versions.extend(request.data.version);
             }
         }
-        match &sample.response {
-            // It lacks the rest of its values.
-            Some(response) if response.data.is_cut => {}
-            Some(response) => tally.responses.add(&response.data.outline, room),
-            None => sample.instead_of_response().iter().for_each(|outline| tally.responses.add(outline, room)),
+        if let Some(outline) = sample.instead_of_response() {
+            tally.responses.add(&outline, room);
+        } else if let Some(response) = &sample.response {
+            tally.responses.add(&response.data.outline, room);
         }
         if let Some(answered) = sample.answered() {
             tally.add_times(answered, room);
@@ -182,8 +188,9 @@ impl Tally {
             (&mut self.transfers, answered.transfer()),
         ];
         for (spread, part) in parts {
-            if let Some(part) = part.filter(|part| *part >= NOTICEABLE && *part > latency / 2) {
-                add_time(spread, part, room);
+            if let Some(part) = part {
+                // Short parts are never printed, so they can share a bucket.
+                add_time(spread, if part < NOTICEABLE { 0 } else { part }, room);
             }
         }
     }
@@ -198,6 +205,8 @@ impl Tally {
         self.first = self.first.min(other.first);
         self.last = self.last.max(other.last);
         self.end = self.end.max(other.end);
+        self.longest_lead = self.longest_lead.max(other.longest_lead);
+        self.is_merged = true;
         self.gaps += other.gaps;
         self.gap_sum = self.gap_sum.saturating_add(other.gap_sum);
         self.longest_pause = self.longest_pause.max(other.longest_pause);
@@ -228,12 +237,13 @@ impl Tally {
     }
 
     /// `client_brokers` is the number of brokers that the client talks to.
-    pub(crate) fn line(&self, key: LineKey, client_brokers: usize, catalog: &Catalog) -> Line {
-        let response = if self.responses.is_empty() {
-            "no answer yet".to_owned()
-        } else {
-            self.responses.response_text(&self.requests)
-        };
+    pub(crate) fn line(&self, key: LineKey, client_brokers: usize, brokers: &Brokers, catalog: &Catalog) -> Line {
+        let mut remarks = self.remarks(key);
+        let has_only_some_brokers = self.brokers.len() < client_brokers && (1..=2).contains(&self.brokers.len());
+        if has_only_some_brokers && !key.is_routine() {
+            let names: Vec<String> = self.brokers.iter().map(|address| brokers.name(*address)).collect();
+            remarks.push(format!("sent to {}", list(&names, "and")));
+        }
         Line {
             kind: key.action.kind(),
             action: key.action.name(catalog).to_owned(),
@@ -244,35 +254,61 @@ impl Tally {
             median_latency: self.median_latency(),
             max_latency: self.latencies.percentile(100),
             request: self.request_text(key.action),
-            response,
-            remarks: self.remarks(key, !key.is_routine() && client_brokers > self.brokers.len()).join(", "),
+            response: self.response_text(key.action),
+            remarks: remarks.join(", "),
             has_failed: key.outcome.has_failed(),
             filter: None,
         }
     }
 
     fn request_text(&self, action: Action) -> String {
-        let text = self.requests.request_text(action.is_fetch());
+        let text = self.requests.request_text(action);
         match action {
-            Action::UnknownApi => text,
             // Only a response with a request has a latency. With acks=0, that request has a line of its own.
             _ if self.requests.is_empty() && self.latencies.percentile(100).is_some() => {
                 "response not awaited".to_owned()
             }
             _ if self.requests.is_empty() => "request not captured".to_owned(),
             // In a fetch session, requests leave out the partitions whose offsets are the same as before.
-            _ if text.is_empty() && action.is_fetch() => "no changes".to_owned(),
+            _ if text.is_empty() && action.is_fetch() => "same partitions and offsets as before".to_owned(),
             _ => text,
         }
     }
 
-    fn remarks(&self, key: LineKey, names_brokers: bool) -> Vec<String> {
+    fn response_text(&self, action: Action) -> String {
+        let text = self.responses.response_text(action, &self.requests);
+        match self.lag_text() {
+            Some(lag) if text.is_empty() => lag,
+            Some(lag) => format!("{text}, {lag}"),
+            None => text,
+        }
+    }
+
+    fn lag_text(&self) -> Option<String> {
+        let longest = self.longest_lead?;
+        if longest == 0 {
+            return Some("no lag".to_owned());
+        }
+        let offsets = units::amount(longest.unsigned_abs(), "offset");
+        // The last fetch of one client from one broker says nothing about the others.
+        let is_one_series = self.brokers.len() == 1 && !self.is_merged;
+        Some(match self.leads.values().next() {
+            Some(last) if is_one_series && self.count > 1 => {
+                let last = units::text(units::grouped, last.offsets.unsigned_abs());
+                format!("lag up to {offsets} ({last} after the last fetch)")
+            }
+            _ => format!("lag up to {offsets}"),
+        })
+    }
+
+    fn remarks(&self, key: LineKey) -> Vec<String> {
         let mut remarks = Vec::new();
         let labels = [
             (key.outcome.goes_back, "back to an earlier offset"),
-            (key.outcome.is_resend, "batches sent before"),
+            (key.outcome.is_resend, "resends earlier batches"),
             (key.variant == Variant::Large, "unusually large"),
-            (matches!(key.variant, Variant::Slow | Variant::SlowBroker(_)), "unusually slow"),
+            (key.variant == Variant::Slow, "unusually slow"),
+            (matches!(key.variant, Variant::SlowBroker(_)), "slower than another broker"),
             (key.variant == Variant::Overflow, "merged for lack of memory"),
         ];
         remarks.extend(labels.into_iter().filter(|(applies, _)| *applies).map(|(_, label)| label.to_owned()));
@@ -280,12 +316,8 @@ impl Tally {
             return remarks;
         }
         if key.outcome.fate.is_lost() && !self.versions.is_empty() {
-            let versions: Vec<String> = self.versions.iter().map(|version| format!("v{version}")).collect();
-            remarks.push(versions.join("|"));
-        }
-        if names_brokers && self.brokers.len() <= 2 {
-            let brokers: Vec<String> = self.brokers.iter().map(ToString::to_string).collect();
-            remarks.push(format!("at {}", brokers.join("|")));
+            let versions: Vec<String> = self.versions.iter().map(ToString::to_string).collect();
+            remarks.push(format!("request version {}", list(&versions, "or")));
         }
         self.add_time_remarks(key, &mut remarks);
         remarks
@@ -293,19 +325,20 @@ impl Tally {
 
     fn add_time_remarks(&self, key: LineKey, remarks: &mut Vec<String>) {
         let latencies = self.latencies.count();
+        let latency = self.median_latency().unwrap_or(0);
+        let dominant = |part: &Spread| {
+            let median = part.percentile(50)?;
+            (median >= NOTICEABLE && median > latency / 2).then(|| brief(median))
+        };
         // If records ended a wait, nothing shows when they came.
-        let waited = (!key.outcome.has_records).then_some(("waited", &self.waited));
-        for (name, spread) in waited.into_iter().chain([("queued", &self.queued), ("transfer", &self.transfers)]) {
-            let Some(median) = spread.percentile(50) else { continue };
-            if spread.count() <= latencies / 2 {
-                continue;
-            }
-            let share = match spread.count() {
-                all if all == latencies => String::new(),
-                some => format!(" ({}×)", units::text(units::grouped, some)),
-            };
-            remarks.push(format!("{name} {}{share}", brief(median)));
+        if !key.outcome.has_records
+            && let Some(time) = dominant(&self.waited)
+        {
+            let awaited = if key.action.is_fetch() { "records" } else { "the group" };
+            remarks.push(format!("the broker waited {time} for {awaited}"));
         }
+        remarks.extend(dominant(&self.queued).map(|time| format!("queued {time} behind earlier requests")));
+        remarks.extend(dominant(&self.transfers).map(|time| format!("transfer took {time}")));
         if let Some((median, max)) = self.median_latency().zip(self.latencies.percentile(100)) {
             // How long a fetch waits only says when records came.
             let longest = if key.action.is_fetch() { self.longest_delay } else { max };
@@ -320,7 +353,7 @@ impl Tally {
             && matches!(key.variant, Variant::Phase(_))
             && self.longest_pause >= MIN_PAUSE.max(pace.saturating_mul(10))
         {
-            remarks.push(format!("pauses up to {}", brief(self.longest_pause)));
+            remarks.push(format!("pauses of up to {}", brief(self.longest_pause)));
         }
     }
 }

@@ -11,15 +11,13 @@ use super::room::Room;
 
 /// Values that are listed.
 const FEW: usize = 3;
-/// The same for advertised addresses, each of which may be the wrong one.
-const FEW_ADDRESSES: usize = 6;
 /// Different values that are counted.
 const MAX_DISTINCT: usize = 64;
 /// The same for the numbers of partitions, and for the partitions whose values are followed.
 pub(crate) const MAX_PARTITIONS: usize = 4096;
 /// Runs of partition numbers that are listed.
 const MAX_RUNS: usize = 6;
-/// A value has to occur this often to be called the commonest, or to stand still.
+/// A value has to occur this often to be called the commonest, or to repeat.
 const MIN_REPEATS: u64 = 5;
 /// An offset that has moved stands still if it is repeated this many times as often as any before it.
 const STANDSTILL_FACTOR: u64 = 3;
@@ -126,33 +124,34 @@ impl Texts {
         self.distinct.counts.iter().map(|(text, _)| &**text)
     }
 
-    /// Writes `a|b|c`, or the commonest ones and the number of the others: `a|b|+5`.
+    /// Writes `a, b or c`, or the commonest ones and the number of the others: `a, b and 5 more topics`.
     pub(crate) fn write(&self, out: &mut String, sense: Sense) {
         let count = self.distinct.counts.len();
         if sense == Sense::Member && count > 1 {
-            let _ = write!(out, "({}{count} ids)", if self.distinct.has_more { "over " } else { "" });
+            let _ = write!(out, "ids ({}{count} different)", if self.distinct.has_more { "over " } else { "" });
             return;
         }
-        let (shown, others) = self.shown(sense);
-        let texts: Vec<&str> = shown.into_iter().chain(others.as_deref()).collect();
-        out.push_str(&texts.join(if sense == Sense::Port { " | " } else { "|" }));
+        self.write_each(out, sense, &str::to_owned);
     }
 
-    /// The texts that are listed, and the number of the others: `+5`.
-    pub(crate) fn shown(&self, sense: Sense) -> (Vec<&str>, Option<String>) {
+    /// Like [`Texts::write`], with a description in the place of each listed text.
+    pub(crate) fn write_each(&self, out: &mut String, sense: Sense, describe: &dyn Fn(&str) -> String) {
         let Distinct { counts, has_more, .. } = &self.distinct;
-        let few = if sense == Sense::Port { FEW_ADDRESSES } else { FEW };
         let mut shown: Vec<&(Box<str>, u64)> = counts.iter().collect();
-        if shown.len() > few || *has_more {
+        if shown.len() > FEW || *has_more {
             shown.cold_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-            shown.truncate(few - 1);
+            shown.truncate(FEW - 1);
         }
-        let others = match (counts.len() - shown.len(), has_more) {
-            (0, false) => None,
-            (others, false) => Some(format!("+{others}")),
-            (others, true) => Some(format!("+{} or more", others + 1)),
-        };
-        (shown.into_iter().map(|(text, _)| &**text).collect(), others)
+        let mut items: Vec<String> = shown.iter().map(|(text, _)| describe(text)).collect();
+        // A message has several topics, but only one value of most other fields.
+        let (conjunction, noun) = if sense == Sense::Topic { ("and", "more topics") } else { ("or", "other values") };
+        let others = counts.len() - shown.len();
+        if *has_more {
+            items.push(format!("over {others} {noun}"));
+        } else if others > 0 {
+            items.push(format!("{others} {noun}"));
+        }
+        out.push_str(&list(&items, conjunction));
     }
 
     /// The commonest of several values, unless they are names.
@@ -243,7 +242,10 @@ impl Numbers {
         self.min = if is_first { number } else { self.min.min(number) };
         self.max = if is_first { number } else { self.max.max(number) };
         self.all.add(number, self.all.count);
-        if matches!(sense, Sense::Bytes | Sense::Nanoseconds | Sense::Age) {
+        if let (Some(place), Sense::Offset | Sense::Plain) = (place, sense) {
+            self.follow(place, number, room);
+        }
+        if matches!(sense, Sense::Bytes | Sense::Nanoseconds | Sense::Age | Sense::Offset) {
             return;
         }
         let known = self.distinct.counts.len();
@@ -254,9 +256,6 @@ impl Numbers {
             && known == MAX_DISTINCT
         {
             self.distinct.compete(position, || number);
-        }
-        if let (Some(place), Sense::Offset | Sense::Plain) = (place, sense) {
-            self.follow(place, number, room);
         }
     }
 
@@ -308,31 +307,9 @@ impl Numbers {
         Some(sum)
     }
 
-    /// Its ends, if it only ever moved in one direction.
-    fn trend(&self, sense: Sense) -> Option<[i64; 2]> {
-        let movement = self.movement().filter(|movement| movement.changes() > 0)?;
-        if !self.has_meaningful_order(sense, movement) {
-            return None;
-        }
-        if movement.falls == 0 {
-            return Some([self.min, self.max]);
-        }
-        let has_only_fallen = movement.rises == 0 && self.is_one_series() && !self.is_few();
-        has_only_fallen.then_some([self.max, self.min])
-    }
-
-    fn has_meaningful_order(&self, sense: Sense, movement: Series) -> bool {
-        match sense {
-            Sense::Offset => true,
-            _ if !self.is_one_series() => false,
-            // The elements of a list, such as the ids of brokers, aren't a rise.
-            Sense::Plain | Sense::Lead | Sense::Timestamp => {
-                let has_repeats = movement.count > movement.changes() + 1;
-                movement.changes() >= FEW as u64 || has_repeats
-            }
-            // A few sizes are often in order by chance.
-            _ => movement.changes() >= 2 * MIN_REPEATS,
-        }
+    /// Whether it has risen, and has never fallen.
+    fn is_rising(&self) -> bool {
+        self.movement().is_some_and(|movement| movement.rises > 0 && movement.falls == 0)
     }
 
     /// Whether all values are of one client and one partition.
@@ -340,66 +317,67 @@ impl Numbers {
         self.places.len() <= 1 && !self.is_merged
     }
 
-    fn is_few(&self) -> bool {
-        (1..=FEW).contains(&self.distinct.counts.len()) && !self.distinct.has_more
+    /// Whether its values are listed. Amounts are easier to read as a range.
+    fn is_listed(&self, sense: Sense) -> bool {
+        sense == Sense::Plain && (1..=FEW).contains(&self.distinct.counts.len()) && !self.distinct.has_more
     }
 
-    /// Writes `7`, `1|2|3`, `34→86` or `11…65`.
+    /// Writes `7`, `1, 2 or 3` or `11 to 65`. Offsets come with their noun.
     pub(crate) fn write(&self, out: &mut String, sense: Sense) {
-        if sense == Sense::Partition {
-            return self.write_runs(out);
-        }
-        match self.trend(sense) {
-            Some([first, last]) => write_pair(out, sense, first, "→", last),
-            None if self.is_few() => {
-                for (position, (number, _)) in self.distinct.counts.iter().enumerate() {
-                    out.extend([if position > 0 { "|" } else { "" }, &text(sense, *number)]);
-                }
+        match sense {
+            Sense::Partition => self.write_runs(out),
+            Sense::Offset => self.write_offsets(out),
+            _ if self.is_listed(sense) => {
+                let values: Vec<String> = self.distinct.counts.iter().map(|(number, _)| number.to_string()).collect();
+                out.push_str(&list(&values, "or"));
             }
-            None => write_pair(out, sense, self.min, "…", self.max),
+            _ => write_range(out, sense, self.min, self.max),
         }
+    }
+
+    fn write_offsets(&self, out: &mut String) {
+        let Self { min, max, .. } = self;
+        let _ = if min == max {
+            write!(out, "offset {min}")
+        } else if !self.is_rising() {
+            write!(out, "offsets between {min} and {max}")
+        } else if self.is_one_series() {
+            write!(out, "offset {min} rising to {max}")
+        } else {
+            // The lowest and the highest offset may belong to different partitions, so their distance means nothing.
+            write!(out, "rising offsets")
+        };
     }
 
     fn write_runs(&self, out: &mut String) {
         if self.distinct.has_more {
-            let _ = write!(out, "over {} of {}…{}", self.distinct.counts.len(), self.min, self.max);
+            let _ = write!(out, "over {} partitions", self.distinct.counts.len());
             return;
         }
         let numbers: Vec<i64> = self.distinct.counts.iter().map(|(number, _)| *number).collect();
         write_partitions(out, &numbers);
     }
 
-    /// What the range doesn't show: the commonest value, the last one, changes, or partitions that stand still.
-    pub(crate) fn notes(&self, sense: Sense, name_of: &dyn Fn(Place) -> String) -> Vec<String> {
-        let mut notes = Vec::new();
-        if self.min == self.max {
-            return notes;
+    /// The value that makes up more than half of all, if the way in which they are written hides that.
+    pub(crate) fn majority(&self, sense: Sense) -> Option<String> {
+        if self.min == self.max || self.is_listed(sense) {
+            return None;
         }
-        if sense == Sense::Partition {
-            // One of two partitions always has the majority.
-            if self.distinct.counts.len() > 2 {
-                notes.extend(self.distinct.majority(self.all.count).map(|hot| format!("mostly partition {hot}")));
-            }
-            return notes;
+        let common = *self.distinct.majority(self.all.count)?;
+        if sense != Sense::Partition {
+            return Some(text(sense, common));
         }
-        let has_trend = self.trend(sense).is_some();
-        if let Some(common) = self.distinct.majority(self.all.count)
-            && (!self.is_few() || has_trend && sense == Sense::Offset)
-        {
-            notes.push(format!("mostly {}", text(sense, *common)));
+        // One of two partitions always has the majority.
+        (self.distinct.counts.len() > 2).then(|| format!("partition {common}"))
+    }
+
+    /// How often the value of a partition has differed from its previous one. `None` for several clients, which would
+    /// each count the same change.
+    pub(crate) fn changes(&self) -> Option<u64> {
+        if self.is_merged || self.places.is_empty() {
+            return None;
         }
-        let changes = self.movement().map_or(0, Series::changes);
-        match sense {
-            Sense::Lead if !has_trend && !self.is_merged && self.all.last > 0 => {
-                notes.push(format!("last {}", text(sense, self.all.last)));
-            }
-            Sense::Plain if !has_trend && !self.places.is_empty() && changes > 0 => {
-                notes.push(units::amount(changes, "change"));
-            }
-            Sense::Offset if changes > 0 => notes.extend(self.standstill(name_of)),
-            _ => {}
-        }
-        notes
+        self.movement().map(Series::changes)
     }
 
     /// The partitions whose value has never changed, or has stopped changing.
@@ -409,34 +387,32 @@ impl Numbers {
         still.map(|(place, series)| (*place, *series))
     }
 
-    /// Names the partition whose offset has stood still longest, and counts the others.
-    fn standstill(&self, name_of: &dyn Fn(Place) -> String) -> Option<String> {
-        let mut still: Vec<(Place, Series)> = self.standstills().collect();
-        still.cold_sort_by_key(|(_, series)| std::cmp::Reverse(series.run));
-        let mut still = still.into_iter();
-        let (place, series) = still.next()?;
-        let mut note = format!("{} stays at {}", name_of(place), series.last);
-        if series.changes() > 0 {
-            let _ = write!(note, " for the last {}×", units::text(units::grouped, series.run));
+    /// Names the partition whose offset was repeated most often in the end, if any offset has moved.
+    pub(crate) fn standstill(&self, name_of: &dyn Fn(Place) -> Option<String>) -> Option<String> {
+        if self.movement()?.changes() == 0 {
+            return None;
         }
-        if self.is_merged {
-            note.push_str(" for one client");
-        }
-        Some(match still.count() {
-            0 => note,
-            1 => format!("{note}, and 1 more stands still"),
-            others => format!("{note}, and {others} more stand still"),
-        })
+        let (place, series) = self.standstills().max_by_key(|(_, series)| series.run)?;
+        let repeats = units::text(units::grouped, series.run);
+        let whose = if self.is_merged { " of one client" } else { "" };
+        Some(format!("the last {repeats} commits{whose} for {} were all {}", name_of(place)?, series.last))
+    }
+}
+
+/// Joins items as in `a, b or c`.
+pub(crate) fn list(items: &[String], conjunction: &str) -> String {
+    match items {
+        [] => String::new(),
+        [only] => only.clone(),
+        [others @ .., last] => format!("{} {conjunction} {last}", others.join(", ")),
     }
 }
 
 /// Writes ascending numbers as `0-2,5`.
 pub(crate) fn write_partitions(out: &mut String, numbers: &[i64]) {
     let runs = numbers.chunk_by(|number, next| number.checked_add(1) == Some(*next));
-    if let [first, .., last] = numbers
-        && runs.clone().count() > MAX_RUNS
-    {
-        let _ = write!(out, "{} of {first}…{last}", numbers.len());
+    if runs.clone().count() > MAX_RUNS {
+        let _ = write!(out, "{} partitions", numbers.len());
         return;
     }
     for (position, run) in runs.enumerate() {
@@ -456,7 +432,7 @@ fn limit(sense: Sense) -> usize {
 
 pub(crate) fn text(sense: Sense, number: i64) -> String {
     match sense {
-        Sense::Count | Sense::Lead => units::text(units::grouped, number.unsigned_abs()),
+        Sense::Count => units::text(units::grouped, number.unsigned_abs()),
         Sense::Bytes => units::text(units::bytes, number.unsigned_abs()),
         Sense::Nanoseconds | Sense::Age => units::brief(number),
         Sense::Timestamp => units::text(units::time, number),
@@ -465,17 +441,17 @@ pub(crate) fn text(sense: Sense, number: i64) -> String {
 }
 
 /// Writes two values, and their unit only once if it is the same.
-fn write_pair(out: &mut String, sense: Sense, first: i64, sign: &str, last: i64) {
+fn write_range(out: &mut String, sense: Sense, first: i64, last: i64) {
     let first = text(sense, first);
     let last = text(sense, last);
     if first == last {
         return out.push_str(&first);
     }
     let first = match (first.split_once(' '), last.split_once(' ')) {
-        (Some((number, unit)), Some((_, last_unit))) if unit == last_unit => number,
+        (Some((number, unit)), Some((_, last_unit))) if unit == last_unit && !unit.contains(' ') => number,
         _ => &first,
     };
-    out.extend([first, sign, &last]);
+    out.extend([first, " to ", &last]);
 }
 
 #[cfg(test)]
@@ -490,7 +466,9 @@ mod tests {
         }
         let mut text = String::new();
         numbers.write(&mut text, sense);
-        [vec![text], numbers.notes(sense, &|place| format!("[{}]", place.partition))].concat().join("; ")
+        let majority = numbers.majority(sense).map(|common| format!("mostly {common}"));
+        let standstill = numbers.standstill(&|place| Some(format!("[{}]", place.partition)));
+        [Some(text), majority, standstill].into_iter().flatten().collect::<Vec<_>>().join("; ")
     }
 
     fn of_one(sense: Sense, values: &[i64]) -> String {
@@ -500,35 +478,35 @@ mod tests {
     #[test]
     fn numbers_are_constant_few_rising_or_a_range() {
         assert_eq!(of_one(Sense::Count, &[5, 5]), "5");
-        assert_eq!(of_one(Sense::Count, &[2000, 1, 2000]), "1|2,000");
-        assert_eq!(of_one(Sense::Offset, &[34, 34, 50, 86]), "34→86");
-        assert_eq!(of_one(Sense::Offset, &[34, 90, 50, 86]), "34…90");
-        assert_eq!(of_one(Sense::Count, &[9, 2, 2, 2, 2, 2, 1, 7]), "1…9; mostly 2");
-        assert_eq!(of_one(Sense::Bytes, &[2048, 1024, 1500]), "1.0…2.0 KiB");
-        assert_eq!(of_one(Sense::Bytes, &[2048, 100]), "100 B…2.0 KiB");
+        assert_eq!(of_one(Sense::Count, &[2000, 1, 2000]), "1 to 2,000");
+        assert_eq!(of_one(Sense::Offset, &[34, 34, 50, 86]), "offset 34 rising to 86");
+        assert_eq!(of_one(Sense::Offset, &[34, 90, 50, 86]), "offsets between 34 and 90");
+        assert_eq!(of_one(Sense::Count, &[9, 2, 2, 2, 2, 2, 1, 7]), "1 to 9; mostly 2");
+        assert_eq!(of_one(Sense::Bytes, &[2048, 1024, 1500]), "1.0 to 2.0 KiB");
+        assert_eq!(of_one(Sense::Bytes, &[2048, 100]), "100 B to 2.0 KiB");
         assert_eq!(of_one(Sense::Partition, &[7, 2, 0, 1, 9, 10]), "0-2,7,9,10");
     }
 
     #[test]
     fn offsets_are_compared_within_their_partition() {
         let moving = (0..10).flat_map(|step| [(0, 500 + step), (1, 22), (2, step)]);
-        assert_eq!(described(Sense::Offset, moving), "0→509; [1] stays at 22");
-        assert_eq!(described(Sense::Offset, [(0, 5), (1, 9), (0, 5), (1, 9)]), "5|9");
-        assert_eq!(described(Sense::Plain, [(0, 1), (1, 2), (0, 2), (1, 2)]), "1|2; 1 change");
+        assert_eq!(described(Sense::Offset, moving), "rising offsets; the last 10 commits for [1] were all 22");
+        assert_eq!(described(Sense::Offset, [(0, 5), (1, 9), (0, 5), (1, 9)]), "offsets between 5 and 9");
+        assert_eq!(described(Sense::Plain, [(0, 1), (1, 2), (0, 2), (1, 2)]), "1 or 2");
     }
 
     #[test]
     fn partition_that_stops_in_the_middle_is_named() {
         let offsets = (0..200).flat_map(|step| [(0, 10 * step), (1, 10 * step.min(5))]);
-        assert_eq!(described(Sense::Offset, offsets), "0→1990; [1] stays at 50 for the last 195×");
+        assert_eq!(described(Sense::Offset, offsets), "rising offsets; the last 195 commits for [1] were all 50");
         let alone: Vec<i64> = (0..400).map(|step| step.min(70)).collect();
-        assert_eq!(of_one(Sense::Offset, &alone), "0→70; mostly 70; [0] stays at 70 for the last 330×");
+        assert_eq!(of_one(Sense::Offset, &alone), "offset 0 rising to 70; the last 330 commits for [0] were all 70");
         // This one is taken away while it waits for records.
         let both = (0..20).flat_map(|step| [(0, step), (1, step.min(10))]);
-        assert_eq!(described(Sense::Offset, both.chain((20..40).map(|step| (0, step)))), "0→39");
+        assert_eq!(described(Sense::Offset, both.chain((20..40).map(|step| (0, step)))), "rising offsets");
         // This one has always paused for as long.
         let rhythm: Vec<i64> = (0..100).map(|step| step / 10).collect();
-        assert_eq!(of_one(Sense::Offset, &rhythm), "0→9");
+        assert_eq!(of_one(Sense::Offset, &rhythm), "offset 0 rising to 9");
     }
 
     #[test]
@@ -545,7 +523,7 @@ mod tests {
         }
         let mut text = String::new();
         texts.write(&mut text, Sense::Plain);
-        assert!(text.starts_with("hot|key-") && text.ends_with("|+63 or more"), "{text}");
+        assert!(text.starts_with("hot, key-") && text.ends_with(" or over 62 other values"), "{text}");
         assert!(texts.iter().is_sorted());
         assert_eq!((texts.iter().count(), texts.majority(Sense::Plain)), (MAX_DISTINCT, Some("hot")));
     }

@@ -33,6 +33,8 @@ pub(super) struct Collected {
 pub(super) struct Anomalies {
     /// Description of the first fault that isn't due to missing bytes.
     pub(super) fault: String,
+    /// The path of its field, or else the name. Not escaped.
+    pub(super) faulty_field: String,
     /// Number of such faults.
     pub(super) faults: u32,
     /// Something was not decoded, so absent values prove nothing.
@@ -79,6 +81,7 @@ impl Anomalies {
         }
         if self.faults == 0 {
             super::describe(&mut self.fault, fault);
+            self.faulty_field.clone_from(if fault.path.is_empty() { &fault.name } else { &fault.path });
         }
         self.faults += 1;
     }

@@ -104,8 +104,6 @@ pub enum Sense {
     Nanoseconds,
     /// Nanoseconds from the timestamp of a record to its message.
     Age,
-    /// By how many offsets a watermark is ahead of a client.
-    Lead,
     /// Milliseconds since 1970.
     Timestamp,
 }

@@ -123,6 +123,9 @@ fn sheet(folded: &Folded, clock: &Clock<'_>, theme: Theme) -> Sheet {
         Column::wrapped("Summary").at_least(MIN_SUMMARY),
     ];
     let mut sheet = Sheet::default();
+    if !rows.is_empty() {
+        sheet.text(folded.introduction.join(" "), theme.faint());
+    }
     sheet.table(columns, rows);
     note_limit(&mut sheet, folded.sections.iter().map(|section| section.lines.len()).sum(), theme.faint());
     sheet

@@ -9,6 +9,7 @@ use kafkascope_traffic::conversation::TLS;
 use kafkascope_traffic::stream::{Direction, Handshake, Mark, Sent, Stage, Stall, Start, Transport, Unheard};
 
 use crate::fold::Occurrence;
+use crate::fold::brokers::Brokers;
 use crate::fold::clients::ClientNumber;
 use crate::fold::key::{Action, LineKey, Outcome};
 use crate::fold::tally::Happening;
@@ -21,9 +22,6 @@ const MIN_BUSY_TURNS: u64 = 10;
 const MIN_STALL: i64 = Time::SECOND;
 /// From this many lost segments on, one in a hundred is a failure.
 const MIN_LOSSES: u64 = 5;
-/// Pauses inside a turn count from this position in [`Sent::pauses`] on, which stands for 16 ms. Delayed
-/// acknowledgments take 40 ms.
-const FIRST_PAUSE: usize = 4;
 
 /// A connection, with its client on the client's side.
 #[derive(Debug)]
@@ -145,10 +143,14 @@ impl Story {
         marks.flatten().min()
     }
 
-    pub(super) fn happening(&self, aspect: Aspect, at: Occurrence) -> Happening {
+    pub(super) fn happening(&self, aspect: Aspect, at: Occurrence, brokers: &Brokers) -> Happening {
         let transport = &self.transport;
         let mut subject = Outline::default();
-        subject.phrase().text(Sense::Plain, &transport.server.address.to_string()).end();
+        subject
+            .phrase()
+            .words(if aspect == Aspect::Opening { "to " } else { "connection to " })
+            .text(Sense::Plain, &brokers.name(transport.server.address))
+            .end();
         let mut telling = Telling::default();
         let data_action = if self.is_encrypted() { Action::Tls } else { Action::Tcp };
         let mut latency = None;
@@ -190,7 +192,8 @@ impl Story {
             Start::Refused => telling.fail("refused"),
             Start::Unanswered if is_overdue || transport.client.sent.syns > 1 => {
                 telling.fail("no answer");
-                telling.outline.phrase().count(transport.client.sent.syns.into(), "SYN", "SYNs").end();
+                let syns = transport.client.sent.syns.into();
+                telling.outline.phrase().count(syns, "SYN", "SYNs").words(" per attempt").end();
             }
             Start::Unanswered => telling.state("no answer yet"),
             Start::Established | Start::Missed => telling.state("accepted"),
@@ -220,12 +223,10 @@ impl Story {
         let waits = &client.sent.waits;
         let contents = if self.is_encrypted() { "not decrypted" } else { "no Kafka messages" };
         subject.phrase().words(contents).end();
-        let turns = subject.phrase().count(waits.turns, "turn", "turns");
-        turns.words(" in ").number(Sense::Nanoseconds, last.since(opened.time)).end();
-        subject.phrase().number(Sense::Bytes, bytes(&client.sent)).end();
-        add_pauses(subject, &client.sent);
-        telling.outline.phrase().number(Sense::Bytes, bytes(&server.sent)).end();
-        add_pauses(&mut telling.outline, &server.sent);
+        let sent = subject.phrase().words("client sent ").number(Sense::Bytes, bytes(&client.sent));
+        sent.words(" in ").number(Sense::Nanoseconds, last.since(opened.time)).end();
+        let replies = telling.outline.phrase().words("broker sent ").number(Sense::Bytes, bytes(&server.sent));
+        replies.words(" in ").count(waits.turns, "reply", "replies").end();
         if let Some((_, wait)) = waits.longest {
             telling.duration("longest wait ", wait, "");
         }
@@ -290,12 +291,12 @@ impl Story {
             (Direction::Backward, true) => telling.fail("reset by the broker"),
         }
         if transport.start == Start::Established {
-            telling.duration("open for ", closed.time.since(transport.opened.time), "");
+            telling.duration("had been open for ", closed.time.since(transport.opened.time), "");
         }
         if closed.by == Direction::Backward
             && let Some(idle) = self.last_message.map(|last| closed.time.since(last)).filter(|idle| *idle >= MIN_STALL)
         {
-            telling.duration("", idle, " after its last exchange");
+            telling.duration("idle for the last ", idle, "");
         }
     }
 }
@@ -331,21 +332,4 @@ fn longest_stall(sent: &Sent) -> Option<Stall> {
     let stalls = sent.longest_stall.into_iter().chain(sent.last_stall);
     let stalls = stalls.filter(|stall| stall.is_proven() && stall.duration >= MIN_STALL);
     stalls.max_by_key(|stall| stall.duration)
-}
-
-/// Adds how long a side has paused between its segments before the other one sent any data.
-fn add_pauses(outline: &mut Outline, sent: &Sent) {
-    let buckets = sent.pauses.iter().enumerate().skip(FIRST_PAUSE);
-    let milliseconds: i64 = buckets.clone().map(|(_, total)| i64::from(*total)).sum();
-    let Some((power, _)) = buckets.max_by_key(|(_, total)| **total) else { return };
-    if milliseconds == 0 {
-        return;
-    }
-    let shortest = 1_u32 << power;
-    let is_last = power + 1 == sent.pauses.len();
-    let length =
-        if is_last { format!("{shortest} ms or more") } else { format!("{shortest}–{} ms", 2 * shortest - 1) };
-    let phrase = outline.phrase().words("pauses inside turns ");
-    let phrase = phrase.number(Sense::Nanoseconds, milliseconds * Time::MILLISECOND).words(" in all, chiefly of ");
-    phrase.text(Sense::Plain, &length).end();
 }

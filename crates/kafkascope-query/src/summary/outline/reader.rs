@@ -15,16 +15,19 @@ use crate::names::code_name;
 use crate::summary::collector::Anomalies;
 use crate::summary::collector::payload::PayloadSummarizer;
 use crate::summary::errors::StructLabels;
+use crate::summary::note::{Note, for_each_note};
 use crate::summary::program::{Action, FramePlan, Op, Program, Target};
 use crate::summary::rule::Format;
 use crate::summary::slot::{Content, MAX_TEXTS, Names, Slot, SlotPlan};
-use crate::summary::{RULES, Summarizer, notes, rule_of, rules_in};
+use crate::summary::{RULES, Summarizer, rule_of, rules_in, write_text};
 
 static OUTLINES: &str = include_str!("../../../data/outlines.tsv");
 static OUTLINE_RULES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| rules_in(OUTLINES).collect());
 
 /// Elements and errors of a message that get phrases.
 const MAX_ELEMENTS: usize = 1 << 16;
+/// Characters of the path of a malformed field.
+const MAX_PATH: usize = 120;
 
 /// Makes the outlines of messages on one thread.
 #[derive(Debug)]
@@ -145,12 +148,56 @@ impl<'p> Outliner<'p> {
             outline.has_failure = true;
             outline.errors = 1;
         }
-        for (words, text) in [("", summary.errors), ("", summary.text), ("! ", summary.notes)] {
+        if message.layout.body.is_none() && message.answers_earlier_request() {
+            return outline.phrase().words("response not decoded").end();
+        }
+        for text in [summary.errors, summary.text] {
             if !text.is_empty() {
-                outline.phrase().words(words).text(Sense::Plain, text).end();
+                outline.phrase().text(Sense::Plain, text).end();
             }
         }
+        if !summary.is_faulty {
+            return add_notes(outline, message, &self.summarizer.collected.anomalies);
+        }
+        let mut field = String::new();
+        write_text(&mut field, self.summarizer.faulty_field.as_bytes(), MAX_PATH);
+        if field.is_empty() {
+            outline.phrase().words("malformed").end();
+        } else {
+            outline.phrase().words("malformed field ").text(Sense::Plain, &field).end();
+        }
     }
+}
+
+fn add_notes(outline: &mut Outline, message: &Message<'_, '_>, anomalies: &Anomalies) {
+    for_each_note(message, anomalies, |note| {
+        let words = match note {
+            Note::MissingBytes(_) => "partly captured",
+            Note::RequestNotSeen { .. } => "request not captured",
+            Note::AssumedVersion(_) => "decoded as an older version",
+            Note::UndecodedBytes(_) => "not decoded",
+            Note::TrailingBytes(_) => "extra bytes at the end",
+            Note::Other(words) => words,
+        };
+        outline.phrase().words(words).end();
+    });
+}
+
+/// Whether what follows the complete batches is padding. A broker that converts batches to an older format fills the
+/// size that it has announced with the start of a message at offset -1.
+fn ends_with_padding(records: &[u8]) -> bool {
+    let mut rest = records;
+    while let Some(after) = after_first_batch(rest) {
+        rest = after;
+    }
+    rest.iter().take(size_of::<i64>()).all(|byte| *byte == u8::MAX)
+}
+
+/// `None` if the first batch is incomplete.
+fn after_first_batch(records: &[u8]) -> Option<&[u8]> {
+    let (_offset, rest) = records.split_first_chunk::<8>()?;
+    let (length, rest) = rest.split_first_chunk::<4>()?;
+    rest.get(u32::from_be_bytes(*length) as usize..)
 }
 
 fn compile(plan: &Plan) -> Program<'_> {
@@ -430,14 +477,15 @@ impl<'s> Reader<'s, '_, '_> {
         }
         let [aborts, commits, other_controls] = batches.control_batches;
         let has_whole = batches.offsets.is_some();
+        let is_cut = batches.is_partial && !ends_with_padding(bytes);
         let properties = [
             (batches.is_transactional, "transactional"),
-            (aborts > 0, "ABORT"),
-            (commits > 0, "COMMIT"),
+            (aborts > 0, "abort marker"),
+            (commits > 0, "commit marker"),
             (other_controls > 0, "control batch"),
-            (batches.is_partial && has_whole, "last batch cut"),
-            (batches.is_partial && !has_whole, "part of a batch"),
-            (batches.is_damaged, "damaged"),
+            (is_cut && has_whole, "last batch incomplete"),
+            (is_cut && !has_whole, "only part of a batch"),
+            (batches.is_damaged, "damaged batch"),
         ];
         let codecs = batches.codecs().filter(|codec| *codec != Codec::NONE).map(Codec::name);
         for word in codecs.chain(properties.into_iter().filter(|(applies, _)| *applies).map(|(_, word)| word)) {
@@ -497,7 +545,7 @@ impl<'s> Reader<'s, '_, '_> {
         }
         if let Some(oldest) = state.found.oldest_batch {
             let age = message.time.nanoseconds().saturating_sub(oldest.saturating_mul(Time::MILLISECOND));
-            outline.phrase().words("record age ").number(Sense::Age, age).end();
+            outline.phrase().words("first record ").number(Sense::Age, age).words(" old").end();
         }
         if outline.phrases.iter().all(|phrase| phrase.place.is_none())
             && let Some(topics) = message.session_topics()
@@ -512,7 +560,7 @@ impl<'s> Reader<'s, '_, '_> {
         if state.found.throttle_ms > 0 {
             outline.is_throttled = true;
             let throttle = state.found.throttle_ms.saturating_mul(Time::MILLISECOND);
-            outline.phrase().words("throttled ").number(Sense::Nanoseconds, throttle).end();
+            outline.phrase().words("throttled for ").number(Sense::Nanoseconds, throttle).end();
         }
         let is_ok = self.program.has_errors()
             && message.side() == Side::Response
@@ -521,11 +569,7 @@ impl<'s> Reader<'s, '_, '_> {
         if is_ok && outline.phrases.is_empty() {
             outline.phrase().words("ok").end();
         }
-        let mut text = String::new();
-        notes(&mut text, message, &state.anomalies);
-        if !text.is_empty() {
-            outline.phrase().words("! ").text(Sense::Plain, &text).end();
-        }
+        add_notes(outline, message, &state.anomalies);
     }
 
     fn add_pieces(&mut self) {
