@@ -47,7 +47,7 @@ pub(crate) fn take_advertised(outline: &mut Outline, action: Action) -> Vec<Adve
             continue;
         };
         if action.is_one_of(&[ApiKey::FIND_COORDINATOR]) {
-            outline.phrase().words("broker ").number(Sense::Plain, broker.id).end();
+            outline.phrase().words("the coordinator is broker ").number(Sense::Plain, broker.id).end();
         }
         brokers.push(broker);
     }
@@ -134,7 +134,7 @@ impl Brokers {
         let brokers = if connected.is_empty() {
             "No broker accepted a connection.".to_owned()
         } else {
-            format!("Clients talk to {}.", self.shortened(connected))
+            format!("Broker addresses in use: {}.", self.shortened(connected))
         };
         let mut sentences = vec![format!("{} {brokers}", self.place(clients))];
 
@@ -142,8 +142,8 @@ impl Brokers {
         let others: Vec<String> =
             others.map(|Advertised { id, host, port }| format!("broker {id} at {host}:{port}")).collect();
         if !others.is_empty() {
-            let also = if identified.is_empty() { "" } else { "also " };
-            sentences.push(format!("Responses {also}advertise {}.", self.shortened(others)));
+            let title = if identified.is_empty() { "Advertised" } else { "Also advertised" };
+            sentences.push(format!("{title} in responses: {}.", self.shortened(others)));
         }
         sentences
     }

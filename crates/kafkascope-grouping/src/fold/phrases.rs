@@ -138,6 +138,9 @@ impl Phrases {
             if let Some(rest) = known_places.and_then(|places| text.strip_prefix(places)?.strip_prefix(": ")) {
                 text = rest.to_owned();
             }
+            if form.is_implied && is_fetch_request {
+                text.push_str(" from the same offsets as before");
+            }
             // In a fetch session, requests leave out the partitions that haven't changed.
             let is_always_meant = form.is_implied || is_fetch_request && form.starts_with_topic();
             if form.messages < self.messages && !is_always_meant {
@@ -275,11 +278,7 @@ impl Form {
                 }
                 Part::Numbers(sense, numbers) => {
                     notes.extend(self.note(numbers, *sense, &text, action));
-                    // Offsets bring their own noun, which may be a plural.
-                    if let (Sense::Offset, Some(before)) = (sense, text.strip_suffix("offset ")) {
-                        text.truncate(before.len());
-                    }
-                    numbers.write(&mut text, *sense);
+                    write_numbers(&mut text, numbers, *sense, action);
                     is_one = numbers.is_always(1);
                 }
             }
@@ -370,6 +369,22 @@ fn whole_text(outline: &Outline, phrase: &Phrase) -> String {
         }
     }
     text
+}
+
+fn write_numbers(out: &mut String, numbers: &Numbers, sense: Sense, action: Action) {
+    if sense != Sense::Offset {
+        return numbers.write(out, sense);
+    }
+    // Offsets bring their own noun, which may be a plural.
+    if let Some(before) = out.strip_suffix("offset ") {
+        out.truncate(before.len());
+    }
+    // The earliest and then the latest offset of a partition are no rise.
+    if action.is_one_of(&[ApiKey::LIST_OFFSETS]) {
+        numbers.write_offset_range(out);
+    } else {
+        numbers.write(out, sense);
+    }
 }
 
 fn write_notes(out: &mut String, notes: &mut Vec<String>) {

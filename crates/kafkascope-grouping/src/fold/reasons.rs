@@ -194,6 +194,9 @@ impl Standing {
             self.weight += tally.count;
         }
         self.reasons.push(reason);
+        if outcome.is_malformed {
+            self.reasons.push(Reason::Failed(Failure::Malformed));
+        }
     }
 
     fn add_silences(&mut self, watch: Watch<'_>, catalog: &Catalog) {

@@ -169,7 +169,7 @@ impl Sample {
         }
         let (words, waited) = match self.key.outcome.fate {
             Fate::Answered => return None,
-            Fate::Cut => ("unanswered when the capture ends", None),
+            Fate::Cut => ("still in flight when the capture ends", None),
             Fate::NotRequested => ("no response requested", None),
             Fate::NotCaptured => ("response not captured", None),
             Fate::Skipped => ("no response, but later requests got one", None),

@@ -336,17 +336,20 @@ impl Numbers {
     }
 
     fn write_offsets(&self, out: &mut String) {
-        let Self { min, max, .. } = self;
-        let _ = if min == max {
-            write!(out, "offset {min}")
-        } else if !self.is_rising() {
-            write!(out, "offsets between {min} and {max}")
+        if !self.is_rising() {
+            self.write_offset_range(out);
         } else if self.is_one_series() {
-            write!(out, "offset {min} rising to {max}")
+            let _ = write!(out, "offset {} rising to {}", self.min, self.max);
         } else {
             // The lowest and the highest offset may belong to different partitions, so their distance means nothing.
-            write!(out, "rising offsets")
-        };
+            out.push_str("rising offsets");
+        }
+    }
+
+    /// Writes offsets without saying in which order they came.
+    pub(crate) fn write_offset_range(&self, out: &mut String) {
+        let Self { min, max, .. } = self;
+        let _ = if min == max { write!(out, "offset {min}") } else { write!(out, "offsets between {min} and {max}") };
     }
 
     fn write_runs(&self, out: &mut String) {
