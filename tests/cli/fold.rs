@@ -11,6 +11,8 @@ use tempfile::TempDir;
 
 use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
 
+const IN_FLIGHT: &str = "→ still in flight when the capture ends";
+
 fn path_of(name: &str) -> String {
     capture_path(name).to_str().unwrap().to_owned()
 }
@@ -19,6 +21,11 @@ fn path_of(name: &str) -> String {
 fn folded(path: &str, options: &[&str]) -> String {
     let text = stdout(&[&["list", "--fold", path], options].concat());
     text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n").collect()
+}
+
+/// The headings and lines below the titles of the columns.
+fn table(output: &str) -> Vec<&str> {
+    output.lines().skip_while(|line| !line.starts_with("Count ")).skip(1).collect()
 }
 
 fn folded_capture(capture: &Capture, options: &[&str]) -> String {
@@ -95,12 +102,12 @@ fn a_filter_selects_both_requests_and_responses() {
 #[test]
 fn causes_are_on_the_first_screen() {
     let cases = [
-        ("small-fetch", "→ 13…16 records (mostly 15), 32.0 KiB, last batch cut, watermark 19,984→16,780 ahead"),
-        ("one-lb", "3 brokers, broker 1 at 10.82.0.50:9092"),
-        ("ibp", "→ no answer, closed by the broker after 0.6…6.1 ms; v17"),
+        ("small-fetch", "32.0 KiB, last batch incomplete, lag up to 19,984 offsets (16,780 after the last fetch)"),
+        ("one-lb", "broker 1 at 10.82.0.50:9092, broker 2 at 10.82.0.50:9092"),
+        ("ibp", "the broker closed the connection after 0.6 to 6.1 ms; request version 17"),
         ("ghost-member", "latency up to 41.7 s"),
-        ("idle-reaper", "closed by the broker, open for 15…15.2 s, 15 s after its last exchange"),
-        ("listener-swap", "connect 10.82.0.11:9094|10.82.0.12:9094|10.82.0.13:9094 → refused"),
+        ("idle-reaper", "closed by the broker, had been open for 15 to 15.2 s, idle for the last 15 s"),
+        ("listener-swap", "connect to 10.82.0.11:9094, 10.82.0.12:9094 or 10.82.0.13:9094 → refused"),
         ("no-wscale", "accepted, without window scaling"),
         ("dns", "DNS broker-1.shop.example → NXDOMAIN"),
         ("tls12-expired-java-client", "TLS alert from the client"),
@@ -115,9 +122,10 @@ fn causes_are_on_the_first_screen() {
 #[test]
 fn errors_come_first_and_healthy_replication_is_one_line() {
     let output = folded(&path_of("ibp"), &[]);
-    let lines: Vec<&str> = output.lines().collect();
-    assert_eq!(lines[1], "\"broker-1003-fetcher-0\" at 10.82.0.13: errors, loops");
-    assert_eq!(lines[lines.len() - 2], "replication, 2 clients at 10.82.0.11, 10.82.0.12");
+    let lines = table(&output);
+    assert!(lines[0].starts_with("\"broker-1003-fetcher-0\" at 10.82.0.13: missing responses"), "{output}");
+    assert_eq!(lines[lines.len() - 3], "replication, 2 clients at 10.82.0.11, 10.82.0.12");
+    assert!(lines[lines.len() - 1].ends_with(IN_FLIGHT), "{output}");
 }
 
 #[test]
@@ -125,7 +133,7 @@ fn contents_of_records_only_appear_as_fields() {
     let path = path_of("tour.pcapng");
     assert!(!folded(&path, &[]).contains("key-"));
     let output = folded(&path, &["--fields", "records.key,body.maxWaitMs"]);
-    assert!(output.contains("records.key=(none)|key-0|+47") && output.contains("body.maxWaitMs=500"), "{output}");
+    assert!(output.contains("records.key=(none), key-0 or 47 other values") && output.contains("body.maxWaitMs=500"), "{output}");
 
     let output = kafkascope(&["list", "--fold", "--fields", "rackId", &path_of("small-fetch")]).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("no folded message has a value for rackId"));
@@ -135,7 +143,7 @@ fn contents_of_records_only_appear_as_fields() {
 fn connections_explain_missing_responses_and_own_bare_tokens() {
     // The broker closes its side, and the client never does.
     let output = folded(&path_of("tour.pcapng"), &["-f", "client_id=librd Metadata"]);
-    assert!(output.contains("→ no answer, closed by the broker after 1.0 ms"), "{output}");
+    assert!(output.contains("→ no response: the broker closed the connection after 1.0 ms"), "{output}");
 
     let output = folded(&path_of("39-sarama-sasl-v0-scram"), &[]);
     assert!(output.contains(" SaslToken ") && !output.contains("no client id"), "{output}");
@@ -152,7 +160,7 @@ fn string(text: &[u8]) -> Vec<u8> {
     [&(text.len() as u16).to_be_bytes(), text].concat()
 }
 
-/// A client that sends `OffsetCommit` v2 for partitions of the topic `t`.
+/// A client that commits offsets for partitions of the topic `t`, with `OffsetCommit` v2.
 struct Committer {
     capture: Capture,
     correlation: u32,
@@ -193,9 +201,28 @@ impl Committer {
         self.capture.push(Side::Response, &frame(&[&correlation, &[0, 0]]), &[]);
     }
 
+    /// Sends Fetch v2 for a partition of `t`.
+    fn fetch(&mut self, offset: u64) {
+        self.correlation += 1;
+        let header = [&[0, 1, 0, 2][..], &self.correlation.to_be_bytes(), &string(b"app")].concat();
+        let partition = [&[0; 4][..], &offset.to_be_bytes(), &[0, 16, 0, 0]].concat();
+        let body = [&[0xff; 4][..], &[0; 4], &[0, 0, 0, 1], &[0, 0, 0, 1], &string(b"t"), &[0, 0, 0, 1], &partition];
+        self.capture.push(Side::Request, &frame(&[&header, &body.concat()]), &[]);
+    }
+
+    /// Answers the last fetch with a message of 34 bytes in format 1, and further bytes.
+    fn deliver(&mut self, offset: u64, high_watermark: u64, tail: &[u8]) {
+        let content = [&[1, 0][..], &[0; 8], &[0xff; 8]].concat();
+        let message = [&offset.to_be_bytes()[..], &[0, 0, 0, 22], &crc32fast::hash(&content).to_be_bytes(), &content];
+        let records = [&message.concat(), tail].concat();
+        let partition = [&[0; 6][..], &high_watermark.to_be_bytes(), &(records.len() as u32).to_be_bytes(), &records];
+        let body = [&[0; 4][..], &[0, 0, 0, 1], &string(b"t"), &[0, 0, 0, 1], &partition.concat()].concat();
+        self.capture.push(Side::Response, &frame(&[&self.correlation.to_be_bytes(), &body]), &[]);
+    }
+
     fn lines(&self) -> Vec<String> {
         let output = folded_capture(&self.capture, &[]);
-        output.lines().skip(1).filter(|line| !line.contains(" connect ")).map(str::to_owned).collect()
+        table(&output).into_iter().filter(|line| !line.contains(" connect ")).map(str::to_owned).collect()
     }
 }
 
@@ -208,7 +235,8 @@ fn the_order_of_partitions_splits_nothing_and_one_that_stands_still_is_named() {
         client.commit(b"app", &offsets, 0);
         client.capture.wait(1000);
     }
-    let line = "30× 0.0–29.0 s 1 s 0.7 ms #1 OffsetCommit group g, t[0-2] at 22→558 (t[1] stays at 22) → ok";
+    let line = "30× 0.0–29.0 s 1 s 0.7 ms #1 OffsetCommit group g, t[0-2] at rising offsets \
+                (the last 30 commits for t[1] were all 22) → ok";
     assert_eq!(client.lines(), ["\"app\" at 10.0.0.9", line]);
 }
 
@@ -222,11 +250,11 @@ fn outliers_changes_and_rewinds_get_lines_of_their_own() {
     }
     let lines = client.lines();
     let expected = [
-        ("\"app\" at 10.0.0.9: changes, outliers", ""),
-        ("40× 0.0–8.9 s", "t[0] at 0→40 → ok"),
-        ("1× 2.0 s 900 ms", "t[0] at 10 → ok; unusually slow"),
-        ("18× 10.9–46.9 s", "t[0] at 41→59 → ok"),
-        ("1× 28.9 s", "t[0] at 3 → ok; back to an earlier offset"),
+        ("\"app\" at 10.0.0.9: goes back to earlier offsets, traffic changes over time, some slow responses", ""),
+        ("40× 0.0–8.9 s", "t[0] at offset 0 rising to 40 → ok"),
+        ("1× 2.0 s 900 ms", "t[0] at offset 10 → ok; unusually slow"),
+        ("18× 10.9–46.9 s", "t[0] at offset 41 rising to 59 → ok"),
+        ("1× 28.9 s", "t[0] at offset 3 → ok; back to an earlier offset"),
     ];
     let fits = |(line, (start, end)): (&String, (&str, &str))| line.starts_with(start) && line.ends_with(end);
     assert!(lines.len() == expected.len() && lines.iter().zip(expected).all(fits), "{lines:#?}");
@@ -245,7 +273,7 @@ fn clients_that_are_alike_share_lines_and_a_silent_one_comes_first() {
     assert_eq!(lines.len(), 4, "{lines:#?}");
     assert_eq!(lines[0], "\"worker-3\" at 10.0.0.9: silent for the last 20.1 s");
     assert_eq!(lines[2], "\"worker-*\", 4 clients at 10.0.0.9");
-    assert!(lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at 0→29 → ok"), "{lines:#?}");
+    assert!(lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at rising offsets → ok"), "{lines:#?}");
 }
 
 #[test]
@@ -324,7 +352,7 @@ fn an_open_fetch_is_overdue_only_after_its_own_maximum_wait() {
         clients.capture.wait(20_000);
         clients.capture.push(Side::Response, &[], &[]);
         let text = clients.lines().join("\n");
-        assert_eq!(text.contains("still no answer after 20 s"), is_overdue, "{text}");
+        assert_eq!(text.contains("still no response after 20 s"), is_overdue, "{text}");
     }
 }
 
@@ -336,8 +364,8 @@ fn long_values_that_start_alike_are_told_apart() {
         client.commit(b"app", &[(0, step)], 0);
     }
     let output = folded_capture(&client.capture, &["--fields", "body.groupId"]);
-    let values = output.split(' ').find(|word| word.starts_with("body.groupId=")).unwrap();
-    assert!(values.matches("x…#").count() == 2 && values.ends_with("|+3"), "{output}");
+    let (_, values) = output.split_once("body.groupId=").unwrap();
+    assert!(values.matches("x…#").count() == 2 && values.contains(" or 3 other values"), "{output}");
 }
 
 #[test]
@@ -350,7 +378,7 @@ fn shared_line_names_the_partition_of_a_stuck_client() {
         clients.capture.wait(1000);
     }
     let lines = clients.lines();
-    assert!(lines[1].ends_with("t[0-2] at 0→29 (t[1] stays at 22 for one client) → ok"), "{lines:#?}");
+    assert!(lines[1].ends_with("(the last 30 commits of one client for t[1] were all 22) → ok"), "{lines:#?}");
 }
 
 /// The messages are Metadata v0 and `OffsetFetch` v1.
@@ -369,8 +397,8 @@ fn topics_keep_their_partitions_and_brokers_their_addresses() {
     let topics = array(&[topic(b"items", &[0, 1]), topic(b"orders", &[0, 1, 2])]);
     capture.push(Side::Request, &frame(&[&[0, 9, 0, 1, 0, 0, 0, 2], &string(b"app"), &string(b"g"), &topics]), &[]);
     let output = folded_capture(&capture, &[]);
-    assert!(output.contains("broker 1 at c:9092 | broker 2 at a:9094 | broker 3 at b:9093"), "{output}");
-    assert!(output.contains("items[0,1]|orders[0-2]"), "{output}");
+    assert!(output.contains("broker 1 at c:9092, broker 2 at a:9094 and broker 3 at b:9093"), "{output}");
+    assert!(output.contains("items[0,1] and orders[0-2]"), "{output}");
 }
 
 #[test]
@@ -401,4 +429,80 @@ fn clients_beyond_the_limit_are_merged_and_counted() {
     assert!(text.contains("\"c-*\", 9,999 clients at") && text.contains("all other clients\n"), "{text}");
     assert!(text.contains(" 9,999× ") && text.contains(" 20× "), "{text}");
     assert!(String::from_utf8_lossy(&output.stderr).contains("too many clients to track"));
+}
+
+#[test]
+fn a_fetch_in_flight_is_not_counted_with_results() {
+    let mut client = Committer::new();
+    for offset in 0..10 {
+        client.fetch(offset);
+        client.deliver(offset, 25, &[]);
+    }
+    client.fetch(10);
+    let lines = client.lines();
+    // The consumer is at 1 after its first fetch, and at 10 after the last one.
+    let answered = "offset 0 rising to 9 → 1 record, 34 B, lag up to 24 offsets (15 after the last fetch)";
+    assert!(lines[1].starts_with("10× ") && lines[1].ends_with(answered), "{lines:#?}");
+    assert!(lines[2].starts_with("1× ") && lines[2].ends_with(&format!("offset 10 {IN_FLIGHT}")), "{lines:#?}");
+}
+
+#[test]
+fn padding_is_no_incomplete_batch() {
+    for (next_offset, is_incomplete) in [(-1_i64, false), (1, true)] {
+        let mut client = Committer::new();
+        client.fetch(0);
+        client.deliver(0, 1, &[&next_offset.to_be_bytes()[..], &[0, 0, 0, 61], &[0; 22]].concat());
+        let lines = client.lines();
+        assert!(lines[1].contains("1 record, 68 B") && lines[1].ends_with("no lag"), "{lines:#?}");
+        assert_eq!(lines[1].contains("last batch incomplete"), is_incomplete, "{lines:#?}");
+    }
+}
+
+#[test]
+fn a_request_that_is_queued_behind_a_slow_one_is_slow_too() {
+    let mut client = Committer::new();
+    for _ in 0..20 {
+        client.heartbeat(b"app");
+    }
+    let body = [&string(b"app")[..], &string(b"g"), &[0, 0, 0, 1], &string(b"m")].concat();
+    for correlation in [21, 22] {
+        client.capture.push(Side::Request, &frame(&[&[0, 12, 0, 0, 0, 0, 0, correlation], &body]), &[]);
+    }
+    client.capture.wait(2000);
+    for correlation in [21, 22] {
+        client.capture.push(Side::Response, &frame(&[&[0, 0, 0, correlation], &[0, 0]]), &[]);
+    }
+    let lines = client.lines();
+    assert!(lines[1].starts_with("20× ") && lines[1].ends_with("→ ok"), "{lines:#?}");
+    assert!(lines[2].starts_with("2× ") && lines[2].contains("unusually slow"), "{lines:#?}");
+}
+
+#[test]
+fn a_fault_names_its_field_and_is_no_error_response() {
+    let mut client = Committer::new();
+    // This Heartbeat ends after its generation.
+    let body = [&string(b"app")[..], &string(b"g"), &[0, 0, 0, 1]].concat();
+    client.capture.push(Side::Request, &frame(&[&[0, 12, 0, 0, 0, 0, 0, 1], &body]), &[]);
+    client.capture.push(Side::Response, &frame(&[&[0, 0, 0, 1], &[0, 0]]), &[]);
+    let lines = client.lines();
+    assert_eq!(lines[0], "\"app\" at 10.0.0.9: malformed messages");
+    assert!(lines[1].ends_with("malformed field memberId → ok"), "{lines:#?}");
+}
+
+/// The capture's README names its hosts.
+#[test]
+fn the_first_line_has_the_hosts_and_the_only_address_of_a_broker() {
+    let output = folded(&path_of("small-fetch"), &[]);
+    let first = "All Kafka traffic is between 10.81.25.2 and 10.81.1.11. \
+                 Broker addresses in use: 10.81.1.11:9092 (broker 1).\n";
+    assert!(output.starts_with(first) && output.matches(":9092").count() == 1, "{output}");
+}
+
+#[test]
+fn an_arrow_only_precedes_the_response() {
+    for name in ["tour.pcapng", "44-java-failover", "many-topics", "44-java-tls13-nokeys"] {
+        for line in table(&folded(&path_of(name), &[])) {
+            assert!(line.matches('→').count() <= 1 && !line.contains('|'), "{name}: {line}");
+        }
+    }
 }
