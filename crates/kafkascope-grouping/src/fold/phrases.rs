@@ -264,7 +264,7 @@ impl Form {
             rest = after;
             match part {
                 Part::Words(words) => {
-                    if words.starts_with(',') {
+                    if words.starts_with([',', ':']) {
                         write_notes(&mut text, &mut notes);
                     }
                     text.push_str(words);

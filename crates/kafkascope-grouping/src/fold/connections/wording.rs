@@ -260,8 +260,8 @@ impl Story {
                 if direction == Direction::Forward { ["client", "broker"] } else { ["broker", "client"] };
             let sent = &sender.sent;
             if sent.losses > 0 {
-                let phrase = telling.outline.phrase().count(sent.losses, "segment", "segments");
-                phrase.words(&format!(" from the {name} lost")).end();
+                let phrase = telling.outline.phrase().words(&format!("the {name} retransmitted "));
+                phrase.count(sent.retransmissions, "segment", "segments").end();
                 let is_frequent = sent.losses >= MIN_LOSSES && sent.losses >= sent.segments / 100;
                 telling.has_failed |= is_frequent || sent.recovery >= MIN_STALL;
             }

@@ -161,10 +161,10 @@ impl<'p> Outliner<'p> {
         }
         let mut field = String::new();
         write_text(&mut field, self.summarizer.faulty_field.as_bytes(), MAX_PATH);
-        if field.is_empty() {
-            outline.phrase().words("malformed").end();
-        } else {
-            outline.phrase().words("malformed field ").text(Sense::Plain, &field).end();
+        match field.as_str() {
+            "" => outline.phrase().words("malformed").end(),
+            "_trailing" => outline.phrase().words("malformed by extra bytes at the end").end(),
+            _ => outline.phrase().words("malformed field ").text(Sense::Plain, &field).end(),
         }
     }
 }
