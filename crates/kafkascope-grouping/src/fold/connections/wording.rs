@@ -146,11 +146,11 @@ impl Story {
     pub(super) fn happening(&self, aspect: Aspect, at: Occurrence, brokers: &Brokers) -> Happening {
         let transport = &self.transport;
         let mut subject = Outline::default();
-        subject
-            .phrase()
-            .words(if aspect == Aspect::Opening { "to " } else { "connection to " })
-            .text(Sense::Plain, &brokers.name(transport.server.address))
-            .end();
+        // A wrong address may be why an attempt has failed.
+        let address = transport.server.address;
+        let server = if transport.has_failed() { address.to_string() } else { brokers.name(address) };
+        let preposition = if aspect == Aspect::Opening { "to " } else { "connection to " };
+        subject.phrase().words(preposition).text(Sense::Plain, &server).end();
         let mut telling = Telling::default();
         let data_action = if self.is_encrypted() { Action::Tls } else { Action::Tcp };
         let mut latency = None;

@@ -1,0 +1,532 @@
+-- Second computations of the figures in the text of `list --fold`, written from the words that they are printed with.
+--
+-- fold.py adds the tables `lines` (line, section, api), `members` (line, exchange: the number of its first message) and
+-- `member_packets` (line, packet). Unless a comment says otherwise, a query returns (line, item, value): each value that
+-- the words sum up, with the message or connection that has it. Times are in seconds.
+
+-- name: setup
+CREATE MACRO seconds(moment) AS
+    (epoch_us(moment::TIMESTAMP) - (SELECT epoch_us(time::TIMESTAMP) FROM packets WHERE packet = 1)) / 1e6;
+CREATE MACRO host(address) AS trim(regexp_replace(address, ':\d+$', ''), '[]');
+CREATE MACRO elements(body, path) AS coalesce(json_extract(body, path), []);
+
+CREATE TABLE folded AS
+SELECT line, section, exchange, seconds(coalesce(e.time, response_time)) AS at_time,
+    concat_ws(' ', e.client_id, client_ip, forwarded) AS client, e.*
+FROM exchanges e JOIN members ON exchange = coalesce(request, response) JOIN lines USING (line);
+
+CREATE TABLE halves AS
+SELECT line, exchange, client, m.* REPLACE (try_cast(body AS JSON) AS body)
+FROM (SELECT line, exchange, client, unnest([request, response]) AS message FROM folded) JOIN messages m USING (message);
+
+-- A row for each partition in each message.
+CREATE TABLE parts AS
+WITH topics AS (
+    SELECT line, exchange, client, connection, api, type, message, unnest(
+        elements(body, '$.topics[*]') || elements(body, '$.topicData[*]') || elements(body, '$.responses[*]')
+        || elements(body, '$.groups[*].topics[*]') || elements(body, '$.v3AndBelowTopics[*]')
+        || elements(body, '$.transactions[*].topics[*]') || elements(body, '$.results[*]')) AS t
+    FROM halves
+), partitions AS (
+    SELECT * EXCLUDE (t),
+        coalesce(nullif(t->>'name', ''), t->>'topic', t->>'topicName', t->>'_topicId', t->>'topicId') AS topic,
+        unnest(elements(t, '$.partitions[*]') || elements(t, '$.partitionData[*]')
+            || elements(t, '$.partitionResponses[*]') || elements(t, '$.partitionIndexes[*]')) AS p
+    FROM topics
+)
+SELECT *, try_cast(coalesce(p->>'partitionIndex', p->>'partition', p->>'index', p->>'$') AS INT) AS partition,
+    coalesce(p->>'fetchOffset', p->>'committedOffset', p->>'baseOffset', p->>'offset',
+        p->>'endOffset', p->>'startOffset')::BIGINT AS "offset",
+    (p->>'_recordsSizeInBytes')::BIGINT AS bytes
+FROM partitions WHERE coalesce(p->>'errorCode', '0') = '0';
+
+-- A row for each partition in each Fetch response. In a session, the offset is that of the last request that named it.
+CREATE TABLE deliveries AS
+WITH answers AS (
+    SELECT *, (p->>'highWatermark')::BIGINT AS high, (p->>'lastStableOffset')::BIGINT AS stable,
+        list_max([(b->>'baseOffset')::BIGINT + coalesce((b->>'lastOffsetDelta')::BIGINT, 0) + 1
+            FOR b IN elements(p, '$.records[*]')]) AS next_offset
+    FROM parts WHERE api = 'Fetch' AND type = 'response'
+), asked AS (
+    SELECT answers.* EXCLUDE ("offset"), asks."offset" AS asked, asks.message AS asked_in
+    FROM answers ASOF LEFT JOIN (FROM parts WHERE api = 'Fetch' AND type = 'request') asks
+        ON answers.connection = asks.connection AND answers.topic = asks.topic AND answers.partition = asks.partition
+        AND answers.exchange >= asks.message
+)
+SELECT *, coalesce(greatest(next_offset, asked), max(next_offset) OVER (
+    PARTITION BY connection, topic, partition ORDER BY message)) AS position
+FROM asked WHERE high >= 0;
+
+-- The partitions that messages are about, including those that a fetch session implies and that got records.
+CREATE TABLE places AS
+SELECT line, type, exchange, message, client, topic, partition, "offset" FROM parts
+UNION ALL
+SELECT line, 'request', exchange, exchange, client, topic, partition, asked FROM deliveries
+WHERE asked_in < exchange AND next_offset IS NOT NULL AND exchange < message;
+
+CREATE TABLE segments AS
+SELECT packet, seconds(time) AS at_time, source, destination, notes::TEXT[] AS notes, tcp.stream, tcp.flags, tcp.sequence,
+    tcp.acknowledgment, tcp.length, tcp.rawWindow AS raw_window
+FROM packets WHERE tcp IS NOT NULL;
+
+-- The packets of each line's connections. The client sent the SYN, or else has the higher port.
+CREATE TABLE traffic AS
+WITH clients AS (
+    SELECT stream, coalesce(arg_min(source, packet) FILTER (flags = ['SYN']),
+        arg_max(source, regexp_extract(source, '\d+$')::INT)) AS client
+    FROM segments GROUP BY stream
+)
+SELECT line, s.*, s.source = client AS is_from_client
+FROM member_packets JOIN segments opening USING (packet) JOIN segments s ON s.stream = opening.stream
+    JOIN clients ON clients.stream = s.stream;
+
+CREATE TABLE closings AS
+SELECT stream, min(at_time) AS closed_at, min(packet) AS packet, arg_min(source, packet) AS closer,
+    arg_min('RST' IN flags, packet) AS is_reset
+FROM segments WHERE 'FIN' IN flags OR 'RST' IN flags GROUP BY stream;
+
+-- The TCP stream of each message.
+CREATE TABLE streams AS
+SELECT message, any_value(stream) AS stream
+FROM (SELECT unnest(messages::BIGINT[]) AS message, packet FROM packets) JOIN segments USING (packet) GROUP BY message;
+
+-- What a line counts, and when that happened. Lines about trouble on a connection have no such moment here.
+CREATE TABLE occurrences AS
+SELECT line, exchange AS number, at_time, client FROM folded
+UNION ALL
+SELECT line, min(packet), min(at_time), NULL FROM traffic JOIN lines USING (line) WHERE api = 'connect' GROUP BY line, stream
+UNION ALL
+SELECT DISTINCT line, closings.packet, closed_at, NULL
+FROM traffic JOIN lines USING (line) JOIN closings USING (stream) WHERE api = 'close'
+UNION ALL
+SELECT line, packet, seconds(time), NULL
+FROM member_packets JOIN lines USING (line) JOIN packets USING (packet) WHERE api IN ('DNS', 'ICMP');
+
+CREATE TABLE latencies AS
+SELECT line, latency_ms / 1e3 AS latency FROM folded WHERE latency_ms >= 0
+UNION ALL
+-- The round trip starts with the last copy of the SYN, which is the one behind any NAT.
+SELECT line, min(at_time) FILTER (flags = ['SYN', 'ACK']) - max(at_time) FILTER (flags = ['SYN'] AND packet < answer)
+FROM (SELECT *, min(packet) FILTER (flags = ['SYN', 'ACK']) OVER (PARTITION BY line, stream) AS answer FROM traffic)
+    JOIN lines USING (line) WHERE api = 'connect' GROUP BY line, stream
+HAVING count(*) FILTER (flags = ['SYN'] AND 'retransmitted' IN notes) = 0;
+
+-- name: totals
+-- (the time of the first packet, all exchanges, those of all lines)
+SELECT (SELECT time::TIMESTAMP::TEXT FROM packets WHERE packet = 1),
+    (SELECT list_sort(list(coalesce(request, response))) FROM exchanges), (SELECT list_sort(list(exchange)) FROM members);
+
+-- name: count
+-- "125×"
+SELECT line, NULL, count(*) FROM folded GROUP BY line
+UNION ALL
+SELECT line, NULL, count(DISTINCT packet) FROM member_packets GROUP BY line;
+
+-- name: period
+-- "Period 0.0–37.9 s"
+SELECT line, number, at_time FROM occurrences;
+
+-- name: first
+-- "First #11", "First packet 675"
+SELECT line, NULL, arg_min(number, (at_time, number)) FROM occurrences GROUP BY line;
+
+-- name: last
+-- The JSON key `last_number`.
+SELECT line, NULL, arg_max(number, (at_time, number)) FROM occurrences GROUP BY line;
+
+-- name: every
+-- "Every 305 ms": the mean time from one to the next, for one client. Packets don't say which client opened a connection.
+SELECT line, NULL, avg(gap)
+FROM (SELECT line, at_time - lag(at_time) OVER (PARTITION BY line, client ORDER BY at_time) AS gap FROM occurrences)
+GROUP BY line;
+
+-- name: latency
+-- "Latency 184 ms": the median.
+SELECT line, NULL, quantile_disc(latency, 0.5) FROM latencies WHERE latency IS NOT NULL GROUP BY line;
+
+-- name: longest latency
+-- "latency up to 1.9 s"
+SELECT line, NULL, max(latency) FROM latencies GROUP BY line;
+
+-- name: waited
+-- "the broker waited 500 ms for records": the median.
+SELECT line, NULL, quantile_disc(waited_ms, 0.5) / 1e3 FROM folded GROUP BY line;
+
+-- name: queued
+-- "queued 1.5 s behind earlier requests": the median.
+SELECT line, NULL, quantile_disc(queued_ms, 0.5) / 1e3 FROM folded GROUP BY line;
+
+-- name: transfer
+-- "transfer took 3.3 s": the median.
+SELECT line, NULL, quantile_disc(transfer_ms, 0.5) / 1e3 FROM folded GROUP BY line;
+
+-- name: pause
+-- "pauses of up to 5 s": the client sent no request of this API, or none for the topics of this line.
+WITH gaps AS (
+    SELECT line, at_time - lag(at_time) OVER (PARTITION BY line, client ORDER BY at_time) AS in_line,
+        at_time - lag(at_time) OVER (PARTITION BY client, api ORDER BY at_time) AS in_api
+    FROM folded
+)
+SELECT line, NULL, unnest([max(in_line), max(in_api)]) FROM gaps WHERE in_line IS NOT NULL GROUP BY line;
+
+-- name: unusually slow
+-- "unusually slow": true if each one took half a second, and longer than all that it would otherwise share a line with.
+WITH timed AS (SELECT *, latency_ms - waited_ms AS took FROM folded)
+SELECT line, NULL, bool_and(took >= 500 AND took > (
+    SELECT quantile_disc(took, 0.25) FROM timed other WHERE other.client = timed.client AND other.api = timed.api))
+FROM timed GROUP BY line;
+
+-- name: results
+-- "125× … → 1 record": true if all of these requests have a response, or none has a complete one.
+SELECT line, NULL, count(DISTINCT response IS NULL OR latency_ms IS NULL AND request IS NOT NULL AND gap > 0) = 1
+    OR count(response) = count(*)
+FROM folded LEFT JOIN (SELECT message AS response, gap FROM messages) USING (response) GROUP BY line;
+
+-- name: in flight
+-- "still in flight when the capture ends"
+SELECT line, NULL, bool_and(outcome IN ('capture ended', 'pending') OR latency_ms IS NULL AND response IS NOT NULL)
+FROM folded GROUP BY line;
+
+-- name: unanswered for
+-- "still no response after 13 s": until the last packet of any connection.
+SELECT line, request, (SELECT max(at_time) FROM segments) - at_time FROM folded WHERE response IS NULL;
+
+-- name: closed after
+-- "no response: the broker closed the connection after 1 ms", "sent 24 s after the broker had closed the connection"
+SELECT line, request, abs(closed_at - at_time)
+FROM folded JOIN streams ON message = request JOIN closings USING (stream) WHERE response IS NULL;
+
+-- name: version
+-- "request version 17"
+SELECT line, request, api_version FROM folded;
+
+-- name: partitions
+-- "orders[0-2] and 3 more topics", "(mostly partition 1)": (line, side, topic, partition), once for each message.
+SELECT line, type, topic, partition FROM places WHERE partition IS NOT NULL;
+
+-- name: partitions with records
+-- "→ orders[0,2]: 1 record": (line, topic, partition).
+SELECT line, topic, partition FROM parts WHERE bytes > 0;
+
+-- name: topics
+-- "topics: orders, items and 5 more topics": (line, side, topic).
+SELECT DISTINCT line, type, unnest(topics) FROM halves;
+
+-- name: offsets
+-- "offset 7", "offset 7 rising to 9", "rising offsets", "offsets between 7 and 9":
+-- (line, side, lowest, highest, it has risen and never fallen, number of partitions and clients).
+WITH steps AS (
+    SELECT *, "offset" - lag("offset") OVER (PARTITION BY line, type, client, topic, partition ORDER BY exchange) AS step
+    FROM (
+        SELECT line, type, exchange, client, topic, partition, "offset" FROM places
+        UNION ALL
+        SELECT line, type, exchange, client, NULL, NULL, (body->>'currentMetadataOffset')::BIGINT FROM halves
+    ) WHERE "offset" >= 0
+)
+SELECT line, type, min("offset"), max("offset"), coalesce(min(step) >= 0 AND max(step) > 0, false),
+    count(DISTINCT (client, topic, partition))
+FROM steps GROUP BY line, type;
+
+-- name: blocked offsets
+-- "an open transaction blocks at offset 5": the consumer is at the last stable offset, and the log goes on. As above.
+WITH steps AS (
+    SELECT *, stable - lag(stable) OVER (PARTITION BY line, client, topic, partition ORDER BY exchange) AS step
+    FROM deliveries WHERE next_offset IS NULL AND stable BETWEEN 0 AND high - 1 AND coalesce(position, stable) BETWEEN stable AND high - 1
+)
+SELECT line, 'response', min(stable), max(stable), coalesce(min(step) >= 0 AND max(step) > 0, false),
+    count(DISTINCT (client, topic, partition))
+FROM steps GROUP BY line;
+
+-- name: divergence
+-- "orders[0] diverges: epoch 1 ends at offset 81": (line, message, epoch, offset).
+SELECT line, message, (p->>'$.divergingEpoch.epoch')::INT AS epoch, (p->>'$.divergingEpoch.endOffset')::BIGINT
+FROM parts WHERE epoch >= 0;
+
+-- name: repeated commits
+-- "the last 30 commits for orders[1] were all 22": that text for each client and partition, without its words.
+WITH commits AS (
+    SELECT *, arg_max("offset", exchange) OVER (PARTITION BY line, client, topic, partition) AS final
+    FROM parts WHERE api LIKE '%OffsetCommit' AND type = 'request'
+), marked AS (
+    SELECT *, max(exchange) FILTER ("offset" != final) OVER (PARTITION BY line, client, topic, partition) AS last_other
+    FROM commits
+)
+SELECT line, NULL, format('{} {}[{}] {}', count(*), topic, partition, final)
+FROM marked WHERE exchange > coalesce(last_other, 0) GROUP BY line, client, topic, partition, final;
+
+-- name: records
+-- "1 to 3 records (mostly 1)": in a partition of a message. Transaction markers aren't records.
+SELECT line, message, (
+    SELECT coalesce(sum(records), 0) FROM batches b
+    WHERE b.message = parts.message AND b.topic = parts.topic AND b.partition = parts.partition AND NOT coalesce(control, false))
+FROM parts WHERE bytes > 0;
+
+-- name: record bytes
+-- "94 to 287 B per partition"
+SELECT line, message, bytes FROM parts WHERE bytes > 0;
+
+-- name: request size
+-- "20 KiB per message", for large messages without records.
+SELECT line, message, size FROM halves
+WHERE type = 'request' AND size >= 16384 AND message NOT IN (SELECT message FROM parts WHERE bytes > 0);
+
+-- name: response size
+-- The same for responses.
+SELECT line, message, size FROM halves
+WHERE type = 'response' AND size >= 16384 AND message NOT IN (SELECT message FROM parts WHERE bytes > 0);
+
+-- name: record age
+-- "first record 0.9 to 364 ms old": from its timestamp to the request; the oldest of the request's partitions.
+SELECT line, message, max(time_ns - (p->>'$.records[0].records[0].timestamp')::HUGEINT * 1000000) / 1e9
+FROM parts JOIN (SELECT message, time_ns FROM messages) USING (message)
+WHERE type = 'request' AND (p->>'$.records[0].magic') = '2' AND (p->>'$.records[0].records[0].timestamp')::BIGINT >= 0
+GROUP BY line, message;
+
+-- name: lag
+-- "no lag", "lag up to 25 offsets": from the consumer's position after a fetch to the high watermark.
+SELECT line, NULL, max(greatest(high - position, 0)) FROM deliveries WHERE position IS NOT NULL GROUP BY line;
+
+-- name: last lag
+-- "(16,780 after the last fetch)"
+SELECT line, NULL, arg_max(lag, exchange)
+FROM (SELECT line, exchange, max(greatest(high - position, 0)) AS lag FROM deliveries WHERE position IS NOT NULL GROUP BY ALL)
+GROUP BY line;
+
+-- name: leader
+-- "leader 1 or 2"
+SELECT line, message, (p->>'leaderId')::INT FROM parts WHERE (p->>'leaderId')::INT >= 0;
+
+-- name: leader changes
+-- "(4 leader changes)": a partition has another leader than in the previous response.
+SELECT line, NULL, count(*) FILTER (leader != previous)
+FROM (SELECT line, p->>'leaderId' AS leader, lag(p->>'leaderId') OVER (PARTITION BY line, topic, partition ORDER BY exchange) AS previous
+    FROM parts WHERE (p->>'leaderId')::INT >= 0)
+GROUP BY line;
+
+-- name: replicas
+-- "3 replicas"
+SELECT line, message, json_array_length(p, 'replicaNodes') AS replicas FROM parts WHERE replicas > 0;
+
+-- name: in sync
+-- "2 in sync"
+SELECT line, message, json_array_length(p, 'isrNodes') AS replicas FROM parts WHERE replicas > 0;
+
+-- name: member ids
+-- "member ids (5 different)": (line, side, number).
+SELECT line, type, count(DISTINCT id)
+FROM (SELECT line, type, coalesce(body->>'memberId', body->>'$.members[0].memberId') AS id FROM halves) WHERE id != ''
+GROUP BY ALL;
+
+-- name: fields
+-- A word of a line with the field that it stands for, such as "generation 5" or "3 brokers":
+-- (line, side, word, message, value).
+SELECT line, type, field.word, message, field.value FROM (
+    SELECT line, type, message, unnest([
+        {'word': 'generation', 'value': (body->>'generationId')::DOUBLE},
+        {'word': 'session timeout', 'value': (body->>'sessionTimeoutMs')::DOUBLE / 1e3},
+        {'word': 'rebalance timeout', 'value': (body->>'rebalanceTimeoutMs')::DOUBLE / 1e3},
+        {'word': 'session lifetime', 'value': nullif((body->>'sessionLifetimeMs')::DOUBLE, 0) / 1e3},
+        {'word': 'throttled for', 'value': nullif((body->>'throttleTimeMs')::DOUBLE, 0) / 1e3},
+        {'word': 'every', 'value': (body->>'pushIntervalMs')::DOUBLE / 1e3},
+        {'word': 'waits for at least', 'value': nullif((body->>'minBytes')::DOUBLE, 1)},
+        {'word': 'by replica', 'value': coalesce(body->>'replicaId', body->>'$.replicaState.replicaId')::DOUBLE},
+        {'word': 'to node', 'value': (body->>'nodeId')::DOUBLE},
+        {'word': 'controller', 'value': (body->>'controllerId')::DOUBLE},
+        {'word': 'producer', 'value': (body->>'producerId')::DOUBLE},
+        {'word': 'the coordinator is broker',
+            'value': CASE WHEN error IS NULL THEN coalesce(body->>'nodeId', body->>'$.coordinators[0].nodeId')::DOUBLE END},
+        {'word': 'broker', 'value': nullif(json_array_length(body, 'brokers'), 0)},
+        {'word': 'API', 'value': nullif(json_array_length(body, 'apiKeys'), 0)},
+        {'word': 'member', 'value': nullif(json_array_length(body, 'members'), 0)},
+        {'word': 'assignment', 'value': nullif(json_array_length(body, 'assignments'), 0)}
+    ]) AS field FROM halves
+) WHERE field.value >= 0;
+
+-- name: words
+-- The messages that a phrase without figures applies to, for "lz4 (in 3 responses)": (line, side, word, message).
+SELECT line, type, unnest([
+    CASE WHEN api LIKE '%Fetch' AND type = 'response' AND error IS NULL AND gap = 0
+        AND message NOT IN (SELECT message FROM parts WHERE bytes > 0 OR (p->>'divergingEpoch') IS NOT NULL)
+        THEN 'no records' END,
+    CASE coalesce(body->>'sessionEpoch', body->>'shareSessionEpoch') WHEN '0' THEN 'asks for a new session'
+        WHEN '-1' THEN CASE WHEN coalesce(body->>'sessionId', '') != '0' THEN 'closes the session' END END,
+    CASE json_type(body, 'topics') WHEN 'NULL' THEN 'all topics' END,
+    CASE WHEN (body->>'topics') = '[]' THEN if(api_version = 0, 'all topics', 'no topics') END,
+    CASE WHEN (body->>'isolationLevel') = '1' THEN 'READ_COMMITTED' END,
+    CASE body->>'committed' WHEN 'true' THEN 'commit' WHEN 'false' THEN 'abort' END,
+    CASE body->>'compressionType' WHEN '1' THEN 'gzip' WHEN '2' THEN 'snappy' WHEN '3' THEN 'lz4' WHEN '4' THEN 'zstd' END,
+    'acks=' || (body->>'acks'),
+    CASE WHEN gap > 0 THEN 'partly captured' END]), message
+FROM halves
+UNION
+SELECT line, halves.type, unnest([if(control, NULL, codec), if(transactional AND NOT control, 'transactional', NULL)]), message
+FROM halves JOIN batches USING (message)
+UNION
+SELECT line, halves.type, lower(control) || ' marker', message FROM halves JOIN records USING (message)
+UNION
+-- Padding starts with the offset -1.
+SELECT line, type, 'last batch incomplete', message FROM parts
+WHERE json_array_length(p, 'records') > 1 AND NOT starts_with('//////////', left(rtrim(p->>'$.records[#-1]._partial', '=w8'), 10));
+
+-- name: sent to
+-- "sent to 10.0.0.1:9092", "connection to broker 1"
+SELECT line, NULL, if(':' IN broker_ip, '[' || broker_ip || ']', broker_ip) || ':' || broker_port FROM folded
+UNION
+SELECT line, NULL, if(is_from_client, destination, source) FROM traffic;
+
+-- name: closed by
+-- "closed by the broker", "reset by the client"
+SELECT DISTINCT line, NULL, if(is_reset, 'reset', 'closed') || ' by the ' || if(is_from_client, 'client', 'broker')
+FROM traffic JOIN closings USING (stream, packet);
+
+-- name: open for
+-- "had been open for 36 to 64 ms": from the SYN to the first FIN or RST.
+SELECT line, stream, any_value(closed_at) - min(at_time) FROM traffic JOIN closings USING (stream)
+WHERE flags = ['SYN'] GROUP BY line, stream;
+
+-- name: idle
+-- "idle for the last 4.9 s": from the last message to the close. Shorter times than a second aren't printed.
+SELECT line, stream, any_value(closed_at) - max(seconds(time)) AS idle
+FROM (SELECT DISTINCT line, stream FROM traffic) JOIN closings USING (stream) JOIN streams USING (stream) JOIN messages USING (message)
+WHERE seconds(time) <= closed_at GROUP BY line, stream HAVING idle >= 1;
+
+-- name: SYNs
+-- "no answer, 7 to 8 SYNs per attempt"
+SELECT line, stream, count(*) FROM traffic WHERE flags = ['SYN'] AND 'second copy' NOT IN notes GROUP BY line, stream;
+
+-- name: client bytes
+-- "client sent 3.1 KiB"
+SELECT line, stream, coalesce(max(sequence + length) FILTER (is_from_client AND length > 0)
+    - min(sequence) FILTER (is_from_client AND length > 0), 0)
+FROM traffic GROUP BY line, stream;
+
+-- name: broker bytes
+-- "broker sent 4.2 KiB"
+SELECT line, stream, coalesce(max(sequence + length) FILTER (NOT is_from_client AND length > 0)
+    - min(sequence) FILTER (NOT is_from_client AND length > 0), 0)
+FROM traffic GROUP BY line, stream;
+
+-- name: connection time
+-- "client sent 3.1 KiB in 876 ms"
+SELECT line, stream, max(at_time) - min(at_time) FROM traffic GROUP BY line, stream;
+
+-- name: replies
+-- "in 10 replies": data of the broker that follows data of the client.
+SELECT line, stream, count(*) FILTER (follows_client AND NOT is_from_client)
+FROM (SELECT *, lag(is_from_client) OVER (PARTITION BY line, stream ORDER BY packet) AS follows_client
+    FROM traffic WHERE length > 0 AND NOT list_has_any(notes, ['retransmitted', 'second copy']))
+GROUP BY line, stream;
+
+-- name: longest wait
+-- "longest wait 202 ms": from the client's last data to the reply.
+SELECT line, stream, max(wait)
+FROM (SELECT *, lag(is_from_client) OVER data AS follows_client, at_time - lag(at_time) OVER data AS wait
+    FROM traffic WHERE length > 0 AND NOT list_has_any(notes, ['retransmitted', 'second copy'])
+    WINDOW data AS (PARTITION BY line, stream ORDER BY packet))
+WHERE follows_client AND NOT is_from_client GROUP BY line, stream;
+
+-- name: unacknowledged for
+-- "the broker didn't acknowledge a segment of 1.4 KiB for 13 s, after 5 s without packets": until its ACK, a RST or the
+-- last packet. For the longest such time of each side: (line, stream, time, size when it was last sent, time before).
+WITH waits AS (
+    SELECT *, coalesce(
+        (SELECT min(at_time) FROM segments later WHERE later.stream = sent.stream AND later.packet > sent.packet
+            AND (later.source != sent.source AND later.acknowledgment > sent.sequence OR 'RST' IN later.flags)),
+        (SELECT max(at_time) FROM segments later WHERE later.stream = sent.stream)) - at_time AS wait
+    FROM (
+        SELECT traffic.*, at_time - lag(at_time) OVER (PARTITION BY line, stream ORDER BY packet) AS idle,
+            arg_max(length, packet) FILTER (length > 0) OVER (PARTITION BY line, stream, source, sequence) AS last_length
+        FROM traffic JOIN lines USING (line) WHERE api = 'TCP'
+    ) sent WHERE length > 0
+)
+SELECT line, stream, max(wait), arg_max(last_length, wait), arg_max(idle, wait)
+FROM waits WHERE wait >= 1 GROUP BY line, stream, is_from_client;
+
+-- name: retransmissions
+-- "the client retransmitted 5 segments": (line, side, stream, number).
+SELECT line, if(is_from_client, 'client', 'broker'), stream, count(*) FROM traffic WHERE 'retransmitted' IN notes GROUP BY ALL;
+
+-- name: broker silence
+-- "no answer for 5 s, and no data from this broker on any connection": from the client's data, or from the broker's last
+-- data if that is later.
+WITH spoken AS (
+    SELECT source AS broker, at_time, lead(at_time) OVER (PARTITION BY source ORDER BY packet) AS next_data
+    FROM segments WHERE length > 0
+), waits AS (
+    SELECT line, stream, destination AS broker, at_time AS asked, coalesce(
+        min(at_time) FILTER (NOT is_from_client AND length > 0) OVER later, max(at_time) OVER later) AS until,
+        is_from_client AND length > 0 AS is_question
+    FROM traffic WINDOW later AS (PARTITION BY line, stream ORDER BY packet ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING)
+)
+SELECT line, stream, max(least(until, next_data) - greatest(asked, at_time))
+FROM waits JOIN spoken USING (broker) WHERE is_question AND at_time < until AND coalesce(next_data, until) > asked
+GROUP BY line, stream;
+
+-- name: TLS version
+-- "TLS 1.3"
+SELECT DISTINCT line, NULL, regexp_extract(contents, 'ServerHello chooses \S+ in (TLS [\d.]*\d)', 1)
+FROM traffic JOIN packets USING (packet) WHERE 'ServerHello chooses' IN contents;
+
+-- name: closed window
+-- "the broker's window was closed for 12.7 s in all"
+SELECT line, stream, sum(until - at_time) AS closed
+FROM (SELECT *, coalesce(lead(at_time) OVER (PARTITION BY line, stream, source ORDER BY packet),
+    max(at_time) OVER (PARTITION BY line, stream)) AS until FROM traffic)
+WHERE 'zero window' IN notes OR raw_window = 0 AND 'RST' NOT IN flags GROUP BY line, stream, source HAVING closed >= 1;
+
+-- name: looked-up names
+-- "a, b or 5 other values" in a line about DNS.
+SELECT line, NULL, count(DISTINCT regexp_extract(contents, '"(.*?)"', 1)) FROM member_packets JOIN packets USING (packet) GROUP BY line;
+
+-- name: clients
+-- "5 clients at 10.0.0.1, 10.0.0.2": (section, number of clients, their hosts).
+SELECT section, count(DISTINCT client), list(DISTINCT client_ip) FROM folded WHERE api != 'SaslToken' OR api IS NULL GROUP BY section;
+
+-- name: silent
+-- "silent for the last 20 s", "no Produce for the last 20 s": (section, API or null, seconds until the last packet).
+SELECT section, api, (SELECT max(at_time) FROM segments) - max(seconds(coalesce(response_time, time)))
+FROM folded GROUP BY GROUPING SETS ((section), (section, api)) HAVING api IS NOT NULL OR grouping(api) = 1;
+
+-- name: reasons
+-- "error responses", "malformed messages", "missing responses", "throttled", "lags behind": (section, words).
+SELECT DISTINCT section, unnest([
+    if(error IS NOT NULL, 'error responses', NULL),
+    if(request_faults > 0 OR response_faults > 0, 'malformed messages', NULL),
+    if(response IS NULL, 'missing responses', NULL),
+    if((try_cast(response_body AS JSON)->>'throttleTimeMs')::INT > 0, 'throttled', NULL)])
+FROM folded
+UNION
+SELECT section, 'lags behind' FROM deliveries JOIN lines USING (line) WHERE high - position >= 100;
+
+-- name: hosts
+-- "All Kafka traffic is to or from 10.0.0.1": the two ends of each connection.
+SELECT client_ip, broker_ip FROM exchanges UNION SELECT host(source), host(destination) FROM traffic;
+
+-- name: addresses
+-- "Broker addresses in use: 10.0.0.1:9092": the servers that have messages, or that sent more than a RST.
+SELECT if(':' IN broker_ip, '[' || broker_ip || ']', broker_ip) || ':' || broker_port FROM exchanges
+UNION
+SELECT source FROM traffic WHERE NOT is_from_client AND 'RST' NOT IN flags;
+
+-- name: advertised
+-- "10.0.0.1:9092 (broker 1)", "Advertised in responses: broker 1 at kafka-1:9092": (id, address).
+SELECT DISTINCT (broker->>'nodeId')::INT AS id, (broker->>'host') || ':' || (broker->>'port')
+FROM (SELECT unnest(elements(body, '$.brokers[*]') || elements(body, '$.coordinators[*]') || [body]) AS broker
+    FROM halves WHERE api IN ('Metadata', 'FindCoordinator') AND type = 'response' AND (faults = 0 OR gap > 0))
+WHERE id >= 0 AND (broker->>'port') IS NOT NULL AND coalesce(broker->>'errorCode', '0') = '0';
+
+-- name: bodies
+-- "a, b or 5 other values" are the values of one field. Any number that no other query confirms is copied from a field,
+-- or is the length of an array or of bytes: (line, side, body without records).
+SELECT DISTINCT line, type, if(api IN ('Produce', 'Fetch', 'ShareFetch') AND error IS NULL AND faults = 0,
+    json_merge_patch(body, '{"topicData": null, "responses": null}'), body)::TEXT
+FROM halves;
+
+-- name: sums
+-- "43 partitions, 148.9 KiB" of a log directory, and "978 records in 680 batches" of a malformed message.
+SELECT line, message, unnest([len(sizes), list_sum(sizes)])
+FROM (SELECT line, message, elements(unnest(elements(body, '$.results[*]')), '$.topics[*].partitions[*].partitionSize')::BIGINT[] AS sizes
+    FROM halves WHERE api = 'DescribeLogDirs')
+UNION ALL
+SELECT line, message, unnest([sum(records), count(*)]) FROM halves JOIN batches USING (message)
+WHERE halves.faults > 0 GROUP BY line, message, topic, partition;
