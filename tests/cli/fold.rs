@@ -106,8 +106,9 @@ fn causes_are_on_the_first_screen() {
         ("one-lb", "broker 1 at 10.82.0.50:9092, broker 2 at 10.82.0.50:9092"),
         ("ibp", "the broker closed the connection after 0.6 to 6.1 ms; request version 17"),
         ("ghost-member", "latency up to 41.7 s"),
-        ("idle-reaper", "closed by the broker, had been open for 15 to 15.2 s, idle for the last 15 s"),
+        ("idle-reaper", "closed by the broker, had been open for 15 to 15.2 s, last exchange completed 15 s earlier"),
         ("listener-swap", "connect to 10.82.0.11:9094, 10.82.0.12:9094 or 10.82.0.13:9094 → refused"),
+        ("idle-drop-kafkajs-client", "didn't acknowledge a keep-alive for 10.2 s"),
         ("no-wscale", "accepted, without window scaling"),
         ("dns", "DNS broker-1.shop.example → NXDOMAIN"),
         ("tls12-expired-java-client", "TLS alert from the client"),
@@ -133,7 +134,10 @@ fn contents_of_records_only_appear_as_fields() {
     let path = path_of("tour.pcapng");
     assert!(!folded(&path, &[]).contains("key-"));
     let output = folded(&path, &["--fields", "records.key,body.maxWaitMs"]);
-    assert!(output.contains("records.key=(none), key-0 or 47 other values") && output.contains("body.maxWaitMs=500"), "{output}");
+    assert!(
+        output.contains("records.key=(none), key-0 or 47 other values") && output.contains("body.maxWaitMs=500"),
+        "{output}"
+    );
 
     let output = kafkascope(&["list", "--fold", "--fields", "rackId", &path_of("small-fetch")]).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("no folded message has a value for rackId"));
@@ -273,7 +277,10 @@ fn clients_that_are_alike_share_lines_and_a_silent_one_comes_first() {
     assert_eq!(lines.len(), 4, "{lines:#?}");
     assert_eq!(lines[0], "\"worker-3\" at 10.0.0.9: silent for the last 20.1 s");
     assert_eq!(lines[2], "\"worker-*\", 4 clients at 10.0.0.9");
-    assert!(lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at rising offsets → ok"), "{lines:#?}");
+    assert!(
+        lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at rising offsets → ok"),
+        "{lines:#?}"
+    );
 }
 
 #[test]
@@ -505,4 +512,10 @@ fn an_arrow_only_precedes_the_response() {
             assert!(line.matches('→').count() <= 1 && !line.contains('|'), "{name}: {line}");
         }
     }
+}
+
+#[test]
+fn a_capture_of_one_direction_shows_no_mute_client() {
+    let output = folded(&path_of("responses-only"), &[]);
+    assert!(output.contains("→ accepted\n") && !output.contains("sends nothing"), "{output}");
 }

@@ -14,7 +14,21 @@ from pathlib import Path
 from typing import Any
 
 import duckdb
-from fold_text import AMOUNT, NUMBER, VALUES, Line, Page, Section, ends_of, is_majority, is_rounded, parse, partitions_agree, partitions_in, sums_up
+from fold_text import (
+    AMOUNT,
+    NUMBER,
+    VALUES,
+    Line,
+    Page,
+    Section,
+    ends_of,
+    is_majority,
+    is_rounded,
+    parse,
+    partitions_agree,
+    partitions_in,
+    sums_up,
+)
 from tables import database, run
 
 Row = tuple[Any, ...]
@@ -44,7 +58,7 @@ PHRASES = [
     ("lag", "lag up to {} offsets?"),
     ("leader changes", r"\({} leader changes?\)"),
     ("open for", "had been open for {}"),
-    ("idle", "idle for the last {}"),
+    ("last exchange", "last exchange completed {} earlier"),
     ("SYNs", "{} SYNs? per attempt"),
     ("client bytes", "client sent {}"),
     ("broker bytes", "broker sent {}"),
@@ -57,9 +71,15 @@ MEDIANS = {"waited", "queued", "transfer", "latency"}
 METADATA_PHRASES = [("in sync", "{} in sync"), ("replicas", "{} replicas?"), ("leader", "leader {}")]
 WORDS_BEFORE_VALUES = (
     "generation|session timeout|rebalance timeout|session lifetime|throttled for|every|waits for at least|by replica"
-    "|to node|(?<=, )controller|the coordinator is broker"
+    "|to node|(?<=, )controller|the coordinator is broker|preferred read replica"
 )
-WORDS_AFTER_COUNTS = {"Metadata": "broker", "DescribeCluster": "broker", "ApiVersions": "API", "JoinGroup": "member", "SyncGroup": "assignment"}
+WORDS_AFTER_COUNTS = {
+    "Metadata": "broker",
+    "DescribeCluster": "broker",
+    "ApiVersions": "API",
+    "JoinGroup": "member",
+    "SyncGroup": "assignment",
+}
 WORDS_WITHOUT_VALUES = (
     "no records|asks for a new session|closes the session|all topics|no topics|READ_COMMITTED|acks=[01]|partly captured"
     "|gzip|snappy|lz4|zstd|transactional|commit marker|abort marker|last batch incomplete"
@@ -145,7 +165,9 @@ class Half:
         if self.line.api not in ("Produce", "Fetch", "ShareFetch"):
             return
         records = rf"(?:(?P<values>{VALUES}) records?{MOSTLY}, )?"
-        for match in self.take(rf"(?:^|(?<=: )|(?<=, )){records}(?P<bytes>(?=[\d. toBKMGi]+B){VALUES})(?P<each> per partition)?{SHARE}"):
+        for match in self.take(
+            rf"(?:^|(?<=: )|(?<=, )){records}(?P<bytes>(?=[\d. toBKMGi]+B){VALUES})(?P<each> per partition)?{SHARE}"
+        ):
             sizes = self.rows("record bytes")
             if match["values"]:
                 self.compare("records", match, self.rows("records"))
@@ -174,7 +196,11 @@ class Half:
         """Compares the lists of partitions, except for those that errors and remarks are about."""
         rows = self.rows("partitions", self.side)
         places = rf"{PLACE}(?:(?:, | and ){PLACE}){{0,2}}(?: and (?P<more>\d+) more topics)?(?: \(mostly partition (?P<hot>\d+)\))?"
-        is_part = r"(?P<before>stops fetching |assigned |owns )?" + places + r"(?P<after>: (?:[A-Z_]{4}|an open|nothing)| diverges)?"
+        is_part = (
+            r"(?P<before>stops fetching |assigned |owns )?"
+            + places
+            + r"(?P<after>: (?:[A-Z_]{4}|an open|nothing)| diverges)?"
+        )
         if self.line.api in ("Fetch", "ShareFetch") and self.side == "response":
             rows = self.rows("partitions with records")
         lists = [match for match in self.take(is_part) if rows and not match["before"] and not match["after"]]
@@ -195,8 +221,8 @@ class Half:
             if match["hot"]:
                 partitions = [partition for _, partition in rows]
                 self.note("mostly", is_majority(match["hot"], partitions), match[0], Counter(partitions))
-        for match in self.take(r"(?:^|(?<=topics: )|(?<=, ))[\w.…-]+, [\w.…-]+ and (\d+) more topics"):
-            topics = self.rows("topics", self.side)
+        for match in self.take(r"(?:^|(?<=topics: )|(?<=, ))[\w.…-]+, [\w.…-]+ and (\d+) more topics( from the same)?"):
+            topics = self.rows("session topics") if match[2] else self.rows("topics", self.side)
             self.note("topics", len(topics) == 2 + int(match[1]), match[0], topics)
 
     def check_fields(self) -> None:
@@ -221,7 +247,9 @@ class Half:
 
     def check_connections(self, names: dict[str, str]) -> None:
         broker = r"(?:broker \d+|\S+:\d+)"
-        for match in self.take(rf"(?:^|connection |sent )to ({broker}(?:(?:, | or | and ){broker})*)(?: or (\d+) other values)?"):
+        for match in self.take(
+            rf"(?:^|connection |sent )to ({broker}(?:(?:, | or | and ){broker})*)(?: or (\d+) other values)?"
+        ):
             printed = {names.get(name, name) for name in re.findall(broker, match[1])}
             found = set(self.judge.values("sent to", self.line))
             self.note("sent to", printed <= found and len(found - printed) == int(match[2] or 0), match[0], found)
@@ -236,10 +264,11 @@ class Half:
         for match in self.take(rf"after (?P<values>{VALUES}) without packets{SHARE}"):
             rows = [(stream, idle) for stream, _, _, idle in self.rows("unacknowledged for") if idle and idle >= 1]
             self.compare("time without packets", match, rows)
-        for match in self.take(rf"a segment of (?P<size>{VALUES}) for (?P<values>{VALUES}){SHARE}"):
+        for match in self.take(rf"a (?:keep-alive|segment of (?P<size>{VALUES})) for (?P<values>{VALUES}){SHARE}"):
             rows = self.rows("unacknowledged for")
             self.compare("unacknowledged for", match, rows)
-            self.compare("unacknowledged size", match, [(stream, size) for stream, _, size, _ in rows], "size")
+            if match["size"]:
+                self.compare("unacknowledged size", match, [(stream, size) for stream, _, size, _ in rows], "size")
 
     def check_remarks(self) -> None:
         for words, query in (("unusually slow", "unusually slow"), ("still in flight", "in flight")):
@@ -261,13 +290,19 @@ class Half:
             counts = [len(values) for values in fields.values() if {match[1], match[2]} <= set(map(str, values))]
             if self.line.api == "DNS":
                 counts = self.judge.values("looked-up names", self.line)
+            elif self.line.api == "SyncGroup":
+                counts = [len(fields["assignment"])]
+            elif self.line.api == "OffsetFetch" and self.side == "response":
+                counts = self.judge.values("groups with offsets", self.line)
             self.note("other values", 2 + int(match[3]) in counts, match[0], counts)
         # Names of topics and groups, versions and ids aren't figures.
         copied = {number for values in fields.values() for value in values for number in numbers_in(value)}
         copied.update(self.judge.values("sums", self.line))
         for match in self.take(rf"(?<![^ (])(?<!over ){VALUES}(?![^ ,;:)])"):
             agrees = all(any(is_rounded(end, number) for number in copied) for end in ends_of(match[0]))
-            self.note("copied values", agrees or match[0] in fields["clientSoftwareVersion"], match[0], self.line.summary)
+            self.note(
+                "copied values", agrees or match[0] in fields["clientSoftwareVersion"], match[0], self.line.summary
+            )
 
     def fields(self) -> dict[str, set[str | int]]:
         """The values of each field in the bodies of the messages."""
@@ -440,7 +475,9 @@ def add_lines(connection: duckdb.DuckDBPyConnection, page: Page, records: list[d
         ("members", "(r->>0)::INT AS line, (r->>1)::BIGINT AS exchange", members),
         ("member_packets", "(r->>0)::INT AS line, (r->>1)::BIGINT AS packet", packets),
     ):
-        connection.execute(f"CREATE TABLE {table} AS SELECT {columns} FROM unnest(?::JSON::JSON[]) AS rows(r)", [json.dumps(rows)])
+        connection.execute(
+            f"CREATE TABLE {table} AS SELECT {columns} FROM unnest(?::JSON::JSON[]) AS rows(r)", [json.dumps(rows)]
+        )
 
 
 def check_capture(program: Path, capture: Path, score: Score) -> None:
@@ -454,7 +491,9 @@ def check_capture(program: Path, capture: Path, score: Score) -> None:
         connection.execute(QUERIES["setup"])
         judge = Judge(capture, connection, score)
         [(start, exchanges, folded)] = judge.all_rows("totals")
-        judge.note("each exchange in one line", exchanges == folded, len(folded or []), len(exchanges or []), "all lines")
+        judge.note(
+            "each exchange in one line", exchanges == folded, len(folded or []), len(exchanges or []), "all lines"
+        )
         names = check_introduction(judge, page.introduction)
         for line, record in zip(page.lines, records, strict=True):
             if line.number == 0 or page.lines[line.number - 1].section != line.section:

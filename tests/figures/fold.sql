@@ -22,7 +22,7 @@ FROM (SELECT line, exchange, client, unnest([request, response]) AS message FROM
 -- A row for each partition in each message.
 CREATE TABLE parts AS
 WITH topics AS (
-    SELECT line, exchange, client, connection, api, type, message, unnest(
+    SELECT line, exchange, client, connection, api, type, message, gap, unnest(
         elements(body, '$.topics[*]') || elements(body, '$.topicData[*]') || elements(body, '$.responses[*]')
         || elements(body, '$.groups[*].topics[*]') || elements(body, '$.v3AndBelowTopics[*]')
         || elements(body, '$.transactions[*].topics[*]') || elements(body, '$.results[*]')) AS t
@@ -38,7 +38,9 @@ SELECT *, try_cast(coalesce(p->>'partitionIndex', p->>'partition', p->>'index', 
     coalesce(p->>'fetchOffset', p->>'committedOffset', p->>'baseOffset', p->>'offset',
         p->>'endOffset', p->>'startOffset')::BIGINT AS "offset",
     (p->>'_recordsSizeInBytes')::BIGINT AS bytes
-FROM partitions WHERE coalesce(p->>'errorCode', '0') = '0';
+FROM (SELECT *, row_number() OVER () AS place FROM partitions) WHERE coalesce(p->>'errorCode', '0') = '0'
+-- Missing bytes cut the records of the last partition short.
+QUALIFY NOT (gap > 0 AND bytes > 0 AND place = max(place) OVER (PARTITION BY message));
 
 -- A row for each partition in each Fetch response. In a session, the offset is that of the last request that named it.
 CREATE TABLE deliveries AS
@@ -46,7 +48,7 @@ WITH answers AS (
     SELECT *, (p->>'highWatermark')::BIGINT AS high, (p->>'lastStableOffset')::BIGINT AS stable,
         list_max([(b->>'baseOffset')::BIGINT + coalesce((b->>'lastOffsetDelta')::BIGINT, 0) + 1
             FOR b IN elements(p, '$.records[*]')]) AS next_offset
-    FROM parts WHERE api = 'Fetch' AND type = 'response'
+    FROM parts WHERE api = 'Fetch' AND type = 'response' AND gap = 0
 ), asked AS (
     SELECT answers.* EXCLUDE ("offset"), asks."offset" AS asked, asks.message AS asked_in
     FROM answers ASOF LEFT JOIN (FROM parts WHERE api = 'Fetch' AND type = 'request') asks
@@ -64,10 +66,18 @@ UNION ALL
 SELECT line, 'request', exchange, exchange, client, topic, partition, asked FROM deliveries
 WHERE asked_in < exchange AND next_offset IS NOT NULL AND exchange < message;
 
+-- Behind NAT, a connection is captured as two streams, and the SYN of the second is a copy. It counts as the first.
 CREATE TABLE segments AS
-SELECT packet, seconds(time) AS at_time, source, destination, notes::TEXT[] AS notes, tcp.stream, tcp.flags, tcp.sequence,
-    tcp.acknowledgment, tcp.length, tcp.rawWindow AS raw_window
-FROM packets WHERE tcp IS NOT NULL;
+WITH openings AS (
+    SELECT tcp.stream, any_value(source) AS client, bool_and('second copy' IN notes::TEXT[]) AS is_copy
+    FROM packets WHERE tcp.flags = ['SYN'] GROUP BY ALL
+), originals AS (
+    SELECT stream AS copy, lag(stream) OVER (PARTITION BY client ORDER BY stream) AS original FROM openings QUALIFY is_copy
+)
+SELECT packet, seconds(time) AS at_time, source, destination, notes::TEXT[] AS notes,
+    coalesce(original, tcp.stream) AS stream, copy IS NOT NULL AS is_copy, tcp.flags, tcp.sequence, tcp.acknowledgment,
+    tcp.length, tcp.rawWindow AS raw_window
+FROM packets LEFT JOIN originals ON copy = tcp.stream WHERE tcp IS NOT NULL;
 
 -- The packets of each line's connections. The client sent the SYN, or else has the higher port.
 CREATE TABLE traffic AS
@@ -105,10 +115,8 @@ FROM member_packets JOIN lines USING (line) JOIN packets USING (packet) WHERE ap
 CREATE TABLE latencies AS
 SELECT line, latency_ms / 1e3 AS latency FROM folded WHERE latency_ms >= 0
 UNION ALL
--- The round trip starts with the last copy of the SYN, which is the one behind any NAT.
-SELECT line, min(at_time) FILTER (flags = ['SYN', 'ACK']) - max(at_time) FILTER (flags = ['SYN'] AND packet < answer)
-FROM (SELECT *, min(packet) FILTER (flags = ['SYN', 'ACK']) OVER (PARTITION BY line, stream) AS answer FROM traffic)
-    JOIN lines USING (line) WHERE api = 'connect' GROUP BY line, stream
+SELECT line, min(at_time) FILTER (flags = ['SYN', 'ACK']) - min(at_time) FILTER (flags = ['SYN'])
+FROM traffic JOIN lines USING (line) WHERE api = 'connect' GROUP BY line, stream
 HAVING count(*) FILTER (flags = ['SYN'] AND 'retransmitted' IN notes) = 0;
 
 -- name: totals
@@ -211,6 +219,25 @@ SELECT line, topic, partition FROM parts WHERE bytes > 0;
 -- name: topics
 -- "topics: orders, items and 5 more topics": (line, side, topic).
 SELECT DISTINCT line, type, unnest(topics) FROM halves;
+
+-- name: session topics
+-- "a, b and 5 more topics from the same offsets as before": those with a partition that an earlier request on the
+-- connection has named, and no later one has removed.
+WITH changes AS (
+    SELECT connection, message, topic, partition, true AS is_added FROM parts WHERE api = 'Fetch' AND type = 'request'
+    UNION ALL
+    SELECT connection, message, coalesce(t->>'topic', t->>'_topicId', t->>'topicId'), unnest(elements(t, '$.partitions[*]'))::INT, false
+    FROM (SELECT connection, message, unnest(elements(body, '$.forgottenTopicsData[*]')) AS t FROM halves)
+)
+SELECT DISTINCT line, topic
+FROM (SELECT line, connection, max(exchange) AS exchange FROM folded WHERE api = 'Fetch' GROUP BY ALL) JOIN changes USING (connection)
+WHERE message <= exchange GROUP BY line, connection, topic, partition HAVING arg_max(is_added, message);
+
+-- name: groups with offsets
+-- "→ group a, b or 5 other values: orders[0]: offset 7"
+SELECT line, NULL, count(DISTINCT g->>'groupId')
+FROM (SELECT line, unnest(elements(body, '$.groups[*]')) AS g FROM halves WHERE type = 'response')
+WHERE json_array_length(g, 'topics') > 0 GROUP BY line;
 
 -- name: offsets
 -- "offset 7", "offset 7 rising to 9", "rising offsets", "offsets between 7 and 9":
@@ -330,6 +357,7 @@ SELECT line, type, field.word, message, field.value FROM (
         {'word': 'every', 'value': (body->>'pushIntervalMs')::DOUBLE / 1e3},
         {'word': 'waits for at least', 'value': nullif((body->>'minBytes')::DOUBLE, 1)},
         {'word': 'by replica', 'value': coalesce(body->>'replicaId', body->>'$.replicaState.replicaId')::DOUBLE},
+        {'word': 'preferred read replica', 'value': (body->>'$.responses[0].partitions[0].preferredReadReplica')::DOUBLE},
         {'word': 'to node', 'value': (body->>'nodeId')::DOUBLE},
         {'word': 'controller', 'value': (body->>'controllerId')::DOUBLE},
         {'word': 'producer', 'value': (body->>'producerId')::DOUBLE},
@@ -372,7 +400,7 @@ WHERE json_array_length(p, 'records') > 1 AND NOT starts_with('//////////', left
 -- "sent to 10.0.0.1:9092", "connection to broker 1"
 SELECT line, NULL, if(':' IN broker_ip, '[' || broker_ip || ']', broker_ip) || ':' || broker_port FROM folded
 UNION
-SELECT line, NULL, if(is_from_client, destination, source) FROM traffic;
+SELECT line, NULL, if(is_from_client, destination, source) FROM traffic WHERE NOT is_copy;
 
 -- name: closed by
 -- "closed by the broker", "reset by the client"
@@ -384,11 +412,13 @@ FROM traffic JOIN closings USING (stream, packet);
 SELECT line, stream, any_value(closed_at) - min(at_time) FROM traffic JOIN closings USING (stream)
 WHERE flags = ['SYN'] GROUP BY line, stream;
 
--- name: idle
--- "idle for the last 4.9 s": from the last message to the close. Shorter times than a second aren't printed.
-SELECT line, stream, any_value(closed_at) - max(seconds(time)) AS idle
-FROM (SELECT DISTINCT line, stream FROM traffic) JOIN closings USING (stream) JOIN streams USING (stream) JOIN messages USING (message)
-WHERE seconds(time) <= closed_at GROUP BY line, stream HAVING idle >= 1;
+-- name: last exchange
+-- "last exchange completed 4.9 s earlier": before the close. Shorter times than a second aren't printed.
+SELECT line, stream, any_value(closed_at) - max(seconds(coalesce(response_time, time))) AS earlier
+FROM (SELECT DISTINCT line, stream FROM traffic) JOIN closings USING (stream) JOIN streams USING (stream)
+    JOIN exchanges ON message = coalesce(request, response)
+WHERE response IS NOT NULL OR outcome IN ('no response requested', 'response not captured')
+GROUP BY line, stream HAVING earlier >= 1;
 
 -- name: SYNs
 -- "no answer, 7 to 8 SYNs per attempt"
@@ -437,7 +467,7 @@ WITH waits AS (
         SELECT traffic.*, at_time - lag(at_time) OVER (PARTITION BY line, stream ORDER BY packet) AS idle,
             arg_max(length, packet) FILTER (length > 0) OVER (PARTITION BY line, stream, source, sequence) AS last_length
         FROM traffic JOIN lines USING (line) WHERE api = 'TCP'
-    ) sent WHERE length > 0
+    ) sent WHERE length > 0 OR 'keep-alive' IN notes
 )
 SELECT line, stream, max(wait), arg_max(last_length, wait), arg_max(idle, wait)
 FROM waits WHERE wait >= 1 GROUP BY line, stream, is_from_client;
@@ -500,13 +530,13 @@ SELECT section, 'lags behind' FROM deliveries JOIN lines USING (line) WHERE high
 
 -- name: hosts
 -- "All Kafka traffic is to or from 10.0.0.1": the two ends of each connection.
-SELECT client_ip, broker_ip FROM exchanges UNION SELECT host(source), host(destination) FROM traffic;
+SELECT client_ip, broker_ip FROM exchanges UNION SELECT host(source), host(destination) FROM traffic WHERE NOT is_copy;
 
 -- name: addresses
 -- "Broker addresses in use: 10.0.0.1:9092": the servers that have messages, or that sent more than a RST.
 SELECT if(':' IN broker_ip, '[' || broker_ip || ']', broker_ip) || ':' || broker_port FROM exchanges
 UNION
-SELECT source FROM traffic WHERE NOT is_from_client AND 'RST' NOT IN flags;
+SELECT source FROM traffic WHERE NOT is_from_client AND NOT is_copy AND 'RST' NOT IN flags;
 
 -- name: advertised
 -- "10.0.0.1:9092 (broker 1)", "Advertised in responses: broker 1 at kafka-1:9092": (id, address).

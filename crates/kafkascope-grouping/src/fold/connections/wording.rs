@@ -188,6 +188,8 @@ impl Story {
         let transport = &self.transport;
         let is_overdue = self.end_of_capture.since(transport.opened.time) >= PATIENCE;
         let is_over = is_overdue || transport.closed.is_some();
+        // A capture of one direction has no packets of the client at all.
+        let is_client_mute = transport.client.sent.packets > 0 && transport.client.sent.bytes <= 1;
         match transport.start {
             Start::Refused => telling.fail("refused"),
             Start::Unanswered if is_overdue || transport.client.sent.syns > 1 => {
@@ -208,7 +210,7 @@ impl Story {
         } else if let Some(protocol) = self.protocol {
             let speaker = if self.last_message.is_some() { "the server answers in" } else { "the client speaks" };
             telling.fail(&format!("{speaker} {protocol}"));
-        } else if transport.start == Start::Established && transport.client.sent.bytes <= 1 && is_over {
+        } else if transport.start == Start::Established && is_client_mute && is_over {
             telling.state("the client sends nothing");
         }
         let has_handshake = transport.start == Start::Established && transport.server.sent.syns > 0;
@@ -266,9 +268,12 @@ impl Story {
                 telling.has_failed |= is_frequent || sent.recovery >= MIN_STALL;
             }
             if let Some(stall) = longest_stall(sent) {
-                let phrase = telling.outline.phrase().words(&format!("the {other} didn't acknowledge a segment of "));
-                let phrase = phrase.number(Sense::Bytes, stall.size.into()).words(" for ");
-                phrase.number(Sense::Nanoseconds, stall.duration).end();
+                let phrase = telling.outline.phrase().words(&format!("the {other} didn't acknowledge "));
+                let phrase = match stall.size {
+                    0 => phrase.words("a keep-alive"),
+                    size => phrase.words("a segment of ").number(Sense::Bytes, size.into()),
+                };
+                phrase.words(" for ").number(Sense::Nanoseconds, stall.duration).end();
                 if stall.idle >= MIN_STALL {
                     telling.duration("after ", stall.idle, " without packets");
                 }
@@ -296,7 +301,7 @@ impl Story {
         if closed.by == Direction::Backward
             && let Some(idle) = self.last_message.map(|last| closed.time.since(last)).filter(|idle| *idle >= MIN_STALL)
         {
-            telling.duration("idle for the last ", idle, "");
+            telling.duration("last exchange completed ", idle, " earlier");
         }
     }
 }

@@ -173,7 +173,8 @@ fn add_notes(outline: &mut Outline, message: &Message<'_, '_>, anomalies: &Anoma
     for_each_note(message, anomalies, |note| {
         let words = match note {
             Note::MissingBytes(_) => "partly captured",
-            Note::RequestNotSeen { .. } => "request not captured",
+            // The other half of the exchange shows that.
+            Note::RequestNotSeen { .. } => return,
             Note::AssumedVersion(_) => "decoded as an older version",
             Note::UndecodedBytes(_) => "not decoded",
             Note::TrailingBytes(_) => "extra bytes at the end",
