@@ -66,33 +66,33 @@ UNION ALL
 SELECT line, 'request', exchange, exchange, client, topic, partition, asked FROM deliveries
 WHERE asked_in < exchange AND next_offset IS NOT NULL AND exchange < message;
 
--- Behind NAT, a connection is captured as two streams, and the SYN of the second is a copy. It counts as the first.
+-- Behind NAT, a connection has several legs, whose SYNs are copies of the one before. They count as one stream.
 CREATE TABLE segments AS
 WITH openings AS (
-    SELECT tcp.stream, any_value(source) AS client, bool_and('second copy' IN notes::TEXT[]) AS is_copy
+    SELECT tcp.stream, min(packet) AS opened, bool_and('second copy' IN notes::TEXT[]) AS is_copy
     FROM packets WHERE tcp.flags = ['SYN'] GROUP BY ALL
 ), originals AS (
-    SELECT stream AS copy, lag(stream) OVER (PARTITION BY client ORDER BY stream) AS original FROM openings QUALIFY is_copy
+    SELECT stream AS copy, arg_max(stream, opened) FILTER (NOT is_copy) OVER (ORDER BY opened) AS original
+    FROM openings QUALIFY is_copy
 )
 SELECT packet, seconds(time) AS at_time, source, destination, notes::TEXT[] AS notes,
-    coalesce(original, tcp.stream) AS stream, copy IS NOT NULL AS is_copy, tcp.flags, tcp.sequence, tcp.acknowledgment,
-    tcp.length, tcp.rawWindow AS raw_window
+    coalesce(original, tcp.stream) AS stream, tcp.stream AS leg, copy IS NOT NULL AS is_copy, tcp.flags, tcp.sequence,
+    tcp.acknowledgment, tcp.length, tcp.rawWindow AS raw_window
 FROM packets LEFT JOIN originals ON copy = tcp.stream WHERE tcp IS NOT NULL;
 
 -- The packets of each line's connections. The client sent the SYN, or else has the higher port.
 CREATE TABLE traffic AS
 WITH clients AS (
-    SELECT stream, coalesce(arg_min(source, packet) FILTER (flags = ['SYN']),
+    SELECT leg, coalesce(arg_min(source, packet) FILTER (flags = ['SYN']),
         arg_max(source, regexp_extract(source, '\d+$')::INT)) AS client
-    FROM segments GROUP BY stream
+    FROM segments GROUP BY leg
 )
 SELECT line, s.*, s.source = client AS is_from_client
 FROM member_packets JOIN segments opening USING (packet) JOIN segments s ON s.stream = opening.stream
-    JOIN clients ON clients.stream = s.stream;
+    JOIN clients ON clients.leg = s.leg;
 
 CREATE TABLE closings AS
-SELECT stream, min(at_time) AS closed_at, min(packet) AS packet, arg_min(source, packet) AS closer,
-    arg_min('RST' IN flags, packet) AS is_reset
+SELECT stream, min(at_time) AS closed_at, min(packet) AS packet, arg_min('RST' IN flags, packet) AS is_reset
 FROM segments WHERE 'FIN' IN flags OR 'RST' IN flags GROUP BY stream;
 
 -- The TCP stream of each message.
@@ -178,7 +178,7 @@ WITH gaps AS (
 SELECT line, NULL, unnest([max(in_line), max(in_api)]) FROM gaps WHERE in_line IS NOT NULL GROUP BY line;
 
 -- name: unusually slow
--- "unusually slow": true if each one took half a second, and longer than all that it would otherwise share a line with.
+-- "unusually slow": true if each one took half a second, and longer than is usual for this client and API.
 WITH timed AS (SELECT *, latency_ms - waited_ms AS took FROM folded)
 SELECT line, NULL, bool_and(took >= 500 AND took > (
     SELECT quantile_disc(took, 0.25) FROM timed other WHERE other.client = timed.client AND other.api = timed.api))

@@ -143,9 +143,16 @@ impl Texts {
             shown.truncate(FEW - 1);
         }
         let mut items: Vec<String> = shown.iter().map(|(text, _)| describe(text)).collect();
+        let others = counts.len() - shown.len();
+        // Values that are lists themselves may overlap, so their number says little, and commas can't separate them.
+        if self.iter().any(|text| text.contains(", ")) {
+            if others > 0 || *has_more {
+                items.push("others".to_owned());
+            }
+            return out.push_str(&items.join(" or "));
+        }
         // A message has several topics, but only one value of most other fields.
         let (conjunction, noun) = if sense == Sense::Topic { ("and", "more topics") } else { ("or", "other values") };
-        let others = counts.len() - shown.len();
         if *has_more {
             items.push(format!("over {others} {noun}"));
         } else if others > 0 {
@@ -510,6 +517,17 @@ mod tests {
         // This one has always paused for as long.
         let rhythm: Vec<i64> = (0..100).map(|step| step / 10).collect();
         assert_eq!(of_one(Sense::Offset, &rhythm), "offset 0 rising to 9");
+    }
+
+    #[test]
+    fn lists_are_not_counted_as_values() {
+        let mut texts = Texts::default();
+        for keys in ["a", "a", "a", "a, b", "a, b", "b", "b, c"] {
+            texts.add(Sense::Plain, keys, &mut Room::default());
+        }
+        let mut text = String::new();
+        texts.write(&mut text, Sense::Plain);
+        assert_eq!(text, "a or a, b or others");
     }
 
     #[test]
