@@ -204,8 +204,8 @@ class Half:
         if self.line.api in ("Fetch", "ShareFetch") and self.side == "response":
             rows = self.rows("partitions with records")
         lists = [match for match in self.take(is_part) if rows and not match["before"] and not match["after"]]
-        # Partitions with different kinds of values are listed apart.
-        if len(lists) > 1:
+        # Partitions with different kinds of values are listed apart, as are those in version 0 of ListOffsets.
+        if len(lists) > 1 or (self.line.api == "ListOffsets" and "other values" in self.text):
             for name, printed in (place for match in lists for place in re.findall(PLACE, match[0])):
                 found = {partition for topic, partition in rows if is_named(topic, name)}
                 self.note("partitions (only as a subset)", partitions_in(printed) <= found, f"{name}[{printed}]", found)

@@ -1,8 +1,8 @@
 -- Second computations of the figures in the text of `list --fold`, written from the words that they are printed with.
 --
 -- fold.py adds the tables `lines` (line, section, api), `members` (line, exchange: the number of its first message) and
--- `member_packets` (line, packet). Unless a comment says otherwise, a query returns (line, item, value): each value that
--- the words sum up, with the message or connection that has it. Times are in seconds.
+-- `member_packets` (line, packet). Unless a comment says otherwise, a query returns (line, item, value): each value
+-- that the words sum up, with the message or connection that has it. Times are in seconds.
 
 -- name: setup
 CREATE MACRO seconds(moment) AS
@@ -17,7 +17,8 @@ FROM exchanges e JOIN members ON exchange = coalesce(request, response) JOIN lin
 
 CREATE TABLE halves AS
 SELECT line, exchange, client, m.* REPLACE (try_cast(body AS JSON) AS body)
-FROM (SELECT line, exchange, client, unnest([request, response]) AS message FROM folded) JOIN messages m USING (message);
+FROM (SELECT line, exchange, client, unnest([request, response]) AS message FROM folded)
+    JOIN messages m USING (message);
 
 -- A row for each partition in each message.
 CREATE TABLE parts AS
@@ -104,7 +105,8 @@ FROM (SELECT unnest(messages::BIGINT[]) AS message, packet FROM packets) JOIN se
 CREATE TABLE occurrences AS
 SELECT line, exchange AS number, at_time, client FROM folded
 UNION ALL
-SELECT line, min(packet), min(at_time), NULL FROM traffic JOIN lines USING (line) WHERE api = 'connect' GROUP BY line, stream
+SELECT line, min(packet), min(at_time), NULL FROM traffic JOIN lines USING (line) WHERE api = 'connect'
+    GROUP BY line, stream
 UNION ALL
 SELECT DISTINCT line, closings.packet, closed_at, NULL
 FROM traffic JOIN lines USING (line) JOIN closings USING (stream) WHERE api = 'close'
@@ -122,7 +124,8 @@ HAVING count(*) FILTER (flags = ['SYN'] AND 'retransmitted' IN notes) = 0;
 -- name: totals
 -- (the time of the first packet, all exchanges, those of all lines)
 SELECT (SELECT time::TIMESTAMP::TEXT FROM packets WHERE packet = 1),
-    (SELECT list_sort(list(coalesce(request, response))) FROM exchanges), (SELECT list_sort(list(exchange)) FROM members);
+    (SELECT list_sort(list(coalesce(request, response))) FROM exchanges),
+        (SELECT list_sort(list(exchange)) FROM members);
 
 -- name: count
 -- "125×"
@@ -143,7 +146,8 @@ SELECT line, NULL, arg_min(number, (at_time, number)) FROM occurrences GROUP BY 
 SELECT line, NULL, arg_max(number, (at_time, number)) FROM occurrences GROUP BY line;
 
 -- name: every
--- "Every 305 ms": the mean time from one to the next, for one client. Packets don't say which client opened a connection.
+-- "Every 305 ms": the mean time from one to the next, for one client. Packets don't say which client opened a
+-- connection.
 SELECT line, NULL, avg(gap)
 FROM (SELECT line, at_time - lag(at_time) OVER (PARTITION BY line, client ORDER BY at_time) AS gap FROM occurrences)
 GROUP BY line;
@@ -226,11 +230,13 @@ SELECT DISTINCT line, type, unnest(topics) FROM halves;
 WITH changes AS (
     SELECT connection, message, topic, partition, true AS is_added FROM parts WHERE api = 'Fetch' AND type = 'request'
     UNION ALL
-    SELECT connection, message, coalesce(t->>'topic', t->>'_topicId', t->>'topicId'), unnest(elements(t, '$.partitions[*]'))::INT, false
+    SELECT connection, message, coalesce(t->>'topic', t->>'_topicId', t->>'topicId'),
+        unnest(elements(t, '$.partitions[*]'))::INT, false
     FROM (SELECT connection, message, unnest(elements(body, '$.forgottenTopicsData[*]')) AS t FROM halves)
 )
 SELECT DISTINCT line, topic
-FROM (SELECT line, connection, max(exchange) AS exchange FROM folded WHERE api = 'Fetch' GROUP BY ALL) JOIN changes USING (connection)
+FROM (SELECT line, connection, max(exchange) AS exchange FROM folded WHERE api = 'Fetch' GROUP BY ALL)
+    JOIN changes USING (connection)
 WHERE message <= exchange GROUP BY line, connection, topic, partition HAVING arg_max(is_added, message);
 
 -- name: groups with offsets
@@ -243,7 +249,8 @@ WHERE json_array_length(g, 'topics') > 0 GROUP BY line;
 -- "offset 7", "offset 7 rising to 9", "rising offsets", "offsets between 7 and 9":
 -- (line, side, lowest, highest, it has risen and never fallen, number of partitions and clients).
 WITH steps AS (
-    SELECT *, "offset" - lag("offset") OVER (PARTITION BY line, type, client, topic, partition ORDER BY exchange) AS step
+    SELECT *, "offset" - lag("offset") OVER (PARTITION BY line, type, client, topic, partition ORDER BY exchange)
+        AS step
     FROM (
         SELECT line, type, exchange, client, topic, partition, "offset" FROM places
         UNION ALL
@@ -258,7 +265,8 @@ FROM steps GROUP BY line, type;
 -- "an open transaction blocks at offset 5": the consumer is at the last stable offset, and the log goes on. As above.
 WITH steps AS (
     SELECT *, stable - lag(stable) OVER (PARTITION BY line, client, topic, partition ORDER BY exchange) AS step
-    FROM deliveries WHERE next_offset IS NULL AND stable BETWEEN 0 AND high - 1 AND coalesce(position, stable) BETWEEN stable AND high - 1
+    FROM deliveries WHERE next_offset IS NULL AND stable BETWEEN 0 AND high - 1
+        AND coalesce(position, stable) BETWEEN stable AND high - 1
 )
 SELECT line, 'response', min(stable), max(stable), coalesce(min(step) >= 0 AND max(step) > 0, false),
     count(DISTINCT (client, topic, partition))
@@ -285,7 +293,8 @@ FROM marked WHERE exchange > coalesce(last_other, 0) GROUP BY line, client, topi
 -- "1 to 3 records (mostly 1)": in a partition of a message. Transaction markers aren't records.
 SELECT line, message, (
     SELECT coalesce(sum(records), 0) FROM batches b
-    WHERE b.message = parts.message AND b.topic = parts.topic AND b.partition = parts.partition AND NOT coalesce(control, false))
+    WHERE b.message = parts.message AND b.topic = parts.topic AND b.partition = parts.partition
+        AND NOT coalesce(control, false))
 FROM parts WHERE bytes > 0;
 
 -- name: record bytes
@@ -316,7 +325,8 @@ SELECT line, NULL, max(greatest(high - position, 0)) FROM deliveries WHERE posit
 -- name: last lag
 -- "(16,780 after the last fetch)"
 SELECT line, NULL, arg_max(lag, exchange)
-FROM (SELECT line, exchange, max(greatest(high - position, 0)) AS lag FROM deliveries WHERE position IS NOT NULL GROUP BY ALL)
+FROM (SELECT line, exchange, max(greatest(high - position, 0)) AS lag FROM deliveries
+    WHERE position IS NOT NULL GROUP BY ALL)
 GROUP BY line;
 
 -- name: leader
@@ -326,7 +336,8 @@ SELECT line, message, (p->>'leaderId')::INT FROM parts WHERE (p->>'leaderId')::I
 -- name: leader changes
 -- "(4 leader changes)": a partition has another leader than in the previous response.
 SELECT line, NULL, count(*) FILTER (leader != previous)
-FROM (SELECT line, p->>'leaderId' AS leader, lag(p->>'leaderId') OVER (PARTITION BY line, topic, partition ORDER BY exchange) AS previous
+FROM (SELECT line, p->>'leaderId' AS leader,
+    lag(p->>'leaderId') OVER (PARTITION BY line, topic, partition ORDER BY exchange) AS previous
     FROM parts WHERE (p->>'leaderId')::INT >= 0)
 GROUP BY line;
 
@@ -357,12 +368,14 @@ SELECT line, type, field.word, message, field.value FROM (
         {'word': 'every', 'value': (body->>'pushIntervalMs')::DOUBLE / 1e3},
         {'word': 'waits for at least', 'value': nullif((body->>'minBytes')::DOUBLE, 1)},
         {'word': 'by replica', 'value': coalesce(body->>'replicaId', body->>'$.replicaState.replicaId')::DOUBLE},
-        {'word': 'preferred read replica', 'value': (body->>'$.responses[0].partitions[0].preferredReadReplica')::DOUBLE},
+        {'word': 'preferred read replica',
+            'value': (body->>'$.responses[0].partitions[0].preferredReadReplica')::DOUBLE},
         {'word': 'to node', 'value': (body->>'nodeId')::DOUBLE},
         {'word': 'controller', 'value': (body->>'controllerId')::DOUBLE},
         {'word': 'producer', 'value': (body->>'producerId')::DOUBLE},
         {'word': 'the coordinator is broker',
-            'value': CASE WHEN error IS NULL THEN coalesce(body->>'nodeId', body->>'$.coordinators[0].nodeId')::DOUBLE END},
+            'value': CASE WHEN error IS NULL THEN coalesce(body->>'nodeId',
+                body->>'$.coordinators[0].nodeId')::DOUBLE END},
         {'word': 'broker', 'value': nullif(json_array_length(body, 'brokers'), 0)},
         {'word': 'API', 'value': nullif(json_array_length(body, 'apiKeys'), 0)},
         {'word': 'member', 'value': nullif(json_array_length(body, 'members'), 0)},
@@ -382,19 +395,22 @@ SELECT line, type, unnest([
     CASE WHEN (body->>'topics') = '[]' THEN if(api_version = 0, 'all topics', 'no topics') END,
     CASE WHEN (body->>'isolationLevel') = '1' THEN 'READ_COMMITTED' END,
     CASE body->>'committed' WHEN 'true' THEN 'commit' WHEN 'false' THEN 'abort' END,
-    CASE body->>'compressionType' WHEN '1' THEN 'gzip' WHEN '2' THEN 'snappy' WHEN '3' THEN 'lz4' WHEN '4' THEN 'zstd' END,
+    CASE body->>'compressionType' WHEN '1' THEN 'gzip' WHEN '2' THEN 'snappy' WHEN '3' THEN 'lz4'
+        WHEN '4' THEN 'zstd' END,
     'acks=' || (body->>'acks'),
     CASE WHEN gap > 0 THEN 'partly captured' END]), message
 FROM halves
 UNION
-SELECT line, halves.type, unnest([if(control, NULL, codec), if(transactional AND NOT control, 'transactional', NULL)]), message
+SELECT line, halves.type,
+    unnest([if(control, NULL, codec), if(transactional AND NOT control, 'transactional', NULL)]), message
 FROM halves JOIN batches USING (message)
 UNION
 SELECT line, halves.type, lower(control) || ' marker', message FROM halves JOIN records USING (message)
 UNION
 -- Padding starts with the offset -1.
 SELECT line, type, 'last batch incomplete', message FROM parts
-WHERE json_array_length(p, 'records') > 1 AND NOT starts_with('//////////', left(rtrim(p->>'$.records[#-1]._partial', '=w8'), 10));
+WHERE json_array_length(p, 'records') > 1
+    AND NOT starts_with('//////////', left(rtrim(p->>'$.records[#-1]._partial', '=w8'), 10));
 
 -- name: sent to
 -- "sent to 10.0.0.1:9092", "connection to broker 1"
@@ -465,7 +481,8 @@ WITH waits AS (
         (SELECT max(at_time) FROM segments later WHERE later.stream = sent.stream)) - at_time AS wait
     FROM (
         SELECT traffic.*, at_time - lag(at_time) OVER (PARTITION BY line, stream ORDER BY packet) AS idle,
-            arg_max(length, packet) FILTER (length > 0) OVER (PARTITION BY line, stream, source, sequence) AS last_length
+            arg_max(length, packet) FILTER (length > 0) OVER (PARTITION BY line, stream, source, sequence)
+                AS last_length
         FROM traffic JOIN lines USING (line) WHERE api = 'TCP'
     ) sent WHERE length > 0 OR 'keep-alive' IN notes
 )
@@ -474,11 +491,12 @@ FROM waits WHERE wait >= 1 GROUP BY line, stream, is_from_client;
 
 -- name: retransmissions
 -- "the client retransmitted 5 segments": (line, side, stream, number).
-SELECT line, if(is_from_client, 'client', 'broker'), stream, count(*) FROM traffic WHERE 'retransmitted' IN notes GROUP BY ALL;
+SELECT line, if(is_from_client, 'client', 'broker'), stream, count(*) FROM traffic
+    WHERE 'retransmitted' IN notes GROUP BY ALL;
 
 -- name: broker silence
--- "no answer for 5 s, and no data from this broker on any connection": from the client's data, or from the broker's last
--- data if that is later.
+-- "no answer for 5 s, and no data from this broker on any connection": from the client's data, or from the broker's
+-- last data if that is later.
 WITH spoken AS (
     SELECT source AS broker, at_time, lead(at_time) OVER (PARTITION BY source ORDER BY packet) AS next_data
     FROM segments WHERE length > 0
@@ -486,7 +504,8 @@ WITH spoken AS (
     SELECT line, stream, destination AS broker, at_time AS asked, coalesce(
         min(at_time) FILTER (NOT is_from_client AND length > 0) OVER later, max(at_time) OVER later) AS until,
         is_from_client AND length > 0 AS is_question
-    FROM traffic WINDOW later AS (PARTITION BY line, stream ORDER BY packet ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING)
+    FROM traffic
+    WINDOW later AS (PARTITION BY line, stream ORDER BY packet ROWS BETWEEN CURRENT ROW AND UNBOUNDED FOLLOWING)
 )
 SELECT line, stream, max(least(until, next_data) - greatest(asked, at_time))
 FROM waits JOIN spoken USING (broker) WHERE is_question AND at_time < until AND coalesce(next_data, until) > asked
@@ -506,11 +525,13 @@ WHERE 'zero window' IN notes OR raw_window = 0 AND 'RST' NOT IN flags GROUP BY l
 
 -- name: looked-up names
 -- "a, b or 5 other values" in a line about DNS.
-SELECT line, NULL, count(DISTINCT regexp_extract(contents, '"(.*?)"', 1)) FROM member_packets JOIN packets USING (packet) GROUP BY line;
+SELECT line, NULL, count(DISTINCT regexp_extract(contents, '"(.*?)"', 1)) FROM member_packets
+    JOIN packets USING (packet) GROUP BY line;
 
 -- name: clients
 -- "5 clients at 10.0.0.1, 10.0.0.2": (section, number of clients, their hosts).
-SELECT section, count(DISTINCT client), list(DISTINCT client_ip) FROM folded WHERE api != 'SaslToken' OR api IS NULL GROUP BY section;
+SELECT section, count(DISTINCT client), list(DISTINCT client_ip) FROM folded
+    WHERE api != 'SaslToken' OR api IS NULL GROUP BY section;
 
 -- name: silent
 -- "silent for the last 20 s", "no Produce for the last 20 s": (section, API or null, seconds until the last packet).
@@ -555,7 +576,8 @@ FROM halves;
 -- name: sums
 -- "43 partitions, 148.9 KiB" of a log directory, and "978 records in 680 batches" of a malformed message.
 SELECT line, message, unnest([len(sizes), list_sum(sizes)])
-FROM (SELECT line, message, elements(unnest(elements(body, '$.results[*]')), '$.topics[*].partitions[*].partitionSize')::BIGINT[] AS sizes
+FROM (SELECT line, message,
+    elements(unnest(elements(body, '$.results[*]')), '$.topics[*].partitions[*].partitionSize')::BIGINT[] AS sizes
     FROM halves WHERE api = 'DescribeLogDirs')
 UNION ALL
 SELECT line, message, unnest([sum(records), count(*)]) FROM halves JOIN batches USING (message)

@@ -15,7 +15,7 @@ const MAX_BROKERS: usize = 1024;
 /// Addresses that are listed, of each kind.
 const MAX_LISTED: usize = 12;
 
-/// A broker as a Metadata or FindCoordinator response names it.
+/// A broker as a `Metadata` or `FindCoordinator` response names it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Advertised {
     id: i64,

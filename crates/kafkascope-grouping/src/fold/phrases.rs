@@ -134,10 +134,9 @@ impl Phrases {
             if form.is_implied && has_topics || form.is_negligible() {
                 continue;
             }
-            let mut text = form.text(action);
-            if let Some(rest) = known_places.and_then(|places| text.strip_prefix(places)?.strip_prefix(": ")) {
-                text = rest.to_owned();
-            }
+            let whole = form.text(action);
+            let without_places = known_places.and_then(|places| whole.strip_prefix(places)?.strip_prefix(": "));
+            let mut text = without_places.unwrap_or(&whole).to_owned();
             if form.is_implied && is_fetch_request {
                 text.push_str(" from the same offsets as before");
             }
