@@ -109,6 +109,7 @@ fn causes_are_on_the_first_screen() {
         ("idle-reaper", "closed by the broker, had been open for 15 to 15.2 s, last exchange completed 15 s earlier"),
         ("listener-swap", "connect to 10.82.0.11:9094, 10.82.0.12:9094 or 10.82.0.13:9094 → refused"),
         ("idle-drop-kafkajs-client", "didn't acknowledge a keep-alive for 10.2 s"),
+        ("dns-msk", "The capture has no connection to a broker."),
         ("no-wscale", "accepted, without window scaling"),
         ("dns", "DNS broker-1.shop.example → NXDOMAIN"),
         ("tls12-expired-java-client", "TLS alert from the client"),

@@ -22,6 +22,7 @@ from fold_text import (
     Page,
     Section,
     ends_of,
+    is_between,
     is_majority,
     is_rounded,
     parse,
@@ -63,7 +64,6 @@ PHRASES = [
     ("client bytes", "client sent {}"),
     ("broker bytes", "broker sent {}"),
     ("replies", " in {} repl(?:y|ies)"),
-    ("longest wait", "longest wait {}"),
     ("broker silence", "no answer for {}"),
     ("closed window", "window was closed for {} in all"),
 ]
@@ -256,6 +256,11 @@ class Half:
         for match in self.take("^(?:closed|reset) by the (?:client|broker)"):
             found = self.judge.values("closed by", self.line)
             self.note("closed by", found == [match[0]], match[0], found)
+        for match in self.take(rf"longest wait (?P<values>{VALUES}){SHARE}"):
+            _, shortest, longest = zip(*self.rows("longest wait"), strict=True)
+            low, high = ends_of(match["values"])
+            agrees = is_between(low, min(shortest), min(longest)) and is_between(high, max(shortest), max(longest))
+            self.note("longest wait (only its bounds)", agrees, match[0], (shortest, longest))
         for match in self.take(r"TLS \d\.\d"):
             found = self.judge.values("TLS version", self.line)
             self.note("TLS version", match[0] in found, match[0], found)
@@ -424,6 +429,8 @@ def check_introduction(judge: Judge, text: str) -> dict[str, str]:
     """Returns the addresses that lines call `broker N`."""
     place, _, brokers = text.partition(". ")
     ends = [set(pair) for pair in judge.all_rows("hosts")]
+    if not ends:
+        return {}
     common = set.intersection(*ends)
     printed = set(re.findall(r"[\da-f]*[.:][\da-f.:]+", place))
     agrees = printed == common and ("within" in place) == all(len(pair) == 1 for pair in ends)

@@ -464,12 +464,20 @@ FROM (SELECT *, lag(is_from_client) OVER (PARTITION BY line, stream ORDER BY pac
 GROUP BY line, stream;
 
 -- name: longest wait
--- "longest wait 202 ms": from the client's last data to the reply.
-SELECT line, stream, max(wait)
-FROM (SELECT *, lag(is_from_client) OVER data AS follows_client, at_time - lag(at_time) OVER data AS wait
-    FROM traffic WHERE length > 0 AND NOT list_has_any(notes, ['retransmitted', 'second copy'])
-    WINDOW data AS (PARTITION BY line, stream ORDER BY packet))
-WHERE follows_client AND NOT is_from_client GROUP BY line, stream;
+-- "longest wait 202 ms": until the reply. Encrypted data doesn't show which write that answers, so this returns bounds:
+-- (line, stream, from the client's last write, from its first write to the reply or the last packet).
+WITH data AS (
+    SELECT *, max(at_time) OVER (PARTITION BY line, stream) AS last_packet FROM traffic
+    QUALIFY length > 0 AND NOT list_has_any(notes, ['retransmitted', 'second copy'])
+), turns AS (
+    SELECT *, at_time - lag(at_time) OVER connection AS since_last_data FROM data
+    WINDOW connection AS (PARTITION BY line, stream ORDER BY packet)
+    QUALIFY is_from_client IS DISTINCT FROM lag(is_from_client) OVER connection
+)
+SELECT line, stream, coalesce(max(since_last_data) FILTER (NOT is_from_client), 0), max(wait) FILTER (is_from_client)
+FROM (SELECT *, coalesce(lead(at_time) OVER (PARTITION BY line, stream ORDER BY packet), last_packet) - at_time AS wait
+    FROM turns)
+GROUP BY line, stream HAVING bool_or(is_from_client);
 
 -- name: unacknowledged for
 -- "the broker didn't acknowledge a segment of 1.4 KiB for 13 s, after 5 s without packets": until its ACK, a RST or the
@@ -495,13 +503,13 @@ SELECT line, if(is_from_client, 'client', 'broker'), stream, count(*) FROM traff
     WHERE 'retransmitted' IN notes GROUP BY ALL;
 
 -- name: broker silence
--- "no answer for 5 s, and no data from this broker on any connection": from the client's data, or from the broker's
--- last data if that is later.
+-- "no answer for 5 s, and no data from this broker on any connection": from when it acknowledged the client's data,
+-- or from its last data if that is later.
 WITH spoken AS (
     SELECT source AS broker, at_time, lead(at_time) OVER (PARTITION BY source ORDER BY packet) AS next_data
     FROM segments WHERE length > 0
 ), waits AS (
-    SELECT line, stream, destination AS broker, at_time AS asked, coalesce(
+    SELECT line, stream, destination AS broker, min(at_time) FILTER (NOT is_from_client) OVER later AS asked, coalesce(
         min(at_time) FILTER (NOT is_from_client AND length > 0) OVER later, max(at_time) OVER later) AS until,
         is_from_client AND length > 0 AS is_question
     FROM traffic

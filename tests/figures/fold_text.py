@@ -68,8 +68,8 @@ def parse(text: str) -> Page:
     return page
 
 
-def is_rounded(printed: str, value: float, relative_error: float = 0) -> bool:
-    """Whether a text such as `1 min 31 s` or `1,024` stands for a value in seconds, bytes or things."""
+def read_amount(printed: str) -> tuple[float, float]:
+    """The value of a text such as `1 min 31 s` or `1,024` in seconds, bytes or things, and its precision."""
     total = precision = 0.0
     terms = re.findall(rf"({NUMBER})(?: (\S+))?", printed.lstrip("-"))
     for number, unit in terms:
@@ -79,9 +79,17 @@ def is_rounded(printed: str, value: float, relative_error: float = 0) -> bool:
             precision = 1e-4
         elif len(terms) > 1:
             precision = size
-    if printed.startswith("-"):
-        total = -total
-    return abs(total - value) <= precision * 1.001 + abs(value) * relative_error
+    return -total if printed.startswith("-") else total, precision * 1.001
+
+
+def is_between(printed: str, low: float, high: float) -> bool:
+    amount, precision = read_amount(printed)
+    return low - precision <= amount <= high + precision
+
+
+def is_rounded(printed: str, value: float, relative_error: float = 0) -> bool:
+    error = abs(value) * relative_error
+    return is_between(printed, value - error, value + error)
 
 
 def sums_up(printed: str, values: Sequence[float], relative_error: float = 0) -> bool:

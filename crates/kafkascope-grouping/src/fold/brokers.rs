@@ -121,6 +121,9 @@ impl Brokers {
 
     /// A sentence about the connections, and one about any further addresses that responses advertise.
     pub(crate) fn introduction(&self, clients: &Clients) -> Vec<String> {
+        if self.common_hosts.is_none() {
+            return vec!["The capture has no connection to a broker.".to_owned()];
+        }
         let mut identified = Vec::new();
         let mut connected = Vec::new();
         for address in &self.connected {
