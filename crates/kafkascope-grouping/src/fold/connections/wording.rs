@@ -9,6 +9,7 @@ use kafkascope_traffic::conversation::TLS;
 use kafkascope_traffic::stream::{Direction, Handshake, Mark, Sent, Stage, Stall, Start, Transport, Unheard};
 
 use crate::fold::Occurrence;
+use crate::fold::brokers::Brokers;
 use crate::fold::clients::ClientNumber;
 use crate::fold::key::{Action, LineKey, Outcome};
 use crate::fold::tally::Happening;
@@ -21,9 +22,6 @@ const MIN_BUSY_TURNS: u64 = 10;
 const MIN_STALL: i64 = Time::SECOND;
 /// From this many lost segments on, one in a hundred is a failure.
 const MIN_LOSSES: u64 = 5;
-/// Pauses inside a turn count from this position in [`Sent::pauses`] on, which stands for 16 ms. Delayed
-/// acknowledgments take 40 ms.
-const FIRST_PAUSE: usize = 4;
 
 /// A connection, with its client on the client's side.
 #[derive(Debug)]
@@ -145,10 +143,14 @@ impl Story {
         marks.flatten().min()
     }
 
-    pub(super) fn happening(&self, aspect: Aspect, at: Occurrence) -> Happening {
+    pub(super) fn happening(&self, aspect: Aspect, at: Occurrence, brokers: &Brokers) -> Happening {
         let transport = &self.transport;
         let mut subject = Outline::default();
-        subject.phrase().text(Sense::Plain, &transport.server.address.to_string()).end();
+        // A wrong address may be why an attempt has failed.
+        let address = transport.server.address;
+        let server = if transport.has_failed() { address.to_string() } else { brokers.name(address) };
+        let preposition = if aspect == Aspect::Opening { "to " } else { "connection to " };
+        subject.phrase().words(preposition).text(Sense::Plain, &server).end();
         let mut telling = Telling::default();
         let data_action = if self.is_encrypted() { Action::Tls } else { Action::Tcp };
         let mut latency = None;
@@ -186,11 +188,14 @@ impl Story {
         let transport = &self.transport;
         let is_overdue = self.end_of_capture.since(transport.opened.time) >= PATIENCE;
         let is_over = is_overdue || transport.closed.is_some();
+        // A capture of one direction has no packets of the client at all.
+        let is_client_mute = transport.client.sent.packets > 0 && transport.client.sent.bytes <= 1;
         match transport.start {
             Start::Refused => telling.fail("refused"),
             Start::Unanswered if is_overdue || transport.client.sent.syns > 1 => {
                 telling.fail("no answer");
-                telling.outline.phrase().count(transport.client.sent.syns.into(), "SYN", "SYNs").end();
+                let syns = transport.client.sent.syns.into();
+                telling.outline.phrase().count(syns, "SYN", "SYNs").words(" per attempt").end();
             }
             Start::Unanswered => telling.state("no answer yet"),
             Start::Established | Start::Missed => telling.state("accepted"),
@@ -205,7 +210,7 @@ impl Story {
         } else if let Some(protocol) = self.protocol {
             let speaker = if self.last_message.is_some() { "the server answers in" } else { "the client speaks" };
             telling.fail(&format!("{speaker} {protocol}"));
-        } else if transport.start == Start::Established && transport.client.sent.bytes <= 1 && is_over {
+        } else if transport.start == Start::Established && is_client_mute && is_over {
             telling.state("the client sends nothing");
         }
         let has_handshake = transport.start == Start::Established && transport.server.sent.syns > 0;
@@ -220,12 +225,10 @@ impl Story {
         let waits = &client.sent.waits;
         let contents = if self.is_encrypted() { "not decrypted" } else { "no Kafka messages" };
         subject.phrase().words(contents).end();
-        let turns = subject.phrase().count(waits.turns, "turn", "turns");
-        turns.words(" in ").number(Sense::Nanoseconds, last.since(opened.time)).end();
-        subject.phrase().number(Sense::Bytes, bytes(&client.sent)).end();
-        add_pauses(subject, &client.sent);
-        telling.outline.phrase().number(Sense::Bytes, bytes(&server.sent)).end();
-        add_pauses(&mut telling.outline, &server.sent);
+        let sent = subject.phrase().words("client sent ").number(Sense::Bytes, bytes(&client.sent));
+        sent.words(" in ").number(Sense::Nanoseconds, last.since(opened.time)).end();
+        let replies = telling.outline.phrase().words("broker sent ").number(Sense::Bytes, bytes(&server.sent));
+        replies.words(" in ").count(waits.turns, "reply", "replies").end();
         if let Some((_, wait)) = waits.longest {
             telling.duration("longest wait ", wait, "");
         }
@@ -259,15 +262,18 @@ impl Story {
                 if direction == Direction::Forward { ["client", "broker"] } else { ["broker", "client"] };
             let sent = &sender.sent;
             if sent.losses > 0 {
-                let phrase = telling.outline.phrase().count(sent.losses, "segment", "segments");
-                phrase.words(&format!(" from the {name} lost")).end();
+                let phrase = telling.outline.phrase().words(&format!("the {name} retransmitted "));
+                phrase.count(sent.retransmissions, "segment", "segments").end();
                 let is_frequent = sent.losses >= MIN_LOSSES && sent.losses >= sent.segments / 100;
                 telling.has_failed |= is_frequent || sent.recovery >= MIN_STALL;
             }
             if let Some(stall) = longest_stall(sent) {
-                let phrase = telling.outline.phrase().words(&format!("the {other} didn't acknowledge a segment of "));
-                let phrase = phrase.number(Sense::Bytes, stall.size.into()).words(" for ");
-                phrase.number(Sense::Nanoseconds, stall.duration).end();
+                let phrase = telling.outline.phrase().words(&format!("the {other} didn't acknowledge "));
+                let phrase = match stall.size {
+                    0 => phrase.words("a keep-alive"),
+                    size => phrase.words("a segment of ").number(Sense::Bytes, size.into()),
+                };
+                phrase.words(" for ").number(Sense::Nanoseconds, stall.duration).end();
                 if stall.idle >= MIN_STALL {
                     telling.duration("after ", stall.idle, " without packets");
                 }
@@ -290,12 +296,12 @@ impl Story {
             (Direction::Backward, true) => telling.fail("reset by the broker"),
         }
         if transport.start == Start::Established {
-            telling.duration("open for ", closed.time.since(transport.opened.time), "");
+            telling.duration("had been open for ", closed.time.since(transport.opened.time), "");
         }
         if closed.by == Direction::Backward
             && let Some(idle) = self.last_message.map(|last| closed.time.since(last)).filter(|idle| *idle >= MIN_STALL)
         {
-            telling.duration("", idle, " after its last exchange");
+            telling.duration("last exchange completed ", idle, " earlier");
         }
     }
 }
@@ -331,21 +337,4 @@ fn longest_stall(sent: &Sent) -> Option<Stall> {
     let stalls = sent.longest_stall.into_iter().chain(sent.last_stall);
     let stalls = stalls.filter(|stall| stall.is_proven() && stall.duration >= MIN_STALL);
     stalls.max_by_key(|stall| stall.duration)
-}
-
-/// Adds how long a side has paused between its segments before the other one sent any data.
-fn add_pauses(outline: &mut Outline, sent: &Sent) {
-    let buckets = sent.pauses.iter().enumerate().skip(FIRST_PAUSE);
-    let milliseconds: i64 = buckets.clone().map(|(_, total)| i64::from(*total)).sum();
-    let Some((power, _)) = buckets.max_by_key(|(_, total)| **total) else { return };
-    if milliseconds == 0 {
-        return;
-    }
-    let shortest = 1_u32 << power;
-    let is_last = power + 1 == sent.pauses.len();
-    let length =
-        if is_last { format!("{shortest} ms or more") } else { format!("{shortest}–{} ms", 2 * shortest - 1) };
-    let phrase = outline.phrase().words("pauses inside turns ");
-    let phrase = phrase.number(Sense::Nanoseconds, milliseconds * Time::MILLISECOND).words(" in all, chiefly of ");
-    phrase.text(Sense::Plain, &length).end();
 }
