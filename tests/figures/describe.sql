@@ -278,14 +278,18 @@ FROM (SELECT DISTINCT connection, client, address FROM calls) JOIN (
 CREATE TABLE group_counts AS SELECT client, topic, count(DISTINCT group_id) AS groups FROM commits GROUP BY ALL;
 
 -- name: heading
--- "34.9 s of host 10.86.0.101: 9 clients, at least 3 topics, 2 groups", "up to 4 more topics". Clients are counted by
--- their ids. A topic that is only known by id may be one that is only known by name.
+-- "34.9 s of host 10.86.0.101: 9 clients, at least 3 topics, 2 groups". Clients are counted by their ids. A topic that
+-- is only known by id may be one that is only known by name. Stored offsets state the id of a name.
 WITH used AS (
     SELECT cluster, topic FROM parts WHERE api IN ('Produce', 'Fetch', 'ShareFetch', 'OffsetCommit', 'TxnOffsetCommit')
     UNION SELECT cluster, topic FROM group_offsets
+), stated_ids AS (
+    SELECT DISTINCT text(value_decoded, '_topicId') AS topic FROM records
+    WHERE records.topic = '__consumer_offsets' AND text(value_decoded, '_topicId') IS NOT NULL
 ), known AS (
-    SELECT cluster, topic, bool_or(topic = topic_id) AS lacks_name, count(topic_id) = 0 AS lacks_id
-    FROM used LEFT JOIN parts USING (cluster, topic) GROUP BY ALL
+    SELECT cluster, topic, bool_or(topic = topic_id) AS lacks_name,
+        count(topic_id) = 0 AND topic NOT IN (FROM stated_ids) AS lacks_id
+    FROM used LEFT JOIN parts USING (cluster, topic) GROUP BY cluster, topic
 ), groups AS (
     SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL 
     UNION SELECT cluster, unnest(text(question, '$.groups[*].groupId')) FROM calls WHERE api = 'OffsetFetch'
@@ -469,20 +473,15 @@ WITH ages AS (
 SELECT percentile(age, 0.5) AS median, max(age) AS most FROM ages;
 
 -- name: timestamps
--- "in 4 of its batches, the first one is older than 7 days", "is ahead of the capture's clock", "looks like seconds"
-WITH own AS (
-    SELECT arg_min(created, position) AS created, min(sent) AS second
+-- "in 4 of its batches, the first one is implausible; ... is older than 7 days", or it is ahead of the capture's clock
+WITH ages AS (
+    SELECT arg_min(sent - created, position) AS age
     FROM attempts WHERE client = $client AND NOT is_retry GROUP BY message, topic, partition
     UNION ALL
-    SELECT arg_min(created, "offset"), min(answered)
+    SELECT arg_min(answered - created, "offset")
     FROM deliveries WHERE client = $client AND is_record GROUP BY message, topic, partition
-), judged AS (
-    SELECT *, abs((created + microseconds / 1e6) * 1000 - microseconds / 1e6) < 365 * 86400 AS is_seconds
-    FROM own, origin
 )
-SELECT 7 AS days, count(*) FILTER (second - created > 7 * 86400 AND NOT is_seconds) AS old,
-    count(*) FILTER (created > second) AS ahead, count(*) FILTER (is_seconds) AS in_seconds
-FROM judged;
+SELECT 7 AS days, count(*) AS batches FROM ages WHERE age NOT BETWEEN 0 AND 7 * 86400;
 
 -- name: reads
 -- "reads page-views: ... from 0.4 s to 34.1 s", "28 fetched, none twice, 12 more in aborted

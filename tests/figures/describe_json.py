@@ -10,6 +10,8 @@ Json = dict[str, Any]
 
 # Rates have three decimals.
 RATE_RESOLUTION = 0.001
+# The documented error of `end_to_end_ms_p50`, which comes from the headers of batches.
+MEDIAN_AGE_ERROR = 0.1
 
 # For each kind of object, the query and column that confirm a key.
 PRODUCER = {
@@ -26,7 +28,6 @@ CONSUMER = {
     "records": "client_records.records",
     "fetched_again": "refetches.records",
     "commits": "commits.count",
-    "end_to_end_ms_p50": "age_when_fetched.median",
     "end_to_end_ms_max": "age_when_fetched.most",
 }
 REQUESTS = {"count": "requests.count", "failed": "requests.failed"}
@@ -93,6 +94,10 @@ def client_claims(client: Json) -> Iterator[Claim]:
     subject = {"client": key, "clients": [key]}
     yield from keys(client["producer"], PRODUCER, subject, "clients.producer")
     yield from keys(client["consumer"], CONSUMER, subject, "clients.consumer")
+    if (median := (client["consumer"] or {}).get("end_to_end_ms_p50")) is not None:
+        low, high = sorted(median / 1000 / (1 + sign * MEDIAN_AGE_ERROR) for sign in (-1, 1))
+        source = f"JSON clients.consumer.end_to_end_ms_p50 = {median}"
+        yield Claim("age_when_fetched", "median", subject, Printed(low, high), source)
     for api, requests in client["requests"].items():
         yield from keys(requests, REQUESTS, subject | {"api": api}, "clients.requests")
 

@@ -72,9 +72,7 @@ def claim_client_line(line: Line, subject: Subject) -> None:
         line.claim("age_when_fetched", subject, "when fetched: median between .*, at most <most>")
         line.claim_range("age_when_fetched", "median", subject)
     elif label == "timestamps":
-        line.claim("timestamps", subject, "<old> of its batches, the first one is older than <days> days")
-        line.claim("timestamps", subject, "<ahead> of its batches, the first one is ahead")
-        line.claim("timestamps", subject, "<in_seconds> of its batches, the first one looks like seconds")
+        line.claim("timestamps", subject, "<batches> of its batches", "older than <days> days")
     elif label == "commits" and "transaction" in line.text:
         line.claim("transactions", subject, "<count> transactions?,", "median of <median>")
         line.claim("transactions", subject, "<committed> transactions? committed and <aborted> aborted")

@@ -41,7 +41,7 @@ def claim_broker_row(row: dict[str, str], cells: dict[str, Line], report: Json) 
             addresses += node["addresses"]
     subject = {"address": row["Address"], "addresses": addresses}
     claim_cell(cells, "Requests", "broker", subject, "^<requests>$")
-    claim_cell(cells, "State", "broker", subject, "last (?:response|seen) at <last_response>")
+    claim_cell(cells, "State", "broker", subject, "last response at <last_response>")
     claim_cell(cells, "State", "unreachable_broker", subject, "unreachable since <since>")
     cells["State"].imply("silent_broker", "responses", subject, "no response captured", 0)
 

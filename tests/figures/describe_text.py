@@ -3,11 +3,10 @@
 import re
 from collections.abc import Iterator
 
-from describe_claims import Printed
 from describe_json import Json
 from describe_line import Line, own_lines, unescape
 from describe_paragraphs import claim_event, paragraph_lines, title_line
-from describe_rows import table_cells, table_rows
+from describe_rows import table_cells
 
 
 def lines(markdown: str, report: Json) -> Iterator[Line]:
@@ -34,9 +33,6 @@ def sentence(text: str, markdown: str) -> Line:
         line.claim("encrypted", {"is_broker": True}, "<connections> TLS connections? not decrypted")
         # The other counts are those of the closing summary.
         line.skip(".*")
-    if more := re.match(r"(?:[Uu]p to )?([\d,]+) more topics?", text):
-        line.add("heading", "most_topics", {}, Printed.count(int(more[1].replace(",", "")) + listed_topics(markdown)))
-        line.covered.update(range(*more.span()))
     if broker := re.match(r"Broker (?:(?P<id>\d+) |(?P<address>\S+))", text):
         subject = {"id": broker["id"] and int(broker["id"]), "address": broker["address"]}
         line.claim("restart", subject, "shutdown at <shutdown>", "back (?:at|by) <back>")
@@ -44,9 +40,3 @@ def sentence(text: str, markdown: str) -> Line:
         line.claim("restart", subject, "connections at <closed>", "out of the cluster at <out>")
     claim_event(line, {})
     return line
-
-
-def listed_topics(markdown: str) -> int:
-    """Returns the number of different topics in the table of topics."""
-    rows = (row for block in markdown.split("\n\n") if block.startswith("|") for row in table_rows(block))
-    return len({(row["Topic"], row.get("Cluster")) for row in rows if "Topic" in row})
