@@ -15,7 +15,7 @@ NAME = re.compile(
     | \d{4}-\d\d-\d\dT[\d:.]+Z                          # a timestamp of a record
     | \[[\d,\ -]+\] (?:\ to\ \d+(?:,\d+)*)?             # partitions or replicas, and the target of a reassignment
     | \d+\ \(\S+:\d+\)                                  # a broker with its address
-    | (?:[Bb]rokers?|controller|partition|leader|replica|instead\ of)\ \d+(?:,\ \d+)*(?!\.?\d)
+    | (?:[Bb]rokers?|controller|partition|leader|replica|instead\ of|include)\ \d+(?:,\ \d+)*(?!\.?\d)
     | and\ [\d,]+\ more(?!\ \w) | ,\ \+\d+ | [\d,]+\ more\ (?:client|consumer|node)
     """,
     re.VERBOSE,

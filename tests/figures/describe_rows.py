@@ -43,7 +43,8 @@ def claim_broker_row(row: dict[str, str], cells: dict[str, Line], report: Json) 
     claim_cell(cells, "Requests", "broker", subject, "^<requests>$")
     claim_cell(cells, "State", "broker", subject, "last response at <last_response>")
     claim_cell(cells, "State", "unreachable_broker", subject, "unreachable since <since>")
-    cells["State"].imply("silent_broker", "responses", subject, "no response captured", 0)
+    if "State" in cells:
+        cells["State"].imply("silent_broker", "responses", subject, "no response captured", 0)
 
 
 def claim_client_row(row: dict[str, str], cells: dict[str, Line]) -> None:
