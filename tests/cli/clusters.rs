@@ -49,7 +49,8 @@ fn rows_with_equal_names_say_which_cluster_they_are_in() {
         assert_eq!(found, [(false, true), (true, false)], "{text}");
     }
     // The values of heartbeats only start like a schema id.
-    assert_eq!(text.matches("schema id").count(), text.matches("schema id?").count(), "{text}");
+    let doubted = text.matches("schema id?").count() + text.matches("probably with a schema id").count();
+    assert_eq!(text.matches("schema id").count(), doubted, "{text}");
 }
 
 #[test]

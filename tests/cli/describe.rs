@@ -254,7 +254,7 @@ fn a_broker_that_went_away_leads_nothing() {
     assert_eq!(leads, [2, 0, 4]);
     let text = words(&["describe", "--topic", "chat"], "stale-leaders");
     assert!(text.contains("2: leader 3, ISR [1, 3] when last seen at 52.4 s"), "{text}");
-    assert!(words(&["describe"], "stale-leaders").contains("9 not seen since their leader went away"));
+    assert!(words(&["describe", "--all"], "stale-leaders").contains("9 not seen since their leader went away"));
 }
 
 #[test]

@@ -2,9 +2,9 @@
 //! counted in the exported tables. `tests/figures` confirms all figures with queries.
 
 use kafkascope_testing::capture_path;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::stdout;
+use crate::{kafkascope, stdout};
 
 fn run(arguments: &[&str], name: &str) -> String {
     stdout(&[arguments, &["-q", capture_path(name).to_str().unwrap()]].concat())
@@ -69,7 +69,7 @@ fn a_topic_by_id_and_by_name_counts_once() {
 fn a_lag_after_an_old_watermark_is_a_lower_bound() {
     let description = json("ids-and-names");
     let lag = |topic| &find(&description["flows"]["topics"], "topic", topic)["consumers"][0]["totals"]["lag"];
-    assert_eq!(*lag("follows"), serde_json::json!({ "offsets": 125, "is_exact": false }));
+    assert_eq!(*lag("follows"), json!({ "offsets": 125, "is_exact": false }));
     assert_eq!(lag("page-views")["is_exact"], true);
 }
 
@@ -131,6 +131,33 @@ fn records_and_stats_count_alike_behind_a_proxy() {
         serde_json::from_str(&run(&["stats", "--by", "topic", "--format", "json"], "load-balancer")).unwrap();
     assert_eq!(topics[0]["records_produced"], 120);
     assert_eq!((count("Produce"), count("Produce forwarded")), (120, 120));
+}
+
+#[test]
+fn a_refusal_with_an_older_epoch_is_no_change_of_leader() {
+    for (epoch, is_change) in [(4, false), (6, true)] {
+        let led = json!({ "partitionIndex": 0, "leaderId": 1, "leaderEpoch": 5 });
+        let refused = json!({ "index": 0, "errorCode": 6, "currentLeader": { "leaderId": 2, "leaderEpoch": epoch } });
+        let exchanges = [
+            ("Metadata", 9, json!({}), json!({ "topics": [{ "name": "t", "partitions": [led] }] })),
+            (
+                "Produce",
+                10,
+                json!({ "acks": 1 }),
+                json!({ "responses": [{ "name": "t", "partitionResponses": [refused] }] }),
+            ),
+        ];
+        let messages = exchanges.into_iter().flat_map(|(api, version, request, response)| {
+            [("request", request), ("response", response)].map(|(side, body)| {
+                json!({ "type": side, "api": api, "apiVersion": version, "correlationId": version, "body": body })
+            })
+        });
+        let encoded =
+            kafkascope(&["encode", "--format=pcapng"]).write_stdin(messages.collect::<Value>().to_string()).unwrap();
+        let events = kafkascope(&["list", "--events", "-"]).write_stdin(encoded.stdout).unwrap();
+        let events = String::from_utf8(events.stdout).unwrap();
+        assert_eq!(events.contains("leader 2 instead of 1"), is_change, "{events}");
+    }
 }
 
 #[test]

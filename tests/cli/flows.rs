@@ -102,7 +102,7 @@ fn without_a_finding_check_says_what_it_cannot_see() {
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[0].ends_with("; no rule matched"), "{text}");
     assert_eq!(lines[1], "Not in this capture: who writes trades");
-    assert!(lines[2].contains("`list --fold`"), "{text}");
+    assert!(lines.last().unwrap().contains("`list --fold`"), "{text}");
     let of_test = run(&["check", "--only", "protocol"], "binary-values");
     assert!(of_test.contains("\nIn this capture: 1 consumer fetched 1"), "{of_test}");
 }
@@ -147,7 +147,7 @@ fn many_topics_fold_in_text_but_not_on_the_page() {
     let (name, flows) = ("topic-ids", parsed(&["describe"], "topic-ids"));
     let (text, page) = (run(&["describe"], name), run(&["describe", "--format", "html"], name));
     let topics = rows(&flows["flows"]["topics"]);
-    assert!(topics.len() > 40 && text.lines().take(25).any(|line| line.contains(" more topics (see --all)")), "{text}");
+    assert!(topics.len() > 40 && text.lines().take(25).any(|line| line.contains("More topics with --all")), "{text}");
     let clients = rows(&flows["clients"]).iter().map(|it| &it["client_id"]);
     for name in topics.iter().map(|it| &it["topic"]).chain(clients).filter_map(Value::as_str) {
         assert!(page.contains(name), "{name}");

@@ -247,7 +247,13 @@ fn a_record_that_tries_several_partitions_counts_once() {
 fn a_retry_may_go_to_a_broker_outside_the_capture() {
     for (closed_by, expected) in [(Side::Response, 0), (Side::Request, 1)] {
         let mut scenario = Scenario::new();
-        let brokers = [("brokers[0].nodeId", int(1)), ("brokers[1].nodeId", int(2))];
+        let brokers = [
+            ("brokers[0].port", int(9092)),
+            ("brokers[0].host", text("10.0.0.1")),
+            ("brokers[0].nodeId", int(1)),
+            ("brokers[1].host", text("10.0.0.2")),
+            ("brokers[1].nodeId", int(2)),
+        ];
         scenario.exchange(WRITER, ApiKey::METADATA, 4, &[], &brokers);
         write(&mut scenario, WRITER, 0, 0..1, Ok(0));
         scenario.request(WRITER, ApiKey::PRODUCE, 9, &records(0, 1..2));

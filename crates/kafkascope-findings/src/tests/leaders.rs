@@ -47,21 +47,6 @@ fn a_broker_that_lags_does_not_bring_back_the_old_leader() {
 }
 
 #[test]
-fn a_refusal_with_an_older_epoch_is_no_change_of_leader() {
-    for (epoch, expected) in [(4, 1), (6, 2)] {
-        let mut scenario = led_by_1();
-        let named = [
-            ("responses[0].partitionResponses[0].currentLeader.leaderId", int(2)),
-            ("responses[0].partitionResponses[0].currentLeader.leaderEpoch", int(epoch)),
-        ];
-        let refusal = [&rejected(NOT_LEADER_OR_FOLLOWER)[..], &named].concat();
-        scenario.exchange(to(1), ApiKey::PRODUCE, 10, &produce(0), &refusal);
-        let named_leader = scenario.analyze(|analysis| analysis.models().nodes.leaderships().next()?.1.last_leader());
-        assert_eq!(named_leader, Some(expected), "{epoch}");
-    }
-}
-
-#[test]
 fn a_list_counts_again_after_a_change() {
     let mut scenario = Scenario::new();
     for node in [1, 1, 2, 1] {

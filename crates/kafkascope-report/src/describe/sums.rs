@@ -43,7 +43,12 @@ impl Sent {
             && self.last_error.is_none()
     }
 
-    pub(super) fn text(&self) -> String {
+    pub(super) fn text(&self, facts: &Facts<'_>) -> String {
+        // These counts rest on comparing single records, so the first screen only says that there are some.
+        let inferred = |count: u64, what: &str| match count {
+            1.. if facts.is_brief() => Some(format!("some {what}")),
+            _ => counted(count, what),
+        };
         joined([
             Some(format!("{} acknowledged", number(self.fates.get(Fate::Acknowledged)))),
             counted(self.fates.get(Fate::Refused), "refused"),
@@ -52,8 +57,8 @@ impl Sent {
             counted(self.fates.get(Fate::Unknown), "with an unknown outcome"),
             counted(self.resent, "sent again in retries"),
             counted(self.duplicates, "written twice"),
-            counted(self.possible_duplicates, "perhaps written twice"),
-            counted(self.reordered, "out of order"),
+            inferred(self.possible_duplicates, "perhaps written twice"),
+            inferred(self.reordered, "out of order"),
         ])
     }
 }

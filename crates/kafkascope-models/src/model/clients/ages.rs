@@ -71,10 +71,11 @@ impl RecordAges {
         Some(self.at_least.median()?..=self.at_most.median()?)
     }
 
-    /// The middle of [`RecordAges::median_range`], which is right if the records of a batch came at a steady pace.
+    /// The middle of [`RecordAges::median_range`], if that is within 10 % of the median.
     pub fn median(&self) -> Option<Duration> {
         let (lowest, highest) = self.median_range()?.into_inner();
-        Some(lowest + (highest - lowest) / 2)
+        let max_error = (highest - lowest) / 2;
+        (max_error <= lowest.abs().min(highest.abs()) / 10).then_some(lowest + max_error)
     }
 
     pub fn max(&self) -> Option<Duration> {

@@ -311,7 +311,7 @@ impl Pace {
 
         let is_commit =
             matches!(request.key, Some(ApiKey::OFFSET_COMMIT | ApiKey::END_TXN | ApiKey::SHARE_ACKNOWLEDGE));
-        if is_commit && !response.has_failure() {
+        if is_commit && !response.has(Field::Error) {
             let end = request.time + Duration::from_nanoseconds(answer.latency);
             self.commits.add(request, request.time..end, Duration::ZERO);
             let is_abort = request.top().int(Field::Committed) == Some(0);

@@ -42,6 +42,8 @@ pub struct Partition {
     pub last_stable_offset: Option<Offset>,
     /// The offset after the last record that a broker has acknowledged.
     pub(super) acknowledged: Option<Offset>,
+    /// The lowest offset that a broker has acknowledged. A watermark that came before the response may already include it.
+    pub(crate) first_acknowledged: Option<Offset>,
     oldest_unreplicated: Option<Unreplicated>,
     /// When the high watermark was last seen to stay below acknowledged records, as it does while too few replicas are in
     /// sync.
@@ -168,6 +170,7 @@ impl Partition {
 
     /// Notes where the log ended before a write, unless an earlier end is known.
     pub(super) fn track_initial_end(&mut self, time: Time, end: Offset) {
+        self.first_acknowledged = self.first_acknowledged.into_iter().chain([end]).min();
         if self.ends.first().is_none() {
             self.ends.add(Point::new(time, end, None));
         }
@@ -194,6 +197,7 @@ impl Partition {
         self.high_watermark = self.high_watermark.max(later.high_watermark);
         self.last_stable_offset = self.last_stable_offset.max(later.last_stable_offset);
         self.acknowledged = self.acknowledged.max(later.acknowledged);
+        self.first_acknowledged = self.first_acknowledged.into_iter().chain(later.first_acknowledged).min();
         self.end_to_end.absorb(&later.end_to_end);
         self.ends.absorb(&later.ends);
     }

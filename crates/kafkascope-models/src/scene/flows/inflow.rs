@@ -134,7 +134,7 @@ impl<'a> Inflow<'a> {
         let ends = &self.partition?.ends;
         // The first known end may already include records that a waiting consumer has just got.
         let fresh = sessions(self.account).filter_map(|session| session.reading.fresh_from);
-        let start = fresh.fold(ends.first()?.offset, Offset::min);
+        let start = fresh.chain(self.partition?.first_acknowledged).fold(ends.first()?.offset, Offset::min);
         Some(start..ends.last()?.offset)
     }
 

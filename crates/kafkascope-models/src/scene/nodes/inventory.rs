@@ -109,21 +109,31 @@ fn count_led_partitions<'m>(
         }
     }
     for (place @ (topic, _), partition) in models.partitions.partitions.rows() {
-        let is_unlisted = !listed.contains(place) && models.names.bytes(*topic) != METADATA_LOG;
+        let is_of_current_topic =
+            models.names.bytes(*topic) != METADATA_LOG && models.nodes.deletion_time(*topic).is_none();
         if let Some(leader) = partition.leader
-            && is_unlisted
+            && is_of_current_topic
+            && !listed.contains(place)
             && models.names.cluster(*topic) == cluster.key
         {
             led.entry(Identity::of(models, leader)).or_default().push(*place);
         }
     }
-    for (identity, places) in led {
+    // A topic that was created again has a symbol for each generation.
+    let names = &models.names;
+    let mut last_generations = HashMap::default();
+    for (topic, _) in led.values().flatten() {
+        let last = last_generations.entry(names.bytes(*topic)).or_default();
+        *last = names.generation(*topic).max(*last);
+    }
+    for (identity, mut places) in led {
+        places.retain(|(topic, _)| last_generations.get(names.bytes(*topic)) == Some(&names.generation(*topic)));
         let node = match identity {
             Identity::Id(_, id) => by_id.get_mut(&id),
             Identity::Address(address) => without_id.get_mut(&address),
         };
         if let Some(node) = node {
-            node.leads = Distinct::of_partitions(&models.names, places).at_least();
+            node.leads = Distinct::of_partitions(names, places).at_least();
         }
     }
 }

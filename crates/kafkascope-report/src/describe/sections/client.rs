@@ -91,7 +91,7 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
     } else {
         let error = sent.last_error.map(|code| format!("last error {}", codes::name(facts.scene.catalog, code)));
         section.add("writes", volume);
-        section.add("records", joined([Some(sent.text()), error]));
+        section.add("records", joined([Some(sent.text(facts)), error]));
     }
     if !facts.is_brief() {
         section.add_all("batches", batching(&producer.pace.data, "request"));

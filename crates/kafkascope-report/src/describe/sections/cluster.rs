@@ -77,7 +77,7 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Opti
         }
     }
     if shows_healthy || cluster.quorum.open_votes().count > 0 {
-        section.add("quorum", quorum_line(cluster));
+        section.add("quorum", quorum_line(facts, cluster));
     }
     section.add_all("partitions", partition_lines(facts, cluster));
 
@@ -137,7 +137,7 @@ fn with_listener(node: &Node<'_>, address: &str) -> String {
     }
 }
 
-fn quorum_line(cluster: &Cluster) -> String {
+fn quorum_line(facts: &Facts<'_>, cluster: &Cluster) -> String {
     let quorum = &cluster.quorum;
     let votes = quorum.open_votes();
     let mut parts = Vec::new();
@@ -154,7 +154,9 @@ fn quorum_line(cluster: &Cluster) -> String {
     } else if quorum.voters.len() > 1 {
         parts.push(format!("voters include {ids}"));
     }
-    if votes.count > 0 {
+    if votes.count > 0 && facts.is_brief() {
+        parts.push("no leader named after the last Vote requests".to_owned());
+    } else if votes.count > 0 {
         parts.push(format!("no leader named after {} in {}", amount(votes.count, "Vote request"), votes.duration()));
     }
     parts.join(", ")
@@ -176,11 +178,15 @@ fn partition_lines(facts: &Facts<'_>, cluster: &Cluster) -> Vec<String> {
     let mut lines = Vec::new();
     lines.extend(name_those("offline", Leadership::is_offline));
     lines.extend(name_those("under-replicated", Leadership::is_under_replicated));
-    lines.extend(name_those("being reassigned", |leadership| leadership.running_reassignment().is_some()));
-    lines.extend(count_those("not seen since their leader went away", &|leadership| {
-        cluster.has_leader_left(leadership)
-    }));
+    let moving = all.iter().filter(|(_, leadership)| leadership.running_reassignment().is_some());
+    let moving: Vec<Place> = moving.map(|(place, _)| *place).collect();
+    if !moving.is_empty() {
+        lines.push(format!("being reassigned when last seen: {}", facts.names.places(moving)));
+    }
     if !facts.is_brief() {
+        lines.extend(count_those("not seen since their leader went away", &|leadership| {
+            cluster.has_leader_left(leadership)
+        }));
         lines.extend(count_those("seen away from their preferred leader", &lacks_preferred_leader));
         lines.extend(count_those("seen with only one replica", &|leadership| leadership.replicas().len() == 1));
     }
@@ -197,8 +203,23 @@ fn lacks_preferred_leader(leadership: &Leadership) -> bool {
     leadership.leader().zip(leadership.preferred_leader()).is_some_and(|(leader, preferred)| leader != preferred)
 }
 
+/// What [`follower_line`] says with figures.
+fn troubles(follower: &Follower) -> String {
+    let stall = follower.stall().filter(|stall| stall.duration >= Follower::NOTABLE);
+    let is_starved = follower.starved.duration() >= Follower::NOTABLE;
+    joined([
+        (!follower.behind.is_empty()).then(|| "it fell behind".to_owned()),
+        follower.is_saturated().then(|| "fetches of a backlog were slow".to_owned()),
+        stall.map(|stall| format!("it stopped fetching after #{}", stall.after.message)),
+        is_starved.then(|| "it got no records of a partition that it lags in".to_owned()),
+    ])
+}
+
 fn follower_line(facts: &Facts<'_>, follower: &Follower) -> String {
     let leader = nodes::name_at(facts.models, follower.leader);
+    if facts.is_brief() {
+        return format!("broker {} replicates from broker {leader}: {}", follower.id, troubles(follower));
+    }
     let rate = size(follower.bytes_per_second());
     let mut parts = vec![format!("broker {} replicates from broker {leader}: {rate}/s", follower.id)];
     if let Some(lag) = follower.lag {

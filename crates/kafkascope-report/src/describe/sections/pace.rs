@@ -23,7 +23,7 @@ fn spread_of_records(ages: &RecordAges) -> Option<String> {
 
     let (lowest, highest) = ages.median_range()?.into_inner();
     let median = if highest - lowest <= highest.abs() / PRECISION || brief(lowest) == brief(highest) {
-        brief(ages.median()?)
+        brief(highest)
     } else {
         format!("between {} and {}", brief(lowest), brief(highest))
     };
@@ -78,7 +78,10 @@ fn add_timestamps(role: &Role<'_>, section: &mut Section) {
             Timestamp::Expired => "is older than 7 days".to_owned(),
         };
         let batches = number(odd.batches.count);
-        section.add("timestamps", format!("in {batches} of its batches, the first one {what}, such as {}", odd.date()));
+        section.add(
+            "timestamps",
+            format!("in {batches} of its batches, the first one is implausible; {} {what}", odd.date()),
+        );
     }
     let [in_format_0, in_format_1] = ages.legacy;
     if in_format_0 > 0 {
@@ -90,7 +93,10 @@ fn add_timestamps(role: &Role<'_>, section: &mut Section) {
 }
 
 pub(super) fn commits(client: &Profile<'_>, consumer: &Role<'_>) -> Option<String> {
-    commit_line(client, consumer, "commit", client.commit_interval())
+    // A consumer that commits each partition by itself has many commits in one interval.
+    let usual_gap = consumer.pace.commits.gaps.median();
+    let interval = client.commit_interval().filter(|interval| usual_gap >= Some(*interval / 2));
+    commit_line(client, consumer, "commit", interval)
 }
 
 pub(super) fn transactions(client: &Profile<'_>, producer: &Role<'_>) -> Option<String> {

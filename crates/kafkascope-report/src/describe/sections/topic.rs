@@ -63,7 +63,7 @@ fn written(facts: &Facts<'_>, accounts: &Accounts<'_>) -> Option<String> {
     }
     let producers = listed(producers.iter().map(|producer| facts.names.quoted_client(*producer)), MAX_NAMED);
     let sent = Sent::of(writes());
-    Some(format!("{} by {producers}: {}", amount(sent.fates.total(), "record"), sent.text()))
+    Some(format!("{} by {producers}: {}", amount(sent.fates.total(), "record"), sent.text(facts)))
 }
 
 fn lost(accounts: &Accounts<'_>) -> String {
@@ -96,7 +96,7 @@ fn unread(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>, readers: &R
 fn partition(facts: &Facts<'_>, place @ (_, number): Place, account: &Account<'_>) -> String {
     let mut parts = Vec::from_iter(replicas(facts, place));
     if !account.writers.is_empty() {
-        parts.push(Sent::of(&account.writers).text());
+        parts.push(Sent::of(&account.writers).text(facts));
     }
     for reader in facts.selection.readers(account).take(MAX_NAMED) {
         parts.push(format!("{} {}", reader_name(facts, reader), progress(facts, place, reader)));

@@ -9,7 +9,7 @@ use kafkascope_base::duration::Duration;
 use kafkascope_base::sort::ColdSort;
 use kafkascope_base::table::Align;
 use kafkascope_base::time::Time;
-use kafkascope_models::model::{Cluster, Subject};
+use kafkascope_models::model::Subject;
 use kafkascope_models::scene::Node;
 use kafkascope_query::document::{Columns, Link, Phrase, Row, Scope, Style, Table};
 use kafkascope_query::filter::Pattern;
@@ -151,13 +151,15 @@ impl BrokerRow<'_> {
             return format!("unreachable since {}", facts.clock.at(time));
         }
         if let Some(state) = nodes::unusual_state(&self.node) {
-            let reported = facts.models.nodes.cluster(self.node.cluster).and_then(Cluster::last_report);
-            return format!("{state} {}", facts.clock.when_last_seen(reported));
+            return format!("{state} when last reported");
         }
         if self.node.may_be_unidentified {
             return "may be at an address with an unknown id".to_owned();
         }
-        let Some((_, last_response)) = self.node.answering else { return "no response captured".to_owned() };
+        let Some((_, last_response)) = self.node.answering else {
+            // Responses without their requests don't show who answers.
+            return if facts.summary.is_one_way() { String::new() } else { "no response captured".to_owned() };
+        };
         let (_, end) = facts.flows.period;
         if end - last_response >= QUIET {
             format!("last response at {}", facts.clock.at(last_response))

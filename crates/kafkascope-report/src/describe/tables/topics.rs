@@ -90,19 +90,20 @@ pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
     let shows_quiet =
         facts.is_complete() || facts.scope.chooses_flows() || topics.iter().all(|topic| topic.state.is_quiet());
     let mut rows = Vec::new();
-    let mut left_out = 0;
+    let mut has_more = false;
     for topic in topics {
         if rows.len() < facts.limit(MAX_ROWS) && (shows_quiet || !topic.state.is_quiet()) {
             rows.extend(rows_of_topic(facts, topic));
         } else {
-            left_out += 1;
+            has_more = true;
         }
     }
     let columns = Columns::nested(topic_columns(facts), total_columns(facts));
     let mut table = columns.table_with("Topics", &rows, |row| row.annotate(facts));
     table.style = Style::Summary;
-    let bound = if facts.models.topics().is_exact() { "" } else { "up to " };
-    table.notes.extend(any_amount(left_out, "more topic").map(|more| format!("{bound}{more} (see --all)")));
+    if has_more {
+        table.notes.push("More topics with --all".to_owned());
+    }
     table.notes.push(legend(&table));
     cells::pin_if_distinguishing(&mut table, "cluster");
     table
