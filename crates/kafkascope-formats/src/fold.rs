@@ -82,7 +82,7 @@ fn write_json(folded: &Folded, out: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-/// The title of a section with its reasons: `"billing" at 10.0.0.7: error responses, repeats Metadata`.
+/// The title of a section with its reasons: `"billing" at 10.0.0.7: error responses, keeps sending Metadata`.
 pub fn heading(section: &Section) -> String {
     let reasons: Vec<String> = section.reasons.iter().map(ToString::to_string).collect();
     if reasons.is_empty() { section.title.clone() } else { format!("{}: {}", section.title, reasons.join(", ")) }

@@ -62,7 +62,10 @@ pub fn write<'p>(
         RecordsReport { format, options, shows_forwarded, layout, aligner, start: Time::default(), left: count, out };
     let mut summary = pipeline::run(input, &mut report)?;
     if report.left == count && summary.messages.messages > 0 {
-        summary.no_match = Some(without_records.to_owned());
+        let has_left_out_copies = summary.forwarded > 0 && !shows_forwarded;
+        let hint =
+            if has_left_out_copies { ", apart from any copies that a proxy forwarded (-f forwarded)" } else { "" };
+        summary.no_match = Some(format!("{without_records}{hint}"));
     }
     Ok(summary)
 }

@@ -33,6 +33,8 @@ pub(crate) struct Brokers {
     /// The ends of some connection are different hosts.
     has_several_hosts: bool,
     has_overflowed: bool,
+    /// No server is known to be a broker, so the connections are all that may be Kafka.
+    pub(crate) are_guessed: bool,
 }
 
 /// Removes the addresses of brokers from a response, and returns them.
@@ -140,6 +142,9 @@ impl Brokers {
             format!("Broker addresses in use: {}.", self.shortened(connected))
         };
         let mut sentences = vec![format!("{} {brokers}", self.place(clients))];
+        if self.are_guessed {
+            sentences.push("No message confirms that this is Kafka: all servers that may be brokers count.".to_owned());
+        }
 
         let others = self.advertised.iter().filter(|broker| !identified.contains(broker));
         let others: Vec<String> =

@@ -167,6 +167,7 @@ impl Connections {
                 story.transport.is_kafka.is_none() && !is_other && !has_protocols
             };
             stories = self.stories(&may_be_kafka, clients);
+            brokers.are_guessed = true;
         }
         for Story { transport, .. } in &stories {
             brokers.add_connection(transport.client.address.ip(), transport.server.address, !transport.has_failed());

@@ -227,10 +227,14 @@ impl<'o, 'p> Folder<'o, 'p> {
             watched_until: &|client| sees_silence.then(|| ends.get(&client).copied().unwrap_or(end)),
         };
         self.repeats.messages.sort_unstable();
+        let mut introduction = self.brokers.introduction(&self.clients);
+        if self.scopes.is_partial {
+            introduction.push("This only covers the capture up to the last counted exchange.".to_owned());
+        }
         Folded {
             start: self.start,
             end,
-            introduction: self.brokers.introduction(&self.clients),
+            introduction,
             sections: arrangement.sections(self.tallies),
             repeats: self.repeats.messages,
         }

@@ -27,7 +27,7 @@ const MAX_LEAD_AGE: i64 = 10 * Time::SECOND;
 pub enum Reason {
     Failed(Failure),
     Throttled,
-    /// It repeats this API, or connects, again and again.
+    /// It does something again and again, which these words say.
     Loops(String),
     /// It has sent nothing for this long when the capture ends.
     Silent(i64),
@@ -127,7 +127,7 @@ impl fmt::Display for Reason {
             Self::Stopped(api, duration) => write!(formatter, "no {api} for the last {}", brief(*duration)),
             Self::Failed(failure) => formatter.write_str(failure.words()),
             Self::Throttled => formatter.write_str("throttled"),
-            Self::Loops(action) => write!(formatter, "repeats {action}"),
+            Self::Loops(words) => formatter.write_str(words),
             Self::Behind => formatter.write_str("lags behind"),
             Self::Rewinds => formatter.write_str("goes back to earlier offsets"),
             Self::Changes => formatter.write_str("traffic changes over time"),
@@ -183,7 +183,7 @@ impl Standing {
         let reason = match key.variant {
             _ if outcome.has_failed() => Reason::Failed(Failure::of(key)),
             _ if outcome.is_throttled => Reason::Throttled,
-            _ if is_loop(key, tally, catalog) => Reason::Loops(key.action.name(catalog).to_owned()),
+            _ if is_loop(key, tally, catalog) => Reason::Loops(loop_words(key, catalog)),
             _ if outcome.goes_back => Reason::Rewinds,
             Variant::Phase(1..) => Reason::Changes,
             Variant::Slow | Variant::SlowBroker(_) => Reason::Slow,
@@ -224,6 +224,16 @@ fn is_behind(lines: &[(LineKey, Tally)]) -> bool {
     }
     let Some(latest) = by_broker.values().map(|lead| lead.time).max() else { return false };
     by_broker.values().any(|lead| lead.offsets >= MIN_LEAD && latest.since(lead.time) <= MAX_LEAD_AGE)
+}
+
+fn loop_words(key: LineKey, catalog: &Catalog) -> String {
+    match key.action {
+        _ if key.outcome.goes_back => "keeps going back to earlier offsets".to_owned(),
+        _ if key.outcome.is_starved => "fetches get nothing although the log has more".to_owned(),
+        Action::Connect => "keeps connecting".to_owned(),
+        action if action.is_fetch() => "fetches in a tight loop".to_owned(),
+        action => format!("keeps sending {}", action.name(catalog)),
+    }
 }
 
 fn is_loop(key: LineKey, tally: &Tally, catalog: &Catalog) -> bool {

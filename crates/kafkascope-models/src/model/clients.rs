@@ -155,7 +155,9 @@ impl Clients {
         let (own, others) = self.cut_off.drain(..).partition(|call| call.connection == connection.0);
         self.cut_off = others;
         if by == Some(Side::Response) {
-            own.into_iter().for_each(|call| self.count_dropped(call));
+            for call in own {
+                self.count_dropped(call);
+            }
         }
     }
 

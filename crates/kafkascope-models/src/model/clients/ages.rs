@@ -71,11 +71,19 @@ impl RecordAges {
         Some(self.at_least.median()?..=self.at_most.median()?)
     }
 
-    /// The middle of [`RecordAges::median_range`], if that is within 10 % of the median.
+    /// An estimate of the median, which is right if the records of a batch came at a steady pace.
+    pub fn middle_of_median_range(&self) -> Option<Duration> {
+        let (lowest, highest) = self.median_range()?.into_inner();
+        Some(lowest + (highest - lowest) / 2)
+    }
+
+    /// The median within 10 %. `None` if the batches span too much time for that.
     pub fn median(&self) -> Option<Duration> {
         let (lowest, highest) = self.median_range()?.into_inner();
-        let max_error = (highest - lowest) / 2;
-        (max_error <= lowest.abs().min(highest.abs()) / 10).then_some(lowest + max_error)
+        if (highest - lowest) / 2 > lowest.abs().min(highest.abs()) / 10 {
+            return None;
+        }
+        self.middle_of_median_range()
     }
 
     pub fn max(&self) -> Option<Duration> {

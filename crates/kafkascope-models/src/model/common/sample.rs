@@ -31,10 +31,6 @@ impl<T: Copy + Ord> Sample<T> {
         }
     }
 
-    pub fn values(&self) -> &[T] {
-        &self.values
-    }
-
     pub fn percentile(&self, percent: usize) -> Option<T> {
         let rank = (self.values.len() * percent).div_ceil(100).checked_sub(1)?;
         Some(*self.values.clone().select_nth_unstable(rank).1)

@@ -133,8 +133,11 @@ fn medians_by_property(family: &[Peer<'_>]) -> Ordered<&'static str, Vec<Median>
             add("median latency", Median { instance, time, can_stand_out: true });
         }
         let ages = &role.pace.ages;
-        if let Some(of_batches) = reliable_median(&ages.batches) {
-            let time = ages.fetched.median().unwrap_or(of_batches);
+        // A producer's batch waits from its first record on, whereas each fetched record has an age of its own.
+        let age = ages.fetched.middle_of_median_range().or(ages.batches.median());
+        if let Some(time) = age
+            && ages.batches.count >= MIN_EXCHANGES
+        {
             // Otherwise, the records were already old when the client got them.
             let can_stand_out = role.time.has_queue_times || role.time.is_behind;
             add("median age of records", Median { instance, time, can_stand_out });

@@ -1,10 +1,9 @@
 //! What each producer has written to a partition, and which of its records are in the log twice.
 
 use kafkascope_base::duration::Duration;
-use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 
-use crate::model::{Connection, Fate, Fates, Log, Mishaps, Models, Partition, Stream, enclosing};
+use crate::model::{Connection, Fate, Fates, Log, Mishaps, Models, Partition, Stream, Tally, enclosing};
 use crate::observation::{Instance, Place};
 
 /// A margin for a client to look up the new leader and retry. It is twice the default of `retry.backoff.max.ms`.
@@ -63,17 +62,20 @@ fn failures_with_unseen_retries(models: &Models, place: Place, mishaps: &Mishaps
     let (Some(last_failure), Some(end)) = (mishaps.failures.last(), models.coverage.last_message()) else {
         return Vec::new();
     };
-    let has_moved = mishaps.is_redirected() || models.partitions.get(place).is_some_and(Partition::has_moved);
+    let was_given_up = |partition: &Partition| partition.has_moved() && partition.leader.is_none();
+    let has_lost_partition = models.partitions.get(place).is_some_and(was_given_up);
     let last_connection = mishaps.unanswered.back().and_then(|batch| models.connections.get(batch.connection));
     let has_broker_hung_up = last_connection.is_some_and(|connection| connection.closed_by_broker().is_some());
+    let last_write = models.partitions.written.get(&place).and_then(Tally::last);
+    let gets_later_writes = last_write > Some(last_failure + MAX_RETRY_DELAY);
 
     let mut fates = Vec::new();
     // A producer that is still refused when the capture ends hasn't gone elsewhere.
-    if has_moved && !mishaps.has_lasting_error && end - last_failure > MAX_RETRY_DELAY {
+    let has_stopped_trying = end - last_failure > MAX_RETRY_DELAY;
+    if (mishaps.is_redirected() || has_lost_partition) && !mishaps.has_lasting_error && has_stopped_trying {
         fates.push(Fate::Refused);
     }
-    let has_returned = |time: Time| models.partitions.written.get(&place).is_some_and(|all| all.last() > Some(time));
-    if has_moved || has_broker_hung_up && !has_returned(last_failure + MAX_RETRY_DELAY) {
+    if has_lost_partition || has_broker_hung_up && !gets_later_writes {
         fates.push(Fate::Unanswered);
     }
     fates

@@ -10,8 +10,6 @@ use crate::observation::{Fact, Observation, Reference};
 
 /// Errors after a longer pause are taken to have nothing to do with the earlier ones.
 pub(super) const MAX_BURST_PAUSE: Duration = Duration::from_seconds(30);
-/// A longer pause ends an episode. It is a margin above a backoff and the lookup of a new leader.
-const MAX_EPISODE_PAUSE: Duration = Duration::from_seconds(5);
 const MAX_APIS: usize = 3;
 
 #[derive(Debug, Default)]
@@ -23,8 +21,6 @@ pub struct ErrorCount {
     pub apis: ArrayVec<ApiKey, MAX_APIS>,
     /// The last response with this error.
     pub last: Reference,
-    /// Number of runs of errors that follow each other as closely as retries do.
-    pub episodes: u64,
     /// The last response that succeeded for a target that had failed.
     pub(super) last_success: Option<Reference>,
     /// Number of targets that have failed, and haven't succeeded since.
@@ -42,9 +38,6 @@ impl ErrorCount {
         self.last = response.reference();
         if is_counted {
             return;
-        }
-        if self.responses.last().is_none_or(|last| response.time - last > MAX_EPISODE_PAUSE) {
-            self.episodes += 1;
         }
         self.responses.add(response, Some(error));
         self.bursts.at(response.time, MAX_BURST_PAUSE).responses.add(response, Some(error));
