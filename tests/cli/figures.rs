@@ -116,7 +116,7 @@ fn rates_leave_out_transaction_markers() {
     assert!(records.iter().any(|record| record["topic"] == "txn" && !record["control"].is_null()));
     let is_written =
         |record: &&Value| record["topic"] == "txn" && record["action"] == "produced" && !record["offset"].is_null();
-    let written = records.iter().filter(is_written).count() as f64;
+    let written = f64::from(u32::try_from(records.iter().filter(is_written).count()).unwrap());
 
     let flows = &json(name)["flows"];
     let rate = find(&flows["topics"], "topic", "txn")["written_per_second"].as_f64().unwrap();

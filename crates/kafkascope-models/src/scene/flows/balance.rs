@@ -21,6 +21,8 @@ pub struct Balance {
     pub fetched: Option<Count<Offsets>>,
     pub committed: Option<Count<Offsets>>,
     pub lag: Option<Count<Behind>>,
+    /// The reader had no lag when it was last seen. `lag` is `None` if the log may have grown since.
+    pub had_no_lag: bool,
 }
 
 impl Balance {
@@ -35,6 +37,7 @@ impl Balance {
             fetched: None,
             committed: None,
             lag: None,
+            had_no_lag: false,
         }
     }
 
@@ -63,6 +66,7 @@ impl Balance {
             fetched: if is_fetched_elsewhere { None } else { Count::sum(each().map(Progress::total_fetched)) },
             committed: Count::sum(each().filter(|progress| !is_idle(progress)).map(Progress::total_committed)),
             lag: Count::sum(each().map(Progress::total_lag)),
+            had_no_lag: !partitions.is_empty() && each().all(|progress| progress.lag == Some(0)),
         }
     }
 

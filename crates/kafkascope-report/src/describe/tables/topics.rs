@@ -66,7 +66,7 @@ fn total_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
     columns.add("consumers", "Consumers", |row| row.consumers(facts)).not_in_json();
     add_offsets(&mut columns, "fetched", "Fetched", |balance| balance.fetched);
     add_offsets(&mut columns, "committed", "Committed", |balance| balance.committed).priority(1);
-    add_offsets(&mut columns, "lag", "Lag", |balance| balance.lag);
+    columns.add("lag", "Lag", |row| cells::total(row.balance()?.lag)).in_json(|row| lag_json(row.balance()?));
     columns.add("remark", "Remark", |row| row.remark(facts).map(Phrase::words)).remark().not_in_json();
     columns
 }
@@ -78,10 +78,22 @@ fn add_offsets<'c, 'a, U: Unit + 'a>(
     title: &'static str,
     get: fn(&Balance) -> Option<Count<U>>,
 ) -> &'c mut Column<'a, TopicRow<'a>> {
-    columns.add(key, title, move |row| cells::total(get(row.balance()?))).in_json(move |row| {
-        let count = get(row.balance()?)?;
-        Some(json!({ "offsets": count.at_least(), "is_exact": count.is_exact() }))
-    })
+    columns
+        .add(key, title, move |row| cells::total(get(row.balance()?)))
+        .in_json(move |row| get(row.balance()?).map(offsets_json))
+}
+
+fn offsets_json<U: Unit>(count: Count<U>) -> Value {
+    json!({ "offsets": count.at_least(), "is_exact": count.is_exact() })
+}
+
+/// Unlike a cell, JSON also has a lower bound of 0, which tells a reader that had caught up from one without any known lag.
+fn lag_json(balance: &Balance) -> Option<Value> {
+    match balance.lag {
+        Some(lag) => Some(offsets_json(lag)),
+        None if balance.had_no_lag => Some(json!({ "offsets": 0, "is_exact": false })),
+        None => None,
+    }
 }
 
 pub(in crate::describe) fn table(facts: &Facts<'_>) -> Table {
