@@ -1,4 +1,6 @@
 //! Checks whether `kafkascope-capture` can be linked with libpcap.
+//!
+//! `LIBPCAP_LIBDIR` names the folder of the library. `cargo build` builds that program, but `cargo run` doesn't.
 
 use std::process::{Command, Stdio};
 use std::{env, fs, io, path::Path};

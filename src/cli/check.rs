@@ -68,6 +68,10 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
 }
 
 /// The result of `--fail-on`.
+///
+/// A capture can't be judged if no message matches the filter, only one direction was captured, or there is no
+/// response. The same applies if at least half of the messages can't be decoded, or half of the keys and values lack
+/// their schema.
 pub(super) fn judge(verdict: Option<Verdict>, level: Severity) -> anyhow::Result<End> {
     let verdict = verdict.context("the capture wasn't examined")?;
     match verdict.inconclusive {

@@ -132,6 +132,7 @@ fn process(
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
     // The command may run for as long as its input grows, so the file has to be visible at once.
+    // Formats that are only valid as a whole, such as web pages and Parquet, still replace it at the end.
     if grows
         && !traits.is_whole
         && let Some(writer) = &mut writer

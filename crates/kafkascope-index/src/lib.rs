@@ -13,6 +13,9 @@
 //!
 //! If the temporary copy of a capture has a limit, the index [forgets](Forgotten) its oldest messages and packets.
 //!
+//! The index takes about 6 bytes for a small message, and 70 for one of 28 kB. Packets add 8 to 16 bytes each, and up
+//! to 1 kB per connection.
+//!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]

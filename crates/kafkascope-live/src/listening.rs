@@ -1,4 +1,6 @@
 //! What a live capture listens to, for telling the user why it may be silent.
+//!
+//! An interface is never known to be down if it is `any`, on another host, or on Windows.
 
 use std::fs;
 use std::sync::{Arc, Mutex};

@@ -3,6 +3,9 @@
 //! A source saves its packets while it is read. So a thread of its own reads it, and passes the packets on through a
 //! queue of limited size. That thread never waits for the viewer: if the queue is full, only the viewer misses packets.
 //! If the processors are too few for both, the viewer waits.
+//!
+//! Packets that the viewer misses can't trigger `--keep-on`, and their TLS handshakes aren't repeated in later files of
+//! a ring.
 
 #[cfg(test)]
 mod tests;

@@ -1,6 +1,10 @@
 //! Captures on another host, through the user's `ssh`.
 //!
 //! One connection finds a program that may capture there, and then carries its output. So a password is asked for once.
+//!
+//! It needs OpenSSH 7.6 or later, and was tested with 9.2 on Linux. The user's settings apply, except for port
+//! forwardings. The remote capture ends with this process; after a network failure, it runs until sshd notices. All of
+//! its connections are always decoded, because a slow network would look like a full buffer.
 
 mod filter;
 mod shell;

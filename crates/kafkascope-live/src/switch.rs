@@ -4,6 +4,9 @@
 //! a proxy must keep serving its clients.
 //!
 //! The time of a packet decides, not its arrival: tcpdump delivers packets up to a second late.
+//!
+//! While a capture is stopped, `--duration`, `--packets` and `--size` keep counting. Connections that were active
+//! meanwhile have a gap, and those with TLS may not be decrypted after it.
 
 #[cfg(test)]
 mod tests;

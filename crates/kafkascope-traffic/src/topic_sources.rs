@@ -1,5 +1,8 @@
 //! Names of topics from outside of the messages read so far: files that the user gives, the comments of a slice, and
 //! the rest of the capture.
+//!
+//! If sources disagree, a name in the capture takes precedence, and then the first path. If the capture's name first
+//! appears after 8 MiB, earlier messages keep the given one. Up to 131,072 names are kept.
 
 mod comments;
 mod described;

@@ -1,4 +1,6 @@
 //! Enters the network namespace of another process.
+//!
+//! In a rootless container without subordinate user ids, the fallback to tcpdump needs `sudo`.
 
 use std::ffi::OsString;
 use std::fs::{self, File};

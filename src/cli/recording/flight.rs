@@ -1,4 +1,7 @@
 //! `--keep-on`: the flight recorder. Follows the findings, and keeps the files of the ring around each incident.
+//!
+//! It takes about 80 MB on 20 minutes of traffic from the lab (`--seed 4`). Memory also levels off if clients keep
+//! changing, because the analysis forgets those that are older than ten minutes (`benches/memory.py PROGRAM recorder`).
 
 use std::io::{self, ErrorKind, Write};
 use std::ops::RangeInclusive;

@@ -1,4 +1,8 @@
 //! Findings that belong together in time.
+//!
+//! An incident starts with a finding that is new, has returned or has become more serious. It ends a minute after the
+//! last symptom, or after five minutes, measured by the timestamps of packets. Its folder gets the ring's files from a
+//! minute before the first symptom, and at most `--ring-files` further ones.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,8 @@
 //! The report in the folder of an incident.
+//!
+//! Its message numbers refer to the kept files. The findings are written at once and the rest when the incident ends,
+//! so after `kill -9` a report has only the findings. With `--keylog` it covers the decrypted messages, but the files
+//! stay encrypted.
 
 use std::cell::Cell;
 use std::io::{self, Write};

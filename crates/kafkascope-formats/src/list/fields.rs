@@ -1,4 +1,9 @@
 //! `list --fields`: one line per message, with the values of any fields of filters.
+//!
+//! Codes are printed by their names, except `acks`, and an array of structs by its length. In a list of values, a null
+//! keeps its place, and commas in a text aren't escaped. Wireshark's fields have tshark's notation, with codes as
+//! numbers and keys and values in hex, but `frame.time` is like `time`. `user` and `software` are empty if the client
+//! sent them before `--from`.
 
 use std::io::{self, Write};
 

@@ -1,4 +1,6 @@
 //! Holds back the first lines for a terminal until the widths of their columns are known.
+//!
+//! If a filter leaves few lines, they wait for at most 32 MiB of further packets, so that rare matches appear promptly.
 
 /// The number of lines that decide the first widths.
 const MAX_HELD: usize = 1000;

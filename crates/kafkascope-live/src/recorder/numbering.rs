@@ -1,4 +1,6 @@
 //! The names of a ring's files, and what earlier runs have left under them.
+//!
+//! A second recorder refuses a ring that is in use, except on Windows and on file systems without locks.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::{Path, PathBuf};

@@ -2,6 +2,8 @@
 //!
 //! If two captures overlap, the first packets that one has of a connection are somewhere in the other. The difference
 //! of their times is the skew plus the transit time in one direction, and the skew minus it in the other.
+//!
+//! Only a constant skew is corrected. Drift remains, and can make latencies negative.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::Read;

@@ -1,4 +1,6 @@
 //! A folder stands for the captures in it.
+//!
+//! Hidden files are left out. The folder is listed once, so `--follow` doesn't read files that appear later.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -6,6 +6,11 @@
 //! up the first connection. Messages are held back meanwhile, so that a back is marked from its start.
 //!
 //! Only the first exchanges of a connection are compared. Without a proxy, each later message costs one lookup.
+//!
+//! The legs aren't recognized if the proxy changes requests or correlation ids, if clock skew puts a forwarded request
+//! before its original, or if the captures of the two legs begin more than six exchanges apart. In live captures and
+//! after lost packets, the first few exchanges may count twice. The time in the proxy is unknown while identical
+//! requests are in flight.
 
 mod evidence;
 #[cfg(test)]

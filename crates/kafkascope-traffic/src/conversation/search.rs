@@ -11,6 +11,14 @@
 //!    starts.
 //!
 //! No guess is taken from inside a frame that is still arriving and is valid so far.
+//!
+//! These messages can't be recovered:
+//!
+//! - SASL tokens without a Kafka header, if their SaslHandshake is missing
+//! - damaged messages before the first intact one
+//! - responses on a connection without any captured request, unless the broker is known from port 9092, `--port` or
+//!   other connections
+//! - on an unknown port, those of a connection that starts with more than 2 MiB of one message
 
 use kafkascope_protocol::dissect::{DecodeBudget, RequestHead};
 use kafkascope_protocol::protocol::{ApiKey, Side};

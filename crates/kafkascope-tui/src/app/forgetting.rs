@@ -1,4 +1,7 @@
 //! With a ring, the index forgets its oldest messages. The UI then drops all that it has of them.
+//!
+//! Views, findings and saved files cover the messages that remain. TCP figures and the counts of losses and faults
+//! still cover the whole capture.
 
 use super::App;
 use crate::draw::layout::Pane;

@@ -1,4 +1,6 @@
 //! Sorting the list in the background.
+//!
+//! A sorted list lacks the messages that arrive later, until the user sorts again.
 
 use kafkascope_formats::list::layout::Column;
 use kafkascope_index::{MessageIndex, Step};

@@ -71,6 +71,7 @@ pub(crate) struct Job {
 }
 
 /// Intervals around the cursor that are counted at once. No window has more than a quarter as many rows.
+/// Searching, sorting and saving cover only these rows.
 const BUCKETS: i64 = 2048;
 
 fn count(index: &MessageIndex<'_>, job: Job, context: &JobContext<'_, Counted>) {

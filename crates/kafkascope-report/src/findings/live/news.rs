@@ -1,4 +1,7 @@
 //! Decides which of the findings that apply now are news.
+//!
+//! A problem that returns after a quiet minute is reported again. If it returns in a milder form, it may be reported
+//! late or not at all.
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;

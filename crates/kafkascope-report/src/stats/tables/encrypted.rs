@@ -1,5 +1,7 @@
 //! Brokers and hosts whose TLS connections weren't decrypted. Percentiles of waits would mislead: a turn may hide many
 //! requests, and a long poll looks like a slow one.
+//!
+//! Bytes include the overhead of TLS. RTT is the shortest round trip from the capture point.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

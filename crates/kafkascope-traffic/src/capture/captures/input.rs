@@ -1,4 +1,7 @@
 //! One of several captures. A file only has buffers and a decompressor from its first packet to its last.
+//!
+//! A file takes about 1 kB while it isn't being read, and 512 kB while it is. So memory only adds up for files that
+//! overlap in time.
 
 use std::io;
 use std::sync::Arc;

@@ -2,6 +2,9 @@
 //!
 //! Packets are only compared where a connection appears: SYNs, and the packets after a start without one. From then on,
 //! segments of the copy get the endpoints of the original, where they are retransmissions or fill gaps.
+//!
+//! The copies stay separate if a firewall rewrites sequence numbers or timestamps, if the connection was idle while two
+//! captures overlapped, or if the SYN is missing and each side of NAT shows only one direction.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

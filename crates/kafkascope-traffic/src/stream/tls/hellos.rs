@@ -2,6 +2,8 @@
 //!
 //! Keys of TLS 1.2 depend on the server's random, which no key log has. So each file of a ring has a line for each open
 //! connection. It is read like a line of a key log, but has only what was sent in cleartext.
+//!
+//! This doesn't work with tcpdump, with PROXY protocol headers, or for connections that are older than the recorder.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

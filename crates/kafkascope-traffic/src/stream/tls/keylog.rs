@@ -65,7 +65,7 @@ const OPENSSL_BUFFER: usize = 64;
 const MAX_LINE: usize = 1024;
 /// Bytes that are read at once. An even number, for UTF-16.
 const CHUNK: usize = 1 << 16;
-/// Size limit for pipes and devices, which are read once.
+/// Size limit for pipes and devices, which are read once. They must also end within 5 s.
 const MAX_PIPE: u64 = 64 << 20;
 /// Every segment of a connection without keys asks for new secrets, but files are only checked this often per
 /// [`INTERVAL`].

@@ -1,4 +1,7 @@
 //! Derives keys from secrets (RFC 5246, RFC 8446) and selects the key and sequence number of each record.
+//!
+//! After a gap, AES-GCM continues after any number of missing records. Other ciphers bridge two million records in TLS
+//! 1.3, and in TLS 1.2 as many as 64 MiB divided by the size of the next record.
 
 use std::iter::successors;
 

@@ -3,6 +3,10 @@
 //! Each secret's first key of AES-GCM is tried first. Later keys and the numbers of ChaCha20 have no end, so those
 //! searches share an effort. It is counted in nanoseconds of a typical processor, so results don't depend on the clock.
 //! Once failures have used up the [`Allowance`], only the first keys of the newest secrets are tried.
+//!
+//! Without a handshake, AES-GCM is found after any number of earlier records. The effort covers 1,024 key updates if
+//! the key log has 80 connections, and 8 if it has 10,000. For ChaCha20, it covers 20,000 earlier records if the key
+//! log has 100 connections, and proportionally fewer if it has more.
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
