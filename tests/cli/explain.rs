@@ -303,6 +303,17 @@ fn other_protocols() {
     }
 }
 
+/// These bytes also fit AllocateProducerIdsResponse v0 exactly, which has only numbers.
+#[test]
+fn malformed_requests_without_a_client_id_are_not_taken_for_responses() {
+    for client_id in ["ffff", "0000"] {
+        // Metadata v9 for the topic "orders", whose compact length is 06 instead of 07.
+        let result = run(&[&format!("00000018 0003 0009 00000001 {client_id} 00 02 06 6f7264657273 00 01 00 00 00")]);
+        assert!(result.out.starts_with("MetadataRequest message v9"), "{}", result.out);
+        assert!(result.out.contains("the compact length of topics[0].name is N instead of N + 1"), "{}", result.out);
+    }
+}
+
 #[test]
 fn ambiguous_responses() {
     let found = run(&["0000000a 00000007 0000 00000000"]);

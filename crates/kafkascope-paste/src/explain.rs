@@ -26,8 +26,8 @@ use self::frames::request_head;
 pub use self::frames::{CutFrame, Frames};
 use self::payload_hint::hinted_plan;
 use self::readings::{
-    Form, Framing, Reading, framings, is_named, older_payloads, payloads, payloads_as, requests, responses,
-    responses_of,
+    Form, Framing, Reading, framings, is_anonymous, is_named, older_payloads, payloads, payloads_as, requests,
+    responses, responses_of,
 };
 pub use self::remarks::Candidate;
 use self::score::{Score, score};
@@ -361,14 +361,14 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
     let mistakes = diagnosis.as_ref().and_then(|it| it.repairs.first()).map(|repair| repair.mistakes.as_slice());
     let is_sure = diagnosis.as_ref().is_some_and(|diagnosis| diagnosis.sure_repair().is_some());
     let is_request = stated.is_some_and(|(reading, _)| reading.form == Form::Complete)
-        && bytes.get(4..).and_then(RequestHead::read).is_some_and(|head| is_named(&head));
+        && bytes.get(4..).and_then(RequestHead::read).is_some_and(|head| is_named(&head) || is_anonymous(&head));
     if *hint == Hint::None && !(is_request && is_sure) && !ranked.first().is_some_and(|best| is_certain(catalog, best))
     {
         if let Some(explained) = other_data(layouts, bytes) {
             return explained;
         }
         let guesses = search(layouts, bytes, framings, known);
-        // A size and a client id say more than a guess, unless that explains every byte, and the id as another name.
+        // A size and a header say more than a guess, unless that explains every byte, and has a name.
         if !is_request || guesses.first().is_some_and(|(_, score)| score.is_exact && score.names > 0) {
             ranked = guesses;
         }

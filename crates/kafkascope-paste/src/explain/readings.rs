@@ -242,6 +242,12 @@ pub(super) fn is_named(head: &RequestHead<'_>) -> bool {
     is_name && head.key.0 > 0 && head.version >= 0 && head.correlation >= 0
 }
 
+/// Whether a request has a plausible header without a client id, as requests in tests often do. API key 0 is excluded,
+/// because every response with a correlation id below 65,536 starts with it.
+pub(super) fn is_anonymous(head: &RequestHead<'_>) -> bool {
+    head.client_id.is_none_or(<[u8]>::is_empty) && head.key.0 > 0 && head.correlation >= 0
+}
+
 /// Reads the bytes as a response of a known API, with other versions and wrong headers as alternatives.
 pub(super) fn responses_of<'p>(
     catalog: &'p Catalog,
