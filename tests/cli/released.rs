@@ -8,11 +8,15 @@ use std::sync::Mutex;
 use kafkascope_testing::project_path;
 use regex::Regex;
 use serde_json::Value;
+use sha2::{Digest, Sha256};
 
-const COMMANDS: &str = "open,live,proxy,list,show,packets,records,export,stats,describe,diff,check,slice,explain,layout,\
-                        schema list,schema show,schema error,schema diff,schema fetch,completions,man";
+const COMMANDS: &str = "open,live,proxy,list,show,packets,records,export,stats,describe,diff,check,slice,explain,encode,\
+                        layout,schema list,schema show,schema error,schema diff,schema fetch,completions,man";
 const GROUPINGS: &str =
     "api client topic partition group rebalance error connection broker member transaction host records.key";
+
+/// Prints a Produce request with records.
+const TREE: &str = "export -m 280 --format tree";
 
 type Items = BTreeSet<String>;
 
@@ -46,6 +50,7 @@ enum Part {
     Keys,
     Columns,
     Findings,
+    Values,
     Files,
 }
 
@@ -57,6 +62,7 @@ impl Part {
             ["field", _] => Self::Options,
             [_, "column", ..] => Self::Columns,
             ["finding" | "threshold", _] => Self::Findings,
+            ["the", "body", ..] | ["a", "tree", ..] => Self::Values,
             _ => Self::Files,
         }
     }
@@ -104,7 +110,8 @@ fn add_keys(offered: &mut Items, value: &Value, path: &str) {
 #[test]
 fn keeps_json_keys() {
     let mut offered = Items::new();
-    for command in ["export", "records --format ndjson", "packets --format ndjson"] {
+    for command in ["export", "records --format ndjson", "packets --format ndjson", "list --fold --format ndjson", TREE]
+    {
         for line in run(&format!("{command} tour.pcapng")).lines() {
             add_keys(&mut offered, &serde_json::from_str(line).unwrap(), &format!("{command} "));
         }
@@ -160,6 +167,7 @@ fn opens_stored_files() {
         ("baseline-causes.json", "values.toml", "settings and baseline with causes"),
         ("baseline-instances.json", "topics.toml", "settings with topics and their baseline"),
         ("baseline-basis.json", "actions.toml", "settings with all actions and a baseline with bases"),
+        ("baseline-basis.json", "actions-live.toml", "settings with live controls and a baseline"),
     ] {
         let known = identities(&serde_json::from_slice(&fs::read(folder().join(baseline)).unwrap()).unwrap());
         let left = run_json(&format!("check --config {settings} --baseline {baseline} --format json tour.pcapng"));
@@ -167,5 +175,24 @@ fn opens_stored_files() {
             offered.insert(format!("{what} are accepted"));
         }
     }
+    let hex: String = run("encode messages.ndjson").split_whitespace().collect();
+    let hash: Vec<String> = Sha256::digest(hex).iter().map(|byte| format!("{byte:02x}")).collect();
+    offered.insert(format!("saved JSON encodes to {}", hash.concat()));
     Part::Files.assert_kept(&offered);
+}
+
+#[test]
+fn keeps_the_types_of_values() {
+    let mut offered = Items::new();
+    let exchanges = run("export --table exchanges tour.pcapng");
+    let exchange: Value = serde_json::from_str(exchanges.lines().next().unwrap()).unwrap();
+    if exchange["request_body"].is_string() {
+        offered.insert("the body in a row of exchanges is a str".to_owned());
+    }
+    // The key "key-36" in base64.
+    let key = r#""value":"a2V5LTM2""#;
+    if run(&format!("{TREE} tour.pcapng")).contains(key) {
+        offered.insert(format!("a tree has {key}"));
+    }
+    Part::Values.assert_kept(&offered);
 }
