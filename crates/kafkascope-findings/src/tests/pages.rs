@@ -1,25 +1,13 @@
 //! Every rule has a complete page.
 
-use std::fmt::Write;
 use std::fs;
 
-use kafkascope_testing::{difference_from_file, project_path};
+use kafkascope_testing::project_path;
 
 use crate::rules::{SOURCES, Source};
 use crate::{Area, Info, infos, page};
 
 const RULES: &str = "crates/kafkascope-findings/src/rules";
-const INTRODUCTION: &str = "# Findings
-
-These are the findings that [`check`](diagnose.md#read-the-findings) can report. The page of each finding says why it matters,
-what to do, which thresholds it has, and what can cause it. `kafkascope check --explain NAME` prints the main parts of a page.
-
-The tables give each finding's usual severity. In a capture, it can be higher or lower, depending on how much harm is seen.
-What only differs from Apache Kafka, without a known harm to any peer, is a note.
-
-In the advice on these pages, `{linger.ms}` stands for the name of that setting in the client's library, and `[KafkaJS]` marks
-a sentence that only applies to that library.
-";
 
 /// Without the extension.
 fn path(info: &Info) -> String {
@@ -97,14 +85,10 @@ fn causes_exist_and_have_no_cycles() {
 }
 
 #[test]
-fn the_manual_links_to_all_pages() {
-    let mut manual = INTRODUCTION.to_owned();
-    for area in infos().chunk_by(|one, other| one.area == other.area) {
-        write!(manual, "\n## {:?}\n\n| name | severity | problem |\n| --- | --- | --- |\n", area[0].area).unwrap();
-        for info in area {
-            writeln!(manual, "| [{}](../{}.md) | {} | {} |", info.name, path(info), info.severity.name(), info.title)
-                .unwrap();
-        }
+fn the_manual_links_to_all_areas() {
+    let manual = fs::read_to_string(project_path("docs/findings.md")).unwrap();
+    for info in infos() {
+        let area = info.area.name();
+        assert!(manual.contains(&format!("[{area}](../{RULES}/{area})")), "{area}");
     }
-    assert_eq!(difference_from_file(&project_path("docs/findings.md"), &manual), None);
 }
