@@ -1,4 +1,6 @@
 //! `kafkascope packets` and `show --packet`.
+//!
+//! Both read the whole capture first. Packets of several files are numbered together, in time order.
 
 use std::io::{self, Write};
 use std::num::NonZeroUsize;

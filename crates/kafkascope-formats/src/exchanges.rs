@@ -1,4 +1,6 @@
 //! One line per exchange: a request and its response.
+//!
+//! The whole JSON of both messages, or of their trees, is held in memory until the line is written.
 
 mod json;
 mod numbers;

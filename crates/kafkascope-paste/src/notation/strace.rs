@@ -1,6 +1,7 @@
 //! Parser for the output of strace: the data that a program sent and received, by file descriptor.
 //!
 //! The program is the first side of each stream. The result of a call says how much of its buffers was transferred.
+//! Without `-s`, strace ends buffers after 32 bytes. `-yy` keeps the descriptors of different processes apart.
 
 use std::collections::{BTreeMap, HashMap};
 

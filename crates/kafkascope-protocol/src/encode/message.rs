@@ -69,6 +69,8 @@ pub struct EncodedMessage {
 /// `json` is completed on the way: for example, `header` gets the message's `correlationId` if it has none, and keys
 /// get the spelling of `export`.
 /// `payload_json` is needed to notice edits in the decoded form of a payload.
+///
+/// Kafka's own limits, such as 32,767 bytes for a compact string, aren't checked.
 pub fn exported_message(catalog: &Catalog, json: &mut Value, payload_json: PayloadJson) -> Converted<EncodedMessage> {
     let Json::Object(mut message) = Json::from(&*json) else { return Err(invalid("expected a message as an object")) };
     let encoded = encode_reviewed(Reconciler::new(catalog, payload_json, &message), &mut message)?;

@@ -14,7 +14,7 @@ use crate::cell::Contents;
 use crate::names::code_name;
 
 /// What the line of a record shows beyond that of its message, in lower case. A line break separates the parts, so that
-/// no word matches across two of them.
+/// no word matches across two of them. Keys and values are searched as they are shown: decoded, and without secrets.
 pub(crate) fn searchable(catalog: &Catalog, history: Option<&History>, batch: &Batch, record: &Record) -> String {
     let role = history.map_or("", |history| history.role.name());
     let offset = record.offset.map_or_else(|| "?".to_owned(), |offset| offset.to_string());

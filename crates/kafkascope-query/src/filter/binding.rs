@@ -3,6 +3,10 @@
 //! The elements of a message form a [`Tree`]. A condition holds at the node that meets it, and at all nodes below. A
 //! filter matches if it holds for the message as a whole, or at a node that meets one of its conditions itself. A
 //! negation holds at a node if its operand holds neither there nor below, so `topic=a not error` is about all of `a`.
+//!
+//! `topic=a records>100` counts the records of `a`, and `error topic!=a` needs an error in another topic.
+//! `topic=a topic=b partition=0` needs partition 0 of both topics. `(topic=a partition=1) (topic=b partition=2)` needs
+//! both partitions.
 
 use super::elements::{Level, Node, Tree};
 use super::{Condition, Conditions, Expression, Field};

@@ -53,6 +53,9 @@ pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String
 }
 
 /// Parses the JSON path of a field that some message has.
+///
+/// Computed keys such as `_crcValid` and paths inside a forwarded request aren't available. In `records.headers.NAME`,
+/// the name is case-sensitive and may contain dots.
 pub(super) fn path(name: &str, catalog: &Catalog) -> Option<Field> {
     if let Some(header) = name.strip_prefix("records.headers.")
         && field::is_header_name(header)

@@ -6,6 +6,9 @@
 //! term      = ("not" | "!") term | "(" any ")" | FIELD OPERATOR VALUE | FIELD ["not"] "in" set | WORD
 //! set       = "{" VALUE [".." VALUE] { "," VALUE [".." VALUE] } "}"
 //! ```
+//!
+//! Wireshark's `eq`, `ne`, `lt`, `le`, `gt`, `ge` and `~` work with all fields. An address with a port, such as
+//! `10.0.0.7:9092`, is a condition by itself.
 
 use std::mem;
 use std::net::SocketAddr;

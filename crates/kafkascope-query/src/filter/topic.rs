@@ -1,4 +1,7 @@
 //! Conditions on topics, which filters and messages can each identify by name or by id.
+//!
+//! If a topic was deleted and created again, its name selects both topics. Like `partition`, `topic` also matches in
+//! subscriptions, assignments and forwarded requests.
 
 use std::net::SocketAddr;
 

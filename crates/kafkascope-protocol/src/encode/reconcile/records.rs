@@ -71,6 +71,9 @@ impl Reconciler<'_> {
     }
 
     /// Reconciles a batch whose predecessor ends before `next_offset`. Returns the offset that follows this one.
+    ///
+    /// By default, a batch has the newest format that the message's version allows. Offsets continue through the
+    /// batches of a fetched partition, or of an old message set.
     fn batch(&mut self, plan: &Plan, batch: &mut Object, next_offset: i64) -> Converted<i64> {
         if batch.contains_key("_partial") {
             check_keys(batch, &["_partial"])?;

@@ -3,6 +3,13 @@
 //!
 //! Unlike our own fields, they are only about the bytes of one message: a response inherits nothing, conditions don't
 //! bind, and 0 and -1 are values like any other.
+//!
+//! Literals follow Wireshark too: `*` is a plain character, `010` is octal, and `"\x00"`, `r"\d"` and `6f:6c` are
+//! bytes. A date with a time is an instant, while for our own fields `2026-11-29T18:49` is the whole minute.
+//!
+//! Results can still differ from Wireshark's. Fields are also found in messages that it can't decode. With NAT or a
+//! PROXY header, addresses are those that `list` shows, and the `tcp.stream` of either side of NAT matches. A search in
+//! `frame`, `tcp` or `kafka` sees neither packet headers nor the inside of compressed batches.
 
 use kafkascope_protocol::protocol::{Meaning, Side};
 

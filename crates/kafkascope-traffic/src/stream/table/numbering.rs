@@ -1,4 +1,8 @@
 //! Counts TCP streams as Wireshark does: from 0 by their first packets, including those that never carry data.
+//!
+//! The numbers can differ from those of Wireshark 4.0 in three cases: all TCP headers of a connection are invalid or
+//! truncated; both sides send a SYN without ACK; or an ICMP error quotes the SYN of an earlier connection with the same
+//! ports.
 
 use std::sync::Arc;
 
