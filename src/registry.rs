@@ -53,6 +53,7 @@ impl RemoteRegistry {
         found?.into_schema()
     }
 
+    /// Ids are only unique within a context. The context that has the topic's subject is tried before the default one.
     fn by_number(&self, id: u64, subject: Option<&str>) -> Result<Row, LookupError> {
         // Servers reject larger numbers as malformed.
         let id = i32::try_from(id).map_err(|_| LookupError::Missing)?;

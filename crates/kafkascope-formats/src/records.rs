@@ -204,7 +204,8 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
                     let line = lines.line(&mut shared, (message, rows.history), batch, record);
                     add(tallies, &mut |out| out.extend_from_slice(line.as_bytes()));
                 }
-                // Applications never see markers.
+                // Applications never see markers. A value that isn't decoded completely is written as raw bytes,
+                // unless the output is a terminal.
                 Found::Record(_, Record { control: None, value, value_decoded, .. }, tallies) => {
                     add(tallies, &mut |out| match (value, value_decoded.whole()) {
                         (Contents::Null, _) => {}

@@ -79,6 +79,7 @@ pub fn write<'p>(
         }
     }
     let failed = |error: io::Error| format!("cannot use a temporary file: {error}");
+    // A slice has the known names of its topic ids, unless names are withheld.
     let topics = if level < Level::All { select::named_topics(index, numbers.clone())? } else { Vec::new() };
     let (mut removed, mut attempts) = (HashSet::new(), 0);
     while attempts < ATTEMPTS {

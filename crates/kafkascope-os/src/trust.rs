@@ -5,6 +5,11 @@
 //!
 //! rustls-webpki isn't used for this. It ignores key usage, and refuses certificates that Kafka clusters often have:
 //! those of version 1, marked as a CA, or with the host only in the common name. ring verifies the signatures.
+//!
+//! A trusted intermediate CA and an expired root are accepted, because one of the two clients accepts them. An issuer
+//! is refused if it has `CA:FALSE`, or a key usage that lacks `keyCertSign`. So is a server certificate whose key usage
+//! rules out TLS servers. Certificate policies aren't evaluated, revocation isn't checked, and missing intermediate CAs
+//! aren't downloaded.
 
 pub mod certificate;
 mod constraints;
@@ -69,6 +74,7 @@ impl Roots {
     }
 
     /// Those of the operating system, or of `SSL_CERT_FILE` and `SSL_CERT_DIR`. `remedy` says how to use others.
+    /// Every file in a folder counts, whether or not `openssl rehash` has linked it.
     pub fn of_system(remedy: &str) -> Self {
         let remedy = format!("the system doesn't trust it, so {remedy}");
         Self { is_system: true, remedy, ..Self::new(&rustls_native_certs::load_native_certs().certs, "") }

@@ -5,6 +5,8 @@
 //!
 //! The readable form differs from this JSON form in two ways: values with a [`Semantic`] are text too, and the branch
 //! of a union is named if it looks like another.
+//!
+//! Neither form applies the rules of Confluent's data contracts, such as migrations and field encryption.
 
 mod json;
 mod layout;

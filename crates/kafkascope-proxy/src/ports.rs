@@ -10,6 +10,7 @@ use super::rewrite::Node;
 /// Maximum number of brokers.
 const MAX_NODES: usize = 1000;
 /// Node ids are mapped to this many ports after the bootstrap port.
+/// Node N gets the bootstrap port + 1 + (N mod 99).
 const PORTS: u32 = 99;
 
 /// Ports belong to node ids, not to addresses: brokers move, and clients remember their ports.

@@ -75,6 +75,7 @@ impl Outline {
     }
 
     /// Reads a JSON Schema from the converter of AWS Glue or of Confluent, which stores names as titles.
+    /// `$ref` isn't followed.
     pub fn of_json_schema(schema: &Value) -> Option<Self> {
         let name = schema.get("connect.name").or_else(|| schema.get("title"));
         if let Some(semantic) = semantic(name, schema.get("connect.parameters")) {

@@ -156,6 +156,8 @@ impl SavedRegistry {
 
 impl Registry for SavedRegistry {
     fn schema(&self, id: SchemaId, subject: Option<&str>) -> Result<Registered, LookupError> {
+        // Ids are only unique within a context. The one with the topic's subject is preferred, then the default one.
+        // Other contexts only count if they agree on the schema.
         let mut candidates: Vec<(&String, &Entry)> = self.ids.get(&id).into_iter().flatten().collect();
         let mut prefer = |is_better: &dyn Fn(&str, &Entry) -> bool| {
             if candidates.iter().any(|(context, entry)| is_better(context, entry)) {

@@ -1,4 +1,6 @@
 //! Runs a command with the same terminal, and passes signals on to it.
+//!
+//! SIGKILL can't be passed on. It leaves the command running, and the copy of its settings in place.
 
 use std::ffi::OsStr;
 use std::path::Path;

@@ -60,6 +60,7 @@ impl Credentials {
     }
 
     /// Fills in what is missing from a source with lower precedence. The first source decides on Basic or Bearer.
+    /// The URL has the highest precedence, followed by the environment and the settings.
     #[must_use]
     pub fn or(self, mut other: Self) -> Self {
         if self.token.is_some() {

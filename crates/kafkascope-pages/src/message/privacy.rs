@@ -1,4 +1,7 @@
 //! Decides which bytes of a message a page must not have.
+//!
+//! A page without the contents of records also hides the bytes that could belong to them: compressed data, partial
+//! batches, undecodable bytes, and the rest of a message after its first fault. The same applies to its packets.
 
 use kafkascope_protocol::dissect::{FaultKind, Node, NodeKind, Part, Scope, Value, topic_name};
 use kafkascope_render::regions::{Region, region_of};

@@ -1,6 +1,7 @@
 //! The canonical JSON mapping of Protocol Buffers: <https://protobuf.dev/programming-guides/json/>.
 //!
 //! A message is mapped from its tree, because any field can be replaced or extended by one that comes later.
+//! Missing `required` fields aren't reported.
 
 use std::collections::HashMap;
 

@@ -9,6 +9,7 @@ use crate::dissect::{Format, SchemaValue, Span, ValueProblem, minify};
 use crate::json_text::{base64, close_bracket, float, integer, lossy_string};
 
 /// Maximum nesting of the readable form, which the names of branches add to. Common parsers support about 128 levels.
+/// Beyond it, the JSON form is shown instead, without a note.
 const MAX_READABLE_DEPTH: u32 = 100;
 
 /// Writes a key or value as far as it can be decoded, which may be not at all.

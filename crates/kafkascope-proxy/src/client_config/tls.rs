@@ -280,6 +280,7 @@ impl<'a> Loader<'a> {
     }
 
     /// Clients resolve paths in their working directory, which often isn't the proxy's.
+    /// So a relative path that doesn't exist in the proxy's is looked up beside the settings file.
     fn locate(&self, value: &str) -> PathBuf {
         let beside = self.folder.join(value);
         if !Path::new(value).exists() && beside.exists() { beside } else { value.into() }

@@ -28,6 +28,7 @@ pub(super) struct Brokers<'b>(pub(super) &'b [Address]);
 
 impl<'b> Brokers<'b> {
     /// The new value, if the old one is a list of these brokers.
+    /// A list that also has other addresses is only replaced under a name like `KAFKA_BROKERS`.
     pub(super) fn redirected(self, name: &str, value: &str, redirect: &Redirect) -> Option<String> {
         let list = list(value).filter(|_| !is_unrelated(name))?;
         let known = list.iter().filter(|address| self.0.iter().any(|broker| broker.is_same(address))).count();

@@ -241,6 +241,7 @@ impl Sink for DatumMatcher<'_> {
 }
 
 /// Whether a condition such as `> 2024` is about a year, and not about the number of a date or time.
+/// After `<` or `>`, the numbers 1900 to 2099 are years.
 fn has_year(condition: &Condition) -> bool {
     let is_year = |literal: &[u8]| matches!(literal, [b'1', b'9', _, _] | [b'2', b'0', _, _]);
     condition.operator.is_ordering() && literals(condition).any(is_year)

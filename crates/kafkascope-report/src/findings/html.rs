@@ -36,6 +36,7 @@ use crate::events::{self, EventRow};
 use crate::stats::{ConnectionKey, ConnectionTable, Digest, span};
 use crate::verdict::Results;
 
+/// Further findings are left out, so that the page stays under 5 MB.
 const MAX_FINDINGS: usize = 100;
 /// Rows of the tree of a cited message.
 const ROWS: usize = 120;

@@ -1,5 +1,8 @@
 //! Decides whether a key or value has a layout of Kafka Streams or MirrorMaker. Nothing in the bytes says so, and
 //! damaged data must not pass for one, so all of them have to fit.
+//!
+//! Data that fits its schema without a layout is read without one. If data has neither a schema nor a format, it only
+//! gets a layout in the topics that are named for that layout, such as `*-changelog`.
 
 use super::TopicSchemas;
 use crate::dissect::format::Format;
