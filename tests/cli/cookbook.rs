@@ -115,6 +115,7 @@ fn links_lead_to_files_and_headings() {
         "crates/kafkascope-findings/src/rules/README.md",
         "crates/kafkascope-formats/README.md",
         "crates/kafkascope-models/README.md",
+        "crates/kafkascope-proxy/README.md",
         "crates/kafkascope-report/README.md",
     ];
     let mut broken = Vec::new();

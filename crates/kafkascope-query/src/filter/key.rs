@@ -37,7 +37,7 @@ impl KeyMeaning {
                 Some("key is the API key here; for the key of a record, use records.key".to_owned())
             }
             Self::Record { why_no_api } => {
-                Some(format!("key is the key of a record here, not the API key: {why_no_api}"))
+                Some(format!("key is the key of a record here, because its value is no API key ({why_no_api})"))
             }
         }
     }

@@ -1,4 +1,4 @@
-//! The definition of each field. To add a field, add an entry here and a row to docs/filter.md.
+//! The definition of each field. To add a field, add an entry here.
 #![allow(
     clippy::redundant_closure_for_method_calls,
     reason = "a method of `Message` is not generic over its lifetimes"
@@ -40,7 +40,7 @@ macro_rules! fields {
             Wireshark(&'static WiresharkField),
         }
 
-        /// All fields with a name, in the order of docs/filter.md.
+        /// All fields with a name, in the order of `-f help`.
         pub static FIELDS: &[FieldInfo] =
             &[$(FieldInfo { name: $name, field: Field::$variant, ty: $ty, about: $about }),*];
 

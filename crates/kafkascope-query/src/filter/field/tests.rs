@@ -15,12 +15,12 @@ fn table(header: &str) -> Vec<Vec<&'static str>> {
 }
 
 #[test]
-fn documentation_has_all_fields_with_valid_examples() {
+fn documented_fields_have_their_descriptions_and_valid_examples() {
     let catalog = Catalog::builtin();
     let rows = table("| field | matches | example |");
-    let documented: Vec<(&str, &str)> = rows.iter().map(|row| (row[0], row[1])).collect();
-    assert_eq!(documented, FIELDS.iter().map(|info| (info.name, info.about)).collect::<Vec<_>>());
+    assert!(!rows.is_empty());
     for row in rows {
+        assert_eq!(find(row[0]).unwrap().about, row[1]);
         let filter = Filter::parse(row[2], &catalog, &Zone::utc()).unwrap_or_else(|error| panic!("{error}"));
         let field = &find(row[0]).unwrap().field;
         assert!(filter.conditions.iter().any(|condition| condition.field == *field), "{}", row[2]);
