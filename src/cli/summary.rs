@@ -1,29 +1,4 @@
 //! The closing summary: problems and anomalies of the captures, in one line on standard error.
-//!
-//! `--summary json` writes one object with all counts. Most keys are in `faults` and `anomalies`, each beside the text
-//! of its note, and in `capture_notes::unreadable_packets`. The others are:
-//!
-//! | key | value |
-//! | --- | --- |
-//! | `start` | the time of the first packet, or null |
-//! | `complete` | false if the command stopped early; the counts then cover the part that was read |
-//! | `packets`, `connections`, `messages` | counts before any filter; only Kafka connections count |
-//! | `other_protocols` | the other connections, by protocol |
-//! | `truncated` | messages that lack bytes because of a small snap length or lost packets |
-//! | `cut_by_end` | messages that the end of the capture has cut; they don't count as `truncated` |
-//! | `guessed` | messages whose start was found by content, confirmed or not; `-f guessed` lists them |
-//! | `requested_before_capture` | responses to earlier requests; they don't count as `unmatched_responses` |
-//! | `clock_skew_ns` | the largest correction of a capture's clock |
-//! | `mixed_latencies` | latencies measured across two captures, which include transit time and remaining skew |
-//! | `limits_reached` | a list of the memory limits that left results incomplete |
-//! | `tls_not_decrypted` | TLS connections without secrets, or beyond another limit of decryption |
-//! | `tls_partly_decrypted` | TLS connections with a damaged record, too much loss, or secrets that came too late |
-//! | `unsupported_link_types` | packets that were skipped because of their link type |
-//! | `given_up_connections` | busy connections that an overloaded `live` has given up; absent if there are none |
-//! | `interrupted_pipes` | pipes that ctrl-c has ended; absent if there are none |
-//!
-//! With `-q`, the object is the last line on standard error if the command succeeds. `slice` has the counts `saved` and
-//! `withheld` instead, and its `withheld.secrets` doesn't include `withheld.undecoded`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
