@@ -12,6 +12,7 @@ use kafkascope_base::time::Time;
 use kafkascope_pipeline::pool::{Feeder, Pool};
 use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
+use kafkascope_query::exchange::has_acks_0;
 use kafkascope_traffic::capture::{Captures, CommentsAt, Flow, Pace, Packet, Source, Spool};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, Envelope, Event, Message, MessageKind, MessageReader, MessageSink, Options, Unanswered,
@@ -351,6 +352,9 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
             && let Some(id) = message.client_id()
         {
             self.index.state_mut().client_ids.entry(connection).or_insert_with(|| id.for_storage().into());
+        }
+        if has_acks_0(message) {
+            self.index.state_mut().set_not_requested(message.index);
         }
         let entry = Entry {
             index: message.index,

@@ -28,7 +28,7 @@ use super::packets::{MatchedConnections, PacketStore};
 use super::page::{PackedPage, Page};
 use super::read::{IndexedMessage, MessageBuffer, read_comments};
 use super::transports::TransportLog;
-use super::unanswered::UnansweredRequests;
+use super::unanswered::{NoResponse, UnansweredRequests};
 use crate::footprint::footprint;
 
 /// Number of pages that stay unpacked, of up to 200 kB each.
@@ -304,12 +304,12 @@ impl<'p> MessageIndex<'p> {
     /// What became of a request that has no response in the index.
     pub fn outcome(&self, request: u64) -> Outcome {
         let state = self.state();
-        match state.unanswered.get(request) {
-            Some(reason) => Outcome::Unanswered(reason, Time::default()),
+        match state.unanswered.reason(request) {
+            Some(NoResponse::NotRequested) => Outcome::NotRequested,
+            Some(NoResponse::Unanswered(reason)) => Outcome::Unanswered(reason, Time::default()),
             None if request <= state.forgotten.messages => {
                 Outcome::Unanswered(Unanswered::NotCaptured, Time::default())
             }
-            None if state.status.finished => Outcome::NotRequested,
             None => Outcome::Pending,
         }
     }
@@ -492,8 +492,12 @@ impl<'p> State<'p> {
         self.comments.retain(|comments| comments.packet > forgotten.packets);
     }
 
+    pub(super) fn set_not_requested(&mut self, request: u64) {
+        self.unanswered.insert(request, NoResponse::NotRequested);
+    }
+
     pub(super) fn set_unanswered(&mut self, request: u64, reason: Unanswered) {
-        self.unanswered.insert(request, reason);
+        self.unanswered.insert(request, NoResponse::Unanswered(reason));
         let unpacked = self.unpacked.get_mut().unwrap_or_else(PoisonError::into_inner);
         for page in unpacked.iter_mut().chain([&mut self.last_page]) {
             let place = request.wrapping_sub(page.first()) as usize;

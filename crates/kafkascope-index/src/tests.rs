@@ -7,6 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_pipeline::{Renderer, Report, run_fed};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, MessageLayout, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_query::exchange::Outcome;
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::summary::Summarizer;
 use kafkascope_query::zone::Zone;
@@ -247,7 +248,7 @@ fn requests_are_answered_or_marked() {
     for entry in index.entries(0, Step::Forward) {
         let is_answered = entry.side == Side::Response || answered.contains(&entry.index);
         // With acks=0 there is no response.
-        let is_optional = entry.key == Some(ApiKey::PRODUCE);
+        let is_optional = entry.key == Some(ApiKey::PRODUCE) && index.outcome(entry.index) == Outcome::NotRequested;
         assert!(is_answered != entry.unanswered.is_some() || !is_answered && is_optional, "{entry:?}");
         assert_eq!(index.entry(entry.index), Some(entry));
         marked += usize::from(entry.unanswered.is_some());

@@ -13,20 +13,36 @@ pub(super) struct UnansweredRequests {
     blocks: HashMap<u64, Box<Block>>,
 }
 
-type Block = [Option<Unanswered>; BLOCK_SIZE as usize];
+/// Why a request has no response.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum NoResponse {
+    /// The client doesn't want one.
+    NotRequested,
+    Unanswered(Unanswered),
+}
+
+type Block = [Option<NoResponse>; BLOCK_SIZE as usize];
 
 const BLOCK_SIZE: u64 = 512;
 
 impl UnansweredRequests {
-    pub(super) fn insert(&mut self, request: u64, reason: Unanswered) {
+    pub(super) fn insert(&mut self, request: u64, reason: NoResponse) {
         let block = self.blocks.entry(request / BLOCK_SIZE).or_insert_with(|| Box::new([None; BLOCK_SIZE as usize]));
         if let Some(place) = block.get_mut((request % BLOCK_SIZE) as usize) {
             *place = Some(reason);
         }
     }
 
-    pub(super) fn get(&self, request: u64) -> Option<Unanswered> {
+    pub(super) fn reason(&self, request: u64) -> Option<NoResponse> {
         *self.blocks.get(&(request / BLOCK_SIZE))?.get((request % BLOCK_SIZE) as usize)?
+    }
+
+    /// The reason, if the client wanted a response.
+    pub(super) fn get(&self, request: u64) -> Option<Unanswered> {
+        match self.reason(request)? {
+            NoResponse::NotRequested => None,
+            NoResponse::Unanswered(reason) => Some(reason),
+        }
     }
 
     /// Drops the blocks that only have messages up to this number.

@@ -44,6 +44,18 @@ fn looking_at_a_message_stops_following_until_it_is_resumed() {
 }
 
 #[test]
+fn a_request_with_acks_0_awaits_no_response() {
+    let path = kafkascope_testing::project_path("captures/44-aiokafka-acks0.pcap");
+    with_live_ui(&options(), (&path, u64::MAX), (160, 35), |ui, _traffic| {
+        ui.settle();
+        ui.press(r#"f "api=Produce" enter 2"#);
+        assert!(!ui.app.intake.has_ended());
+        ui.assert_shown(&["no response requested"]);
+        assert!(!ui.text().contains("pending"), "{}", ui.text());
+    });
+}
+
+#[test]
 fn late_topic_names_leave_the_cursor_and_the_folds_alone() {
     with_traffic(|ui, traffic, _| {
         ui.press("enter * tab l l l l l V l");
