@@ -10,7 +10,7 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::analysis::Analysis;
 use kafkascope_pipeline::Summary;
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_query::document::{Block, Cell, Document, Link, Scope, Table};
+use kafkascope_query::document::{Block, Cell, Document, Link, Purpose, Scope, Table};
 use kafkascope_query::filter::{Pattern, literal, pattern_of};
 use kafkascope_query::zone::Zone;
 
@@ -19,11 +19,14 @@ use super::source::Source;
 use super::tables::{clients, connections, delays, encrypted, errors, groups, topics};
 use super::totals;
 
+/// An overview lacks the columns of the other parts of the latency, so readers would take the delay for all of it.
+const DELAY_LEGEND: &str = "Delay is the latency without waits for data, members or earlier requests";
+
 struct Part {
     /// The name of the table in JSON.
     key: &'static str,
     table: Table,
-    /// The rows that text has, so that the overview fits a terminal of 80 by 45.
+    /// The rows that text has, so that the overview fits a terminal of 80 by 48.
     rows: usize,
 }
 
@@ -39,9 +42,11 @@ pub(super) fn write(
     if format == StatsFormat::Text {
         topics = topics.select(topics::IN_OVERVIEW);
     }
+    let mut apis = delays::apis(source);
+    apis.notes.push(DELAY_LEGEND.to_owned());
     let parts = [
         Part { key: "clients", table: clients::table(source, &BTreeMap::new()), rows: 6 },
-        Part { key: "apis", table: delays::apis(source), rows: 8 },
+        Part { key: "apis", table: apis, rows: 8 },
         Part { key: "topics", table: topics, rows: 6 },
         Part { key: "groups", table: groups::table(source), rows: 4 },
         Part { key: "errors", table: errors::table(source), rows: 4 },
@@ -54,6 +59,7 @@ pub(super) fn write(
         return Json::Object(Breaks::BetweenItems, members).write(out);
     }
     let mut document = beginning(source, summary);
+    let is_shortened = format == StatsFormat::Text && parts.iter().any(|part| part.table.len() > part.rows);
     for Part { mut table, rows, .. } in parts {
         if format == StatsFormat::Text {
             let total = table.len();
@@ -62,6 +68,9 @@ pub(super) fn write(
             table.mention_total(total);
         }
         document.add(Block::Table(table));
+    }
+    if is_shortened {
+        document.add(Block::Lines(vec!["For all rows of a table, add --by api, --by client and so on".to_owned()]));
     }
     format.write_document(&document, options, out)
 }
@@ -91,7 +100,12 @@ pub fn linked_overview<'p>(
     let mut document = beginning(source, summary);
     document.blocks.push(Block::Table(flows));
     document.add(linked(clients::table(source, &BTreeMap::new()), as_client));
-    document.add(linked(delays::apis(source), undescribed));
+    let apis = delays::apis(source);
+    // The screen keeps sentences together with the table after them.
+    if !apis.is_empty() {
+        document.add(Block::Sentences(Purpose::Heading, vec![DELAY_LEGEND.to_owned()]));
+    }
+    document.add(linked(apis, undescribed));
     document.add(linked(topics::table(source).select(topics::IN_OVERVIEW), as_topic));
     document.add(linked(groups::table(source), as_group));
     document.add(linked(errors::table(source), undescribed));

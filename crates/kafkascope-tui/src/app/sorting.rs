@@ -38,7 +38,7 @@ impl App {
             let kept = order.into_iter().filter(|number| *number > self.list.messages.forgotten);
             self.list.messages.order = Some(kept.collect());
             self.list.scroll = Scroll::default();
-            self.notify(format!("sorted by {}", self.sorting.by.map_or("", SortBy::name)));
+            self.notify(format!("sorted by {}", self.sorting.by.map_or("", SortBy::description)));
         }
     }
 

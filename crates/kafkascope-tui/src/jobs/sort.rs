@@ -39,6 +39,14 @@ impl SortBy {
         }
     }
 
+    /// The name, and its meaning if readers could take it for another column.
+    pub(crate) fn description(self) -> &'static str {
+        match self {
+            Self::Delay => "delay: latency without waits for data, members or earlier requests",
+            _ => self.name(),
+        }
+    }
+
     /// The column that shows the key, and its header.
     pub(crate) fn header(self) -> (Column, &'static str) {
         match self {
