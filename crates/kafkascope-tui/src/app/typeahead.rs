@@ -215,12 +215,25 @@ impl App {
                 let has_row = shown.is_list() && !is_empty && self.filter.anchor <= Some(self.filter.progress);
                 ("the filter", if has_row { Readiness::Partial } else { Readiness::Nothing })
             }
-            ViewKind::Exchanges => {
-                let is_sorting = self.list.messages.order.is_some() && self.views.exchanges.worker.is_busy();
-                let is_missing = self.list.exchanges.is_none() || is_sorting;
-                ("the exchanges", if is_missing { Readiness::Nothing } else { Readiness::Complete })
-            }
+            ViewKind::Exchanges => ("the exchanges", self.readiness_of_exchanges()),
             _ => ("this view", self.views.view().map_or(Readiness::Complete, View::readiness)),
+        }
+    }
+
+    fn readiness_of_exchanges(&self) -> Readiness {
+        let is_pairing = self.views.exchanges.worker.is_busy();
+        let is_sorting = is_pairing && self.list.messages.order.is_some();
+        if self.list.exchanges.is_none() || is_sorting {
+            return Readiness::Nothing;
+        }
+        // The rows may be those of a filter's first matches. A stream gets further matches all the time.
+        let lacks_matches = is_pairing && self.list.messages.subset.is_some();
+        if lacks_matches && self.list.len() == 0 {
+            Readiness::Nothing
+        } else if lacks_matches && !self.intake.is_stream() {
+            Readiness::Partial
+        } else {
+            Readiness::Complete
         }
     }
 }

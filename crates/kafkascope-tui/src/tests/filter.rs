@@ -67,3 +67,15 @@ fn adds_selected_values() {
         assert!(ui.filter().starts_with("api != Metadata client_id == \""), "{}", ui.filter());
     });
 }
+
+#[test]
+fn keys_wait_for_the_exchanges_of_all_matches() {
+    for seed in 0..16 {
+        with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
+            ui.order = fastrand::Rng::with_seed(seed);
+            ui.press_with(r#"f "latency>100ms" enter 2 S"#, TestUi::draw);
+            ui.settle();
+            assert!(ui.notice().starts_with("sorted by delay: latency without"), "seed {seed}: {}", ui.notice());
+        });
+    }
+}
