@@ -1,6 +1,7 @@
 //! Going to other messages.
 
 use kafkascope_base::time::Time;
+use kafkascope_config::action::Action;
 use kafkascope_formats::list::TimeFormat;
 use kafkascope_index::{Step, Wanted};
 
@@ -121,11 +122,23 @@ impl App {
 
     /// Shows what the search for a fault or error code has found.
     pub(super) fn go_to_problem(&mut self, message: Option<u64>, step: Step) {
-        if let Some(other) = message {
-            self.message.destination = Some((other, Destination::Problem(step)));
-            self.jump(other);
-        } else {
-            self.notify(if step == Step::Forward { "no more faults or errors" } else { "no earlier faults or errors" });
+        let Some(other) = message else {
+            let notice = self.no_more_problems(step);
+            return self.notify(notice);
+        };
+        self.message.destination = Some((other, Destination::Problem(step)));
+        self.jump(other);
+    }
+
+    /// Says that the search has ended. In live traffic, it starts at the newest message, so all problems are earlier.
+    fn no_more_problems(&self, step: Step) -> String {
+        if step == Step::Backward {
+            return "no earlier faults or errors".to_owned();
+        }
+        let earlier = self.list.selected().and_then(|number| self.next(number, Step::Backward, Wanted::Problem));
+        match (earlier, self.keymap.way_to(Action::PreviousProblem)) {
+            (Some(number), Some(key)) => format!("no later faults or errors; {key} goes back to #{number}"),
+            _ => "no later faults or errors".to_owned(),
         }
     }
 

@@ -75,7 +75,9 @@ fn marks_and_comments_are_listed() {
         ui.press("k m b");
         assert!(row(ui, &(number - 1).to_string()).contains(&format!("{} b ", number - 1)));
         ui.press("G e e");
-        assert_eq!(ui.notice(), "no more faults or errors");
+        assert_eq!(ui.notice(), "no later faults or errors; E goes back to #339");
+        ui.press("E");
+        assert_eq!(ui.app.list.selected(), Some(339));
     });
 }
 

@@ -37,7 +37,7 @@ fn goes_to_the_wrong_byte_and_marks_what_follows() {
             ui.assert_shown(&["! length", "00!03", "? ApiKey", "R repairs it", "1 fault"]);
             assert!(!ui.text().contains("? ErrorCode"), "{}", ui.text());
             ui.press("e");
-            assert_eq!(ui.notice(), "no more faults or errors");
+            assert_eq!(ui.notice(), "no later faults or errors");
             ui.press("enter j j");
             ui.assert_shown(&["N instead of N + 1"]);
         });
