@@ -3,6 +3,7 @@
 use kafkascope_base::text::{display_text, one_line, sanitize};
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_protocol::dissect::{BatchInfo, DecodedValue, Member, NodeKind, Part, Scope, Value, uuid_text};
+use kafkascope_protocol::protocol::Side;
 
 use super::decoded::DecodedMessage;
 
@@ -245,7 +246,11 @@ impl Line<'_, '_> {
             Some(Value::Int(count)) => counted(count.try_into().unwrap_or_default(), "record", "records"),
             _ => "compressed message".to_owned(),
         };
-        let mut texts = vec![count, format!("offset {}", info.base_offset)];
+        let mut texts = vec![count];
+        // Producers write 0, because the broker has yet to choose the offset.
+        if message.side == Side::Response || info.base_offset != 0 {
+            texts.push(format!("offset {}", info.base_offset));
+        }
         let codec = info.codec().name();
         texts.extend((codec != "none").then(|| codec.to_owned()));
         texts.extend(info.is_transactional().then(|| "transactional".to_owned()));
