@@ -280,7 +280,7 @@ fn marks_unusual_messages() {
     let text = stdout(&output);
     let find = |what: &str| text.lines().find(|line| line.contains(what)).unwrap_or_else(|| panic!("{what}: {text}"));
     let fault = find("fault at");
-    assert!(fault.ends_with("! fault at 0x0015: length 412 of 3 left"), "{fault}");
+    assert!(fault.ends_with("! fault at 0x0015: length 412, but 3 left"), "{fault}");
     assert!(fault.starts_with("    5! "), "{fault}");
     assert!(find("request not seen").contains(" ? "), "{text}");
     assert!(find("#120").ends_with("! unknown API or version, 3 B undecoded"), "{text}");

@@ -64,7 +64,7 @@ pub struct Summary<'s> {
     pub errors: &'s str,
     /// What the message asks for or returns.
     pub text: &'s str,
-    /// Problems with the message's bytes or their interpretation: `fault at 0x3fa2: length 412 of 12 left`.
+    /// Problems with the message's bytes or their interpretation: `fault at 0x3fa2: length 412, but 12 left`.
     pub notes: &'s str,
     /// Whether it is malformed.
     pub is_faulty: bool,
@@ -279,7 +279,7 @@ fn describe(out: &mut String, fault: &Fault) {
         }
         FaultKind::Wire(WireErrorKind::VarintTooLong { .. }) => write!(out, "varint too long"),
         FaultKind::Wire(WireErrorKind::LengthTooLarge { length, available }) => {
-            write!(out, "length {length} of {available} left")
+            write!(out, "length {length}, but {available} left")
         }
         FaultKind::Wire(WireErrorKind::LengthNegative { length }) => write!(out, "length {length}"),
         FaultKind::Surplus => write!(out, "{} B too many", fault.span.len),

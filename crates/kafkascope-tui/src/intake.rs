@@ -161,7 +161,9 @@ impl Intake {
             return;
         }
         let rate = self.rate.get_or_insert_default();
-        rate.update(clock.now(), self.latest.messages, self.latest.status.bytes);
+        // Until the first packet, the bytes are those of the capture's header.
+        let bytes = if self.latest.status.first.is_some() { self.latest.status.bytes } else { 0 };
+        rate.update(clock.now(), self.latest.messages, bytes);
         if let Some(wait) = rate.next_update(clock.now()) {
             clock.wake_at(clock.now() + wait);
         }

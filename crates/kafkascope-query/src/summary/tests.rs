@@ -379,7 +379,7 @@ fn what_is_odd_is_noted() {
     body.extend([1, 156]);
     body.extend(b"abcdefghijkl");
     let at = 4 + 8 + 3 + 4;
-    let note = format!("fault at 0x{at:04x}: length 412 of 12 left");
+    let note = format!("fault at 0x{at:04x}: length 412, but 12 left");
     assert_eq!(summary_of(3, 1, Side::Request, &body, 0), ["", "", note.as_str()]);
     // What was not read may have been there: nothing is said of it.
     assert_eq!(summary_of(12, 1, Side::Response, &[0, 0, 0], 3), ["", "", "3 B missing"]);

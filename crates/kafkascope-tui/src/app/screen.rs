@@ -356,6 +356,8 @@ impl App {
             let word = completion.words.get(completion.selected.unwrap_or_default());
             let field = word.and_then(|word| find_field(word)).filter(|_| completion.words.len() == 1);
             pen.put(field.map_or("", |field| field.about), Style::new());
+        } else if self.views.shown.is_list() && !prompt.text().is_empty() {
+            pen.put("if a request or its response matches, both are listed", theme.faint());
         }
     }
 

@@ -79,7 +79,7 @@ fn title(prompt: &Prompt) -> String {
     let places = match prompt.question {
         Question::Offset => "offset (2a; decimal: byte 42), distance (+4) or message (#42)",
         Question::Element => "the number of a record or element, from 0",
-        _ => "a message (42), time (+1.2s), id (c42) or offset (0x2a)",
+        _ => "message (42), time (+1.2s), id (c42), offset (0x2a, byte 42)",
     };
     format!("a name, or {places}")
 }
