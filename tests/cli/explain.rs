@@ -303,7 +303,7 @@ fn other_protocols() {
     }
 }
 
-/// These bytes also fit AllocateProducerIdsResponse v0 exactly, which has only numbers.
+/// These bytes also fit `AllocateProducerIdsResponse` v0 exactly, which has only numbers.
 #[test]
 fn malformed_requests_without_a_client_id_are_not_taken_for_responses() {
     for client_id in ["ffff", "0000"] {
