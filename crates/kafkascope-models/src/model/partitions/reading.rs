@@ -36,7 +36,7 @@ pub struct Reading {
     /// The first and the last response with records.
     pub first_response: Option<Reference>,
     pub last_response: Option<Reference>,
-    /// The times of the first and the last response that had [`Reading::records`].
+    /// The times of the first and the last response that had records.
     pub deliveries: Option<(Time, Time)>,
     /// The offset after the last batch.
     position: Option<Offset>,
