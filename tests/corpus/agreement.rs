@@ -149,6 +149,9 @@ fn as_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
+/// What trees have for an empty part of a message with secrets. The table has its empty bytes instead.
+const NOTHING_WITHHELD: &str = "<withheld: 0 bytes>";
+
 fn agrees_with_json(row: &Value, node: &Value) -> bool {
     let is_opaque = node["name"] == "compressed" || node["name"] == "partial_batch";
     let value = node.get("wire").unwrap_or(&node["value"]);
@@ -156,6 +159,9 @@ fn agrees_with_json(row: &Value, node: &Value) -> bool {
         return row["hex"].is_null()
             && row["value"].is_null()
             && (is_opaque || as_text(value).starts_with("<withheld"));
+    }
+    if value == NOTHING_WITHHELD {
+        return row["length"] == 0 && row["hex"] == "";
     }
     if row["label"] != node["label"] && !matches!(row["label"].as_str(), Some("unreadable" | "fault" | "truncated")) {
         return false;
@@ -177,6 +183,9 @@ fn agrees_with_json(row: &Value, node: &Value) -> bool {
 
 fn agrees_with_text(row: &Value, shown: &str) -> bool {
     let Some(hex) = row["hex"].as_str() else { return shown.starts_with("<withheld") };
+    if shown == NOTHING_WITHHELD {
+        return hex.is_empty();
+    }
     // Bytes follow their size, and may be cut.
     let content = match shown.splitn(3, ' ').collect::<Vec<_>>()[..] {
         ["0", "bytes", ..] => return row["value"] == "" || row["length"] == 0,
