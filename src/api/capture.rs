@@ -164,7 +164,7 @@ impl Capture {
             self.reading.messages.use_keys(keys);
         }
         match self.reading.step() {
-            Step::Packet | Step::Waiting { .. } => {}
+            Step::Packet | Step::Waiting { .. } | Step::Quiet => {}
             Step::Damage(damage) => return Err((*damage).into()),
             Step::End => self.is_finished = true,
         }

@@ -155,7 +155,10 @@ pub(crate) enum Command {
     Check(CheckArgs),
     /// Compare two captures, or two messages
     Diff(DiffArgs),
-    /// Save selected messages as a capture, without secrets
+    /// Save messages or packets as a capture, without secrets
+    ///
+    /// Messages are saved in generated packets, decrypted, and with the messages that are needed to decode them. To keep
+    /// retransmissions, windows and failed connections, save the captured packets with --packets.
     Slice(SliceArgs),
     /// Decode pasted bytes: hex, hex dumps, source code arrays, base64
     Explain(ExplainArgs),
@@ -450,6 +453,12 @@ pub(crate) struct SliceArgs {
     /// Include all messages of the connections that have a match
     #[arg(long)]
     pub(crate) connections: bool,
+    /// Save the captured packets of whole connections, instead of generating packets
+    ///
+    /// Without a filter, these are all that `check` looks at: also TLS without keys, failed attempts to connect, and
+    /// their DNS and ICMP packets. With --redact records or all, they end after the TCP header.
+    #[arg(long)]
+    pub(crate) packets: bool,
     /// What to withhold: none, secrets, records or all
     ///
     /// `secrets` are passwords, tokens and sensitive configurations. `records` also withholds keys, values and headers
@@ -460,6 +469,7 @@ pub(crate) struct SliceArgs {
 
 const SLICE_EXAMPLES: &str = "Examples:
   kafkascope slice -f error -o errors.pcapng shop.pcapng    save failed requests
+  kafkascope slice --packets -o network.pcapng shop.pcapng  save Kafka's packets, with all that TCP did
   kafkascope slice -f client_id=billing --connections --redact records -o billing.pcapng shop.pcapng
                                                             save the connections of a client, without records";
 

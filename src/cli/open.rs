@@ -160,6 +160,9 @@ fn end(exit: Exit, index: &MessageIndex<'_>, subject: &Subject, context: &Contex
     if let Some(saved) = &exit.saved {
         context.terminal.note(saved);
     }
+    if let Some(lost) = &exit.lost {
+        log(lost);
+    }
     if let Some(ProxyInfo { notes, .. }) = &subject.proxy {
         notes.take();
         notes.history().iter().for_each(|note| log(note));

@@ -1,4 +1,4 @@
-//! `kafkascope slice`: saves selected messages as a capture that can be shared.
+//! `kafkascope slice`: saves selected messages, or the packets of their connections, as a capture that can be shared.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -7,17 +7,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::bail;
 use kafkascope_base::units::{counted, plural};
 use kafkascope_formats::slice;
-use kafkascope_formats::slice::Withheld;
+use kafkascope_formats::slice::{Omissions, PacketChoice, Slicer, Target, Withheld};
 use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_index::matching::matching;
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_os::signals;
 use kafkascope_query::filter::Filter;
+use kafkascope_report::kafka_traffic::kafka_traffic;
 use kafkascope_traffic::capture::Reread;
 
 use super::args::SliceArgs;
 use super::context::Context;
 use super::exit::End;
+use super::input::Input;
 use super::terminal::log;
 use super::{interruption, reading, topics};
 
@@ -42,7 +44,7 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     let is_writing = Arc::clone(&is_indexed);
     let reading_text = reading::progress_text(&captures, &keys);
     let progress = context.terminal.progress(move || {
-        if is_writing.load(Ordering::Relaxed) { "selecting and writing messages".to_owned() } else { reading_text() }
+        if is_writing.load(Ordering::Relaxed) { "writing the slice".to_owned() } else { reading_text() }
     });
     Indexer::new(&index, captures, input.conversation.clone())
         .with_keys(keys)
@@ -50,64 +52,127 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
         .run(&AtomicBool::new(false));
     interruption::end_of_input();
     is_indexed.store(true, Ordering::Relaxed);
-    let mut numbers = match filter {
-        Some(filter) => matching(&index, decoding, filter),
-        None => (1..=index.len()).collect(),
-    };
+    let matches = filter.clone().map(|filter| matching(&index, decoding, filter));
     // Matching reads the files again, which can fail too.
-    let errors = index.status().errors;
-    for error in &errors {
+    let status = index.status();
+    for error in &status.errors {
         log(error);
     }
-    for note in tls_notes(&index.status().tls, has_keys) {
+    for note in tls_notes(&status.tls, has_keys) {
         context.terminal.note(&note);
     }
-    if let Some(loss) = index.status().summary().interruption() {
+    if let Some(loss) = status.summary().interruption() {
         context.terminal.note(&plural(loss.count, loss.text));
     }
 
+    let slicer = Slicer { index: &index, decoding, level: arguments.redact, go_on: &|_, _| true };
+    let target = Target { unpublished: output.draft(), out: &mut output };
+    let saved = if arguments.packets {
+        save_packets(&slicer, matches, arguments, input, target)?
+    } else {
+        save_messages(&slicer, selected_messages(&index, matches, input)?, arguments, target)?
+    };
+    drop(progress);
+    let _complete = signals::defer();
+    output.publish()?;
+    context.input.report_topics(&topics, false);
+    if context.output.style.has_json_summary {
+        // Nothing can be done about a closed standard error.
+        let _ = writeln!(std::io::stderr(), "{}", saved.json(&index));
+    } else if saved.omissions.withheld.truncated.is_empty() {
+        context.terminal.note(&saved.report);
+    } else {
+        log(&saved.report);
+    }
+    Ok(if status.errors.is_empty() { End::Done } else { End::Damaged })
+}
+
+/// What was written.
+struct Saved {
+    report: String,
+    /// The key of `count` in JSON.
+    key: &'static str,
+    count: u64,
+    omissions: Omissions,
+}
+
+/// The messages that match the filter, if there is one, and have the wanted numbers.
+fn selected_messages(index: &MessageIndex<'_>, matches: Option<Vec<u64>>, input: &Input) -> anyhow::Result<Vec<u64>> {
     if let Some(missing) = input.numbers.iter().find(|range| range.first() > index.len()) {
         bail!("there is no message {missing}: the capture has {}", counted(index.len(), "message", "messages"));
     }
+    let mut numbers = matches.unwrap_or_else(|| (1..=index.len()).collect());
     if !input.numbers.is_empty() {
         numbers.retain(|number| input.numbers.iter().any(|range| range.contains(*number)));
     }
     numbers.truncate(input.count.map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)));
     if numbers.is_empty() {
-        bail!("nothing written: no message matches");
+        let has_only_packets = index.is_empty() && index.packet_count() > 0;
+        let advice = if has_only_packets { "; to save packets without messages, use --packets" } else { "" };
+        bail!("nothing written: no message matches{advice}");
     }
-    slice::add_exchanges(&index, &mut numbers);
+    Ok(numbers)
+}
+
+fn save_messages(
+    slicer: &Slicer<'_, '_>,
+    mut numbers: Vec<u64>,
+    arguments: &SliceArgs,
+    target: Target<'_>,
+) -> anyhow::Result<Saved> {
     if arguments.connections {
-        numbers = slice::whole_connections(&index, &numbers);
+        numbers = slice::whole_connections(slicer.index, &numbers);
     }
-    slice::add_required(&index, &mut numbers).map_err(anyhow::Error::msg)?;
-    let written = slice::write(&index, &numbers.iter().copied(), decoding, arguments.redact, &mut |_| true);
-    let (mut file, omissions) = written.map_err(anyhow::Error::msg)?;
-    std::io::copy(&mut file, &mut output)?;
-    drop(progress);
-    let _complete = signals::defer();
-    output.publish()?;
-    context.input.report_topics(&topics, false);
-    let saved = counted(numbers.len() as u64, "message", "messages");
-    let report = format!("saved {saved}; {}", omissions.describe(arguments.redact));
-    if context.output.style.has_json_summary {
-        let Withheld { secrets, undecoded, repeated, contents, names, truncated, unrecognized } = omissions.withheld;
-        let summary = serde_json::json!({
+    let selected = numbers.len() as u64;
+    slice::add_exchanges(slicer.index, &mut numbers);
+    slice::add_required(slicer.index, &mut numbers)?;
+    let saved = slicer.write_messages(&numbers.iter().copied(), target)?;
+    Ok(Saved { report: saved.describe(selected, ""), key: "saved", count: saved.messages, omissions: saved.omissions })
+}
+
+fn save_packets(
+    slicer: &Slicer<'_, '_>,
+    matches: Option<Vec<u64>>,
+    arguments: &SliceArgs,
+    input: &Input,
+    target: Target<'_>,
+) -> anyhow::Result<Saved> {
+    let has_whole_matches = arguments.connections && matches.is_some();
+    let saved = if has_whole_matches || !input.numbers.is_empty() || input.count.is_some() {
+        let numbers = &selected_messages(slicer.index, matches, input)?;
+        let period = input.filter.as_ref().filter(|_| !arguments.connections);
+        slicer.write_packets(&PacketChoice::Messages { numbers, period }, target)?
+    } else {
+        let traffic = &kafka_traffic(slicer.index, slicer.decoding);
+        let choice = match input.filter.as_ref().zip(matches.as_deref()) {
+            Some((filter, matches)) => PacketChoice::Filter { traffic, filter, matches },
+            None => PacketChoice::All(traffic),
+        };
+        slicer.write_packets(&choice, target)?
+    };
+    let advice = if saved.needs_keys() { "; without --packets, the messages are saved decrypted" } else { "" };
+    Ok(Saved {
+        report: saved.describe("") + advice,
+        key: "saved_packets",
+        count: saved.packets,
+        omissions: saved.omissions,
+    })
+}
+
+impl Saved {
+    fn json(&self, index: &MessageIndex<'_>) -> serde_json::Value {
+        let Withheld { secrets, undecoded, outside_messages, repeated, contents, names, truncated, unrecognized } =
+            &self.omissions.withheld;
+        serde_json::json!({
             "messages": index.len(),
-            "saved": numbers.len(),
+            self.key: self.count,
             "withheld": {
                 "secrets": secrets, "undecoded": undecoded, "copies": repeated, "contents": contents, "names": names,
+                "outside_messages": outside_messages,
             },
-            "left_out": omissions.left_out,
+            "left_out": self.omissions.left_out,
             "truncated": truncated.len(),
             "unrecognized": unrecognized,
-        });
-        // Nothing can be done about a closed standard error.
-        let _ = writeln!(std::io::stderr(), "{summary}");
-    } else if omissions.withheld.truncated.is_empty() {
-        context.terminal.note(&report);
-    } else {
-        log(&report);
+        })
     }
-    Ok(if errors.is_empty() { End::Done } else { End::Damaged })
 }

@@ -22,6 +22,7 @@ use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 use kafkascope_traffic::stream::{ConnectionId, KeyLog, Traced};
 use kafkascope_traffic::topic_sources;
 
+use super::catch_up::CatchUp;
 use super::checker::{CheckedPage, Checker, UncheckedPage};
 use super::entry::{Endpoints, Entry, MessageType, Record};
 use super::forgetting::{Boundary, Forgotten, Schedule};
@@ -33,20 +34,22 @@ pub struct Indexer<'i, 'p> {
     reading: Reading<'p, Writer<'i, 'p>>,
     /// Set if only the latest packets can be read again.
     schedule: Option<Schedule>,
+    /// It is served after the next read, which takes what has arrived before it.
+    catch_up: Option<CatchUp>,
 }
 
 impl<'i, 'p> Indexer<'i, 'p> {
     /// Creates an indexer for an empty index. The captures must have been opened with
     /// [`Reread::Yes`](kafkascope_traffic::capture::Reread).
     pub fn new(index: &'i MessageIndex<'p>, captures: Captures, options: Options) -> Self {
-        let mut session = MessageReader::new(index.catalog(), options, Writer::new(index));
-        session.use_topics(&topic_sources::stored(&captures));
+        let mut session = MessageReader::new(index.catalog(), options.clone(), Writer::new(index));
         session.trace();
         index.packets_mut().are_generated = captures.have_comment(PacketBuilder::COMMENT);
         let mut sources = captures.sources();
         let capacity = sources.iter().find_map(Source::capacity);
         let mut state = index.state_mut();
         state.captures = sources.len();
+        state.options = options;
         // Data that the captures don't contain literally goes to temporary files, so that it can be read again.
         // It is smaller than its packets, so it lasts as long as they do with the same limit.
         let mut add_spool = |name| match Spool::with_limit(capacity) {
@@ -72,7 +75,9 @@ impl<'i, 'p> Indexer<'i, 'p> {
         state.status.may_wait = captures.may_wait();
         state.status.opened = true;
         drop(state);
-        Self { reading: Reading::new(captures, session), schedule: capacity.map(Schedule::new) }
+        let stored = topic_sources::stored(&captures);
+        let schedule = capacity.map(Schedule::new);
+        Self { reading: Reading::new(captures, session), schedule, catch_up: None }.with_topics(&stored)
     }
 
     /// Decrypts TLS connections with secrets from a key log, which may still be growing.
@@ -86,6 +91,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
     #[must_use]
     pub fn with_topics(mut self, topics: &TopicNames) -> Self {
         self.reading.messages.use_topics(topics);
+        self.reading.messages.sink().index.state_mut().given_topics = topics.changed_since(0);
         self
     }
 
@@ -110,22 +116,21 @@ impl<'i, 'p> Indexer<'i, 'p> {
     }
 
     fn read(&mut self, stop: &AtomicBool) {
+        let index = self.reading.messages.sink().index;
         let mut packets = 0_u64;
+        let mut is_idle = false;
         while !stop.load(Ordering::Relaxed) && !self.reading.messages.sink().has_failed() {
             let done = self.reading.step();
-            match &done {
-                Step::Packet | Step::Waiting { .. } => {}
-                Step::Damage(damage) => {
-                    self.reading.messages.sink().index.state_mut().status.errors.push(damage.to_string());
-                }
-                Step::End => break,
+            if std::mem::take(&mut is_idle) {
+                index.end_idleness();
             }
-            let is_waiting = matches!(done, Step::Waiting { .. });
-            if is_waiting || packets.is_multiple_of(PACKETS_PER_UPDATE) {
-                let is_behind = self.reading.is_behind();
-                self.reading.messages.sink().index.indexing.update(is_behind);
-                self.reading.messages.sink().publish(is_waiting);
-                self.update_status(false);
+            match done {
+                Step::Packet if packets.is_multiple_of(PACKETS_PER_UPDATE) => self.publish(false),
+                Step::Packet => {}
+                Step::Waiting { .. } => is_idle = self.prepare_to_wait(true),
+                Step::Quiet => is_idle = self.prepare_to_wait(false),
+                Step::Damage(damage) => index.state_mut().status.errors.push(damage.to_string()),
+                Step::End => break,
             }
             if self.schedule.as_ref().is_some_and(|schedule| schedule.is_due(self.reading.captures.offset())) {
                 self.end_part();
@@ -137,6 +142,28 @@ impl<'i, 'p> Indexer<'i, 'p> {
         self.reading.messages.sink().index.state_mut().transports.spans = spans.into();
         self.reading.messages.sink().publish(true);
         self.update_status(true);
+    }
+
+    /// Shows readers all that there is. Returns whether nothing more can come of the packets so far.
+    fn prepare_to_wait(&mut self, has_news: bool) -> bool {
+        let served = self.catch_up.take();
+        if served.is_some() {
+            self.reading.stop_waiting();
+        }
+        if has_news || served.is_some() {
+            self.publish(true);
+        }
+        let is_idle = self.reading.is_idle();
+        self.catch_up = self.reading.messages.sink().index.answer_catch_up(served, is_idle);
+        is_idle
+    }
+
+    /// See [`Writer::publish`].
+    fn publish(&mut self, all: bool) {
+        let is_behind = self.reading.is_behind();
+        self.reading.messages.sink().index.indexing.update(is_behind);
+        self.reading.messages.sink().publish(all);
+        self.update_status(false);
     }
 
     /// Notes how far the index has got, and forgets the oldest part of it.

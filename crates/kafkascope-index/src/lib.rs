@@ -20,6 +20,7 @@
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
+mod catch_up;
 mod checker;
 mod entry;
 mod error;
@@ -44,6 +45,7 @@ mod transports;
 mod unanswered;
 mod window;
 
+pub use catch_up::CatchUp;
 pub use entry::Entry;
 pub use error::IndexError;
 pub use find::Wanted;

@@ -8,7 +8,7 @@ use foldhash::HashMap;
 use kafkascope_base::right_of_way::RightOfWay;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::Summary;
-use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::dissect::{TopicId, TopicNames};
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_query::exchange::Outcome;
 use kafkascope_traffic::capture::{
@@ -18,6 +18,7 @@ use kafkascope_traffic::conversation::{self, Event, Message, Unanswered};
 use kafkascope_traffic::stream::{self, ConnectionId};
 use kafkascope_traffic::stream::{Spans, Transport};
 
+use super::catch_up::CatchUps;
 use super::entry::{Endpoints, Entry, MessageType, Problems};
 use super::error::IndexError;
 use super::events::EventLog;
@@ -44,6 +45,7 @@ pub struct MessageIndex<'p> {
     /// It has its own lock, which is taken for each packet, and never together with the other one.
     packets: RwLock<PacketStore>,
     pub(super) matched: Mutex<MatchedConnections>,
+    pub(super) catch_ups: Mutex<CatchUps>,
     /// Live traffic that isn't indexed in time is lost, whereas scans can wait.
     pub(super) indexing: RightOfWay,
     notifier: Notifier,
@@ -69,6 +71,9 @@ pub(super) struct State<'p> {
     /// In packet order.
     pub(super) comments: Vec<PacketComments>,
     pub(super) topics: TopicNames,
+    /// The topics whose names were known before the first packet.
+    pub(super) given_topics: Vec<TopicId>,
+    pub(super) options: conversation::Options,
     pub(super) sources: Arc<[Source]>,
     /// How many of the sources are captures. They come first.
     pub(super) captures: usize,
@@ -179,6 +184,8 @@ impl<'p> MessageIndex<'p> {
             client_ids: HashMap::default(),
             comments: Vec::new(),
             topics: TopicNames::default(),
+            given_topics: Vec::new(),
+            options: conversation::Options::default(),
             sources: Arc::default(),
             captures: 0,
             names: Names::default(),
@@ -191,6 +198,7 @@ impl<'p> MessageIndex<'p> {
             state: RwLock::new(state),
             packets,
             matched,
+            catch_ups: Mutex::default(),
             indexing: RightOfWay::default(),
             notifier: Notifier::default(),
             jobs: None,
@@ -215,6 +223,21 @@ impl<'p> MessageIndex<'p> {
     /// The names of topics so far. They apply to all messages.
     pub fn topics(&self) -> TopicNames {
         self.state().topics.clone()
+    }
+
+    /// The topics whose names aren't from packets, but from the user or the comments of a slice.
+    pub fn given_topics(&self) -> Vec<TopicId> {
+        self.state().given_topics.clone()
+    }
+
+    /// How its messages were found.
+    pub fn options(&self) -> conversation::Options {
+        self.state().options.clone()
+    }
+
+    /// The names of the hosts and interfaces in the captures.
+    pub fn names(&self) -> Names {
+        self.state().names.clone()
     }
 
     /// Notified of every change to the index. Other threads that work for the same waiting thread can use it too.

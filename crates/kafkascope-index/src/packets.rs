@@ -2,6 +2,7 @@
 //!
 //! The index stores where each packet is, its TCP stream, and what reassembly has noted of it. Headers are read again.
 
+mod cursor;
 mod dissector;
 mod finder;
 mod log;
@@ -22,6 +23,7 @@ use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Extras;
 use kafkascope_traffic::packet_tree::PacketTree;
 
+pub use self::cursor::{PacketCursor, PacketEntry, Payload, Piece, StreamSet};
 pub use self::dissector::PacketDissector;
 use self::finder::MessageFinder;
 use self::read::PacketBuffer;

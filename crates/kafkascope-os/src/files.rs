@@ -286,6 +286,12 @@ impl Output {
         (cfg!(unix) && handle.try_lock().is_ok()).then(|| Lock(Arc::clone(handle)))
     }
 
+    /// The file that is being written, for reading it again or starting anew before it is published. Pipes and devices
+    /// have none.
+    pub fn draft(&self) -> Option<Arc<fs::File>> {
+        self.unpublished.as_ref().map(|unpublished| Arc::clone(&unpublished.handle))
+    }
+
     /// Flushes the output and gives the file its name. Output that others read while it grows is published early, and
     /// again at its end.
     ///

@@ -115,7 +115,7 @@ impl<'q, 'p> Reader<'q, 'p> {
     fn run(mut self) -> io::Result<Summary> {
         while self.sink().wants_more() {
             match self.reading.step() {
-                Step::Packet => {}
+                Step::Packet | Step::Quiet => {}
                 Step::Waiting { is_stalled } => {
                     if is_stalled {
                         self.sink().release(Patience::Live);

@@ -38,6 +38,7 @@ mod preview;
 mod quotes;
 mod reader;
 mod recover;
+mod rewriting;
 mod segment;
 mod segments;
 mod signals;
@@ -46,6 +47,7 @@ mod stamps;
 mod stream_numbers;
 mod tcp_options;
 mod trace;
+mod waiting;
 mod window;
 
 pub use arrival::Pace;
@@ -68,6 +70,7 @@ pub(crate) use pcapng::HELLOS;
 pub use pipe::enlarge_pipe;
 pub(crate) use quotes::quoted_segment;
 pub use reader::CaptureReader;
+pub use rewriting::{DataKind, DatagramKey, IpFragment, PacketLayout};
 pub use segment::{PacketCounters, PayloadCounters, Segment, SkipReason};
 pub use segments::{Segments, segment};
 pub(crate) use signals::Signals;
@@ -75,6 +78,7 @@ pub use source::{Source, Spool};
 pub use stamps::is_process_stamp;
 pub use stream_numbers::StreamNumbers;
 pub(crate) use trace::{Header, Step, trace};
+pub use waiting::Poll;
 
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,6 @@
 //! Writes pcapng files (draft-ietf-opsawg-pcapng), either from captured packets or from messages.
 
+mod captured;
 mod generated_tcp;
 mod packet_builder;
 
@@ -10,6 +11,7 @@ use kafkascope_base::time::Time;
 use crate::capture::{ByteOrder, HELLOS, InterfaceId, LinkType};
 use crate::conversation::Chunk;
 
+pub use captured::CapturedPackets;
 pub use generated_tcp::GeneratedTcp;
 pub use packet_builder::PacketBuilder;
 
@@ -172,9 +174,13 @@ pub fn host_name(out: &mut Vec<u8>, address: IpAddr, name: &str) {
 
 /// Writes a packet. `resolution` must be that of the interface.
 pub fn packet(out: &mut Vec<u8>, packet: &WrittenPacket<'_>, resolution: Resolution) {
+    packet_of_interface(out, 0, packet, resolution);
+}
+
+fn packet_of_interface(out: &mut Vec<u8>, interface: u32, packet: &WrittenPacket<'_>, resolution: Resolution) {
     let time = resolution.units(packet.time);
     block(out, 6, |out| {
-        let words = [0, (time >> 32) as u32, time as u32, packet.data.len() as u32, packet.original_length];
+        let words = [interface, (time >> 32) as u32, time as u32, packet.data.len() as u32, packet.original_length];
         out.extend(words.iter().flat_map(|word| word.to_le_bytes()));
         out.extend_from_slice(packet.data);
         pad(out);

@@ -1,12 +1,18 @@
 //! The loop over packets: passes those of captures to a [`MessageReader`], one step at a time.
 
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use kafkascope_base::time::Time;
 
-use crate::capture::{Backlog, Captures, Damage, Packet};
+use crate::capture::{Backlog, Captures, Damage, Flow, Packet};
 use crate::conversation::{MessageReader, MessageSink};
 use crate::pcapng::PacketBuilder;
+use crate::stream::{MAX_SILENCE, Silence};
+
+/// While anything waits for further packets, a step blocks for at most this long.
+const TICK: Duration = Duration::from_millis(50);
+/// Time between two looks at all waits of a stream.
+const CHECK_INTERVAL: i64 = 500 * Time::MILLISECOND;
 
 /// Captures that are being read.
 pub struct Reading<'p, S> {
@@ -16,6 +22,18 @@ pub struct Reading<'p, S> {
     pub messages: MessageReader<'p, S>,
     state: State,
     backlog: Option<Backlog>,
+    clock: Clock,
+}
+
+/// Measures time in a stream, where a packet may never come to show that a wait is over.
+#[derive(Default)]
+struct Clock {
+    /// The number of segments when the input fell quiet.
+    segments: u64,
+    /// Nanoseconds that reading has waited in vain since then.
+    quiet: i64,
+    /// The [`CHECK_INTERVAL`] in which the waits were last looked at.
+    checked: i64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -41,6 +59,8 @@ pub enum Step {
         /// It may take long. Messages that were held back have been passed on.
         is_stalled: bool,
     },
+    /// Nothing has arrived for a moment, and there are no new results.
+    Quiet,
     /// All messages have been passed on.
     End,
 }
@@ -64,7 +84,7 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
     pub fn new(captures: Captures, mut messages: MessageReader<'p, S>) -> Self {
         messages.use_names(captures.names().clone());
         messages.are_slices = captures.have_comment(PacketBuilder::COMMENT);
-        Self { backlog: captures.backlog(), captures, messages, state: State::New }
+        Self { backlog: captures.backlog(), captures, messages, state: State::New, clock: Clock::default() }
     }
 
     /// Processes the next packet, or the buffered data after the last one.
@@ -105,16 +125,60 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
             }
             State::Arriving if !self.captures.is_ready() => {
                 self.state = State::Announced;
+                self.check_waits();
                 let is_waiting = self.messages.sink().holds_results();
                 Some(Step::Waiting { is_stalled: self.messages.release_if_stalled(&mut self.captures, is_waiting) })
             }
-            State::Announced => {
-                self.state = State::Arriving;
-                None
-            }
+            State::Announced => self.wait(),
             State::Finished => Some(Step::End),
             State::Files | State::Arriving => None,
         }
+    }
+
+    /// Waits for the next packet if the clock is needed meanwhile. Returns a step if it hasn't come yet.
+    fn wait(&mut self) -> Option<Step> {
+        if !self.needs_clock() || self.captures.wait(TICK) {
+            self.state = State::Arriving;
+            return None;
+        }
+        self.clock.quiet = self.clock.quiet.saturating_add(TICK.as_nanos() as i64);
+        Some(if self.check_waits() { Step::Waiting { is_stalled: true } } else { Step::Quiet })
+    }
+
+    /// Whether the next wait for input must be limited. That costs a thread, so other waits aren't.
+    fn needs_clock(&mut self) -> bool {
+        self.captures.has_poll() || self.clock.quiet <= MAX_SILENCE + CHECK_INTERVAL && self.messages.is_waiting()
+    }
+
+    /// Ends the waits that are overdue, from time to time. Returns whether it has looked at them.
+    fn check_waits(&mut self) -> bool {
+        let segments = self.messages.packets().segments;
+        if std::mem::replace(&mut self.clock.segments, segments) != segments {
+            self.clock.quiet = 0;
+        }
+        let silence = self.messages.silence(self.clock.quiet);
+        let interval = silence.now().period(CHECK_INTERVAL);
+        // The results for an old capture must not depend on how a pipe divides it.
+        if interval == self.clock.checked
+            || !self.messages.is_waiting()
+            || self.captures.description().flow != Flow::Stream
+        {
+            return false;
+        }
+        self.clock.checked = interval;
+        self.messages.stop_waiting(silence);
+        true
+    }
+
+    /// Passes on all that waits for further packets, as the end of the captures would, but leaves connections open.
+    pub fn stop_waiting(&mut self) {
+        let silence = Silence { duration: MAX_SILENCE, ..self.messages.silence(0) };
+        self.messages.stop_waiting(silence);
+    }
+
+    /// Whether all messages so far were passed on, and the next step may block until further packets arrive.
+    pub fn is_idle(&mut self) -> bool {
+        self.state == State::Announced && !self.needs_clock()
     }
 
     /// Whether live traffic arrives faster than it is read, so that packets pile up in the system's buffer.

@@ -12,7 +12,7 @@
 //! - **Missing bytes are given up** once the receiver has acknowledged them (or was never seen), and 256 packets of
 //!   the connection or 2 s of capture time have passed; when buffers exceed the [`Limits`], oldest first; and when
 //!   the connection closes. An acknowledgment isn't enough: captures of several queues may contain it, and the
-//!   answer, before the data.
+//!   answer, before the data. In a stream, time also passes without packets (see `silence`).
 //! - **A stream without SYN** starts with its first bytes. It is buffered for 8 packets of the connection, 200 ms or
 //!   64 kB, or until live input pauses, in case segments are out of order; lower sequence numbers are dropped later.
 //!   A single byte doesn't start a stream: it is probably a keep-alive. If neither SYN was captured, both streams are
@@ -39,6 +39,7 @@ mod flow;
 mod half;
 mod limits;
 mod output;
+mod silence;
 mod sink;
 mod spans;
 mod table;
@@ -47,6 +48,7 @@ mod trace;
 mod transport;
 
 pub use limits::{Counters, Limits};
+pub(crate) use silence::{MAX_SILENCE, Silence};
 pub use sink::{
     Close, Connection, ConnectionId, Direction, End, Extent, FirstClose, Gap, GapCause, Mark, Origin, StreamSink,
 };
@@ -54,7 +56,7 @@ pub use spans::Spans;
 pub use table::Reassembler;
 pub use tls::{
     Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, OpenHellos, Searches, Stage, Suite, Tls,
-    TlsDecryptor, TlsVersion, tls_record_length,
+    TlsDecryptor, TlsVersion, tls_record_length, tls_records_in,
 };
 pub(crate) use tls::{body_length, starts_record};
 pub use trace::{Anchor, Notes, TlsTrace, Trace, Traced};

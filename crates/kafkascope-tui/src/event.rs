@@ -40,6 +40,8 @@ pub(crate) enum Effect {
         what: String,
         content: Vec<u8>,
     },
+    /// Give the terminal back, and print this there. The loop goes on without keys or frames.
+    ReleaseTerminal(String),
     Quit(Exit),
 }
 
@@ -50,6 +52,8 @@ pub struct Exit {
     pub signal: Option<i32>,
     /// The outcome of a last save, which the screen had no time to show.
     pub saved: Option<String>,
+    /// What a signal has cost.
+    pub lost: Option<String>,
     /// The first panic of a worker.
     pub internal_error: Option<String>,
 }

@@ -7,9 +7,10 @@ mod source_state;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kafkascope_index::Status;
+use kafkascope_index::{CatchUp, Status};
 use kafkascope_live::RelayState;
 use kafkascope_traffic::capture::{Captures, Flow, InputDescription};
+use kafkascope_traffic::conversation::{ConnectionEventKind, Event};
 
 use self::rate::Rate;
 use self::repaint::Repaint;
@@ -55,6 +56,15 @@ pub(crate) struct News {
     pub(crate) needs_repaint: bool,
 }
 
+/// A request for the messages that wait for missing bytes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CatchingUp {
+    request: CatchUp,
+    since: Instant,
+}
+
+/// An indexer that doesn't answer a [`CatchingUp`] in this time is blocked.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 /// Minimum time between two snapshots while messages keep arriving.
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Minimum time between two snapshots while the user waits for the first message.
@@ -167,6 +177,37 @@ impl Intake {
         if let Some(wait) = rate.next_update(clock.now()) {
             clock.wake_at(clock.now() + wait);
         }
+    }
+
+    /// Asks for the messages of a stream that wait for missing bytes. `None` if there are none.
+    pub(crate) fn catch_up(&self, now: Instant) -> Option<CatchingUp> {
+        let request = if self.is_stream() { self.index.catch_up() } else { None };
+        request.map(|request| CatchingUp { request, since: now })
+    }
+
+    /// Whether these messages have reached the snapshot, and `is_listed` accepts their number.
+    pub(crate) fn has_caught_up(
+        &self,
+        wait: Option<CatchingUp>,
+        clock: &Clock,
+        is_listed: impl Fn(u64) -> bool,
+    ) -> bool {
+        let Some(CatchingUp { request, since }) = wait else { return true };
+        let is_done = |messages| self.latest.messages >= messages && (self.is_paused() || is_listed(messages));
+        self.index.caught_up(request).is_some_and(is_done) || clock.has_reached(since + CATCH_UP_TIMEOUT)
+    }
+
+    /// Whether the input has messages, or packets that explain why it hasn't.
+    pub(crate) fn has_evidence(&self) -> bool {
+        let has_failed = |(_, event): &(u64, Event)| matches!(event, Event::Connection(event) if matches!(event.kind, ConnectionEventKind::Failed { .. }));
+        !self.index.is_empty()
+            || self.index.status().tls.undecrypted() > 0
+            || self.index.events(0, u64::MAX).0.iter().any(has_failed)
+    }
+
+    /// Whether reading the captured packets takes the key log.
+    pub(crate) fn is_decrypted(&self) -> bool {
+        self.latest.status.tls.decrypted > 0
     }
 
     /// Ends the input after the packets up to now.

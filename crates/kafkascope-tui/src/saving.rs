@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use kafkascope_formats::slice::Level;
+use kafkascope_query::filter::Filter;
 
 use crate::clock::Clock;
 use crate::departure::Departure;
 use crate::intake::Intake;
 use crate::jobs::messages::MessageList;
-use crate::jobs::save::{Content, SaveFormat, SaveJob, SaveReply, Selection};
+use crate::jobs::save::{Content, Covered, SaveFormat, SaveJob, SaveReply, Selection};
 use crate::jobs::target::Target;
 use crate::jobs::worker::Worker;
 
@@ -20,21 +20,22 @@ pub(crate) enum Save {
     /// The messages that are listed when the name is entered.
     Listed(SaveFormat),
     /// The whole capture up to its end, before the user leaves it.
-    Last(Level, Departure),
+    Last(SaveFormat, Departure),
 }
 
 pub(crate) struct Saves {
     worker: Worker<SaveJob, SaveReply>,
     running: Option<Running>,
-    /// For each saved file, the number up to which it has all messages.
-    saved: HashMap<PathBuf, u64>,
+    /// What each saved file has of the input.
+    saved: HashMap<PathBuf, Option<Covered>>,
+    /// The outcomes since a signal has taken the screen away.
+    unseen: Option<Vec<Result<String, String>>>,
 }
 
 struct Running {
     target: Target,
     stage: Stage,
-    /// The number of messages that it has, if those are all so far.
-    covers: u64,
+    covers: Option<Covered>,
     progress: Progress,
     then: Option<Departure>,
 }
@@ -45,10 +46,10 @@ enum Stage {
     /// All other saves have one pass.
     Only,
     /// The input is ended after this pass.
-    FirstPass(Level),
+    FirstPass(SaveFormat),
     /// The input is delivering its last packets.
     Draining {
-        level: Level,
+        format: SaveFormat,
         outcome: String,
         since: Instant,
     },
@@ -75,8 +76,7 @@ impl Save {
     /// The format of the file, if it has messages.
     pub(crate) fn format(&self) -> Option<SaveFormat> {
         match self {
-            Self::Content(Content::Messages(_, format)) | Self::Listed(format) => Some(*format),
-            Self::Last(level, _) => Some(SaveFormat::Pcapng(*level)),
+            Self::Content(Content::Messages(_, format)) | Self::Listed(format) | Self::Last(format, _) => Some(*format),
             Self::Content(Content::Copied(_) | Content::Table(_)) => None,
         }
     }
@@ -84,31 +84,59 @@ impl Save {
 
 impl Saves {
     pub(crate) fn new(worker: Worker<SaveJob, SaveReply>) -> Self {
-        Self { worker, running: None, saved: HashMap::new() }
+        Self { worker, running: None, saved: HashMap::new(), unseen: None }
     }
 
-    /// Starts a save. None may be running.
-    pub(crate) fn start(&mut self, save: Save, target: Target, listed: &MessageList, intake: &Intake) {
-        match save {
-            Save::Content(content) => self.write(content, target, Stage::Only, None),
+    /// Starts a save. None may be running. `filter` has chosen the `listed` messages.
+    pub(crate) fn start(
+        &mut self,
+        save: Save,
+        target: Target,
+        listed: &MessageList,
+        filter: Option<&Filter>,
+        intake: &Intake,
+    ) {
+        let (content, stage, then) = match save {
+            Save::Content(content) => (content, Stage::Only, None),
             Save::Listed(format) => {
-                let content = Content::Messages(Selection::Messages(listed.in_capture_order()), format);
-                self.write(content, target, Stage::Only, None);
+                let selection = Selection::Listed(listed.in_capture_order(), filter.cloned().map(Box::new));
+                (Content::Messages(selection, format), Stage::Only, None)
             }
-            Save::Last(level, then) => {
-                self.write(everything(level, intake), target, Stage::FirstPass(level), Some(then));
-            }
-        }
+            Save::Last(format, then) => (everything(format, intake), Stage::FirstPass(format), Some(then)),
+        };
+        self.write(content, target, stage, then, intake);
     }
 
-    fn write(&mut self, content: Content, target: Target, stage: Stage, then: Option<Departure>) {
-        let covers = content.covers();
+    fn write(&mut self, content: Content, target: Target, stage: Stage, then: Option<Departure>, intake: &Intake) {
+        let covers = content.covers(&intake.index);
         self.worker.start(SaveJob { content, target: target.clone() });
         self.running = Some(Running { target, stage, covers, progress: Progress::default(), then });
     }
 
     /// Takes the replies of the worker, and goes on to the next stage.
     pub(crate) fn update(&mut self, intake: &Intake, clock: &Clock) -> Option<Finished> {
+        let finished = self.advance(intake, clock)?;
+        let Some(unseen) = &mut self.unseen else { return Some(finished) };
+        unseen.push(match finished {
+            Finished::Saved(outcome, _) => Ok(outcome),
+            Finished::Failed(error) => Err(error),
+        });
+        None
+    }
+
+    /// From now on, outcomes are kept for the end of the program, and nothing follows a save.
+    pub(crate) fn keep_outcomes(&mut self) {
+        self.unseen.get_or_insert_default();
+        if let Some(running) = &mut self.running {
+            running.then = None;
+        }
+    }
+
+    pub(crate) fn take_outcomes(&mut self) -> Vec<Result<String, String>> {
+        self.unseen.take().unwrap_or_default()
+    }
+
+    fn advance(&mut self, intake: &Intake, clock: &Clock) -> Option<Finished> {
         let mut running = self.running.take()?;
         for reply in self.worker.replies() {
             match reply {
@@ -116,21 +144,21 @@ impl Saves {
                 SaveReply::Done(Err(error)) => return Some(Finished::Failed(error)),
                 SaveReply::Done(Ok(outcome)) => {
                     self.saved.insert(running.target.real_path(), running.covers);
-                    let Stage::FirstPass(level) = running.stage else {
+                    let Stage::FirstPass(format) = running.stage else {
                         return Some(running.finish(outcome, intake));
                     };
                     intake.drain();
-                    running.stage = Stage::Draining { level, outcome, since: clock.now() };
+                    running.stage = Stage::Draining { format, outcome, since: clock.now() };
                 }
             }
         }
         match running.stage {
-            Stage::Draining { level, ref outcome, since } if is_drained(intake, since, clock) => {
+            Stage::Draining { format, ref outcome, since } if is_drained(intake, since, clock) => {
                 if self.has_all(intake) {
                     let outcome = outcome.clone();
                     return Some(running.finish(outcome, intake));
                 }
-                self.write(everything(level, intake), running.target.again(), Stage::LastPass, running.then);
+                self.write(everything(format, intake), running.target.again(), Stage::LastPass, running.then, intake);
             }
             Stage::Only | Stage::FirstPass(_) | Stage::LastPass if !self.worker.is_busy() => {
                 return Some(Finished::Failed(format!("not saved to {} because of an internal error", running.target)));
@@ -140,10 +168,12 @@ impl Saves {
         None
     }
 
-    /// Whether every message so far is in a file.
+    /// Whether all that is worth keeping of the input so far is in a file.
     pub(crate) fn has_all(&self, intake: &Intake) -> bool {
-        let messages = intake.index.len();
-        messages == 0 || self.saved.iter().any(|(path, covers)| messages <= *covers && path.exists())
+        let (messages, packets) = (intake.index.len(), intake.index.packet_count());
+        let is_all =
+            |covered: Covered| messages <= covered.messages && covered.packets.is_none_or(|saved| packets <= saved);
+        !intake.has_evidence() || self.saved.iter().any(|(path, covers)| covers.is_some_and(is_all) && path.exists())
     }
 
     /// The file that is being written.
@@ -192,8 +222,8 @@ impl Running {
     }
 }
 
-fn everything(level: Level, intake: &Intake) -> Content {
-    Content::Messages(Selection::Messages(MessageList::all(&intake.index)), SaveFormat::Pcapng(level))
+fn everything(format: SaveFormat, intake: &Intake) -> Content {
+    Content::Messages(Selection::Listed(MessageList::all(&intake.index), None), format)
 }
 
 fn is_drained(intake: &Intake, since: Instant, clock: &Clock) -> bool {

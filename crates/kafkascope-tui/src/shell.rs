@@ -90,6 +90,7 @@ impl Shell<'_> {
                 self.terminal.offer_copy(&content)?;
                 self.threads.copy(what, content, post);
             }
+            Effect::ReleaseTerminal(note) => self.terminal.release(&note),
             Effect::Quit(exit) => return Ok(Some(exit)),
         }
         Ok(None)

@@ -36,7 +36,8 @@ use ratatui::layout::{Position, Rect};
 use self::console::Keyboard;
 use self::panics::PanicReports;
 use self::screen::Screen;
-use self::signals::{SIGHUP, SignalHandler};
+pub(crate) use self::signals::SIGHUP;
+use self::signals::SignalHandler;
 #[cfg(unix)]
 use self::tty::Keyboard;
 use crate::draw::theme::Theme;
@@ -66,8 +67,8 @@ pub(crate) enum Incoming {
     /// A signal asks for [`Terminal::suspend`].
     #[cfg_attr(not(unix), allow(dead_code, reason = "only Unix has this signal"))]
     Suspend,
-    /// This signal ends the UI; SIGHUP if the terminal was closed. The process exits unless [`Terminal::close`] follows
-    /// promptly.
+    /// This signal ends the UI; SIGHUP if the terminal was closed. The process exits unless [`Terminal::close`] or
+    /// [`Terminal::release`] follows promptly.
     End(i32),
 }
 
@@ -151,7 +152,12 @@ impl Terminal {
         if self.was_resized.swap(false, Ordering::Relaxed) {
             self.clear()?;
         }
-        self.screen.show(buffer, cursor, &mut BufWriter::new(stdout()))
+        match self.screen.show(buffer, cursor, &mut BufWriter::new(stdout())) {
+            // A save may still be running.
+            Err(error) if is_closed(&error) => (self.send)(Incoming::End(SIGHUP)),
+            outcome => outcome?,
+        }
+        Ok(())
     }
 
     /// Makes the next [`draw`](Self::draw) clear the terminal and write everything again.
@@ -187,6 +193,14 @@ impl Terminal {
         let mut out = stdout().lock();
         write!(out, "\x1b]52;c;{}\x1b\\", STANDARD.encode(content))?;
         out.flush()
+    }
+
+    /// Restores the terminal after a signal, and prints why the program still runs. Only a further signal ends it then.
+    pub(crate) fn release(&mut self, note: &str) {
+        // The terminal may be closed.
+        let _ = self.restore();
+        let _ = writeln!(io::stderr(), "kafkascope: {note}");
+        self.signals.set_released();
     }
 
     /// Restores the terminal. Takes how the loop has ended, and returns the signal that has ended it, which is SIGHUP

@@ -12,7 +12,7 @@ use crate::departure::{Departure, Next};
 use crate::document::{Document, FirstInput};
 use crate::draw::theme::Theme;
 use crate::event::{Effect, Event, Exit};
-use crate::terminal::Incoming;
+use crate::terminal::{Incoming, SIGHUP};
 use crate::{Index, Options, Subject};
 
 /// The whole state of the UI.
@@ -24,6 +24,8 @@ pub(crate) struct Ui {
     options: Options,
     window: Rect,
     frames: Frames,
+    /// The signal that ends the UI as soon as its saves are finished.
+    ending: Option<i32>,
     /// The first panic of a worker.
     pub(crate) internal_error: Option<String>,
 }
@@ -39,7 +41,7 @@ impl Ui {
         now: Instant,
     ) -> Self {
         let app = App::new(&options, theme, index, first, window, now);
-        Self { app, covered: None, options, window, frames: Frames::default(), internal_error: None }
+        Self { app, covered: None, options, window, frames: Frames::default(), ending: None, internal_error: None }
     }
 
     /// Handles an event. This is the only way in which the UI changes.
@@ -47,13 +49,25 @@ impl Ui {
         let mut effects = Vec::new();
         self.apps().for_each(|app| app.set_time(now));
         self.frames.is_awaited |= matches!(event, Event::Terminal(_));
-        self.dispatch(event, &mut effects);
+        match (event, self.ending) {
+            // One closed terminal is reported several times.
+            (Event::Terminal(Incoming::End(signal)), Some(_)) if signal != SIGHUP => return self.quit_by(signal),
+            (Event::Terminal(_), Some(_)) => {}
+            (event, _) => self.dispatch(event, &mut effects),
+        }
         loop {
             let window = self.window;
             effects.extend(self.apps().flat_map(|app| app.update(window)));
+            if let Some(signal) = self.ending {
+                if self.unfinished_saves().is_empty() {
+                    effects.extend(self.quit_by(signal));
+                    return effects;
+                }
+                break;
+            }
             let Some(departure) = self.app.take_departure() else { break };
             if matches!(departure.next, Next::Nothing) && self.covered.is_none() {
-                effects.extend(self.quit(None, departure.saved));
+                effects.extend(self.quit(Exit { saved: departure.saved, ..Exit::default() }));
                 return effects;
             }
             self.change_document(departure, now, &mut effects);
@@ -90,7 +104,13 @@ impl Ui {
             Event::Terminal(Incoming::Paste(text)) => self.app.paste(text),
             Event::Terminal(Incoming::Resize(window)) => self.window = window,
             Event::Terminal(Incoming::Suspend) => effects.push(Effect::Suspend),
-            Event::Terminal(Incoming::End(signal)) => effects.extend(self.quit(Some(signal), None)),
+            Event::Terminal(Incoming::End(signal)) => {
+                self.ending = Some(signal);
+                if let files @ [_, ..] = self.unfinished_saves().as_slice() {
+                    let note = format!("still saving to {}; Ctrl-C or another signal cancels that", files.join(", "));
+                    effects.push(Effect::ReleaseTerminal(note));
+                }
+            }
             Event::Task(report) => {
                 if let Err(panic) = report.deliver() {
                     self.apps().for_each(|app| app.report_panic(&panic));
@@ -103,8 +123,29 @@ impl Ui {
         }
     }
 
-    fn quit(&mut self, signal: Option<i32>, saved: Option<String>) -> Vec<Effect> {
-        let exit = Exit { signal, saved, internal_error: self.internal_error.clone() };
+    /// The files of the saves that a signal has to wait for.
+    fn unfinished_saves(&mut self) -> Vec<String> {
+        self.apps().flat_map(App::finish_saves).collect()
+    }
+
+    /// Ends the UI because of a signal, and says what became of the input and of its saves.
+    fn quit_by(&mut self, signal: i32) -> Vec<Effect> {
+        let mut lost: Vec<String> =
+            self.unfinished_saves().iter().map(|file| format!("cancelled saving to {file}")).collect();
+        let mut saved = Vec::new();
+        for outcome in self.apps().flat_map(|app| app.saves.take_outcomes()) {
+            match outcome {
+                Ok(text) => saved.push(text),
+                Err(error) => lost.push(error),
+            }
+        }
+        lost.extend(self.apps().filter_map(|app| app.loss()));
+        let [saved, lost] = [saved, lost].map(|texts| (!texts.is_empty()).then(|| texts.join("; ")));
+        self.quit(Exit { signal: Some(signal), saved, lost, internal_error: None })
+    }
+
+    fn quit(&mut self, exit: Exit) -> Vec<Effect> {
+        let exit = Exit { internal_error: self.internal_error.clone(), ..exit };
         self.apps().flat_map(App::close).chain([Effect::Quit(exit)]).collect()
     }
 

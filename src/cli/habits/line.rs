@@ -285,7 +285,9 @@ impl Line {
             if file != "-" {
                 self.add("-o", Some(file));
             }
-            self.remarks.push("-w: `slice` saves the messages in new packets, as pcapng, without secrets".to_owned());
+            self.remarks.push(
+                "-w: `slice` writes pcapng without secrets; add --packets to keep the captured packets".to_owned(),
+            );
             return Some("slice".to_owned());
         }
         let is_json = self.take(&["--json"]).is_some();

@@ -40,6 +40,8 @@ pub struct Withheld {
     pub secrets: u64,
     /// Parts of messages that can't be decoded, and may contain secrets or records.
     pub undecoded: u64,
+    /// Captured packets with payload that is in no message.
+    pub outside_messages: u64,
     /// Occurrences of secrets in other places, such as a password in a topic name.
     pub repeated: u64,
     /// Keys, values and headers of records.
@@ -70,6 +72,7 @@ impl Withheld {
             (self.secrets, "secret", "secrets"),
             (self.repeated, "secret in another place", "secrets in other places"),
             (self.undecoded, "undecoded part", "undecoded parts"),
+            (self.outside_messages, "payload outside of messages", "payloads outside of messages"),
             (self.contents, "key, value or header", "keys, values and headers"),
             (self.names, "name", "names"),
         ];
@@ -109,7 +112,7 @@ pub struct Redactor<'p> {
     pub(super) is_verifying: bool,
 }
 
-const MASK: u8 = b'*';
+pub(super) const MASK: u8 = b'*';
 
 impl<'p> Redactor<'p> {
     pub fn new(decoding: DecodeOptions<'p>, level: Level) -> Self {

@@ -1,5 +1,7 @@
 //! Selects messages, and those that are needed to decode them.
 
+use std::io;
+
 use foldhash::{HashMap, HashSet, HashSetExt};
 use kafkascope_index::{Entry, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::{Member, Span, TopicId, Value, Visitor, dissect};
@@ -36,7 +38,7 @@ pub fn whole_connections(index: &MessageIndex<'_>, numbers: &[u64]) -> Vec<u64> 
 
 /// Adds messages without which others can't be decoded: the request of a response, the SASL handshake of a token, the
 /// `JoinGroup` of a `SyncGroup`, the metadata that names a topic id.
-pub fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> Result<(), String> {
+pub fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> io::Result<()> {
     if numbers.len() as u64 == index.len() {
         return Ok(());
     }
@@ -107,10 +109,14 @@ pub fn add_required(index: &MessageIndex<'_>, numbers: &mut Vec<u64>) -> Result<
     Ok(())
 }
 
-/// The known names of the topic ids in messages. Of topics with the same name, the earliest comes first.
-pub(super) fn named_topics(index: &MessageIndex<'_>, numbers: impl Iterator<Item = u64>) -> Result<Pairs, String> {
+/// The known names of those `wanted` topic ids that are in messages. Of topics with the same name, the earliest comes first.
+pub(super) fn named_topics(
+    index: &MessageIndex<'_>,
+    wanted: Vec<TopicId>,
+    numbers: impl Iterator<Item = u64>,
+) -> io::Result<Pairs> {
     let names = index.topics();
-    let mut unseen: HashSet<TopicId> = names.changed_since(0).into_iter().collect();
+    let mut unseen: HashSet<TopicId> = wanted.into_iter().collect();
     let (mut buffer, mut found) = (MessageBuffer::sequential(), Vec::new());
     for number in numbers {
         if unseen.is_empty() {

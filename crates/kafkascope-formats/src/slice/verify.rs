@@ -1,49 +1,42 @@
 //! Reads a written capture again, to make sure that nothing is left to withhold.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
-use std::num::NonZeroUsize;
 
+use kafkascope_index::MessageIndex;
 use kafkascope_pipeline::{self as pipeline, CaptureInput, Input, Part, Renderer, Report};
 use kafkascope_protocol::dissect::FaultSummary;
-use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{Captures, Damage, Reread};
-use kafkascope_traffic::conversation::{Endpoint, Message, Options};
-use kafkascope_traffic::pcapng::PacketBuilder;
+use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::topic_sources;
 
+use super::redact::MASK;
 use super::secrets::Secrets;
-use super::{PacketKey, Redactor, packet_keys};
+use super::{PacketKey, Redactor, Written, packet_keys, refusal};
 
 /// Returns the number of messages, and the packets of those that still have something to withhold: a damaged message can change how
 /// the ones after it are read.
 pub(super) fn verify<'p>(
-    file: &mut File,
+    mut file: &File,
+    Written { header_length, options }: Written,
     redactor: &Redactor<'p>,
-    (catalog, jobs): (&'p Catalog, NonZeroUsize),
-    ports: BTreeSet<u16>,
-    comments: &[String],
-) -> Result<(u64, Vec<PacketKey>), String> {
-    let failed = |error: &dyn std::fmt::Display| format!("cannot read the result again: {error}");
-    // A password can be a word of the file header, which is constant apart from names that were searched before.
-    let mut header = Vec::new();
-    PacketBuilder::with_comments(&mut header, comments);
-    file.seek(SeekFrom::Start(header.len() as u64)).map_err(|error| failed(&error))?;
+    index: &MessageIndex<'p>,
+) -> io::Result<(u64, Vec<PacketKey>)> {
+    let failed = |error: &dyn std::fmt::Display| io::Error::other(format!("cannot read the result again: {error}"));
+    file.seek(SeekFrom::Start(header_length)).map_err(|error| failed(&error))?;
     if contains_secret(file, redactor).map_err(|error| failed(&error))? {
-        return Err("nothing written: a secret is still in the result".to_owned());
+        return Err(refusal("a secret is still in the result"));
     }
     let mut captures = Captures::new();
     let copy = file.try_clone().map_err(|error| failed(&error))?;
     captures.add_open_file("the result", copy, Reread::No).map_err(|error| failed(&error))?;
-    let decode_as = ports.into_iter().map(|port| (Endpoint::from(port), true)).collect();
     let (report_damage, damage) = std::sync::mpsc::channel();
     let input = CaptureInput {
         topics: topic_sources::stored(&captures),
-        options: Options { max_frame: u32::MAX >> 1, decode_as, max_buffered: usize::MAX, check_checksums: true },
-        jobs,
+        options,
+        jobs: index.jobs(),
         on_damage: Box::new(move |damage: &Damage| _ = report_damage.send(failed(damage))),
-        ..CaptureInput::new(captures, catalog)
+        ..CaptureInput::new(captures, index.catalog())
     };
     let mut verifier = Verifier { redactor, changed: Vec::new() };
     let summary = pipeline::run(Input::Captures(Box::new(input)), &mut verifier).map_err(|error| failed(&error))?;
@@ -51,7 +44,7 @@ pub(super) fn verify<'p>(
 }
 
 /// Searches the rest of a file, including what isn't part of any message.
-fn contains_secret(file: &mut File, redactor: &Redactor<'_>) -> io::Result<bool> {
+fn contains_secret(file: &File, redactor: &Redactor<'_>) -> io::Result<bool> {
     const STEP: u64 = 1 << 20;
     let mut bytes = Vec::new();
     loop {
@@ -109,7 +102,10 @@ impl<'p> Renderer<'p> for Checker<'p> {
         part: &mut Changed,
         _: &mut dyn FnMut(&mut Changed),
     ) -> FaultSummary {
-        if self.0.redact(message, &mut Vec::new()) != message.frame {
+        let redacted = self.0.redact(message, &mut Vec::new());
+        // Captured packets keep their length, so they have asterisks where a generated message would end.
+        let rest = message.frame.strip_prefix(redacted.as_slice());
+        if rest.is_none_or(|rest| rest.iter().any(|byte| *byte != MASK)) {
             part.0.extend(packet_keys(message));
         }
         FaultSummary::default()

@@ -34,6 +34,10 @@ pub(super) struct Part {
 #[derive(Debug, Default)]
 pub(super) struct Cargo {
     pub(super) is_tls: bool,
+    /// Its cipher suite leaves the data readable.
+    pub(super) is_unencrypted: bool,
+    /// What its payload starts with of the handshake with a proxy, without credentials.
+    pub(super) proxy_handshake: Vec<u8>,
     /// In the order of the payload.
     pub(super) parts: Vec<Part>,
 }
@@ -55,11 +59,17 @@ impl MessageIndex<'_> {
         let broker = self.state().connections.get(&anchor.connection).map(|endpoints| endpoints.broker);
         let store = self.packets();
         let records = store.records(anchor.connection, direction);
-        let mut cargo = Cargo { is_tls: records.is_some(), parts: Vec::new() };
+        let mut cargo = Cargo { is_tls: records.is_some(), ..Cargo::default() };
+        cargo.is_unencrypted = cargo.is_tls && store.is_unencrypted(anchor.connection);
+        let start = start_of(anchor.starts, direction);
+        if let Some(first) = start.and_then(|start| usize::try_from(offset_of(packet, header, start)).ok()) {
+            let rest = store.proxy_handshake(anchor.connection, direction).get(first..).unwrap_or_default();
+            cargo.proxy_handshake = rest.iter().take(header.length as usize).copied().collect();
+        }
         // The byte of a keep-alive is arbitrary, and a RST may have an error text.
         let is_probe = packet.segment.is_some_and(|segment| segment.notes.has(Notes::KEEP_ALIVE));
         let has_data = header.length > 0 && !is_probe && !header.has(RST);
-        let (Some(broker), Some(start), true) = (broker, start_of(anchor.starts, direction), has_data) else {
+        let (Some(broker), Some(start), true) = (broker, start, has_data) else {
             return cargo;
         };
         let is_to_broker = (direction == Direction::Forward) == (broker == anchor.responder);

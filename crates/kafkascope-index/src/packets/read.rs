@@ -56,19 +56,32 @@ impl PacketBuffer {
         if packet.segment.is_none() {
             return Ok(None);
         }
-        for limit in [HEADERS, u32::MAX] {
-            self.read(index, packet, limit)?;
-            let outline = TcpOutline::of(&Packet::again(packet.link, &self.bytes, packet.original_length));
-            if let Some(outline) = outline.filter(|outline| limit > HEADERS || outline.has_all_options()) {
-                let header = Header::new(&outline.segment, outline.flags_and_window);
-                let payload = Some(outline.segment.place.offset as u32);
-                return Ok(Some(Tcp { header, payload, is_generated: outline.is_generated() }));
-            }
+        self.read(index, packet, HEADERS)?;
+        let outline = TcpOutline::of(&Packet::again(packet.link, &self.bytes, packet.original_length));
+        if let Some(outline) = outline.filter(TcpOutline::has_all_options) {
+            return Ok(Some(Tcp::of(&outline)));
         }
-        let header = index.packets().reassembled(packet.number).ok_or_else(|| {
+        self.read(index, packet, u32::MAX)?;
+        index.tcp_in(packet, &self.bytes).map(Some).ok_or_else(|| {
             let name = crate::window::name_of(&index.state().sources, packet.place);
             IndexError::Modified { name, offset: packet.place.offset }
-        })?;
-        Ok(Some(Tcp { header, payload: None, is_generated: false }))
+        })
+    }
+}
+
+impl Tcp {
+    fn of(outline: &TcpOutline<'_>) -> Self {
+        let header = Header::new(&outline.segment, outline.flags_and_window);
+        Self { header, payload: Some(outline.segment.place.offset as u32), is_generated: outline.is_generated() }
+    }
+}
+
+impl MessageIndex<'_> {
+    /// The segment in all bytes of a packet, or the one that it completes as a fragment.
+    pub(super) fn tcp_in(&self, packet: &Stored, bytes: &[u8]) -> Option<Tcp> {
+        if let Some(outline) = TcpOutline::of(&Packet::again(packet.link, bytes, packet.original_length)) {
+            return Some(Tcp::of(&outline));
+        }
+        Some(Tcp { header: self.packets().reassembled(packet.number)?, payload: None, is_generated: false })
     }
 }

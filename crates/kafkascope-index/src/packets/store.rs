@@ -33,6 +33,10 @@ pub(crate) struct PacketStore {
     /// For each connection with TLS, forward and backward: the offsets of the ciphertext and of the plaintext of each
     /// decrypted record, and its length.
     records: HashMap<ConnectionId, [Log<3>; 2]>,
+    /// Those of these connections whose cipher suite doesn't encrypt.
+    unencrypted: HashSet<ConnectionId>,
+    /// Forward and backward, without credentials.
+    proxy_handshakes: HashMap<ConnectionId, [Box<[u8]>; 2]>,
 }
 
 /// The numbers of TLS records of each connection at some time, forward and backward.
@@ -159,6 +163,10 @@ impl PacketStore {
                     stream.set_anchor(anchor);
                 }
             }
+            Traced::ProxyHandshake(connection, bytes) => {
+                self.proxy_handshakes.insert(connection, bytes.map(Box::from));
+            }
+            Traced::Tls(connection, TlsTrace::Unencrypted) => _ = self.unencrypted.insert(connection),
             Traced::Tls(connection, trace) => {
                 let [forward, backward] = self.records.entry(connection).or_default();
                 if let TlsTrace::Decrypted { direction, encrypted, plain, length } = trace {
@@ -224,7 +232,9 @@ impl PacketStore {
         for marks in self.marks.values_mut() {
             marks.forget_while(|[_, message]| *message <= forgotten.messages);
         }
-        let connections: HashSet<ConnectionId> = self.streams.iter().flat_map(Stream::connections).collect();
+        let connections: HashSet<ConnectionId> = self.streams().flat_map(|(_, stream)| stream.connections()).collect();
+        self.unencrypted.retain(|connection| connections.contains(connection));
+        self.proxy_handshakes.retain(|connection, _| connections.contains(connection));
         self.records.retain(|connection, _| connections.contains(connection));
         for (connection, logs) in &mut self.records {
             for (log, count) in logs.iter_mut().zip(counts.get(connection).into_iter().flatten()) {
@@ -247,6 +257,11 @@ impl PacketStore {
 
     pub(super) fn stream(&self, number: u32) -> Option<&Stream> {
         self.streams.get(number)
+    }
+
+    /// All streams with their numbers, in no particular order.
+    pub(super) fn streams(&self) -> impl Iterator<Item = (u32, &Stream)> {
+        self.streams.iter()
     }
 
     /// The stream that has the connection of a stream: itself, or the one on the other side of NAT.
@@ -286,12 +301,24 @@ impl PacketStore {
         Some(if direction == Direction::Forward { forward } else { backward })
     }
 
+    pub(super) fn is_unencrypted(&self, connection: ConnectionId) -> bool {
+        self.unencrypted.contains(&connection)
+    }
+
+    /// It is empty if the connection has none.
+    pub(super) fn proxy_handshake(&self, connection: ConnectionId, direction: Direction) -> &[u8] {
+        let Some([forward, backward]) = self.proxy_handshakes.get(&connection) else { return &[] };
+        if direction == Direction::Forward { forward } else { backward }
+    }
+
     pub(crate) fn memory(&self) -> usize {
         let logs = self.marks.values().map(Log::memory).chain(self.records.values().flatten().map(Log::memory));
         logs.sum::<usize>()
             + self.packets.memory()
             + self.reassembled.memory()
             + self.streams.memory()
+            + self.proxy_handshakes.values().flatten().map(|bytes| bytes.len()).sum::<usize>()
+            + footprint::<(ConnectionId, [Box<[u8]>; 2])>(self.proxy_handshakes.len())
             + footprint::<((ConnectionId, Side), Log<2>)>(self.marks.len())
             + footprint::<(ConnectionId, [Log<3>; 2])>(self.records.len())
     }

@@ -45,8 +45,10 @@ impl Streams {
         Some(self.recent.get_mut(position as usize)?.get_or_insert_with(create))
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Stream> {
-        self.recent.iter().flatten().chain(self.earlier.values())
+    pub(super) fn iter(&self) -> impl Iterator<Item = (u32, &Stream)> {
+        let recent = self.recent.iter().zip(self.first_recent..=u32::MAX);
+        let recent = recent.filter_map(|(stream, number)| Some((number, stream.as_ref()?)));
+        recent.chain(self.earlier.iter().map(|(number, stream)| (*number, stream)))
     }
 
     /// Drops the streams that have ended within the packets up to this number.
@@ -69,7 +71,7 @@ impl Streams {
     }
 
     pub(super) fn memory(&self) -> usize {
-        self.iter().map(Stream::heap_memory).sum::<usize>()
+        self.iter().map(|(_, stream)| stream.heap_memory()).sum::<usize>()
             + self.recent.capacity() * size_of::<Option<Stream>>()
             + footprint::<(u32, Stream)>(self.earlier.len())
     }

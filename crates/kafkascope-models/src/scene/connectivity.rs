@@ -23,6 +23,9 @@ use super::nodes::{Outage, Pauses, Restarts, outages, pauses};
 use crate::model::{Brokers, Connection, IcmpError, Library, LostRequest, Models, Path, Progress, RefusedLogin};
 use crate::observation::{Client, Symbol, Symbols};
 
+/// The port that brokers use by default.
+const KAFKA_PORT: u16 = 9092;
+
 #[derive(Debug)]
 pub struct Connectivity<'m> {
     pub models: &'m Models,
@@ -98,6 +101,29 @@ impl<'m> Connectivity<'m> {
 
     pub fn brokers(&self) -> &Brokers<'m> {
         &self.brokers
+    }
+
+    /// All connections that a finding or a remark about Kafka can rest on, in no particular order. If no broker is known,
+    /// any connection may be one to a broker, unless it is known to have another protocol.
+    pub fn concerning_kafka(&self) -> Vec<&'m Connection> {
+        let concerns_kafka = |connection: &&Connection| {
+            let is_turned_away = connection.rejected_protocol().is_some() && self.is_to_broker(connection);
+            let is_unidentified = connection.tls().is_some() || self.all.is_empty();
+            self.brokers.serves(connection) || is_turned_away || is_unidentified && connection.may_be_to_broker()
+        };
+        self.models.connections.all().iter().filter(concerns_kafka).collect()
+    }
+
+    /// Whether the server of a connection is a broker, whatever its client has sent.
+    pub fn is_to_broker(&self, connection: &Connection) -> bool {
+        connection.broker.port() == KAFKA_PORT
+            || self.brokers.has(connection.broker)
+            || !self.on_path(connection.path()).is_empty()
+    }
+
+    /// The names that were looked up to reach brokers, also with search domains.
+    pub fn names_of_brokers(&self) -> impl Iterator<Item = &'m str> {
+        lookups::names_of_brokers(self.models, &self.all, &self.restarts).into_iter()
     }
 
     /// The connections of clients, oldest first. The second legs of proxies are left out, since they repeat what clients do.

@@ -7,6 +7,7 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use kafkascope_base::time::Time;
 
@@ -21,7 +22,7 @@ use super::file::{CaptureFile, Descriptors, Lost};
 use super::pipe::{self, Pipe};
 use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
-use super::{CaptureError, CaptureReader, InputDescription, Location, Names, Packet};
+use super::{CaptureError, CaptureReader, InputDescription, Location, Names, Packet, Poll};
 use crate::stream::OpenHellos;
 
 mod input;
@@ -471,6 +472,24 @@ impl Captures {
     /// Whether [`Captures::next`] will return without waiting for input.
     pub fn is_ready(&self) -> bool {
         self.pending_inputs().all(Input::is_ready)
+    }
+
+    /// Waits until [`Captures::next`] has what it needs. Returns false if no byte has come for this long.
+    pub(crate) fn wait(&mut self, timeout: Duration) -> bool {
+        let inputs = &mut self.inputs;
+        self.pending.iter().all(|capture| inputs.get_mut(usize::from(*capture)).is_none_or(|input| input.wait(timeout)))
+    }
+
+    /// Says how to wait for the capture that was added last, which must not be compressed. This lets a simulation
+    /// replace the clock.
+    pub fn use_poll(&mut self, poll: Poll) {
+        if let Some(input) = self.inputs.last_mut() {
+            input.bytes().use_poll(poll);
+        }
+    }
+
+    pub(crate) fn has_poll(&mut self) -> bool {
+        self.inputs.last_mut().is_some_and(|input| input.bytes().has_poll())
     }
 
     /// Whether the next packet should follow at once, because a program that captures on this host has begun to write it.

@@ -37,6 +37,12 @@ impl Extras {
         NAMES.iter().filter(|(extra, _)| self.has(*extra)).map(|(_, name)| *name).collect()
     }
 
+    /// For a file that has kept those.
+    #[must_use]
+    pub fn without_packet_comments(self) -> Self {
+        Self(self.0 & !(1 << Extra::PacketComments as u8))
+    }
+
     pub(super) fn has(self, extra: Extra) -> bool {
         self.0 & (1 << extra as u8) != 0
     }

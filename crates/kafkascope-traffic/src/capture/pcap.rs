@@ -118,6 +118,13 @@ impl Pcap {
         self.record(bytes).filter(|record| self.follows(record, self.last.as_ref())).map(|record| record.total)
     }
 
+    /// How many bytes it takes at least to read the next packet. `None` if they start with damage.
+    pub(super) fn needed_for_packet(&self, bytes: &[u8]) -> Option<usize> {
+        /// The longest header of a record, which is that of snoop.
+        const MAX_HEADER: usize = 24;
+        self.record_length(bytes).or((bytes.len() < MAX_HEADER).then_some(MAX_HEADER))
+    }
+
     pub(super) fn drops(&self) -> u64 {
         self.drops
     }

@@ -138,6 +138,24 @@ impl PcapNg {
         matches!(kind, ENHANCED_PACKET | PACKET | SIMPLE_PACKET).then_some(length as usize)
     }
 
+    /// How many bytes it takes at least to read the next packet, with the blocks before it. `None` if there is damage
+    /// or a new section on the way.
+    pub(super) fn needed_for_packet(&self, bytes: &[u8]) -> Option<usize> {
+        let mut start = 0;
+        loop {
+            let Some([kind, length]) = bytes.get(start..).and_then(|rest| self.order.words(rest)) else {
+                return Some(start + BLOCK_HEADER);
+            };
+            if kind == SECTION_HEADER || !(Block { kind, offset: 0, length }).is_length_possible() {
+                return None;
+            }
+            start += length as usize;
+            if matches!(kind, ENHANCED_PACKET | PACKET | SIMPLE_PACKET) {
+                return Some(start);
+            }
+        }
+    }
+
     /// Packets dropped during the capture: the latest count of each interface.
     pub(super) fn drops(&self) -> u64 {
         let drops = self.interfaces.iter().map(|interface| interface.drops);

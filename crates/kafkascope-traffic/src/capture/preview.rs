@@ -8,13 +8,14 @@ use super::background::{Chunks, read_in_background};
 use super::container::{Input, unpacked};
 use super::file::CaptureFile;
 use super::source::FileReader;
+use super::waiting::Waitable;
 
 /// How long to wait for the preview of a pipe, which may be live.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// An input of which a [`Preview`] can be taken once.
 pub(super) struct Previewable {
-    reader: Input,
+    pub(super) reader: Waitable,
     /// Everything that was read so far, as long as a preview is possible.
     consumed: Option<Vec<u8>>,
 }
@@ -28,12 +29,12 @@ pub(super) enum Preview {
 impl Previewable {
     /// For a pipe.
     pub(super) fn new(reader: Input) -> Self {
-        Self { reader, consumed: Some(Vec::new()) }
+        Self { reader: Waitable::new(reader), consumed: Some(Vec::new()) }
     }
 
     /// For a file, which can be read twice instead.
     pub(super) fn without_preview(reader: Input) -> Self {
-        Self { reader, consumed: None }
+        Self { reader: Waitable::new(reader), consumed: None }
     }
 
     /// Stops keeping data for a preview.
@@ -45,7 +46,8 @@ impl Previewable {
     pub(super) fn preview(&mut self, limit: usize) -> Option<Preview> {
         let mut bytes = self.consumed.take()?;
         let consumed = bytes.len();
-        let chunks = read_in_background(std::mem::replace(&mut self.reader, Box::new(io::empty())));
+        let reader = std::mem::replace(&mut self.reader, Waitable::new(Box::new(io::empty())));
+        let chunks = read_in_background(Box::new(reader));
         let deadline = Instant::now() + PATIENCE;
         let mut error = None;
         while bytes.len() < limit
@@ -57,7 +59,7 @@ impl Previewable {
             }
         }
         let current = Cursor::new(bytes.get(consumed..).unwrap_or_default().to_vec());
-        self.reader = Box::new(Chunks { current, error, rest: chunks });
+        self.reader = Waitable::new(Box::new(Chunks { current, error, rest: chunks }));
         Some(Preview::Pipe(bytes))
     }
 }

@@ -267,6 +267,27 @@ impl<R: Read> CaptureReader<R> {
         self.is_finished || self.next.is_some() || self.missing_bytes() == Some(0)
     }
 
+    /// Whether the next packet certainly hasn't been read whole. After damage, that isn't known.
+    pub(super) fn lacks_next_packet(&self) -> bool {
+        /// More than the longest packet of an interface. A longer one is probably damage, which has to be reported.
+        const MAX_AWAITED: usize = 1 << 20;
+        if self.is_ready() {
+            return false;
+        }
+        let bytes = self.window.bytes().get(self.done..).unwrap_or_default();
+        let needed = match &self.format {
+            Format::Pcap(pcap) => pcap.needed_for_packet(bytes),
+            Format::PcapNg(pcapng) => pcapng.needed_for_packet(bytes),
+        };
+        needed.is_some_and(|needed| bytes.len() < needed && needed <= MAX_AWAITED)
+    }
+
+    /// Reads once. Returns whether there were more bytes.
+    pub(super) fn read_more(&mut self) -> bool {
+        let known = self.window.bytes().len();
+        self.window.fill(known + 1).is_ok_and(|bytes| bytes.len() > known)
+    }
+
     /// How much of the next packet hasn't been read yet. `None` until its length is known.
     pub(super) fn missing_bytes(&self) -> Option<usize> {
         let bytes = self.window.bytes().get(self.done..).unwrap_or_default();

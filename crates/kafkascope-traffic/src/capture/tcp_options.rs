@@ -10,6 +10,8 @@ const MAX_SEGMENT_SIZE: u8 = 2;
 const WINDOW_SCALE: u8 = 3;
 const SELECTIVE_ACKNOWLEDGMENT: u8 = 5;
 const TIMESTAMPS: u8 = 8;
+const MD5_SIGNATURE: u8 = 19;
+const AUTHENTICATION: u8 = 29;
 
 /// The bytes between the fixed part of a TCP header and the payload, as far as they were captured.
 #[derive(Clone, Copy, Debug)]
@@ -39,8 +41,17 @@ impl<'a> TcpOptions<'a> {
             .map(|&[a, b, c, d, e, f, g, h]| u32::from_be_bytes([a, b, c, d])..u32::from_be_bytes([e, f, g, h]))
     }
 
-    /// The data of the first option of a kind. Nothing can be found after an impossible length.
+    /// Where the options have a signature of the segment (RFC 2385, RFC 5925).
+    pub(super) fn signature(self) -> Option<Range<usize>> {
+        self.find(MD5_SIGNATURE).or_else(|| self.find(AUTHENTICATION))
+    }
+
     fn data(self, wanted: u8) -> Option<&'a [u8]> {
+        self.0.get(self.find(wanted)?)
+    }
+
+    /// Where the data of the first option of a kind is. Nothing can be found after an impossible length.
+    fn find(self, wanted: u8) -> Option<Range<usize>> {
         let mut rest = self.0;
         loop {
             rest = match rest {
@@ -50,7 +61,8 @@ impl<'a> TcpOptions<'a> {
                     // The length includes the kind and itself.
                     let (data, after) = after.split_at_checked(usize::from(*length).checked_sub(2)?)?;
                     if *kind == wanted {
-                        return Some(data);
+                        let end = self.0.len() - after.len();
+                        return Some(end - data.len()..end);
                     }
                     after
                 }

@@ -1,5 +1,7 @@
 //! The connections of a capture, and what each was identified as.
 
+mod waiting;
+
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::TopicNames;

@@ -17,8 +17,12 @@ pub(super) struct ProxyHandshakes<S: ?Sized> {
     /// Connections that may start with a handshake, and those with another client address.
     states: HashMap<ConnectionId, State>,
     counters: ProxyCounters,
+    traces: Option<Vec<HandshakeTrace>>,
     sink: S,
 }
+
+/// See [`Traced::ProxyHandshake`](crate::stream::Traced::ProxyHandshake).
+type HandshakeTrace = (ConnectionId, [Vec<u8>; 2]);
 
 /// Connections by kind of proxy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -48,13 +52,15 @@ enum Handshake {
 
 /// Maximum length of a handshake.
 const MAX_HANDSHAKE: usize = 1 << 12;
+/// The method of SOCKS5 with a user's name and a password.
+const SOCKS_PASSWORD: u8 = 2;
 
 impl<S: StreamSink + ?Sized> ProxyHandshakes<S> {
     pub(super) fn new(sink: S) -> Self
     where
         S: Sized,
     {
-        Self { sink, states: HashMap::new(), counters: ProxyCounters::default() }
+        Self { sink, states: HashMap::new(), counters: ProxyCounters::default(), traces: None }
     }
 
     pub(super) fn sink(&self) -> &S {
@@ -69,6 +75,11 @@ impl<S: StreamSink + ?Sized> ProxyHandshakes<S> {
         self.counters
     }
 
+    /// The handshakes that were removed. They are kept from the first call on.
+    pub(super) fn traces(&mut self) -> &mut Vec<HandshakeTrace> {
+        self.traces.get_or_insert_default()
+    }
+
     /// Looks for a handshake in the received data. Once its end is certain, passes on the data after it.
     fn detect(&mut self, connection: &Connection) {
         let Some(State::Pending(segments)) = self.states.get(&connection.id) else { return };
@@ -81,6 +92,12 @@ impl<S: StreamSink + ?Sized> ProxyHandshakes<S> {
             Err(_) => self.pass_on(connection, [0, 0]),
             Ok((handshake, client_rest, server_rest)) => {
                 let skip = [client.len() - client_rest.len(), server.len() - server_rest.len()];
+                if let Some(traces) = &mut self.traces {
+                    let mut own = [client, server];
+                    own.iter_mut().zip(skip).for_each(|(bytes, length)| bytes.truncate(length));
+                    handshake.remove_credentials(&mut own);
+                    traces.push((connection.id, own));
+                }
                 let (count, address) = match handshake {
                     Handshake::ProxyProtocol(address) => (&mut self.counters.proxy_protocol, address),
                     Handshake::Http => (&mut self.counters.http, None),
@@ -170,6 +187,36 @@ impl<S: StreamSink + ?Sized> StreamSink for ProxyHandshakes<S> {
     }
 }
 
+impl Handshake {
+    /// Overwrites what may be a login in the bytes of the client and of the server. They still parse afterwards.
+    fn remove_credentials(&self, [client, server]: &mut [Vec<u8>; 2]) {
+        match self {
+            Self::ProxyProtocol(_) => {}
+            Self::Http => [client, server].into_iter().for_each(|message| overwrite_headers(message)),
+            Self::Socks5 if server.get(1) == Some(&SOCKS_PASSWORD) => {
+                // The version and the methods are followed by a version, the user's name and the password.
+                let methods = client.get(1).map_or(0, |count| usize::from(*count));
+                let password = overwrite_sized(client, 2 + methods + 1);
+                overwrite_sized(client, password);
+            }
+            Self::Socks5 => {}
+        }
+    }
+}
+
+/// Overwrites all lines of an HTTP message but the first.
+fn overwrite_headers(message: &mut [u8]) {
+    let headers = message.iter_mut().skip_while(|byte| **byte != b'\n');
+    headers.filter(|byte| !matches!(byte, b'\r' | b'\n')).for_each(|byte| *byte = b'*');
+}
+
+/// Overwrites the text whose length is the byte at `start`, and returns where it ends.
+fn overwrite_sized(bytes: &mut [u8], start: usize) -> usize {
+    let end = start + 1 + bytes.get(start).map_or(0, |length| usize::from(*length));
+    bytes.get_mut(start + 1..end).unwrap_or_default().fill(b'*');
+    end
+}
+
 /// Whether the first bytes of a connection may start a handshake: `PROXY`, its binary form, `CONNECT`, or SOCKS version
 /// 5.
 fn may_be_handshake(direction: Direction, bytes: &[u8]) -> bool {
@@ -213,7 +260,7 @@ fn socks5<'b>(client: &'b [u8], server: &'b [u8]) -> Parsed<'b, Handshake> {
     let (server, (_, method)) = (tag(&[5][..]), be_u8).parse(server)?;
     let (client, server) = match method {
         0 => (client, server),
-        2 => {
+        SOCKS_PASSWORD => {
             let (client, _) = (tag(&[1][..]), length_data(be_u8), length_data(be_u8)).parse(client)?;
             (client, tag(&[1, 0][..])(server)?.0)
         }

@@ -12,7 +12,7 @@ use crate::capture::{
     SkipReason, Spool, quoted_segment,
 };
 use crate::holds::earlier;
-use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
+use crate::stream::{self, KeyLog, Limits, Reassembler, Silence, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
 
 const MAX_ALERTS: usize = 1 << 12;
 /// For programs that never ask for them.
@@ -87,6 +87,29 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         is_stalled
     }
 
+    /// Whether captured bytes or messages may be waiting for further packets.
+    pub(crate) fn is_waiting(&mut self) -> bool {
+        let order = &mut self.shared().order;
+        // Waits from before the floor aren't tracked.
+        let is_in_assembler = !order.is_empty() || order.floor.is_some() || order.holds.earliest(None).is_some();
+        is_in_assembler || self.reassembler.is_waiting() || self.tls_stage().is_holding()
+    }
+
+    /// The time since the last segment: as other packets show it, or at least as long as the input was quiet.
+    pub(crate) fn silence(&mut self, quiet: i64) -> Silence {
+        let start = self.reassembler.last_time();
+        Silence { start, duration: self.shared().now.since(start).max(quiet) }
+    }
+
+    /// Passes on what a silence has outlasted.
+    pub(crate) fn stop_waiting(&mut self, silence: Silence)
+    where
+        S: Sized,
+    {
+        let reader: &mut DynamicReader<'p, '_> = self;
+        reader.end_waits(silence);
+    }
+
     /// Leaves out what names and clusters don't depend on. Messages then come in the order in which they are found, and
     /// responses without their requests.
     pub(crate) fn only_learn_names(&mut self) {
@@ -115,6 +138,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.is_tracing = true;
         self.reassembler.anchors();
         self.tls_stage().traces();
+        self.streams.traces();
     }
 
     /// Makes the states of connections cover only the current [period](kafkascope_base::time::Time::period) of this
@@ -359,6 +383,9 @@ impl DynamicReader<'_, '_> {
         for anchor in self.reassembler.anchors().drain(..) {
             self.streams.sink_mut().sink_mut().sink().trace(Traced::Anchor(anchor));
         }
+        while let Some((id, [forward, backward])) = self.streams.traces().pop() {
+            self.sink().trace(Traced::ProxyHandshake(id, [&forward, &backward]));
+        }
         if !self.tls_stage().traces().is_empty() {
             for (id, trace) in std::mem::take(self.tls_stage().traces()) {
                 self.sink().trace(Traced::Tls(id, trace));
@@ -371,6 +398,14 @@ impl DynamicReader<'_, '_> {
         self.tls_stage().release();
         self.pass_traces_on();
         self.shared().release_all(Urgency::Stalled);
+    }
+
+    fn end_waits(&mut self, silence: Silence) {
+        self.reassembler.stop_waiting(silence, &mut self.streams);
+        self.tls_stage().release();
+        self.tls_stage().sink_mut().stop_waiting(silence);
+        self.pass_traces_on();
+        self.shared().release_all(if silence.ends_all_waits() { Urgency::Now } else { Urgency::Stalled });
     }
 
     fn process_rest(&mut self) {

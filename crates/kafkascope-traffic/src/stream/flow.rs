@@ -15,7 +15,8 @@ use super::output::{ConnectionNotifier, Output};
 use super::spans::Witnesses;
 use super::transport::{MIN_TIMEOUT, Watch};
 use super::{
-    Anchor, Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink, Transport,
+    Anchor, Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, Silence, StreamSink,
+    Transport,
 };
 use crate::capture::{Segment, StreamNumbers};
 
@@ -441,6 +442,25 @@ impl Flow {
             if is_due || !self.notifier.is_numbered() && !self.halves.are_waiting() {
                 self.close(Close::Reset, out);
             }
+        }
+    }
+
+    /// Handles the timeouts that have expired since the last segment of any connection.
+    pub(super) fn stop_waiting<S: StreamSink + ?Sized>(&mut self, silence: Silence, out: &mut Output<'_, S>) {
+        self.start_now(out);
+        if self.is_closed {
+            return;
+        }
+        for side in [self.initiator, self.initiator.opposite()] {
+            let direction = self.direction(side);
+            let (half, peer) = self.halves.of(side);
+            let mut stream = out.stream(&mut self.notifier, direction, self.packets);
+            half.stop_waiting(silence, peer.is_sender_seen, &mut stream);
+        }
+        self.advance(out);
+        // The SYN of a refused attempt may still be repeated.
+        if self.reset.is_some_and(|reset| silence.has_outlasted(reset.time)) && !self.is_empty_attempt() {
+            self.close(Close::Reset, out);
         }
     }
 

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use kafkascope_base::time::Time;
 
 use super::output::StreamOutput;
-use super::{GapCause, Origin, StreamSink};
+use super::{GapCause, Origin, Silence, StreamSink};
 use crate::capture::{Location, Segment};
 
 /// Segments further away are dropped, unless the next one continues them.
@@ -348,6 +348,22 @@ impl HalfConnection {
                 out.packets.saturating_sub(since.packets) >= GAP_PACKETS || out.time.since(since.time) >= GAP_TIMEOUT;
             let is_acknowledged = self.acknowledged >= end || !is_receiver_seen;
             if !is_due || !is_acknowledged {
+                return;
+            }
+            self.give_up(GapCause::NotCaptured, out);
+        }
+    }
+
+    /// Gives up the missing bytes that have been waited for long enough, although no further packet has shown that.
+    pub(super) fn stop_waiting<S: StreamSink + ?Sized>(
+        &mut self,
+        silence: Silence,
+        is_receiver_seen: bool,
+        out: &mut StreamOutput<'_, S>,
+    ) {
+        while let Some((end, since)) = self.gap() {
+            let is_acknowledged = self.acknowledged >= end || !is_receiver_seen;
+            if !(silence.ends_all_waits() || is_acknowledged && silence.has_outlasted(since.time)) {
                 return;
             }
             self.give_up(GapCause::NotCaptured, out);

@@ -11,7 +11,7 @@ use super::flow::{Endpoint, Flow, Key};
 use super::half::GAP_TIMEOUT;
 use super::output::Output;
 use super::transport::Watcher;
-use super::{Anchor, Close, Counters, Limits, Spans, StreamSink, Transport};
+use super::{Anchor, Close, Counters, Limits, Silence, Spans, StreamSink, Transport};
 use crate::capture::{Packet, Segment, Signals, StreamNumbers};
 use crate::holds::{Hold, Holds};
 
@@ -164,6 +164,26 @@ impl Reassembler {
             self.with_flow(slot, sink, Flow::start_now);
         }
         self.starting.clear();
+    }
+
+    /// Whether a connection may be waiting for missing bytes, its start or its end.
+    pub(crate) fn is_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// The time of the last segment.
+    pub(crate) fn last_time(&self) -> Time {
+        self.now.1
+    }
+
+    /// Ends the waits that a time without segments has outlasted.
+    pub(crate) fn stop_waiting<S: StreamSink + ?Sized>(&mut self, silence: Silence, sink: &mut S) {
+        let waiting: Vec<u32> = self.waiting.iter().map(|(_, slot)| *slot).collect();
+        for slot in waiting {
+            if self.flow(slot).is_some_and(Flow::is_waiting) {
+                self.with_flow(slot, sink, |flow, out| flow.stop_waiting(silence, out));
+            }
+        }
     }
 
     #[inline]

@@ -41,6 +41,7 @@ pub use hellos::OpenHellos;
 pub use keylog::KeyLog;
 pub(super) use outline::HandshakeReader;
 pub use outline::{Alert, Handshake, Stage};
+pub use recognition::tls_records_in;
 pub use searches::Searches;
 pub use suite::{Suite, Tls, TlsVersion};
 pub(crate) use {handshake::body_length, recognition::starts_record};

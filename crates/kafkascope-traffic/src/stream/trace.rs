@@ -21,6 +21,8 @@ pub enum Traced<'a> {
     Anchor(Anchor),
     /// See [`TlsTrace`].
     Tls(ConnectionId, TlsTrace),
+    /// A connection starts with a handshake with a proxy: its bytes forward and backward, without credentials.
+    ProxyHandshake(ConnectionId, [&'a [u8]; 2]),
 }
 
 /// The place of a segment, and what is known of it.
@@ -61,6 +63,8 @@ pub struct Anchor {
 pub enum TlsTrace {
     /// The connection uses TLS.
     Recognized,
+    /// Its cipher suite doesn't encrypt, or isn't known to.
+    Unencrypted,
     /// A record with data was decrypted.
     Decrypted {
         /// Its stream.

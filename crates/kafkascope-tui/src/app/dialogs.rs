@@ -74,7 +74,7 @@ impl App {
                 }
                 Input::Cancelled => {}
             },
-            (Mode::Replace(target, save), Some('y' | 'Y')) => _ = self.save(save, target),
+            (Mode::Replace(target, save), Some('y' | 'Y')) => self.save(save, target),
             (Mode::Replace(..), _) => self.notify("not saved"),
             (Mode::Leave(departure), _) => self.confirm_leaving(departure, key),
             (Mode::Mark { go }, Some(letter)) => self.mark(letter, go),

@@ -5,18 +5,20 @@ use std::sync::Arc;
 use kafkascope_base::units::counted;
 use kafkascope_os::files::{Readers, Replace};
 
+use super::typeahead::LATEST_PACKETS;
 use super::{App, Mode};
 use crate::departure::Departure;
 use crate::event::Effect;
 use crate::input::prompt::Question;
 use crate::input::typeahead::Deferred;
+use crate::intake::CatchingUp;
 use crate::jobs::copying::{CopyJob, CopyReply, Copyable};
 use crate::jobs::messages::MessageList;
 use crate::jobs::save::{Content, SaveFormat, Selection};
 use crate::jobs::target::Target;
 use crate::message::copy::{Copied, MAX_CLIPBOARD, RAW_BYTES, Source, copy, copy_menu};
 use crate::message::unsent::UnsentFormat;
-use crate::panes::save_dialog::{Choice, SaveDialog};
+use crate::panes::save_dialog::{Choice, SaveDialog, Secrecy};
 use crate::panes::view::AnyView;
 use crate::saving::{Finished, Save};
 use crate::terminal::clipboard::Delivery;
@@ -94,6 +96,9 @@ impl App {
     pub(super) fn open_save_menu(&mut self) {
         if self.selected().is_some() {
             self.mode = Mode::SaveMenu;
+        } else if self.intake.packets() > 0 && self.list.len() == 0 {
+            // Without messages, the packets may show why there are none.
+            self.mode = Mode::Save(SaveDialog::only_packets(self.secrecy()));
         }
     }
 
@@ -149,9 +154,13 @@ impl App {
             }
             _ => return self.notify("no messages are selected; Space selects them"),
         };
+        self.mode = Mode::Save(SaveDialog::new(selection, name, self.secrecy()));
+    }
+
+    fn secrecy(&self) -> Secrecy {
         // Secrets that went through a proxy are only saved with `--show-secrets`.
         let allows_secrets = self.subject.proxy.is_none() || self.decoding.show_secrets;
-        self.mode = Mode::Save(SaveDialog::new(selection, name, allows_secrets));
+        Secrecy { allows_secrets, is_decrypted: self.intake.is_decrypted() }
     }
 
     /// Saves a changed copy in the format with this letter.
@@ -173,13 +182,13 @@ impl App {
     pub(super) fn save_as(&mut self, save: Save, name: &str) {
         match self.target(&save, name) {
             Ok(target) if target.exists => self.mode = Mode::Replace(target, save),
-            Ok(target) => _ = self.save(save, target),
+            Ok(target) => self.save(save, target),
             Err(error) => self.fail(error),
         }
     }
 
     fn target(&self, save: &Save, name: &str) -> Result<Target, String> {
-        let is_capture = matches!(save.format(), Some(SaveFormat::Pcapng(_)));
+        let is_capture = save.format().is_some_and(SaveFormat::is_capture);
         let mut target = Target::new(name, &self.subject.inputs, Replace::new(is_capture, self.subject.is_forced))?;
         if is_capture || self.subject.proxy.is_some() {
             target.readers = Readers::Owner;
@@ -192,14 +201,27 @@ impl App {
         Ok(target)
     }
 
-    /// Starts a save, or lets it wait for the running one. Returns whether it has started.
-    pub(super) fn save(&mut self, save: Save, target: Target) -> bool {
-        if self.saves.target().is_some() {
-            self.wait("the previous save", Deferred::Save(Box::new(save), target));
+    pub(super) fn save(&mut self, save: Save, target: Target) {
+        let needs_latest =
+            matches!(save, Save::Listed(_) | Save::Content(Content::Messages(Selection::Connection(_), _)));
+        // A last save ends the input instead.
+        let catching_up = if needs_latest { self.intake.catch_up(self.clock.now()) } else { None };
+        self.save_when_ready(save, target, catching_up);
+    }
+
+    /// Starts a save, or defers it. Returns whether it has started.
+    pub(super) fn save_when_ready(&mut self, save: Save, target: Target, catching_up: Option<CatchingUp>) -> bool {
+        let is_listed = |messages| self.filter.parsed.is_none() || self.filter.progress >= messages;
+        let obstacle = match self.saves.target() {
+            Some(_) => Some("the previous save"),
+            None => (!self.intake.has_caught_up(catching_up, &self.clock, is_listed)).then_some(LATEST_PACKETS),
+        };
+        if let Some(what) = obstacle {
+            self.wait(what, Deferred::Save(Box::new(save), target, catching_up));
             return false;
         }
         self.notify(format!("saving to {target}"));
-        self.saves.start(save, target, &self.list.messages, &self.intake);
+        self.saves.start(save, target, &self.list.messages, self.filter.parsed.as_ref(), &self.intake);
         true
     }
 

@@ -2,15 +2,20 @@
 
 use std::collections::VecDeque;
 
+use kafkascope_base::units::counted;
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::{Key, Pressed};
 use kafkascope_formats::slice::Level;
 
+use super::typeahead::LATEST_PACKETS;
 use super::{App, Mode};
 use crate::departure::{Departure, Next, Typed};
 use crate::document::{Contents, Document};
 use crate::event::Effect;
 use crate::input::prompt::Question;
+use crate::input::typeahead::Deferred;
+use crate::intake::CatchingUp;
+use crate::jobs::save::SaveFormat;
 use crate::jobs::target::typed_path;
 use crate::saving::Save;
 
@@ -75,20 +80,58 @@ impl App {
             return;
         }
         let Some(departure) = self.saves.delay(departure) else { return };
-        if self.intake.is_only_copy() && !self.saves.has_all(&self.intake) {
+        let catching_up = if self.intake.is_only_copy() { self.intake.catch_up(self.clock.now()) } else { None };
+        self.leave_when_ready(departure, catching_up);
+    }
+
+    /// Leaves, asks first, or defers that until the latest messages show which. Returns whether it is decided.
+    pub(super) fn leave_when_ready(&mut self, departure: Departure, catching_up: Option<CatchingUp>) -> bool {
+        // In this order, the answer covers all messages that it has waited for.
+        let has_caught_up = self.intake.has_caught_up(catching_up, &self.clock, |_| true);
+        if self.would_lose_input() {
             // Keys that were typed before the question don't answer it.
             self.typeahead.clear();
             self.mode = Mode::Leave(departure);
-        } else {
-            self.departure = Some(departure);
+            return true;
         }
+        if let Some(catching_up) = catching_up.filter(|_| !has_caught_up) {
+            self.wait(LATEST_PACKETS, Deferred::Leave(Box::new(departure), catching_up));
+            return false;
+        }
+        self.departure = Some(departure);
+        true
+    }
+
+    fn would_lose_input(&self) -> bool {
+        self.intake.is_only_copy() && !self.saves.has_all(&self.intake)
+    }
+
+    /// Prepares for the end that a signal has asked for. Returns the files that are still being saved, or wait for that.
+    pub(crate) fn finish_saves(&mut self) -> Vec<String> {
+        self.typeahead.keep_only_saves();
+        self.saves.keep_outcomes();
+        self.saves.target().into_iter().chain(self.typeahead.targets()).map(ToString::to_string).collect()
+    }
+
+    /// What is lost if the document is closed now.
+    pub(crate) fn loss(&self) -> Option<String> {
+        let lost = match self.index.len() - self.index.forgotten().messages {
+            0 => counted(self.index.packet_count(), "captured packet", "captured packets"),
+            messages => counted(messages, "captured message", "captured messages"),
+        };
+        self.would_lose_input().then(|| format!("no file has all of the {lost}"))
     }
 
     /// Handles the answer to the question whether to save.
     pub(super) fn confirm_leaving(&mut self, departure: Departure, key: Key) {
-        if matches!(key.letter(), Some('s' | 'w')) {
-            let level = if self.decoding.show_secrets { Level::None } else { Level::Secrets };
-            self.ask_file_name(Save::Last(level, departure), Question::File, "capture.pcapng");
+        let level = if self.decoding.show_secrets { Level::None } else { Level::Secrets };
+        let format = match key.letter() {
+            Some('s' | 'w') => Some(SaveFormat::Packets(level)),
+            Some('d') if self.intake.is_decrypted() => Some(SaveFormat::Pcapng(level)),
+            _ => None,
+        };
+        if let Some(format) = format {
+            self.ask_file_name(Save::Last(format, departure), Question::File, "capture.pcapng");
         } else if matches!(self.keymap.press(key), Pressed::Action(Action::Quit | Action::Cancel)) {
             self.departure = Some(departure);
         }

@@ -287,10 +287,9 @@ impl App {
             (Mode::Compare, _) => pen.put("compare with mark: press its letter", theme.heading()),
             (Mode::Leave(departure), _) => {
                 let quit = self.keymap.keys_of(Action::Quit).into_iter().next().unwrap_or_else(|| "ctrl-c".to_owned());
-                let verb = departure.verb();
-                let text = format!("the captured messages aren't saved: s save and {verb}, {quit} {verb}, esc stay");
-                let short = format!("not saved: s save, {quit} {verb}, esc stay");
-                pen.put(if text.width() <= pen.room().into() { &text } else { &short }, theme.warning());
+                let wordings = self.questions_before(departure.verb(), &quit);
+                let fitting = wordings.iter().find(|text| text.width() <= pen.room().into());
+                pen.put(fitting.or(wordings.last()).map_or("", String::as_str), theme.warning());
             }
             (Mode::Replace(target, _), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
             (_, Some(notice)) => pen.put(&notice.text, if notice.is_error { theme.warning() } else { Style::new() }),
@@ -305,6 +304,22 @@ impl App {
             }
         }
         None
+    }
+
+    /// The question whether to save before leaving, from the longest wording to the shortest.
+    fn questions_before(&self, verb: &str, quit_key: &str) -> Vec<String> {
+        let others = format!("{quit_key} {verb}, esc stay");
+        if self.intake.is_decrypted() {
+            return vec![
+                format!("not saved: s save the packets (they need the key log), d save decrypted messages, {others}"),
+                format!("not saved: s packets (need the key log), d decrypted, {others}"),
+                format!("s packets, d decrypted, {others}"),
+            ];
+        }
+        vec![
+            format!("the captured packets aren't saved: s save and {verb}, {others}"),
+            format!("not saved: s save, {others}"),
+        ]
     }
 
     /// Why keys have no effect at the moment.

@@ -12,6 +12,7 @@ use crate::table::Table;
 use crate::views::{Readiness, View, ViewKind};
 
 const REST_OF_FILE: &str = "the rest of the capture";
+pub(super) const LATEST_PACKETS: &str = "the latest packets";
 
 impl App {
     pub(crate) fn key(&mut self, key: Key) {
@@ -143,7 +144,8 @@ impl App {
         match deferred {
             Deferred::Action(action) => self.submit(action),
             Deferred::Place { text, in_bytes } => self.submit_place(text, in_bytes),
-            Deferred::Save(save, target) => self.save(*save, target),
+            Deferred::Save(save, target, catching_up) => self.save_when_ready(*save, target, catching_up),
+            Deferred::Leave(departure, catching_up) => self.leave_when_ready(*departure, Some(catching_up)),
             Deferred::Answer(text) => {
                 self.give_answer(text);
                 true

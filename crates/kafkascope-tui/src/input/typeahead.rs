@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::Keymap;
 
-use crate::departure::Typed;
+use crate::departure::{Departure, Typed};
+use crate::intake::CatchingUp;
 use crate::jobs::target::Target;
 use crate::saving::Save;
 
@@ -29,7 +30,10 @@ pub(crate) enum Deferred {
     },
     /// The answer to the question that the action before it asks.
     Answer(String),
-    Save(Box<Save>, Target),
+    /// It waits for the previous save, and for the messages behind missing bytes.
+    Save(Box<Save>, Target, Option<CatchingUp>),
+    /// Whether to ask first depends on the messages behind missing bytes.
+    Leave(Box<Departure>, CatchingUp),
 }
 
 /// After this time the user has seen the wait, so keys that close something are meant to end it.
@@ -53,6 +57,12 @@ impl Typeahead {
 
     pub(crate) fn clear(&mut self) {
         *self = Self::default();
+    }
+
+    /// Drops all input but the saves that the user has confirmed.
+    pub(crate) fn keep_only_saves(&mut self) {
+        self.typed.clear();
+        self.deferred.retain(|deferred| matches!(deferred, Deferred::Save(..)));
     }
 
     pub(crate) fn extend(&mut self, typed: impl IntoIterator<Item = Typed>) {
@@ -100,7 +110,15 @@ impl Typeahead {
 
     /// Whether a save is waiting, which quitting must not overtake.
     pub(crate) fn has_save(&self) -> bool {
-        self.deferred.iter().any(|deferred| matches!(deferred, Deferred::Save(..)))
+        self.targets().next().is_some()
+    }
+
+    /// The files of the saves that are waiting.
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &Target> {
+        self.deferred.iter().filter_map(|deferred| match deferred {
+            Deferred::Save(_, target, _) => Some(target),
+            _ => None,
+        })
     }
 
     /// Whether the waiting input may open a prompt or a menu.

@@ -7,14 +7,16 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::json_document::JsonDocument;
-use kafkascope_formats::slice::Level;
+use kafkascope_formats::slice::{Level, PacketChoice, Slicer};
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
 use kafkascope_formats::{exchanges, ndjson, slice};
 use kafkascope_index::{IndexError, MessageIndex, Step};
 use kafkascope_os::files::Output;
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
+use kafkascope_report::kafka_traffic::kafka_traffic;
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::messages::{MessageList, pipeline_input};
@@ -32,12 +34,16 @@ pub(crate) struct SaveJob {
 #[derive(Debug, Clone)]
 pub(crate) enum Selection {
     Messages(MessageList),
+    /// All that the list has, with the filter that has chosen them.
+    Listed(MessageList, Option<Box<Filter>>),
     Connection(ConnectionId),
 }
 
 /// A file format for messages.
 #[derive(Clone, Copy)]
 pub(crate) enum SaveFormat {
+    /// The captured packets of their connections.
+    Packets(Level),
     /// Packets are generated from the messages. They depend on each other, so this isn't a report of the pipeline.
     Pcapng(Level),
     Report(&'static Format),
@@ -47,9 +53,13 @@ pub(crate) enum SaveFormat {
 }
 
 impl SaveFormat {
+    pub(crate) fn is_capture(self) -> bool {
+        matches!(self, Self::Packets(_) | Self::Pcapng(_))
+    }
+
     pub(crate) fn name(self) -> String {
         match self {
-            Self::Pcapng(_) => "pcapng".to_owned(),
+            Self::Packets(_) | Self::Pcapng(_) => "pcapng".to_owned(),
             Self::Report(format) => format.name.to_owned(),
             Self::JsonDocument => "json".to_owned(),
             Self::Table(format, _) => name_of(&format),
@@ -81,12 +91,24 @@ pub(crate) enum Content {
     Table(Snapshot),
 }
 
+/// How much of the input a file has without omissions.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Covered {
+    pub(crate) messages: u64,
+    /// `None` if the user has chosen a format without the captured packets.
+    pub(crate) packets: Option<u64>,
+}
+
 impl Content {
-    /// The number of its messages, if it has all so far with their fields. Otherwise 0.
-    pub(crate) fn covers(&self) -> u64 {
-        let Self::Messages(Selection::Messages(messages), format) = self else { return 0 };
-        let lacks_fields = matches!(format, SaveFormat::Table(..) | SaveFormat::Pcapng(Level::Records | Level::All));
-        if lacks_fields || messages.subset.is_some() { 0 } else { messages.total }
+    /// `None` unless it has all messages so far with their fields.
+    pub(crate) fn covers(&self, index: &MessageIndex<'_>) -> Option<Covered> {
+        let Self::Messages(Selection::Listed(messages, None), format) = self else { return None };
+        match *format {
+            SaveFormat::Table(..) => None,
+            SaveFormat::Packets(level) | SaveFormat::Pcapng(level) if level >= Level::Records => None,
+            SaveFormat::Packets(_) => Some(Covered { messages: index.len(), packets: Some(index.packet_count()) }),
+            _ => Some(Covered { messages: messages.total, packets: None }),
+        }
     }
 }
 
@@ -131,7 +153,7 @@ impl<'p> Saver<'_, 'p> {
         context: &Context<'_>,
     ) -> Result<String, String> {
         let mut messages = match selection {
-            Selection::Messages(messages) => messages.clone(),
+            Selection::Messages(messages) | Selection::Listed(messages, _) => messages.clone(),
             Selection::Connection(connection) => {
                 let entries = self.index.entries(0, Step::Forward).filter(|entry| entry.connection == *connection);
                 MessageList::of(entries.map(|entry| entry.index).collect())
@@ -164,22 +186,19 @@ impl<'p> Saver<'_, 'p> {
                     );
                 }
             }
-            SaveFormat::Pcapng(level) => {
-                if let Some(numbers) = &mut messages.subset {
-                    slice::add_required(self.index, numbers)?;
-                }
-                let numbers = (0..messages.len()).map_while(|row| messages.number(row));
-                let mut go_on = |done| {
-                    context.report_progress(|| SaveReply::Progress(done, messages.len()));
+            SaveFormat::Packets(level) | SaveFormat::Pcapng(level) => {
+                let go_on = &|done, all| {
+                    context.report_progress(|| SaveReply::Progress(done, all));
                     !context.is_cancelled()
                 };
-                let (mut written, withheld) = slice::write(self.index, &numbers, self.decoding, *level, &mut go_on)?;
-                io::copy(&mut written, &mut file).map_err(|error| sentence(&error))?;
-                let added = messages.len() - saved;
-                if added > 0 {
-                    text.extend([", and ", &counted(added, "message", "messages"), " needed to decode them"]);
-                }
-                text.extend(["; ", &withheld.describe(*level)]);
+                let slicer = Slicer { index: self.index, decoding: self.decoding, level: *level, go_on };
+                let (place, out) =
+                    (format!(" to {target}"), slice::Target { unpublished: file.draft(), out: &mut file });
+                let written = match format {
+                    SaveFormat::Packets(_) => write_packets(&slicer, selection, &messages, out, &place),
+                    _ => write_messages(&slicer, messages, out, &place),
+                };
+                text = written.map_err(|error| sentence(&error))?;
             }
         }
         if context.is_cancelled() {
@@ -249,6 +268,41 @@ impl<'p> Saver<'_, 'p> {
         write(input, &FormatOptions::plain(self.decoding, self.zone.clone())).map_err(|error| sentence(&error))?;
         failed.map_or(Ok(()), Err)
     }
+}
+
+/// Writes messages in generated packets, and says what was saved.
+fn write_messages(
+    slicer: &Slicer<'_, '_>,
+    mut messages: MessageList,
+    out: slice::Target<'_>,
+    place: &str,
+) -> io::Result<String> {
+    let selected = messages.len();
+    if let Some(numbers) = &mut messages.subset {
+        slice::add_required(slicer.index, numbers)?;
+    }
+    let numbers = (0..messages.len()).map_while(|row| messages.number(row));
+    Ok(slicer.write_messages(&numbers, out)?.describe(selected, place))
+}
+
+/// Writes the captured packets of a selection, which has these messages, and says what was saved.
+fn write_packets(
+    slicer: &Slicer<'_, '_>,
+    selection: &Selection,
+    messages: &MessageList,
+    out: slice::Target<'_>,
+    place: &str,
+) -> io::Result<String> {
+    let numbers = messages.subset.as_deref().unwrap_or_default();
+    let Selection::Listed(_, filter) = selection else {
+        return Ok(slicer.write_packets(&PacketChoice::Messages { numbers, period: None }, out)?.describe(place));
+    };
+    let traffic = &kafka_traffic(slicer.index, slicer.decoding);
+    let choice = match filter {
+        Some(filter) => PacketChoice::Filter { traffic, filter, matches: numbers },
+        None => PacketChoice::All(traffic),
+    };
+    Ok(slicer.write_packets(&choice, out)?.describe(place))
 }
 
 fn unreadable(number: u64, error: &IndexError) -> String {

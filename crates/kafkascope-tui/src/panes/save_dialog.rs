@@ -14,10 +14,26 @@ pub(crate) struct SaveDialog {
     selection: Option<Selection>,
     /// The proposed name of the file, without its extension.
     name: String,
+    secrecy: Secrecy,
+    question: Question,
+}
+
+/// What a saved capture can reveal.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Secrecy {
     /// Whether a capture may be saved with its secrets.
-    allows_secrets: bool,
-    /// The format that was chosen, while its table is asked for.
-    table_format: Option<TableFormat>,
+    pub(crate) allows_secrets: bool,
+    /// The messages were decrypted, so their packets need the key log.
+    pub(crate) is_decrypted: bool,
+}
+
+#[derive(Clone, Copy)]
+enum Question {
+    Format,
+    /// Which table to write in this format.
+    Table(TableFormat),
+    /// What to withhold of the captured packets.
+    Packets,
 }
 
 /// What a letter has led to.
@@ -42,7 +58,16 @@ fn items() -> Vec<Item> {
     let variant = |letter, format| Item { letter, format, label: None };
     let table = |format| SaveFormat::Table(format, Table::Messages);
     vec![
-        listed('p', SaveFormat::Pcapng(Level::Secrets), "pcapng     a capture without passwords and tokens"),
+        listed(
+            'w',
+            SaveFormat::Packets(Level::Secrets),
+            "packets    pcapng with the captured packets of whole connections…",
+        ),
+        listed(
+            'p',
+            SaveFormat::Pcapng(Level::Secrets),
+            "messages   pcapng with generated packets, without passwords and tokens",
+        ),
         variant('r', SaveFormat::Pcapng(Level::Records)),
         variant('a', SaveFormat::Pcapng(Level::All)),
         variant('u', SaveFormat::Pcapng(Level::None)),
@@ -57,6 +82,13 @@ fn items() -> Vec<Item> {
     ]
 }
 
+/// The ways to save captured packets, with the letters that they have for generated ones.
+const PACKET_LEVELS: [(char, Level, &str); 3] = [
+    ('p', Level::Secrets, "without passwords and tokens"),
+    ('r', Level::Records, "only up to their TCP headers"),
+    ('u', Level::None, "unchanged, with all secrets"),
+];
+
 /// All tables, each with the first letter of its name that is free.
 fn tables() -> Vec<(char, Table)> {
     let mut tables: Vec<(char, Table)> = Vec::new();
@@ -68,44 +100,90 @@ fn tables() -> Vec<(char, Table)> {
 }
 
 impl SaveDialog {
-    pub(crate) fn new(selection: Option<Selection>, name: String, allows_secrets: bool) -> Self {
-        Self { selection, name, allows_secrets, table_format: None }
+    pub(crate) fn new(selection: Option<Selection>, name: String, secrecy: Secrecy) -> Self {
+        Self { selection, name, secrecy, question: Question::Format }
+    }
+
+    /// For a list without messages.
+    pub(crate) fn only_packets(secrecy: Secrecy) -> Self {
+        Self { selection: None, name: "packets".to_owned(), secrecy, question: Question::Packets }
     }
 
     pub(crate) fn menu(&self) -> Menu {
-        if let Some(format) = self.table_format {
-            let line = |(letter, table)| (letter, format!("{:10} {}", name_of(&table), help_of(&table)));
-            return Menu::new(format!("Save {} as {}", self.name, name_of(&format)), tables().into_iter().map(line));
+        match self.question {
+            Question::Format => {
+                let lines = items().into_iter().filter_map(|item| Some((item.letter, item.label?)));
+                let note = if self.secrecy.allows_secrets {
+                    "like p: r omits records, a also names, u keeps all secrets"
+                } else {
+                    "like p: r omits records, a also names"
+                };
+                Menu::new(format!("Save {}", self.name), lines).with_note(note)
+            }
+            Question::Table(format) => {
+                let line = |(letter, table)| (letter, format!("{:10} {}", name_of(&table), help_of(&table)));
+                Menu::new(format!("Save {} as {}", self.name, name_of(&format)), tables().into_iter().map(line))
+            }
+            Question::Packets => {
+                let choices = self.packet_choices().map(|(letter, _, label)| (letter, label));
+                let menu = Menu::new("Save the captured packets", choices);
+                if self.secrecy.is_decrypted {
+                    menu.with_note("the packets are encrypted, and need the key log")
+                } else {
+                    menu
+                }
+            }
         }
-        let lines = items().into_iter().filter_map(|item| Some((item.letter, item.label?)));
-        let note = if self.allows_secrets {
-            "pcapng: r also without records, a also without names, u unchanged"
-        } else {
-            "pcapng: r also without records, a also without names"
-        };
-        Menu::new(format!("Save {}", self.name), lines).with_note(note)
+    }
+
+    fn packet_choices(&self) -> impl Iterator<Item = (char, SaveFormat, &'static str)> {
+        let levels =
+            PACKET_LEVELS.into_iter().filter(|(_, level, _)| *level > Level::None || self.secrecy.allows_secrets);
+        let decrypted =
+            ('d', SaveFormat::Pcapng(Level::Secrets), "the decrypted messages instead, in generated packets");
+        let packets = levels.map(|(letter, level, label)| (letter, SaveFormat::Packets(level), label));
+        packets.chain(self.secrecy.is_decrypted.then_some(decrypted))
     }
 
     /// Handles a letter. One that the menu doesn't have changes nothing.
-    pub(crate) fn choose(mut self, letter: char) -> Choice {
-        if let Some(format) = self.table_format {
-            let Some((_, table)) = tables().into_iter().find(|(known, _)| *known == letter) else {
-                return Choice::Ask(self);
-            };
-            // `messages` is the name for all of them.
-            let name =
-                if self.name == "messages" { name_of(&table) } else { format!("{}-{}", self.name, name_of(&table)) };
-            return Self { name, ..self }.done(SaveFormat::Table(format, table));
+    pub(crate) fn choose(self, letter: char) -> Choice {
+        match self.question {
+            Question::Format => self.choose_format(letter),
+            Question::Table(format) => self.choose_table(format, letter),
+            Question::Packets => {
+                let chosen = self.packet_choices().find(|(known, ..)| *known == letter);
+                match chosen {
+                    Some((_, format @ SaveFormat::Packets(_), _)) => {
+                        Self { name: self.name_of_part("packets"), ..self }.done(format)
+                    }
+                    Some((_, format, _)) => self.done(format),
+                    None => Choice::Ask(self),
+                }
+            }
         }
+    }
+
+    fn choose_format(self, letter: char) -> Choice {
         match items().into_iter().find(|item| item.letter == letter).map(|item| item.format) {
             None => Choice::Ask(self),
-            Some(SaveFormat::Pcapng(Level::None)) if !self.allows_secrets => Choice::Ask(self),
-            Some(SaveFormat::Table(format, _)) => {
-                self.table_format = Some(format);
-                Choice::Ask(self)
-            }
+            Some(SaveFormat::Pcapng(Level::None)) if !self.secrecy.allows_secrets => Choice::Ask(self),
+            Some(SaveFormat::Table(format, _)) => Choice::Ask(Self { question: Question::Table(format), ..self }),
+            Some(SaveFormat::Packets(_)) => Choice::Ask(Self { question: Question::Packets, ..self }),
             Some(format) => self.done(format),
         }
+    }
+
+    fn choose_table(self, format: TableFormat, letter: char) -> Choice {
+        let Some((_, table)) = tables().into_iter().find(|(known, _)| *known == letter) else {
+            return Choice::Ask(self);
+        };
+        Self { name: self.name_of_part(&name_of(&table)), ..self }.done(SaveFormat::Table(format, table))
+    }
+
+    /// The name of a file with the packets or a table of the selected messages.
+    fn name_of_part(&self, part: &str) -> String {
+        // `messages` is the name for all of them.
+        if self.name == "messages" || self.name == part { part.to_owned() } else { format!("{}-{part}", self.name) }
     }
 
     fn done(self, format: SaveFormat) -> Choice {

@@ -5,7 +5,7 @@ use std::io;
 use super::{Incoming, Sink};
 
 /// Stands for a closed terminal, so that the exit code is the same as on Unix.
-pub(super) const SIGHUP: i32 = 1;
+pub(crate) const SIGHUP: i32 = 1;
 
 /// Never receives a signal.
 #[derive(Clone)]
@@ -22,6 +22,8 @@ impl SignalHandler {
     pub(super) fn watch_size(&self) -> io::Result<()> {
         Ok(())
     }
+
+    pub(super) fn set_released(&self) {}
 
     pub(super) fn set_returned(&self) {}
 

@@ -1,16 +1,16 @@
 //! Turns signals into events.
 //!
-//! After a signal that ends it, the UI thread restores the terminal and returns. If it doesn't, for example because its
-//! output is blocked, the process is ended without it.
+//! After a signal that ends it, the UI thread restores the terminal, finishes its saves, and returns. If it doesn't restore
+//! the terminal, for example because its output is blocked, the process is ended without it.
 
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{SigSet, Signal, raise};
-pub(super) use signal_hook::consts::SIGHUP;
+pub(crate) use signal_hook::consts::SIGHUP;
 use signal_hook::consts::{SIGALRM, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGVTALRM, SIGWINCH, SIGXCPU, SIGXFSZ};
 use signal_hook::iterator::{Handle, Signals};
 
@@ -24,6 +24,8 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 const RESTORE_TIMEOUT: Duration = Duration::from_millis(300);
 /// Time for completing recordings after SIGHUP, once the UI has returned.
 const HANGUP_TIMEOUT: Duration = Duration::from_secs(5);
+/// A signal that comes this soon after the first one only repeats it, as when `timeout` signals a process and its group.
+const REPETITION: Duration = Duration::from_millis(300);
 /// Time for signals to arrive that were sent while the process was stopped.
 const SIGNAL_TIMEOUT: Duration = Duration::from_millis(50);
 
@@ -36,6 +38,8 @@ struct State {
     registered: Handle,
     /// Whether the UI was asked to end.
     is_ending: AtomicBool,
+    /// When the UI has restored the terminal to finish a save.
+    released: OnceLock<Instant>,
     /// Whether the UI has returned.
     has_returned: AtomicBool,
 }
@@ -61,6 +65,7 @@ impl SignalHandler {
             send: send.clone(),
             registered: signals.handle(),
             is_ending: AtomicBool::new(false),
+            released: OnceLock::new(),
             has_returned: AtomicBool::new(false),
         }));
         let receiver = handler.clone();
@@ -93,6 +98,11 @@ impl SignalHandler {
         self.0.is_ending.load(Ordering::Relaxed)
     }
 
+    /// Notes that the UI has taken a signal, but needs time for a save.
+    pub(super) fn set_released(&self) {
+        self.0.released.get_or_init(Instant::now);
+    }
+
     /// Notes that the UI has returned. From now on, signals end the process.
     pub(super) fn set_returned(&self) {
         self.0.has_returned.store(true, Ordering::Relaxed);
@@ -114,9 +124,13 @@ impl SignalHandler {
     pub(super) fn end(&self, signal: i32) {
         let has_returned = || self.0.has_returned.load(Ordering::Relaxed);
         if !has_returned() {
+            let released = self.0.released.get();
+            if released.is_some_and(|since| signal == SIGHUP || since.elapsed() < REPETITION) {
+                return;
+            }
             self.0.is_ending.store(true, Ordering::Relaxed);
             (self.0.send)(Incoming::End(signal));
-            if wait_until(EXIT_TIMEOUT, has_returned) {
+            if wait_until(EXIT_TIMEOUT, || has_returned() || released.is_none() && self.0.released.get().is_some()) {
                 return;
             }
             let restoring = spawn(modes::leave);

@@ -10,9 +10,6 @@ use kafkascope_traffic::conversation::TLS;
 
 use crate::prelude::*;
 
-/// The default port of brokers.
-const KAFKA_PORT: u16 = 9092;
-
 figures! {
     #[fills("Summary", "Inference: plain")]
     struct OtherClient {
@@ -73,13 +70,7 @@ fn mismatch(cx: &Context<'_>, connection: &Connection, listeners: &ListenerSecur
         return None;
     }
     let is_certainly_unanswered = cx.coverage.answers(connection).is_some();
-    (is_certainly_unanswered && is_to_broker(cx, connection)).then_some(Mismatch::Client(protocol))
-}
-
-fn is_to_broker(cx: &Context<'_>, connection: &Connection) -> bool {
-    connection.broker.port() == KAFKA_PORT
-        || cx.connectivity.brokers().has(connection.broker)
-        || !cx.connectivity.on_path(connection.path()).is_empty()
+    (is_certainly_unanswered && cx.connectivity.is_to_broker(connection)).then_some(Mismatch::Client(protocol))
 }
 
 impl Evidence {

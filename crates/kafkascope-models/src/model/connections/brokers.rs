@@ -63,6 +63,13 @@ impl<'m> Brokers<'m> {
     }
 }
 
+impl Connection {
+    /// Whether neither its protocol nor the user has ruled Kafka out.
+    pub fn may_be_to_broker(&self) -> bool {
+        !has_other_protocol(self) && self.transport.as_ref().is_none_or(|transport| transport.is_kafka != Some(false))
+    }
+}
+
 /// Unlike HTTPS and gRPC clients, Kafka clients offer no application protocols (ALPN) in TLS.
 fn has_other_protocol(connection: &Connection) -> bool {
     connection.other_protocol.is_some_and(|protocol| protocol != TLS)

@@ -60,6 +60,25 @@ pub(super) fn of_brokers<'m>(
     lookups
 }
 
+/// The names of all searches that may be for a broker, whatever their results.
+pub(super) fn names_of_brokers<'m>(
+    models: &'m Models,
+    connections: &[&Connection],
+    restarts: &Restarts<'_>,
+) -> Vec<&'m str> {
+    let traffic = KafkaTraffic::new(models, connections, restarts);
+    let mut names = Vec::new();
+    for search in Search::all(models) {
+        if search.queries.iter().any(|query| traffic.is_for_broker(query)) || search.may_be_for_bootstrap(&traffic) {
+            names.extend(search.queries.iter().map(|query| query.name));
+        }
+    }
+    // A query that has no result yet is in no search.
+    let unanswered = models.connections.network.dns_queries().filter(|query| query.runs.is_empty());
+    names.extend(unanswered.filter(|query| traffic.is_for_broker(query)).map(|query| query.name));
+    names
+}
+
 /// What a DNS server or a stub resolver passes on is the problem of the client that has asked, if it is anyone's.
 fn remove_forwarded(lookups: &mut Vec<Lookup<'_>>, models: &Models, clients: &HashSet<IpAddr>) {
     let of_clients = lookups.iter().filter(|lookup| clients.contains(&lookup.host));
@@ -112,7 +131,7 @@ impl<'m> Search<'m> {
         failures: &mut Vec<&'m LookupRun>,
     ) -> Vec<Lookup<'m>> {
         let advertised_name = traffic.advertised_stem(query.name);
-        let is_guessed = advertised_name.is_none() && !query.runs.iter().any(|run| traffic.leads_to_broker(run));
+        let is_guessed = !traffic.is_for_broker(query);
         if is_guessed && !self.may_be_for_bootstrap(traffic) {
             return Vec::new();
         }
@@ -221,6 +240,10 @@ impl<'a> KafkaTraffic<'a> {
 
     fn advertised_stem<'n>(&self, name: &'n str) -> Option<&'n str> {
         stems(name).rfind(|stem| self.advertised.contains(stem.as_bytes()))
+    }
+
+    fn is_for_broker(&self, query: &DnsQuery<'_>) -> bool {
+        self.advertised_stem(query.name).is_some() || query.runs.iter().any(|run| self.leads_to_broker(run))
     }
 
     fn leads_to_broker(&self, run: &LookupRun) -> bool {

@@ -6,6 +6,7 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use kafkascope_base::time::Time;
 
@@ -18,6 +19,7 @@ use crate::capture::copies::Copying;
 use crate::capture::file::CaptureFile;
 use crate::capture::preview::{Preview, Previewable};
 use crate::capture::source::{FileReader, Source};
+use crate::capture::waiting::{Arrived, Waitable};
 use crate::capture::{CaptureError, CaptureReader, InputDescription, Packet};
 
 /// A capture, and how far it has been read.
@@ -132,6 +134,27 @@ impl Input {
     /// Whether the next packet, or the end, can be found without reading more input.
     pub(super) fn is_ready(&self) -> bool {
         self.stage == Stage::Ended || self.reader.is_ready()
+    }
+
+    /// Waits until the next packet or the end has arrived. Returns false if no byte has come for this long.
+    pub(super) fn wait(&mut self, timeout: Duration) -> bool {
+        let is_all_there = matches!(self.arrival, Arrival::File | Arrival::Redirected);
+        if is_all_there || !matches!(self.stage, Stage::Probing | Stage::Reading) {
+            return true;
+        }
+        while self.reader.lacks_next_packet() {
+            match self.bytes().wait(timeout) {
+                Arrived::Bytes if self.reader.read_more() => {}
+                Arrived::Bytes | Arrived::End => break,
+                Arrived::Nothing => return false,
+            }
+        }
+        true
+    }
+
+    /// What its packets are read from.
+    pub(super) fn bytes(&mut self) -> &mut Waitable {
+        &mut self.reader.input().reader
     }
 
     /// Of a pipe, the preview has about `limit` bytes at most, and can be taken only once.

@@ -177,6 +177,9 @@ impl TlsConnection {
         };
         let is_known = matches!(hello.version, TlsVersion::TLS_1_2 | TlsVersion::TLS_1_3);
         if !is_known || hello.is_compressed || hello.suite.protection().is_none() {
+            if hello.suite.name().is_none_or(|name| name.contains("_NULL_")) {
+                context.trace(id, TlsTrace::Unencrypted);
+            }
             return self.fail(context, Failure::Unsupported(hello.tls()));
         }
         if let Some((open, numbers)) = context.open_hellos.as_mut().filter(|_| hello.version == TlsVersion::TLS_1_2)

@@ -4,7 +4,7 @@ use memchr::memmem;
 
 use super::cipher::{HEADER, TAG};
 use super::connection::Event;
-use super::handshake::{APPLICATION_DATA, CHANGE_CIPHER_SPEC, HANDSHAKE, MAX_BODY, body_length};
+use super::handshake::{APPLICATION_DATA, CHANGE_CIPHER_SPEC, HANDSHAKE, MAX_BODY, body_length, tls_record_length};
 use crate::stream::Direction;
 
 /// The start of each record with data, in TLS 1.2 and 1.3.
@@ -55,6 +55,32 @@ pub(super) fn is_tls(events: &[(Direction, Event)], has_start: bool) -> Option<b
 pub(super) fn has_plaintext(events: &[(Direction, Event)]) -> bool {
     let is_plain = |bytes: &[u8]| bytes.len() >= 8 && bytes.is_ascii() || memmem::find(bytes, &[0; 3]).is_some();
     events.iter().any(|(_, event)| matches!(event, Event::Data(_, bytes) if is_plain(bytes)))
+}
+
+/// How many bytes at the start of a segment of a TLS connection are records, and not plaintext that only follows or
+/// resembles them. `continued` is the number of bytes that continue an earlier record, if that is known.
+pub fn tls_records_in(payload: &[u8], continued: Option<u32>) -> usize {
+    let mut start = continued.map_or(0, |bytes| bytes as usize);
+    while let Some(rest) = payload.get(start..)
+        && let Some(length) = tls_record_length(rest)
+    {
+        let body = rest.get(HEADER..length.min(rest.len())).unwrap_or_default();
+        if rest.first() == Some(&APPLICATION_DATA) && has_long_text(body) {
+            return start;
+        }
+        start += length;
+    }
+    // After a gap, a segment may start anywhere in a record.
+    let rest = payload.get(start..).unwrap_or_default();
+    if has_long_text(rest) || rest.len() > HEADER && rest.is_ascii() { start } else { payload.len() }
+}
+
+/// Whether 32 bytes in a row lack their highest bit, as those of a login do. Ciphertext has that once in 8 GB.
+fn has_long_text(bytes: &[u8]) -> bool {
+    const RUN: usize = 32;
+    // Each such run contains one of these, which are much faster to test.
+    let (halves, _) = bytes.as_chunks::<{ RUN / 2 }>();
+    halves.iter().any(|half| half.is_ascii()) && bytes.split(|byte| !byte.is_ascii()).any(|run| run.len() >= RUN)
 }
 
 /// Whether the events have a part of the handshake.

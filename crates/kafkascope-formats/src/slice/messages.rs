@@ -1,0 +1,126 @@
+//! Slices of messages. Their packets are generated, so they have nothing of other messages, and need no key log.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use foldhash::HashMap;
+use kafkascope_base::units::counted;
+use kafkascope_index::{MessageBuffer, Step};
+use kafkascope_traffic::conversation::{Endpoint, Event, Options};
+use kafkascope_traffic::pcapng::PacketBuilder;
+use kafkascope_traffic::stream::ConnectionId;
+use kafkascope_traffic::topic_sources::Pairs;
+
+use super::select::named_topics;
+use super::{Attempt, Level, Omissions, Slicer, Target, Written, unreadable};
+
+/// What a slice of messages has.
+#[derive(Debug)]
+pub struct SavedMessages {
+    pub messages: u64,
+    pub omissions: Omissions,
+    level: Level,
+}
+
+impl SavedMessages {
+    /// Says what was saved. The messages beyond the `selected` ones were added, and `place` follows their number.
+    pub fn describe(&self, selected: u64, place: &str) -> String {
+        let all = counted(self.messages, "message", "messages");
+        let added = match self.messages.saturating_sub(selected) {
+            0 => String::new(),
+            count => format!(", including {} added as context", counted(count, "that was", "that were")),
+        };
+        format!("saved {all}{place} in generated packets{added}; {}", self.omissions.describe(self.level))
+    }
+}
+
+impl<'p> Slicer<'_, 'p> {
+    /// Writes the messages with these numbers, which ascend.
+    ///
+    /// # Errors
+    /// If it was cancelled, a message can't be read, or the result still contains what should be withheld.
+    pub fn write_messages(
+        &self,
+        numbers: &(impl Iterator<Item = u64> + Clone),
+        target: Target<'_>,
+    ) -> io::Result<SavedMessages> {
+        // A slice has the known names of its topic ids, unless names are withheld.
+        let named = if self.level < Level::All { self.index.topics().changed_since(0) } else { Vec::new() };
+        let topics = named_topics(self.index, named, numbers.clone())?;
+        let messages = numbers.clone().count() as u64;
+        let (mut omissions, found) = self
+            .write_verified(target, &mut |attempt| self.generate(&mut numbers.clone(), messages, &topics, attempt))?;
+        omissions.withheld.unrecognized = found.map_or(0, |found| messages.saturating_sub(found));
+        Ok(SavedMessages { messages, omissions, level: self.level })
+    }
+
+    fn generate(
+        &self,
+        numbers: &mut dyn Iterator<Item = u64>,
+        count: u64,
+        topics: &Pairs,
+        attempt: &mut Attempt<'_, '_, 'p>,
+    ) -> io::Result<Written> {
+        let index = self.index;
+        let comments = attempt.topic_comments(topics);
+        let mut builder = PacketBuilder::with_comments(&mut attempt.draft.blocks, &comments);
+        let header_length = attempt.draft.blocks.len() as u64;
+        if index.transports(&mut 0).0.iter().any(|transport| transport.is_generated) {
+            builder.mark();
+        }
+        let mut ends = ConnectionEnds::new(self);
+        let mut broker_ports = BTreeSet::new();
+        let mut buffer = MessageBuffer::sequential();
+        for (done, number) in (1..).zip(numbers) {
+            ends.write_before(number, &mut builder, &mut attempt.draft.blocks);
+            let message = self.message(number, &mut buffer)?;
+            let mut comments = index.packet_comments(number).map_err(|error| unreadable(number, &error))?;
+            let after_gap = if message.missing > 0 { index.bytes_after_gap(number) } else { Ok(Vec::new()) };
+            let mut after_gap = after_gap.map_err(|error| unreadable(number, &error))?;
+            let frame = attempt.redact(&message, &mut after_gap);
+            comments.retain(|comment| attempt.may_keep(comment));
+            if ends.unfinished.get(&message.connection) == Some(&number) {
+                ends.unfinished.remove(&message.connection);
+            }
+            broker_ports.insert(message.broker.port());
+            builder.message(&mut attempt.draft.blocks, &message, &frame, &after_gap, &comments);
+            attempt.draft.write_some()?;
+            self.report(done, count)?;
+        }
+        ends.write_before(u64::MAX, &mut builder, &mut attempt.draft.blocks);
+        attempt.draft.write_all()?;
+        let decode_as = broker_ports.into_iter().map(|port| (Endpoint::from(port), true)).collect();
+        let options = Options { max_frame: u32::MAX >> 1, decode_as, max_buffered: usize::MAX, check_checksums: true };
+        Ok(Written { header_length, options })
+    }
+}
+
+/// The ends of connections that aren't written yet.
+struct ConnectionEnds {
+    /// Each with the number of the message after it.
+    events: std::iter::Peekable<std::vec::IntoIter<(u64, Event)>>,
+    /// Connections whose last message wasn't written, with its number. They aren't closed, or they would seem to have
+    /// been idle.
+    unfinished: HashMap<ConnectionId, u64>,
+}
+
+impl ConnectionEnds {
+    fn new(Slicer { index, .. }: &Slicer<'_, '_>) -> Self {
+        let events = index.events(0, u64::MAX).0.into_iter().peekable();
+        let mut unfinished = HashMap::default();
+        for entry in index.entries(0, Step::Forward) {
+            unfinished.insert(entry.connection, entry.index);
+        }
+        Self { events, unfinished }
+    }
+
+    fn write_before(&mut self, number: u64, builder: &mut PacketBuilder, out: &mut Vec<u8>) {
+        while let Some((_, event)) = self.events.next_if(|(before, _)| *before <= number) {
+            if let Event::Connection(event) = event
+                && event.connection.is_some_and(|connection| !self.unfinished.contains_key(&connection))
+            {
+                builder.close(out, &event);
+            }
+        }
+    }
+}
