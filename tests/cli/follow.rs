@@ -104,3 +104,28 @@ fn waits_for_a_key_log() {
     assert!(child.wait().unwrap().success());
     assert_eq!(fs::read_to_string(out).unwrap().lines().count(), 48);
 }
+
+/// Nothing but the clock can release the messages behind the lost packet, because the input neither grows nor ends.
+#[test]
+fn quiet_input_shows_the_messages_behind_a_lost_packet() {
+    let path = kafkascope_testing::capture_path("lost-packet");
+    let contents = fs::read(&path).unwrap();
+    let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    gzip.write_all(&contents).unwrap();
+    gzip.flush().unwrap();
+    let piped = |bytes: &[u8]| {
+        let mut command = Command::new(assert_cmd::cargo::cargo_bin!("kafkascope"));
+        let mut child = command.args(["-q", "list", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        child.stdin.as_mut().unwrap().write_all(bytes).unwrap();
+        child
+    };
+    for (input, mut child) in [("file", follow(&path)), ("pipe", piped(&contents)), ("gzip", piped(gzip.get_ref()))] {
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+        let (sender, count) = std::sync::mpsc::channel();
+        std::thread::spawn(move || sender.send(lines.filter(|line| line.contains("Metadata")).take(99).count()));
+        let count = count.recv_timeout(std::time::Duration::from_secs(60));
+        child.kill().unwrap();
+        child.wait().unwrap();
+        assert_eq!(count, Ok(99), "{input}");
+    }
+}

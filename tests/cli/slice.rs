@@ -1,6 +1,7 @@
 //! `slice`: captures that can be shared.
 
 mod extras;
+mod packets;
 
 use std::fs;
 use std::io::{Read, Write};
@@ -45,13 +46,13 @@ fn withholds_secrets_everywhere() {
     let report = slice(&[], &path, &result);
     assert_eq!(
         report,
-        "kafkascope: saved 2 messages; withheld: 1 secret, 1 secret in another place; left out: packet comments\n"
+        "kafkascope: saved 2 messages in generated packets; withheld: 1 secret, 1 secret in another place; left out: packet comments\n"
     );
     assert!(!contains("open-s") && !contains("sesame"));
     assert!(contains("86400000") && contains("x-***********") && !contains("harmless"));
 
     let report = slice(&["--redact", "none"], &path, &result);
-    assert_eq!(report, "kafkascope: saved 2 messages; nothing is withheld, not even passwords\n");
+    assert_eq!(report, "kafkascope: saved 2 messages in generated packets; nothing is withheld, not even passwords\n");
     assert!(contains(password) && contains("harmless"));
 }
 
@@ -75,7 +76,7 @@ fn withholds_secrets_of_messages_that_are_not_saved() {
     fs::write(&path, &capture.bytes).unwrap();
 
     let report = slice(&["-f", "api=Metadata"], &path, &result);
-    assert_eq!(report, "kafkascope: saved 1 message; withheld: 4 secrets in other places\n");
+    assert_eq!(report, "kafkascope: saved 1 message in generated packets; withheld: 4 secrets in other places\n");
     let saved = fs::read(&result).unwrap();
     for part in ["open-s", "sesame", "6f7065", "616d65", "b3Blbi1", "zZXNhb"] {
         assert!(!saved.windows(part.len()).any(|window| window == part.as_bytes()), "{part}");
@@ -99,7 +100,10 @@ fn withholds_secrets_that_are_found_late() {
     fs::write(&path, &capture.bytes).unwrap();
 
     let report = slice(&[], &path, &result);
-    assert_eq!(report, "kafkascope: saved 2 messages; withheld: 1 secret, 1 secret in another place\n");
+    assert_eq!(
+        report,
+        "kafkascope: saved 2 messages in generated packets; withheld: 1 secret, 1 secret in another place\n"
+    );
     assert!(!fs::read(&result).unwrap().windows(6).any(|part| part == b"sesame"));
 }
 
@@ -113,7 +117,7 @@ fn accepts_the_name_of_the_program_as_a_password() {
     let mut capture = Capture::new(&[]);
     capture.push(Side::Request, &encode_request("IncrementalAlterConfigs", 1, &change).unwrap(), &[]);
     fs::write(&path, &capture.bytes).unwrap();
-    assert_eq!(slice(&[], &path, &result), "kafkascope: saved 1 message; withheld: 1 secret\n");
+    assert_eq!(slice(&[], &path, &result), "kafkascope: saved 1 message in generated packets; withheld: 1 secret\n");
 }
 
 #[test]

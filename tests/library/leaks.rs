@@ -166,12 +166,12 @@ impl<'p> MessageSink<'p> for Contents<'p> {
 
 /// Saves a capture with `slice`. Returns the contents of the file, also decompressed, or an error if nothing is
 /// written.
-fn slice(decoding: DecodeOptions<'_>, capture: &[u8], level: &str) -> Result<Vec<u8>, String> {
+fn slice(decoding: DecodeOptions<'_>, capture: &[u8], options: &str) -> Result<Vec<u8>, String> {
     let folder = tempfile::tempdir().unwrap();
     let [original, result] = ["original.pcap", "slice.pcapng"].map(|name| folder.path().join(name));
     std::fs::write(&original, capture).unwrap();
     let mut command = assert_cmd::cargo::cargo_bin_cmd!("kafkascope");
-    let output = command.args(["slice", "--redact", level, "-o"]).args([&result, &original]).output().unwrap();
+    let output = command.arg("slice").args(options.split(' ')).arg("-o").args([&result, &original]).output().unwrap();
     let Ok(mut bytes) = std::fs::read(&result) else { return Err(String::from_utf8(output.stderr).unwrap()) };
     bytes.extend(read(decoding.catalog, &bytes, Contents(decoding, Vec::new()), |sink| &mut sink.1));
     Ok(bytes)
@@ -311,12 +311,12 @@ fn secrets_stay_hidden_in_damaged_captures() {
                     found.push(format!("{name}, seed {case}, {how}: #{number} in {output}: {leak:?}"));
                 }
             }
-            for level in ["secrets", "all"] {
-                let problem = match slice(decoding, &damaged, level) {
+            for options in ["--redact secrets", "--redact all", "--packets"] {
+                let problem = match slice(decoding, &damaged, options) {
                     Ok(contents) => leaks.find(&contents).map(|leak| String::from_utf8_lossy(&leak).into_owned()),
                     Err(error) => Some(error).filter(|error| !error.contains("no message matches")),
                 };
-                found.extend(problem.map(|it| format!("{name}, seed {case}, {how}: slice --redact {level}: {it:?}")));
+                found.extend(problem.map(|it| format!("{name}, seed {case}, {how}: slice {options}: {it:?}")));
             }
         }
     }

@@ -235,18 +235,31 @@ impl LiveTraffic {
     }
 
     fn send(&mut self, packets: usize) {
+        let bytes = self.take(packets);
+        self.feed.write(&bytes);
+    }
+
+    /// Removes the next packets. Unless they are sent, the capture has lost them.
+    fn take(&mut self, packets: usize) -> Vec<u8> {
         let after =
             |at: &usize| Some(at + 16 + u32::from_le_bytes(*self.unsent.get(at + 8..)?.first_chunk()?) as usize);
         let end = std::iter::successors(Some(0), after).nth(packets).unwrap_or(self.unsent.len());
-        self.feed.write(self.unsent.drain(..end).as_slice());
+        self.unsent.drain(..end).collect()
     }
 
-    /// The number of messages in the packets so far, counted without the UI.
-    fn messages_sent(&self) -> u64 {
+    /// Reads the first bytes that were sent as a file, without the UI.
+    fn index_of_first(&self, bytes: usize) -> MessageIndex<'static> {
         let (index, mut captures) = (MessageIndex::new(catalog()), Captures::new());
-        captures.add_live("sent", Cursor::new(self.feed.bytes()), Reread::Yes).unwrap();
+        let mut sent = self.feed.bytes();
+        sent.truncate(bytes);
+        captures.add_stream("sent", Cursor::new(sent), Reread::Yes).unwrap();
         Indexer::new(&index, captures, conversation::Options::default()).run(&AtomicBool::new(false));
-        index.len()
+        index
+    }
+
+    /// The number of messages in the packets so far.
+    fn messages_sent(&self) -> u64 {
+        self.index_of_first(usize::MAX).len()
     }
 }
 

@@ -83,7 +83,7 @@ fn nothing_foreign_gets_into_a_slice() {
         (with_block_before_each_packet(0x8000_0001), "other pcapng blocks"),
     ] {
         let (slice, report) = run("slice", file);
-        assert!(report.ends_with(&format!("saved 1 message; left out: {left_out}\n")), "{report}");
+        assert!(report.ends_with(&format!("saved 1 message in generated packets; left out: {left_out}\n")), "{report}");
         assert!(slice == plain, "{left_out}");
     }
 }
@@ -92,7 +92,7 @@ fn nothing_foreign_gets_into_a_slice() {
 fn a_slice_of_a_slice_keeps_the_names_of_topics() {
     let (first, _) = run("slice", with_option(SECTION, 1, &format!("Kafka topics:\n{TOPIC_ID} orders")));
     let (second, report) = run("slice", first);
-    assert_eq!(report, "kafkascope: saved 1 message; withheld: nothing\n");
+    assert_eq!(report, "kafkascope: saved 1 message in generated packets; withheld: nothing\n");
     assert!(String::from_utf8(run("list", second).0).unwrap().contains("orders"));
 }
 

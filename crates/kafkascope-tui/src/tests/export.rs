@@ -266,7 +266,7 @@ fn saves_messages() {
         assert_eq!(
             notice,
             format!(
-                "saved {all} messages to all.pcapng; withheld: 6 secrets; left out: packet comments, file comments"
+                "saved {all} messages to all.pcapng in generated packets; withheld: 6 secrets; left out: packet comments, file comments"
             )
         );
         assert_eq!(read(&catalog, &path).len(), all);
@@ -285,13 +285,16 @@ fn saves_messages() {
         let (path, notice) = save(": 2 enter s m p", "one.pcapng");
         assert_eq!(
             notice,
-            "saved 1 message to one.pcapng, and 1 message needed to decode them; left out: packet comments, file comments"
+            "saved 2 messages to one.pcapng in generated packets, including 1 that was added as context; left out: packet comments, file comments"
         );
         assert_eq!(read(&catalog, &path).len(), 2);
         let (path, _) = save("s m n", "one.ndjson");
         assert_eq!(fs::read_to_string(path).unwrap().lines().count(), 1);
         let (path, notice) = save("s e p", "exchange.pcapng");
-        assert_eq!(notice, "saved 2 messages to exchange.pcapng; left out: packet comments, file comments");
+        assert_eq!(
+            notice,
+            "saved 2 messages to exchange.pcapng in generated packets; left out: packet comments, file comments"
+        );
         assert_eq!(read(&catalog, &path).len(), 2);
         let connection = tour.entry(2).unwrap().connection;
         let expected = (1..=all).filter(|number| tour.entry(*number).unwrap().connection == connection).count();

@@ -7,7 +7,7 @@ use super::*;
 use crate::jobs::task::INDEXING;
 use crate::terminal::clipboard::Delivery;
 
-const QUESTION: &str = "the captured messages aren't saved";
+const QUESTION: &str = "the captured packets aren't saved";
 
 /// Runs a test with some live traffic so far, and a path for saving.
 fn with_traffic(test: impl FnOnce(&mut TestUi, &mut LiveTraffic, &Path)) {
@@ -98,7 +98,7 @@ fn save_and_quit_has_what_arrives_during_the_prompt_and_the_save() {
         ui.settle();
         let all = traffic.messages_sent();
         assert_eq!(read(catalog(), path).len(), all);
-        assert!(ui.exit.take().unwrap().saved.unwrap().starts_with(&format!("saved {all} messages")));
+        assert!(ui.exit.take().unwrap().saved.unwrap().starts_with("saved 200 packets"));
     });
 }
 
@@ -290,4 +290,79 @@ fn a_narrow_window_has_all_answers_to_the_question() {
         ui.press("q");
         ui.assert_shown(&["s save, q quit, esc stay"]);
     });
+}
+
+/// Runs a test with a quiet stream that has lost a request, so that the 79 messages after it wait for that.
+fn with_lost_packet(test: impl FnOnce(&mut TestUi, &Path)) {
+    let mut traffic = LiveTraffic::new(&kafkascope_testing::capture_path("lost-packet"));
+    traffic.send(usize::MAX);
+    let mut ui = traffic.ui(&options(), (160, 35));
+    ui.wait(Duration::from_millis(500));
+    assert_eq!(ui.app.list.len(), 20);
+    test(&mut ui, &tempfile::tempdir().unwrap().path().join("saved"));
+}
+
+#[test]
+fn the_clock_ends_the_wait_for_a_lost_packet() {
+    with_lost_packet(|ui, _| {
+        ui.wait(Duration::from_secs(4));
+        assert_eq!((ui.app.list.len(), ui.app.intake.has_ended()), (99, false));
+    });
+}
+
+#[test]
+fn a_save_has_the_messages_behind_a_lost_packet() {
+    for keys in ["s a p", "s a w p", r#"f "metadata" enter s a p"#] {
+        with_lost_packet(|ui, path| {
+            ui.press_with(&format!("{keys} {}", name(path)), |_| {});
+            ui.wait(Duration::from_millis(900));
+            assert_eq!(read(catalog(), path).len(), 99, "{keys}");
+        });
+    }
+}
+
+#[test]
+fn packets_that_follow_a_save_of_packets_are_asked_about() {
+    with_traffic(|ui, traffic, path| {
+        ui.press(&format!("s a w u {}", name(path)));
+        assert_eq!(read(catalog(), path).packet_count(), 100);
+        traffic.send(1);
+        ui.press("q");
+        ui.assert_shown(&[QUESTION]);
+    });
+}
+
+#[test]
+fn failed_attempts_to_connect_can_be_saved_without_any_message() {
+    let mut traffic = LiveTraffic::new(&kafkascope_testing::capture_path("icmp-reject"));
+    traffic.send(usize::MAX);
+    let (mut ui, folder) = (traffic.ui(&options(), (160, 35)), tempfile::tempdir().unwrap());
+    let path = folder.path().join("refused.pcapng");
+    ui.settle();
+    ui.press("q");
+    ui.assert_shown(&[QUESTION]);
+    ui.press(&format!("esc s p {} q", name(&path)));
+    assert!(ui.exit.is_some(), "{}", ui.text());
+    assert_eq!(read(catalog(), &path).packet_count(), traffic.index_of_first(usize::MAX).packet_count());
+}
+
+#[test]
+fn encrypted_packets_come_with_the_offer_of_decrypted_messages() {
+    let capture = capture("44-kafkajs-tls13-chacha.pcap");
+    let mut options = options();
+    options.input.keys.add(&kafkascope_testing::read(&kafkascope_testing::key_log(&capture).unwrap()));
+    for (keys, is_readable) in [("q s", false), ("q d", true), ("s a w p", false), ("s a w d", true)] {
+        with_live_ui(&options, (&capture, u64::MAX), (160, 35), |ui, _| {
+            let folder = tempfile::tempdir().unwrap();
+            let path = folder.path().join("saved.pcapng");
+            let (asking, answer) = keys.rsplit_once(' ').unwrap();
+            ui.settle();
+            ui.press(asking);
+            ui.assert_shown(&["need the key log", "decrypted messages"]);
+            ui.press(&format!("{answer} {}", name(&path)));
+            let outcome = ui.exit.take().and_then(|exit| exit.saved).unwrap_or_else(|| ui.notice().to_owned());
+            assert_eq!(outcome.contains("the key log"), !is_readable, "{outcome}");
+            assert_eq!(read(catalog(), &path).len(), if is_readable { ui.app.index.len() } else { 0 }, "{keys}");
+        });
+    }
 }

@@ -1,6 +1,7 @@
 //! The shell of the tests: the real update and drawing, with a simulated terminal, clock and scheduler.
 //!
 //! Tasks have threads, but only one of them runs at a time, and never beside the UI. So a seed decides everything.
+//! A task has its turn until it waits or ends, or, if tasks overlap, until it happens to report or look at the clock.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -35,6 +36,10 @@ pub(super) struct TestUi {
     pub(super) exit: Option<Exit>,
     /// Chooses among the tasks that can go on.
     pub(super) order: fastrand::Rng,
+    /// Tasks that start from now on give up their turn in the middle of their work.
+    pub(super) do_tasks_overlap: bool,
+    /// What was printed when the terminal was given back before the end.
+    pub(super) release_note: Option<String>,
     now: Instant,
     timer: Option<Instant>,
     tasks: Vec<Scheduled>,
@@ -66,7 +71,8 @@ enum News {
 
 enum Pause {
     Wait(Wait),
-    Input(Feed),
+    /// Until the feed is readable or, if there is a time, that has passed.
+    Input(Feed, Option<Duration>),
     Over,
 }
 
@@ -85,6 +91,8 @@ impl TestUi {
             delivery: Delivery::Clipboard,
             exit: None,
             order: fastrand::Rng::with_seed(0),
+            do_tasks_overlap: false,
+            release_note: None,
             now,
             timer: None,
             tasks: Vec::new(),
@@ -116,6 +124,7 @@ impl TestUi {
                     self.clipboard = Some(content);
                     answer = Some(Event::Copied { what, delivery: self.delivery });
                 }
+                Effect::ReleaseTerminal(note) => self.release_note = Some(note),
                 Effect::Quit(exit) => self.exit = Some(exit),
                 Effect::Clear | Effect::SetMouse(_) | Effect::Suspend => {}
             }
@@ -146,9 +155,33 @@ impl TestUi {
     /// Lets time pass while no task gets anything done.
     pub(super) fn advance(&mut self, duration: Duration) {
         self.now += duration;
+        for task in &mut self.tasks {
+            if let State::Paused(_, Pause::Input(_, Some(left))) = &mut task.state {
+                *left = left.saturating_sub(duration);
+            }
+        }
         if self.timer.is_some_and(|timer| timer <= self.now) {
             self.send(Event::Timer);
         }
+    }
+
+    /// Lets time pass while all tasks keep up.
+    pub(super) fn wait(&mut self, duration: Duration) {
+        let end = self.now + duration;
+        while self.now < end && self.exit.is_none() {
+            if !self.step() {
+                self.advance_towards(self.timer.map_or(end, |timer| timer.min(end)));
+            }
+        }
+    }
+
+    /// Goes to a time, or to the end of a wait for input that comes before it.
+    fn advance_towards(&mut self, time: Instant) {
+        let waits = self.tasks.iter().filter_map(|task| match task.state {
+            State::Paused(_, Pause::Input(_, left)) => left,
+            _ => None,
+        });
+        self.advance(waits.fold(time - self.now, Duration::min));
     }
 
     /// Runs one task until it pauses or ends, or delivers one event. Returns false if only time can change anything.
@@ -169,7 +202,7 @@ impl TestUi {
                     let panic = self.ui.internal_error.as_deref();
                     assert!(panic.is_none_or(|panic| panic.ends_with("sabotaged")), "{panic:?}");
                 }
-                None => self.tasks[at].run(self.now),
+                None => self.tasks[at].run(self.now, self.do_tasks_overlap.then(|| self.order.fork())),
             },
         }
         true
@@ -191,7 +224,7 @@ impl TestUi {
             return true;
         }
         let Some(timer) = self.timer else { return false };
-        self.advance(timer - self.now);
+        self.advance_towards(timer);
         true
     }
 
@@ -255,15 +288,15 @@ impl Scheduled {
     fn is_woken(&self) -> bool {
         match &self.state {
             State::Paused(_, Pause::Wait(wait)) => wait.is_over(),
-            State::Paused(_, Pause::Input(feed)) => feed.is_readable(),
+            State::Paused(_, Pause::Input(feed, left)) => feed.is_readable() || *left == Some(Duration::ZERO),
             State::Paused(_, Pause::Over) => true,
             State::New(_) | State::Ended => false,
         }
     }
 
-    fn run(&mut self, now: Instant) {
+    fn run(&mut self, now: Instant, turns: Option<fastrand::Rng>) {
         let thread = match std::mem::replace(&mut self.state, State::Ended) {
-            State::New(task) => Thread::start(task, now),
+            State::New(task) => Thread::start(task, Frozen { now, turns: turns.map(RefCell::new) }),
             State::Paused(thread, _) => {
                 thread.resume.send(()).unwrap();
                 thread
@@ -287,11 +320,11 @@ thread_local! {
 }
 
 impl Thread {
-    fn start(task: Task, now: Instant) -> Self {
+    fn start(task: Task, host: Frozen) -> Self {
         let ((resume, resumed), (sender, news)) = (channel(), channel());
         std::thread::spawn(move || {
             SCHEDULER.set(Some((sender, resumed)));
-            task.run(&Frozen(now));
+            task.run(&host);
             SCHEDULER.take();
         });
         Self { resume, news }
@@ -308,15 +341,29 @@ fn tell(news: News) -> bool {
 }
 
 /// For a task, no time passes.
-struct Frozen(Instant);
+struct Frozen {
+    now: Instant,
+    /// Decides when the task lets others go on.
+    turns: Option<RefCell<fastrand::Rng>>,
+}
+
+impl Frozen {
+    fn may_give_way(&self) {
+        if self.turns.as_ref().is_some_and(|turns| turns.borrow_mut().u8(..3) == 0) {
+            tell(News::Paused(Pause::Over));
+        }
+    }
+}
 
 impl Host for Frozen {
     fn now(&self) -> Instant {
-        self.0
+        self.may_give_way();
+        self.now
     }
 
     fn report(&self, report: Report) {
         tell(News::Report(report));
+        self.may_give_way();
     }
 
     fn wait(&self, wait: Wait) {
@@ -333,6 +380,8 @@ struct Written {
     bytes: Vec<u8>,
     read: usize,
     has_ended: bool,
+    /// What reading ends with.
+    error: Option<io::Error>,
 }
 
 impl Feed {
@@ -341,6 +390,19 @@ impl Feed {
         if !written.has_ended {
             written.bytes.extend(bytes);
         }
+    }
+
+    /// Ends it as a copy does for which the folder for temporary files has no more room.
+    pub(super) fn run_out_of_space(&self) {
+        let mut written = self.0.lock().unwrap();
+        if !std::mem::replace(&mut written.has_ended, true) {
+            written.error = Some(io::ErrorKind::StorageFull.into());
+        }
+    }
+
+    /// The number of bytes that were written before its end.
+    pub(super) fn len(&self) -> usize {
+        self.0.lock().unwrap().bytes.len()
     }
 
     /// All that was written before its end.
@@ -355,6 +417,11 @@ impl Feed {
     /// Adds it to empty captures. The header has to be written already.
     pub(super) fn open(&self, mut captures: Captures) -> FirstInput {
         captures.add_live("test", self.clone(), Reread::Yes).unwrap();
+        let feed = self.clone();
+        captures.use_poll(Box::new(move |timeout| {
+            let is_test_over = || !tell(News::Paused(Pause::Input(feed.clone(), Some(timeout))));
+            feed.is_readable() || is_test_over() || feed.is_readable()
+        }));
         FirstInput::Open(Document::live("test", Ok(captures), Arc::new(self.clone())))
     }
 
@@ -372,10 +439,12 @@ impl InputControl for Feed {
 
 impl Read for Feed {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while !self.is_readable() && tell(News::Paused(Pause::Input(self.clone()))) {}
+        while !self.is_readable() && tell(News::Paused(Pause::Input(self.clone(), None))) {}
         let mut written = self.0.lock().unwrap();
-        let count = (&written.bytes[written.read..]).read(buffer)?;
+        // Whatever the first read returns stays in a buffer that polling doesn't see, so that is only a part of the header.
+        let most = if written.read == 0 { 4 } else { buffer.len() };
+        let count = (&written.bytes[written.read..]).read(&mut buffer[..most])?;
         written.read += count;
-        Ok(count)
+        written.error.take_if(|_| count == 0).map_or(Ok(count), Err)
     }
 }

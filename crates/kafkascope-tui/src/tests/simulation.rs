@@ -1,20 +1,29 @@
-//! Random sessions with the real event loop. A seed decides the keys, clicks and sizes, the arriving packets, the clock,
-//! failing writes, panics, and the order in which workers finish. `KAFKASCOPE_SEED=N` repeats one session.
+//! Random sessions with the real event loop. A seed decides the keys, clicks and sizes, the arriving and the lost
+//! packets, the clock, failing writes, a full folder for temporary files, signals, panics, and how the workers interleave.
+//! `KAFKASCOPE_SEED=N` repeats one session.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use fastrand::Rng;
+use kafkascope_index::Step;
 use tempfile::TempDir;
 
 use super::*;
 use crate::Index;
 use crate::app::Mode;
 use crate::draw::layout::Pane;
+use crate::event::Event;
+use crate::terminal::{Incoming, SIGHUP};
 
 /// An ApiVersions request.
 const PASTE: &str = "0000000e 0012 0000 00000007 0004 73686f70";
+/// The name of a file whose folder doesn't exist.
+const MISSING: &str = "in a missing folder";
 /// The first one lists a request only when its response has arrived, and the second one only until then.
 const FILTERS: [&str; 4] = ["latency>1ms", "not latency>1ms", "fetch", "request"];
+
+const SIGTERM: i32 = 15;
 
 /// Runs a session for each seed. A failure names its seed, and lists what has happened.
 fn for_each_seed(count: u64, session: impl Fn(u64, &mut Vec<String>)) {
@@ -83,6 +92,8 @@ struct Session<'l> {
     live: Arc<Index>,
     /// The user has answered the question by giving up the traffic.
     has_consented: bool,
+    /// The bytes that had been sent when the user last acted without having to wait.
+    sent_at_last_key: usize,
     /// What the open dialog is about to save.
     wish: Option<Wish>,
     promises: Vec<Promise>,
@@ -105,7 +116,9 @@ struct Promise {
     wish: Wish,
     /// The messages that it is about, as far as the screen had them.
     numbers: Vec<u64>,
-    /// The user has cancelled something since, or a write has failed.
+    /// The bytes that had been sent by then, if it has to have all their messages.
+    sent: Option<usize>,
+    /// The user has cancelled this save, or it has waited for one that has failed.
     may_be_missing: bool,
 }
 
@@ -123,9 +136,23 @@ impl<'l> Session<'l> {
         traffic.send(random.usize(..60));
         let mut ui = traffic.ui(&options(), (100, 24));
         ui.order = random.fork();
+        ui.do_tasks_overlap = true;
         let (live, folder) = (Arc::clone(&ui.app.index), tempfile::tempdir().unwrap());
         let (wish, promises, held, mark_for_next) = Default::default();
-        Self { ui, traffic, random, log, folder, live, has_consented: false, wish, promises, held, mark_for_next }
+        Self {
+            ui,
+            traffic,
+            random,
+            log,
+            folder,
+            live,
+            has_consented: false,
+            sent_at_last_key: 0,
+            wish,
+            promises,
+            held,
+            mark_for_next,
+        }
     }
 
     fn run(&mut self) {
@@ -145,7 +172,17 @@ impl<'l> Session<'l> {
     fn step(&mut self) {
         match self.random.u16(..1000) {
             0..250 => self.act(),
-            250..350 => self.traffic.send(self.random.usize(1..20)),
+            250..330 => self.traffic.send(self.random.usize(1..20)),
+            330..345 => {
+                self.log.push("a packet is lost".to_owned());
+                self.traffic.take(1);
+            }
+            345..348 => self.ui.wait(Duration::from_secs(self.random.u64(1..5))),
+            348 => {
+                self.log.push("TMPDIR is full".to_owned());
+                self.traffic.feed.run_out_of_space();
+            }
+            349 => self.signal(),
             350..450 => self.ui.advance(Duration::from_millis(self.random.choice([1, 20, 60, 200]).unwrap())),
             450..460 => self.ui.resize(self.random.u16(..140), self.random.u16(..40)),
             460..490 => self.ui.draw(),
@@ -154,11 +191,12 @@ impl<'l> Session<'l> {
                 let name = self.random.choice(["saving", "listing messages", "examining messages"]).unwrap();
                 if self.ui.sabotage(name) {
                     self.log.push(format!("panic while {name}"));
-                    self.excuse_saves();
+                    self.excuse(&self.unfinished_saves());
                     self.ui.settle();
                     self.mark_for_next = None;
                 }
             }
+            520..540 if !self.unfinished_saves().is_empty() => self.signal(),
             _ => {
                 for _ in 0..3 {
                     if !self.has_left() {
@@ -172,10 +210,15 @@ impl<'l> Session<'l> {
 
     fn press(&mut self, keys: &str) {
         self.log.push(keys.to_owned());
-        if matches!(keys, "esc" | "ctrl-c") {
-            self.excuse_saves();
+        if !self.is_waiting() {
+            self.sent_at_last_key = self.traffic.feed.len();
         }
+        let mut cancelled = self.unfinished_saves();
         self.ui.press_with(keys, |_| {});
+        if matches!(keys, "esc" | "ctrl-c") && self.ui.notice().starts_with("cancelled") {
+            cancelled.retain(|path| !self.unfinished_saves().contains(path));
+            self.excuse(&cancelled);
+        }
     }
 
     fn press_one_of(&mut self, choices: &[&str]) {
@@ -183,20 +226,63 @@ impl<'l> Session<'l> {
         self.press(keys);
     }
 
-    fn excuse_saves(&mut self) {
-        self.promises.iter_mut().for_each(|promise| promise.may_be_missing = true);
+    fn is_waiting(&self) -> bool {
+        !self.ui.app.typeahead.is_empty() || self.ui.app.awaited().is_some()
+    }
+
+    /// The files of the running save, and of those that wait for it.
+    fn unfinished_saves(&self) -> Vec<PathBuf> {
+        let apps = self.ui.covered.iter().chain([&self.ui.app]);
+        let targets = apps.flat_map(|app| app.saves.target().into_iter().chain(app.typeahead.targets()));
+        targets.map(|target| target.to_string().into()).collect()
+    }
+
+    fn excuse(&mut self, saves: &[PathBuf]) {
+        for promise in self.promises.iter_mut().filter(|promise| saves.contains(&promise.path)) {
+            promise.may_be_missing = true;
+        }
+    }
+
+    /// Ends the program. Its saves have to finish unless a second signal comes, and what is lost has to be named.
+    fn signal(&mut self) {
+        let signal = self.random.choice([SIGHUP, SIGTERM]).unwrap();
+        self.log.push(format!("signal {signal}"));
+        let saves = self.unfinished_saves();
+        self.ui.send(Event::Terminal(Incoming::End(signal)));
+        assert_eq!(self.ui.release_note.is_some(), !saves.is_empty());
+        self.ui.step();
+        let cancelled =
+            if signal == SIGTERM && self.random.u8(..4) == 0 { self.unfinished_saves() } else { Vec::new() };
+        if self.ui.exit.is_none() && (signal == SIGHUP || !cancelled.is_empty()) {
+            self.ui.send(Event::Terminal(Incoming::End(signal)));
+        }
+        self.excuse(&cancelled);
+        self.ui.settle();
+        let exit = self.ui.exit.clone().expect("a signal ends the UI");
+        assert_eq!(exit.signal, Some(signal));
+        let [saved, lost] = [exit.saved, exit.lost].map(Option::unwrap_or_default);
+        for path in saves.iter().map(|path| path.to_str().unwrap()) {
+            assert!(
+                saved.contains(path) || lost.contains(path) || lost.contains("internal error"),
+                "nothing is said of {path}"
+            );
+        }
+        // Without this warning, all messages on the screen have to be in a file.
+        let mut files = self.promises.iter().filter_map(Promise::saved);
+        let is_kept = self.live.is_empty() || files.any(|saved| saved.len() as u64 >= self.live.len());
+        assert!(is_kept || self.has_consented || lost.contains("no file has all"), "the loss isn't named");
+        (self.has_consented, self.held, self.mark_for_next) = (true, None, None);
     }
 
     /// Does something that makes sense in the open dialog.
     fn act(&mut self) {
-        let app = &self.ui.app;
-        if !app.typeahead.is_empty() || app.awaited().is_some() {
+        if self.is_waiting() {
             if self.random.u8(..3) == 0 {
                 self.press("ctrl-c");
             }
             return;
         }
-        match app.mode {
+        match self.ui.app.mode {
             Mode::Normal => self.browse(),
             Mode::Leave(_) => match self.random.u8(..20) {
                 0 => {
@@ -220,7 +306,7 @@ impl<'l> Session<'l> {
                 self.wish = Some(Wish::Listed);
                 self.press("a");
             }
-            Mode::Save(_) => self.press("n"),
+            Mode::Save(_) if self.wish.is_some() => self.press("n"),
             Mode::FileName(..) => self.name_file(),
             _ => {
                 self.held = None;
@@ -286,7 +372,7 @@ impl<'l> Session<'l> {
             0 => return self.press("esc"),
             1 => return self.ui.click_at(0, 0),
             2 => path = self.folder.path().to_owned(),
-            3 | 4 => path.push("in a missing folder"),
+            3 | 4 => path.push(MISSING),
             _ => {
                 let listed = self.ui.app.list.messages.in_capture_order();
                 let numbers = match wish {
@@ -294,9 +380,12 @@ impl<'l> Session<'l> {
                     Wish::Listed => (0..listed.len()).filter_map(|row| listed.number(row)).collect(),
                     Wish::Capture => (1..=listed.total).collect(),
                 };
+                let app = &self.ui.app;
+                let is_all = app.filter.text.is_none() && !app.intake.is_paused() && matches!(wish, Wish::Listed);
+                let sent = is_all.then(|| self.traffic.feed.len());
                 // It is dropped if the save before it fails.
-                let may_be_missing = self.ui.app.saves.target().is_some();
-                self.promises.push(Promise { path: path.clone(), wish, numbers, may_be_missing });
+                let may_be_missing = self.unfinished_saves().iter().any(|path| path.ends_with(MISSING));
+                self.promises.push(Promise { path: path.clone(), wish, numbers, sent, may_be_missing });
             }
         }
         self.log.push(path.display().to_string());
@@ -314,12 +403,10 @@ impl<'l> Session<'l> {
 
     fn check(&mut self) {
         if self.has_left() && !self.has_consented {
-            let saved = self.promises.iter().filter_map(Promise::saved).map(|numbers| numbers.len()).max().unwrap_or(0);
-            assert!(
-                saved as u64 >= self.live.len(),
-                "discarded without a question: {saved} of {} saved",
-                self.live.len()
-            );
+            let sent = self.complete_messages(self.sent_at_last_key);
+            let has_all = |saved: Vec<Saved>| sent.iter().all(|message| saved.iter().any(|it| it.message == *message));
+            let is_saved = sent.is_empty() || self.promises.iter().filter_map(Promise::saved).any(has_all);
+            assert!(is_saved, "{} messages were discarded without a question", sent.len());
             // The closed input may still add messages.
             self.has_consented = true;
         }
@@ -353,33 +440,59 @@ impl<'l> Session<'l> {
         }
     }
 
+    /// The messages of which the first bytes that were sent have all bytes. Others may still be completed.
+    fn complete_messages(&self, sent: usize) -> BTreeSet<Identity> {
+        let index = self.traffic.index_of_first(sent.max(24));
+        let complete = index.entries(0, Step::Forward).filter(|entry| entry.missing == 0);
+        complete.map(|entry| (entry.time.to_string(), entry.size)).collect()
+    }
+
     fn check_promises(&self) {
         for promise in &self.promises {
             let Some(saved) = promise.saved() else {
                 assert!(promise.may_be_missing, "a save was dropped: {promise:?}");
                 continue;
             };
-            assert!(promise.numbers.iter().all(|number| saved.contains(number)), "a save lacks messages: {promise:?}");
-            if matches!(promise.wish, Wish::Capture) && !promise.may_be_missing {
-                let all = self.traffic.messages_sent();
-                assert_eq!(saved.len() as u64, all, "the last save lacks the end of the capture");
+            if !matches!(promise.wish, Wish::Capture) {
+                let has = |number: &u64| saved.iter().any(|it| it.number == *number);
+                assert!(promise.numbers.iter().all(has), "a save lacks listed messages: {promise:?}");
+            } else if !promise.may_be_missing {
+                let (file, sent) = (read(catalog(), &promise.path), self.traffic.index_of_first(usize::MAX));
+                let counts = |index: &Index| (index.packet_count(), index.len());
+                assert_eq!(counts(&file), counts(&sent), "the last save lacks packets or messages that were sent");
+            }
+            for message in promise.sent.map(|sent| self.complete_messages(sent)).unwrap_or_default() {
+                assert!(saved.iter().any(|it| it.message == message), "a save lacks {message:?}: {promise:?}");
             }
         }
     }
 }
 
+/// The time and size of a message. Its number depends on when it was found.
+type Identity = (String, u64);
+
+/// A message in a file.
+struct Saved {
+    number: u64,
+    message: Identity,
+}
+
 impl Promise {
-    /// The numbers of the messages in its file, if that exists.
-    fn saved(&self) -> Option<Vec<u64>> {
+    /// The messages in its file, if that exists.
+    fn saved(&self) -> Option<Vec<Saved>> {
         let content = fs::read(&self.path).ok()?;
         if matches!(self.wish, Wish::Capture) {
-            return Some((1..=read(catalog(), &self.path).len()).collect());
+            let index = read(catalog(), &self.path);
+            let entries = index.entries(0, Step::Forward);
+            return Some(
+                entries.map(|it| Saved { number: it.index, message: (it.time.to_string(), it.size) }).collect(),
+            );
         }
-        Some(
-            kafkascope_testing::lines(&content)
-                .iter()
-                .map(|line| line.at("index").int().unwrap().unsigned_abs())
-                .collect(),
-        )
+        let saved = |line: serde_json::Result<serde_json::Value>| {
+            let line = line.unwrap();
+            let message = (line["time"].as_str().unwrap().to_owned(), line["size"].as_u64().unwrap());
+            Saved { number: line["index"].as_u64().unwrap(), message }
+        };
+        Some(serde_json::Deserializer::from_slice(&content).into_iter().map(saved).collect())
     }
 }
