@@ -43,7 +43,8 @@ pub fn kafka_traffic<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>) 
 
 /// Gives the models all about connections, and the few messages that show which servers are brokers.
 fn analyze_connections<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>) -> Analysis<'p> {
-    let mut analysis = Analysis::new(decoding, Needs { connections: true, ..Needs::default() }, None);
+    // The models only follow DNS and ICMP for findings.
+    let mut analysis = Analysis::new(decoding, Needs { connections: true, findings: true, ..Needs::default() }, None);
     // Only writing could fail.
     let _ = index.transports(&mut 0).0.into_iter().try_for_each(|transport| analysis.transport(transport));
     let _ = index.notices_after(0).into_iter().try_for_each(|notice| analysis.notice(notice));

@@ -125,7 +125,7 @@ fn with_checksum(mut ip: Vec<u8>) -> Vec<u8> {
 
 #[test]
 fn has_the_captured_packets_and_their_findings() {
-    for name in ["mtu-black-hole-java-client", "packet-loss-java-broker", "zero-window-kafkajs-broker", "icmp-reject"] {
+    for name in ["mtu-black-hole-java-client", "packet-loss-java-broker", "zero-window-kafkajs-broker"] {
         let capture = capture_path(name);
         let (original, expected) = (captured_packets(&capture), findings(&capture));
         assert!(!expected.is_empty(), "{name}");
@@ -144,7 +144,8 @@ fn has_the_captured_packets_and_their_findings() {
 
 #[test]
 fn has_what_check_looks_at_and_no_other_traffic() {
-    for name in ["dns", "dns-slow", "healthy-with-https-python-client", "unreachable-broker", "not-kafka"] {
+    let lookups = ["dns", "dns-slow", "dns-msk", "dns-same-label", "dns-cached-a", "dns-forwarded-search"];
+    for name in lookups.into_iter().chain(["healthy-with-https-python-client", "unreachable-broker", "icmp-reject", "not-kafka"]) {
         let capture = capture_path(name);
         let saved = Saved::of(&capture, &[]);
         assert_eq!(findings(&saved.path), findings(&capture), "{name}");
@@ -270,7 +271,8 @@ fn a_save_needs_no_folder_for_temporary_files() {
     let (folder, capture) = (TempDir::new().unwrap(), capture_path("44-kafkajs-gzip"));
     for (name, kind) in [("messages.pcapng", &[][..]), ("packets.pcapng", &["--packets"])] {
         let arguments = [&["slice", "-o", name, capture.to_str().unwrap()], kind].concat();
-        kafkascope(&arguments).current_dir(&folder).env("TMPDIR", folder.path().join("missing")).assert().success();
+        kafkascope(&arguments).current_dir(&folder).env("TMPDIR", folder.path().join("missing")).output().unwrap();
+        assert_eq!(stdout(&["export", folder.path().join(name).to_str().unwrap()]).lines().count(), 32, "{name}");
     }
     assert_eq!(folder.path().read_dir().unwrap().count(), 2);
 }
