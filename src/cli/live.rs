@@ -6,6 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use kafkascope_base::text::sanitize;
+use kafkascope_base::units::plural;
 use kafkascope_live::{
     self as live, DEFAULT_FILTER, IsOver, Listening, Live, LiveError, LiveOptions, Process, Remote, Stop,
 };
@@ -14,7 +15,7 @@ use kafkascope_tui::Subject;
 use super::args::LiveArgs;
 use super::context::Context;
 use super::exit::End;
-use super::session::{Control, Session};
+use super::session::{Control, Session, Totals};
 use super::terminal::log;
 
 /// How often a command that prints looks whether its interface is down.
@@ -146,7 +147,17 @@ impl Control for Stop {
     }
 
     fn notes(&self) -> Vec<String> {
-        self.cause().into_iter().chain(self.drops()).collect()
+        Vec::from_iter(self.cause())
+    }
+
+    fn totals(&self, Totals { packets, messages }: Totals, has_json_summary: bool) -> Option<String> {
+        // A program that reads the summary may expect nothing else, unless that lacks the drops.
+        if has_json_summary {
+            return self.drops();
+        }
+        let drops = self.count_drops().map_or("drops unknown".to_owned(), |drops| format!("{drops} dropped"));
+        let packets = plural(packets, "packet(s) read");
+        Some(format!("{packets}, {drops}, {}", plural(messages, "Kafka message(s)")))
     }
 }
 

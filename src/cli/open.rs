@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use kafkascope_index::MessageIndex;
 use kafkascope_pages::pasted::{Hints, Origin};
+use kafkascope_pipeline::Summary;
 use kafkascope_traffic::capture::{InputDescription, Reread};
 use kafkascope_tui::{self as tui, Document, Exit, FirstInput, InputOptions, Pasted, ProxyInfo, Subject};
 
@@ -75,10 +76,21 @@ impl Timeouts {
 }
 
 /// Runs the terminal UI. `open` is called once the terminal is known to be usable.
-pub(super) fn show(
+fn show(
     open: impl FnOnce() -> anyhow::Result<Document> + Send,
     subject: Subject,
     timeouts: Timeouts,
+    context: &Context,
+) -> anyhow::Result<End> {
+    show_and_report(open, subject, timeouts, &|_| (), context)
+}
+
+/// Like [`show`]. After the UI has ended, `report` gets the summary of what was read.
+pub(super) fn show_and_report(
+    open: impl FnOnce() -> anyhow::Result<Document> + Send,
+    subject: Subject,
+    timeouts: Timeouts,
+    report: &dyn Fn(&Summary),
     context: &Context,
 ) -> anyhow::Result<End> {
     let options = options(subject, context)?;
@@ -112,6 +124,9 @@ pub(super) fn show(
         let have_ended = threads.wait(if opening.is_finished() { timeouts.end } else { Duration::ZERO });
         context.input.report_topics(&index.topics(), false);
         let end = outcome.and_then(|exit| end(exit, &index, &subject, context));
+        if end.is_ok() {
+            report(&index.status().summary());
+        }
         if !have_ended || !opening.is_finished() {
             kafkascope_os::files::remove_unpublished();
             std::process::exit(exit::code(end).into());

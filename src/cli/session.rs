@@ -1,8 +1,9 @@
 //! What `live` and `proxy` share: shows packets as they arrive, until a limit is reached or the user ends it.
 
+use std::cell::Cell;
 use std::io::Read;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Once};
+use std::sync::{Arc, Once, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,7 @@ use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::{exchanges, list, ndjson};
 use kafkascope_grouping::FieldColumns;
 use kafkascope_live::{Clock, Relay, RelayState};
+use kafkascope_pipeline::Summary;
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
 use kafkascope_report::{describe, events};
@@ -70,9 +72,28 @@ pub(super) trait Control: Clone + Send + Sync + 'static {
         self.drain();
     }
 
-    /// What the packets themselves don't show: why it has ended, and losses.
+    /// What the packets themselves don't show, such as why it has ended.
     fn notes(&self) -> Vec<String> {
         Vec::new()
+    }
+
+    /// The last line of a session, if the source has one.
+    fn totals(&self, read: Totals, has_json_summary: bool) -> Option<String> {
+        let _ = (read, has_json_summary);
+        None
+    }
+}
+
+/// What a session has read, before any filter of messages.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Totals {
+    pub(super) packets: u64,
+    pub(super) messages: u64,
+}
+
+impl Totals {
+    fn of(summary: &Summary) -> Self {
+        Self { packets: summary.packets.packets, messages: summary.messages.messages }
     }
 }
 
@@ -189,7 +210,8 @@ impl<'a> Session<'a> {
         // Opening waits for the header, which may only come with the first packet.
         watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
         let captures = self.open(&subject.name, feed, Reread::No).map_err(anyhow::Error::from);
-        let end = captures.and_then(|captures| self.print(captures, printing, subject));
+        let totals = Cell::new(None);
+        let end = captures.and_then(|captures| self.print(captures, printing, subject, &totals));
         let end = match &self.recording {
             Some(recording) => end_recording(recording, &control, end)?,
             None => end?,
@@ -197,7 +219,16 @@ impl<'a> Session<'a> {
         for note in control.notes() {
             context.terminal.note(&note);
         }
+        if let Some(totals) = totals.get() {
+            self.report_totals(&control, totals);
+        }
         Ok(end)
+    }
+
+    fn report_totals(&self, control: &impl Control, totals: Totals) {
+        if let Some(line) = control.totals(totals, self.context.output.style.has_json_summary) {
+            self.context.terminal.note(&line);
+        }
     }
 
     fn run_interactive<F: Read + Send + 'static, C: Control>(
@@ -210,8 +241,10 @@ impl<'a> Session<'a> {
         let relay = self.recording.as_ref().map(|recording| &recording.relay);
         let switch = self.recording.as_ref().map(|recording| recording.switch.clone()).unwrap_or_default();
         switch.use_clock(self.clock);
+        let started = OnceLock::new();
         let open = || {
             let (feed, control) = start()?;
+            started.get_or_init(|| control.clone());
             watch(control.clone(), arguments.duration, None);
             let captures = self.open(&name, switch.control(feed), Reread::Yes);
             let source = ShownSource { control, relay: relay.cloned(), closing: Once::new() };
@@ -232,7 +265,12 @@ impl<'a> Session<'a> {
             inputs: context.output.guards().inputs.iter().chain(&arguments.write).cloned().collect(),
             ..subject
         };
-        open::show(open, subject, Timeouts::PROGRAM, context)
+        let report_totals = |summary: &Summary| {
+            if let Some(control) = started.get() {
+                self.report_totals(control, Totals::of(summary));
+            }
+        };
+        open::show_and_report(open, subject, Timeouts::PROGRAM, &report_totals, context)
     }
 
     /// Starts to read a source. With a recording, it is read to its end even if this fails.
@@ -258,8 +296,14 @@ impl<'a> Session<'a> {
         Ok(captures)
     }
 
-    /// Prints messages until the capture ends.
-    fn print(&self, captures: Captures, printing: Printing, subject: &Subject) -> anyhow::Result<End> {
+    /// Prints messages until the capture ends, and then sets `totals`.
+    fn print(
+        &self,
+        captures: Captures,
+        printing: Printing,
+        subject: &Subject,
+        totals: &Cell<Option<Totals>>,
+    ) -> anyhow::Result<End> {
         let Self { arguments, context, .. } = *self;
         let recording = self.recording.as_ref();
         let Printing { watching, columns, keys, .. } = printing;
@@ -286,9 +330,12 @@ impl<'a> Session<'a> {
             recording.count_skipped(&mut summary, context);
             Ok(summary)
         };
+        let counting: Write<'_> = &|input, options, out| {
+            beside_recording(input, options, out).inspect(|summary| totals.set(Some(Totals::of(summary))))
+        };
         // Packets are dropped while nothing reads them.
         let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };
-        reading::write(captures, keys, traits, beside_recording, context)
+        reading::write(captures, keys, traits, counting, context)
     }
 }
 

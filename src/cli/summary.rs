@@ -34,7 +34,7 @@ pub(super) fn json(summary: &Summary) -> String {
         .into_iter()
         .chain(anomalies(summary))
         .chain(unreadable_packets(summary))
-        .chain(live_losses(summary));
+        .chain(undecoded(summary));
     object.extend(counts.map(|(name, count, _)| (name, Value::from(count))));
     json!(object).to_string()
 }
@@ -60,10 +60,11 @@ fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<Stri
         notes.extend(capture_notes::packets_without_data(summary));
     }
     notes.extend(connections);
+    notes.extend(capture_notes::busiest_udp_port(summary));
     notes.extend(counted(&[("", summary.messages.truncated, "truncated message(s)")]));
     notes.extend(capture_notes::cut_packets(summary));
     notes.extend(faults);
-    notes.extend(counted(&live_losses(summary)));
+    notes.extend(counted(&undecoded(summary)));
     notes.extend(counted(&anomalies(summary)));
     notes.extend(counted(&unreadable_packets(summary)));
     notes.extend(capture_notes::unsupported_link(summary));
@@ -95,9 +96,9 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
     ]
 }
 
-/// The losses that a file can't have, if they occurred.
-fn live_losses(summary: &Summary) -> Vec<Count<'static>> {
-    let losses = summary.overload().into_iter().chain(summary.interruption());
+/// What was captured or sent to a pipe, but not decoded.
+fn undecoded(summary: &Summary) -> Vec<Count<'static>> {
+    let losses = summary.rare_losses().chain([summary.skipped()]);
     losses.map(|loss| (loss.key, loss.count, loss.text)).collect()
 }
 

@@ -13,11 +13,20 @@ pub type Count<'t> = (&'static str, u64, &'t str);
 pub fn contents(summary: &Summary, has_keys: bool) -> Vec<String> {
     let mut notes = vec![plural(summary.packets.packets, "packet(s)")];
     notes.extend(connections(summary, has_keys));
+    notes.extend(summary.multipath().note());
+    notes.extend(summary.skipped().note());
     notes.extend(cut_packets(summary));
     notes.extend(unsupported_link(summary));
     notes.extend(counted(&unreadable_packets(summary)));
     notes.extend(packets_without_data(summary));
+    notes.extend(busiest_udp_port(summary));
     notes
+}
+
+/// Names the port of a tunnel that may hide the messages of a capture without any.
+pub fn busiest_udp_port(summary: &Summary) -> Option<String> {
+    let busiest = summary.packets.busiest_udp_port?;
+    Some(format!("most undecoded UDP goes to port {} ({})", busiest.port, plural(busiest.packets, "packet(s)")))
 }
 
 /// The length to which packets were cut, if there are such packets and they agree on it. The header of a file doesn't

@@ -1,6 +1,7 @@
 //! Errors of live captures, with instructions for fixing them.
 
 use std::io;
+use std::path::Path;
 
 use kafkascope_traffic::capture::CaptureError;
 
@@ -82,12 +83,8 @@ impl LiveError {
 
     pub(super) fn cannot_run(tool: &Tool, error: &io::Error) -> Self {
         let mut message = error.to_string();
-        if error.kind() == io::ErrorKind::PermissionDenied {
-            // The system refuses to start a file whose capabilities it can't grant.
-            message.push_str(
-                "; a file with capabilities runs only where they may be had: give a container --cap-add=NET_RAW \
-                 --cap-add=NET_ADMIN",
-            );
+        if let Some(advice) = execution_advice(tool.path(), error) {
+            message = format!("{message}; {advice}");
         }
         Self::CannotRun { program: tool.path().display().to_string(), message }
     }
@@ -108,6 +105,51 @@ impl RecordingError {
     pub(super) fn wrap(error: io::Error) -> io::Error {
         io::Error::new(error.kind(), Self(error))
     }
+}
+
+/// Says why the system has refused to start a program, and what would allow it.
+#[cfg(unix)]
+fn execution_advice(program: &Path, error: &io::Error) -> Option<String> {
+    use std::os::unix::fs::MetadataExt;
+
+    use nix::errno::Errno;
+    use nix::unistd::{Gid, Group};
+
+    const BY_OWNER: u32 = 0o100;
+    const BY_GROUP: u32 = 0o010;
+    const BY_OTHERS: u32 = 0o001;
+
+    match Errno::from_raw(error.raw_os_error()?) {
+        // The system refuses to start a file whose capabilities it can't grant.
+        Errno::EPERM => {
+            let advice = "a file with capabilities runs only where they may be had: give a container --cap-add=NET_RAW \
+                          --cap-add=NET_ADMIN";
+            return Some(advice.to_owned());
+        }
+        Errno::EACCES => {}
+        _ => return None,
+    }
+    let file = program.metadata().ok()?;
+    if file.mode() & (BY_OWNER | BY_GROUP | BY_OTHERS) == 0 {
+        return Some("the file isn't executable".to_owned());
+    }
+    // Then a mount option or a security policy is the cause.
+    if file.mode() & BY_OTHERS != 0 || nix::unistd::access(program, nix::unistd::AccessFlags::X_OK).is_ok() {
+        return None;
+    }
+    // Nobody should join the group of root.
+    if file.mode() & BY_GROUP == 0 || file.gid() == 0 {
+        return Some("it isn't executable for this user".to_owned());
+    }
+    let named = Group::from_gid(Gid::from_raw(file.gid())).ok().flatten();
+    let group = quoted(&named.map_or_else(|| file.gid().to_string(), |group| group.name));
+    let how = if cfg!(target_os = "linux") { format!(" with `sudo usermod -aG {group} $USER`") } else { String::new() };
+    Some(format!("it is reserved for the group {group}: join it{how}, and log in again"))
+}
+
+#[cfg(not(unix))]
+fn execution_advice(_: &Path, _: &io::Error) -> Option<String> {
+    None
 }
 
 /// Returns a command that allows the program to capture.

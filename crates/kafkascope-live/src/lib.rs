@@ -12,6 +12,7 @@
 
 mod blocks;
 mod clock;
+mod drops;
 mod error;
 mod listening;
 mod process;
@@ -55,14 +56,16 @@ pub const DEFAULT_BUFFER: u32 = 64;
 /// Default capture filter: TCP on all ports, because Kafka is detected by content; tunnels that may carry it (VXLAN,
 /// Geneve, GRE, IP in IP, MPLS in IP); IP fragments, which have no ports; IPv6 with extension headers; and frames with
 /// VLAN tags, MPLS labels or `PPPoE`. These are matched by `EtherType`, because libpcap refuses the keyword `vlan` for
-/// interfaces such as `any`. DNS and ICMP explain failed connections.
+/// interfaces such as `any`. DNS and ICMP explain failed connections. The header of VXLAN on other ports comes last,
+/// because a filter rejects a packet that is too short for one of its tests.
 pub const DEFAULT_FILTER: &str = "tcp or udp port 53 or icmp or icmp6 or \
      udp port 4789 or udp port 8472 or udp port 6081 or \
      ip proto 4 or ip proto 41 or ip proto 47 or \
      ip proto 51 or ip proto 137 or ip6 proto 4 or ip6 proto 41 or ip6 proto 47 or ip6 proto 51 or ip6 proto 137 or \
      ip[6:2] & 0x1fff != 0 or ip6[6] = 44 or ip6[6] = 0 or ip6[6] = 43 or ip6[6] = 60 or \
      ether proto 0x8100 or ether proto 0x88a8 or ether proto 0x9100 or \
-     ether proto 0x8847 or ether proto 0x8848 or ether proto 0x8864";
+     ether proto 0x8847 or ether proto 0x8848 or ether proto 0x8864 or \
+     udp[8:4] = 0x08000000 or (ip6[6] = 17 and ip6[48:4] = 0x08000000)";
 
 /// Exit code of `kafkascope-capture` when it can't open the interface, or the interface disappears.
 pub const EXIT_FAILED: u8 = 1;
@@ -329,6 +332,13 @@ impl Stop {
     /// Why the capture has ended, if it didn't fail and wasn't asked to.
     pub fn cause(&self) -> Option<String> {
         lock(&self.0.cause).clone()
+    }
+
+    /// Ends the capture, and returns the number of dropped packets. `None` if the program hasn't reported it.
+    pub fn count_drops(&self) -> Option<u64> {
+        self.0.stop();
+        self.0.program.wait();
+        drops::count(&self.0.program.notes())
     }
 
     /// Returns tcpdump's report of dropped packets. Other programs include the numbers in their output.

@@ -52,13 +52,22 @@ pub(super) fn try_tools<T>(
     mut attempt: impl FnMut(&Tool) -> Result<T, LiveError>,
 ) -> Result<T, LiveError> {
     let mut unusable = Vec::new();
+    // The first program that can't be started. Its remedy matters if the others may not capture either.
+    let mut refusal = None;
     for tool in tools {
         match attempt(&tool) {
             Err(LiveError::Unavailable { message }) => unusable.push(message),
+            Err(error @ LiveError::CannotRun { .. }) => refusal = refusal.or(Some(error)),
+            Err(LiveError::NotPermitted { remedy, .. })
+                if let Some(LiveError::CannotRun { program, message }) = &refusal =>
+            {
+                let message = format!("{message}; {} may not capture either, unless you run: {remedy}", tool.name());
+                return Err(LiveError::CannotRun { program: program.clone(), message });
+            }
             outcome => return outcome,
         }
     }
-    Err(LiveError::NoTool { what: what.to_owned(), unusable })
+    Err(refusal.unwrap_or_else(|| LiveError::NoTool { what: what.to_owned(), unusable }))
 }
 
 /// The installed programs, to be run in the network namespace of a process. Entering it needs `kafkascope-capture`.

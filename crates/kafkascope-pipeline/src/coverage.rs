@@ -14,9 +14,15 @@ pub struct Loss {
     pub text: &'static str,
 }
 
+impl Loss {
+    /// Describes it, if it occurred.
+    pub fn note(self) -> Option<String> {
+        (self.count > 0).then(|| plural(self.count, self.text))
+    }
+}
+
 impl Summary {
-    /// All kinds of losses that a file can have, also those that didn't occur, the [overload](Summary::overload) and
-    /// the [interruption](Summary::interruption).
+    /// All kinds of losses that a file can have, also those that didn't occur, and the [rare ones](Summary::rare_losses).
     pub fn losses(&self) -> impl Iterator<Item = Loss> {
         let Self { packets, streams, messages, tls, .. } = self;
         let unreadable = packets.lost_fragments
@@ -38,17 +44,26 @@ impl Summary {
             ("unreadable_packets", unreadable, "unreadable packet(s)"),
             ("input_errors", self.input_errors, "error(s) in the input"),
         ];
-        losses
-            .into_iter()
-            .map(|(key, count, text)| Loss { key, count, text })
-            .chain(self.overload())
-            .chain(self.interruption())
+        let losses = losses.into_iter().map(|(key, count, text)| Loss { key, count, text });
+        losses.chain(self.rare_losses()).chain([self.skipped()])
     }
 
-    /// The connections that a live capture has given up, if there are any.
-    pub fn overload(&self) -> Option<Loss> {
+    /// The captured bytes of Kafka connections that are in no message, whatever the cause.
+    pub fn skipped(&self) -> Loss {
+        Loss { key: "skipped_bytes", count: self.messages.skipped_bytes, text: "byte(s) skipped outside of messages" }
+    }
+
+    /// The losses that JSON only has if they occurred.
+    pub fn rare_losses(&self) -> impl Iterator<Item = Loss> {
         let text = "busy connection(s) given up to keep up with the traffic";
-        Some(Loss { key: "given_up_connections", count: self.streams.given_up, text }).filter(|loss| loss.count > 0)
+        let overload = Loss { key: "given_up_connections", count: self.streams.given_up, text };
+        [overload, self.multipath()].into_iter().filter(|loss| loss.count > 0).chain(self.interruption())
+    }
+
+    /// The subflows that aren't decoded from some point on, because each has only pieces of a stream.
+    pub fn multipath(&self) -> Loss {
+        let text = "Multipath TCP subflow(s) with only a part of the data (subflows aren't joined)";
+        Loss { key: "multipath_subflows", count: self.streams.subflows, text }
     }
 
     /// The pipes that weren't read to their end, if there are any.
@@ -57,9 +72,9 @@ impl Summary {
         (count > 0).then_some(Loss { key: "interrupted_pipes", count, text: "pipe(s) interrupted before the end" })
     }
 
-    /// Describes the losses that occurred: `2 gaps`.
+    /// Describes the losses that occurred: `2 gaps`. A capture is only called complete if there are none.
     pub fn missing(&self) -> Vec<String> {
-        let losses = self.losses().filter(|loss| loss.count > 0).map(|loss| plural(loss.count, loss.text));
+        let losses = self.losses().filter_map(Loss::note);
         losses.chain(self.stopped_early.then(|| "stopped at --count".to_owned())).chain(self.exceeded()).collect()
     }
 

@@ -27,6 +27,7 @@ mod fragments;
 mod ip;
 mod layers;
 mod links;
+mod multipath;
 mod names;
 mod notice;
 mod outline;
@@ -46,6 +47,7 @@ mod stamps;
 mod stream_numbers;
 mod tcp_options;
 mod trace;
+mod udp_ports;
 mod window;
 
 pub use arrival::Pace;
@@ -59,6 +61,7 @@ pub use error::{Alteration, CaptureError};
 pub use extras::Extras;
 pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use folders::{expand_folders, is_capture};
+pub(crate) use multipath::{Mapping, MultipathOption};
 pub use names::{Interface, InterfaceId, Names};
 pub use notice::{Answer, Notice, NoticeKind};
 pub use outline::TcpOutline;
@@ -75,6 +78,8 @@ pub use source::{Source, Spool};
 pub use stamps::is_process_stamp;
 pub use stream_numbers::StreamNumbers;
 pub(crate) use trace::{Header, Step, trace};
+pub use udp_ports::UdpPort;
+pub(crate) use udp_ports::UdpPorts;
 
 #[cfg(test)]
 mod tests;

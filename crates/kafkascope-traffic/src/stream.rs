@@ -32,9 +32,13 @@
 //!   show that there was an answer.
 //! - **Connections** are numbered once both sides have sent a SYN, or at the first data, so scans get no numbers.
 //!   The sink learns of them when there is data or a gap ([`StreamSink::open`]).
+//! - **Captured bytes that aren't delivered** are reported once ([`StreamSink::discard`]): those before the start of a
+//!   stream, in a gap that was given up, far away, after the end, or of a connection that was given up.
+//! - **A subflow of Multipath TCP** is given up once it is known not to carry all data of its connection.
 //! - **A connection before and after NAT** is one connection, with the endpoints that its client sees.
 //! - **At the limit of connections** ([`Limits::connections`]), an idle one is closed.
 
+mod captured;
 mod flow;
 mod half;
 mod limits;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use kafkascope::capture::live::{EXIT_FAILED, EXIT_NOT_PERMITTED};
 use kafkascope::capture::{LinkType, Time};
+use kafkascope_base::units::plural;
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 use pcap::{Active, Capture, Error};
 
@@ -53,6 +54,7 @@ pub(crate) fn run(interface: &str, options: &Options, identity: Identity) -> Res
     let mut feed = Feed::new(stdout);
     feed.begin(interface, options, LinkType(link_type(capture.get_datalink().0)));
     let outcome = feed.run(capture, options, &stop);
+    feed.counted.report_drops();
     match feed.failed.take() {
         // The reader has closed standard output.
         Some(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -179,6 +181,17 @@ impl Counted {
             *sum += u64::from(now.wrapping_sub(*last));
             *last = now;
         }
+    }
+
+    /// Prints the final counts like tcpdump. A reader that has stopped early doesn't get those in the capture.
+    fn report_drops(&self) {
+        let [_, by_interface, by_system] = self.sums;
+        let mut report = plural(by_system, "packet(s) dropped by kernel\n");
+        if by_interface > 0 {
+            report += &plural(by_interface, "packet(s) dropped by interface\n");
+        }
+        // Nothing can be done about a closed standard error.
+        let _ = io::stderr().write_all(report.as_bytes());
     }
 }
 

@@ -1,5 +1,6 @@
 //! The project's captures: decoded messages and streams, also after changes to packets, timestamps and file formats.
 
+mod balance;
 mod clocks;
 mod connections;
 mod context;

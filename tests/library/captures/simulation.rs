@@ -12,7 +12,7 @@ use kafkascope_testing::json::Json;
 use kafkascope_testing::{is_header_only, key_log, port, project_path, read, report, thoroughness};
 
 /// A timestamp and an IP packet.
-type Packet = ([u8; 8], Vec<u8>);
+pub(super) type Packet = ([u8; 8], Vec<u8>);
 
 fn decode(catalog: &Catalog, packets: impl IntoIterator<Item = Packet>, log: &[u8]) -> Vec<Json> {
     let decoded = crate::decoded::decode(catalog, vec![pcap(101, packets)], Options::default(), log);
@@ -197,13 +197,13 @@ impl Base {
 }
 
 /// The positions of the TCP header and of the payload.
-fn offsets(ip: &[u8]) -> (usize, usize) {
+pub(super) fn offsets(ip: &[u8]) -> (usize, usize) {
     let tcp = if ip[0] >> 4 == 4 { usize::from(ip[0] & 15) * 4 } else { 40 };
     (tcp, tcp + usize::from(ip[tcp + 12] >> 4) * 4)
 }
 
 /// Creates a segment with part of another segment's payload.
-fn slice(ip: &[u8], start: usize, end: usize) -> Vec<u8> {
+pub(super) fn slice(ip: &[u8], start: usize, end: usize) -> Vec<u8> {
     let (tcp, payload) = offsets(ip);
     let mut packet = [&ip[..payload], &ip[payload + start..payload + end]].concat();
     let sequence = u32::from_be_bytes(ip[tcp + 4..tcp + 8].try_into().unwrap()).wrapping_add(start as u32);
@@ -223,7 +223,7 @@ fn slice(ip: &[u8], start: usize, end: usize) -> Vec<u8> {
 }
 
 /// Splits a segment into pieces of random length. Some of them overlap or are duplicated.
-fn split(ip: &[u8], longest: usize, rng: &mut Rng) -> Vec<Vec<u8>> {
+pub(super) fn split(ip: &[u8], longest: usize, rng: &mut Rng) -> Vec<Vec<u8>> {
     let length = ip.len() - offsets(ip).1;
     if length == 0 {
         return vec![ip.to_vec()];

@@ -211,7 +211,7 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
                 }
                 Ok(Content::Notice(ip))
             }
-            ip_number::UDP => self.udp(ip.payload),
+            ip_number::UDP => self.udp(ip.payload, ip.missing),
             ip_number::IPV4 | ip_number::IPV6 => self.enter_tunnel()?.ip(ip.payload),
             ip_number::GRE => self.enter_tunnel()?.gre(ip.payload),
             ip_number::MPLS_IN_IP => self.enter_tunnel()?.mpls(ip.payload),
@@ -224,14 +224,16 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
     }
 
     /// Detects tunnels by port and a valid header. The length in the UDP header is ignored: it may not be set before
-    /// segmentation offload.
-    fn udp(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
+    /// segmentation offload. `missing` is the number of bytes that weren't captured.
+    fn udp(&self, bytes: &'a [u8], missing: u32) -> Parsed<'a, T> {
         let Some((&[_, _, port_0, port_1, ..], payload)) = bytes.split_first_chunk::<8>() else {
             return Err(SkipReason::NotTcp);
         };
         match u16::from_be_bytes([port_0, port_1]) {
             PORT_GENEVE => self.enter_tunnel()?.geneve(payload),
-            port if PORTS_VXLAN.contains(&port) => self.enter_tunnel()?.vxlan(payload),
+            port if PORTS_VXLAN.contains(&port) || is_certainly_vxlan(payload, missing) => {
+                self.enter_tunnel()?.vxlan(payload)
+            }
             _ => Err(SkipReason::NotTcp),
         }
     }
@@ -422,6 +424,29 @@ fn ether_header(link: LinkType, frame: &[u8]) -> Option<(u16, &[u8])> {
     };
     let (header, payload) = frame.split_at_checked(length)?;
     Some((u16::from_be_bytes(*header.get(position..)?.first_chunk()?), payload))
+}
+
+/// Whether the payload of UDP is VXLAN, whatever its port: no reserved bit is set, and an Ethernet frame follows whose IP
+/// packet ends where the datagram does.
+fn is_certainly_vxlan(payload: &[u8], missing: u32) -> bool {
+    /// Ethernet pads shorter payloads.
+    const MIN_PAYLOAD: usize = 46;
+
+    let [0x08, 0, 0, 0, _, _, _, 0, frame @ ..] = payload else { return false };
+    let (ether_type, ip) = match ether_header(LinkType::ETHERNET, frame) {
+        Some((tag, &[_, _, high, low, ref ip @ ..])) if ETHER_VLAN.contains(&tag) => {
+            (u16::from_be_bytes([high, low]), ip)
+        }
+        Some(untagged) => untagged,
+        None => return false,
+    };
+    let claimed = match (ether_type, ip) {
+        (ETHER_IPV4, &[0x45..=0x4f, _, high, low, ..]) => usize::from(u16::from_be_bytes([high, low])),
+        (ETHER_IPV6, &[0x60..=0x6f, _, _, _, high, low, ..]) => usize::from(u16::from_be_bytes([high, low])) + 40,
+        _ => return false,
+    };
+    let length = ip.len().saturating_add(missing as usize);
+    length == claimed || (claimed..=MIN_PAYLOAD).contains(&length)
 }
 
 /// Whether a frame that is labelled as Ethernet is an IP packet of exactly its length.

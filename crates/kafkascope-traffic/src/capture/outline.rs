@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::layers::{Content, LayerParser};
 use super::tcp_options::TcpOptions;
-use super::{GENERATED_OPTION, Packet, Segment};
+use super::{GENERATED_OPTION, MultipathOption, Packet, Segment};
 
 /// A segment with the rest of its header.
 #[derive(Clone, Copy, Debug)]
@@ -32,6 +32,11 @@ impl<'a> TcpOutline<'a> {
     /// The shift of windows that a SYN announces (RFC 7323).
     pub fn window_scale(&self) -> Option<u8> {
         TcpOptions(self.options).window_scale()
+    }
+
+    /// Its first option of Multipath TCP.
+    pub(crate) fn multipath(&self) -> Option<MultipathOption> {
+        TcpOptions(self.options).multipath()
     }
 
     /// Whether all options were captured.

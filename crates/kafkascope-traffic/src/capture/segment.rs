@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
 
-use super::{GENERATED_OPTION, LinkType, Location, Overlap, Packet};
+use super::{GENERATED_OPTION, LinkType, Location, Overlap, Packet, UdpPort};
 
 /// A TCP segment, with the fields needed for reassembly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,6 +74,8 @@ pub struct PacketCounters {
     pub segments: u64,
     /// See [`SkipReason::NotTcp`].
     pub not_tcp: u64,
+    /// In a capture without messages: where most of the UDP packets go that are neither DNS nor a known tunnel.
+    pub busiest_udp_port: Option<UdpPort>,
     /// See [`SkipReason::Tunnel`].
     pub tunnels: u64,
     /// See [`SkipReason::Fragment`].

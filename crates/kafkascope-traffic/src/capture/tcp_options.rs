@@ -4,12 +4,15 @@
 
 use std::ops::Range;
 
+use super::MultipathOption;
+
 const END: u8 = 0;
 const NO_OPERATION: u8 = 1;
 const MAX_SEGMENT_SIZE: u8 = 2;
 const WINDOW_SCALE: u8 = 3;
 const SELECTIVE_ACKNOWLEDGMENT: u8 = 5;
 const TIMESTAMPS: u8 = 8;
+const MULTIPATH: u8 = 30;
 
 /// The bytes between the fixed part of a TCP header and the payload, as far as they were captured.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +40,10 @@ impl<'a> TcpOptions<'a> {
         blocks
             .iter()
             .map(|&[a, b, c, d, e, f, g, h]| u32::from_be_bytes([a, b, c, d])..u32::from_be_bytes([e, f, g, h]))
+    }
+
+    pub(super) fn multipath(self) -> Option<MultipathOption> {
+        self.data(MULTIPATH).map(MultipathOption::read)
     }
 
     /// The data of the first option of a kind. Nothing can be found after an impossible length.

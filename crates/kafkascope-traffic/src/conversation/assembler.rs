@@ -1,5 +1,7 @@
 //! The connections of a capture, and what each was identified as.
 
+use std::collections::BTreeSet;
+
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::TopicNames;
@@ -14,10 +16,15 @@ use crate::capture::Names;
 use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink};
 
+/// As many as the reassembler remembers.
+const MAX_CLOSED: usize = 1 << 16;
+
 /// Turns streams into messages.
 #[derive(Debug)]
 pub struct MessageAssembler<'p, S: ?Sized> {
     pub(super) connections: HashMap<ConnectionId, State>,
+    /// The latest Kafka connections that have ended. Data that was under way may still arrive.
+    closed: BTreeSet<ConnectionId>,
     /// Bytes received since memory was last checked.
     unchecked: usize,
     pub(super) shared: Shared<'p, S>,
@@ -39,7 +46,8 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageAssembler<'p, S> {
     where
         S: Sized,
     {
-        Self { shared: Shared::new(catalog, options, sink), connections: HashMap::new(), unchecked: 0 }
+        let shared = Shared::new(catalog, options, sink);
+        Self { shared, connections: HashMap::new(), closed: BTreeSet::new(), unchecked: 0 }
     }
 
     /// Receiver of the messages.
@@ -153,6 +161,15 @@ impl<'p, S: MessageSink<'p> + ?Sized> StreamSink for MessageAssembler<'p, S> {
         }
     }
 
+    fn discard(&mut self, connection: ConnectionId, bytes: u64) {
+        match self.connections.get_mut(&connection) {
+            Some(State::Undecided(undecided)) => undecided.captured += bytes,
+            Some(State::Kafka(_)) => self.shared.counters.skipped_bytes += bytes,
+            None if self.closed.contains(&connection) => self.shared.counters.skipped_bytes += bytes,
+            Some(State::OtherProtocol(_) | State::Ignored) | None => {}
+        }
+    }
+
     fn close(&mut self, connection: &Connection, end: End) {
         let Some(mut state) = self.connections.remove(&connection.id) else { return };
         if let State::Undecided(undecided) = &mut state {
@@ -163,6 +180,10 @@ impl<'p, S: MessageSink<'p> + ?Sized> StreamSink for MessageAssembler<'p, S> {
             State::Kafka(kafka) => {
                 kafka.close(&mut self.shared, end);
                 self.shared.report_closed(connection, kafka.client, end);
+                self.closed.insert(connection.id);
+                if self.closed.len() > MAX_CLOSED {
+                    self.closed.pop_first();
+                }
             }
             State::OtherProtocol(name) => self.shared.report_other(connection, *name, end),
             State::Undecided(_) | State::Ignored => {}

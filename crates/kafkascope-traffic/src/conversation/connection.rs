@@ -1,5 +1,6 @@
 //! A Kafka connection: splits both streams into frames and decodes them as requests and responses.
 
+mod balance;
 mod holding;
 mod learning;
 mod misframed;
@@ -111,6 +112,8 @@ struct FrameStream {
     unproven: bool,
     /// The incomplete frame that is being skipped, emitted when its end is reached.
     truncated: Option<Box<TruncatedFrame>>,
+    /// Received bytes that are neither in a message nor counted as skipped so far.
+    unaccounted: u64,
 }
 
 /// Position of the next byte relative to the frames of its stream.
@@ -245,13 +248,15 @@ impl KafkaConnection {
         self.segments += 1;
         // The frame that these bytes continue doesn't have to wait for itself.
         self.update_hold(shared, Some(side));
-        let buffered = &mut self.stream(side).buffered;
+        let FrameStream { buffered, unaccounted, .. } = self.stream(side);
+        *unaccounted += bytes.len() as u64;
         if buffered.chunks.capacity() == 0 {
             buffered.chunks = shared.spare.chunks.take();
         }
         buffered.receive(Chunk::new(origin, bytes.len()));
         self.split(shared, side, (bytes, origin.offset), false);
         self.release_early(shared, Some(origin.time));
+        self.count_skipped(&mut shared.counters);
         self.update_hold(shared, None);
     }
 
@@ -452,7 +457,7 @@ impl KafkaConnection {
         if side == Side::Request {
             self.context.requests_lost();
         }
-        self.in_flight.has_left_out |= side == Side::Response && gap.is_from_overload();
+        self.in_flight.has_left_out |= side == Side::Response && gap.is_given_up();
         self.search_rest(shared, side);
         let mut bytes = std::mem::take(&mut self.stream(side).buffered.bytes);
         bytes.shrink_to_fit();
@@ -491,6 +496,7 @@ impl KafkaConnection {
         let stream = self.stream(side);
         stream.follows_gap |= stream.position == Position::Unknown;
         stream.advance(gap.offset + gap.missing, shared);
+        self.count_skipped(&mut shared.counters);
         self.update_hold(shared, None);
     }
 
@@ -531,6 +537,7 @@ impl KafkaConnection {
             shared.counters.truncated = truncated;
         }
         self.release_early(shared, None);
+        self.count_rest_as_skipped(&mut shared.counters);
         shared.fetch_sessions.close(self.connection.id);
         let reason = match end.how {
             _ if end.is_one_way || self.in_flight.has_left_out => Unanswered::NotCaptured,
@@ -649,6 +656,7 @@ impl KafkaConnection {
         let [resynced, follows_gap, is_cut] =
             [&mut stream.resynced, &mut stream.follows_gap, &mut stream.is_cut].map(std::mem::take);
         let marks = std::mem::take(&mut stream.marks);
+        stream.unaccounted = stream.unaccounted.saturating_sub(length - gap);
         if resynced {
             stream.guess = correlation_id(bytes).map(|id| (stream_offset + length, id));
             shared.counters.inferred += 1;

@@ -150,6 +150,10 @@ impl<S: StreamSink + ?Sized> StreamSink for ProxyHandshakes<S> {
         self.sink.gap(&self.original(connection), direction, gap);
     }
 
+    fn discard(&mut self, connection: ConnectionId, bytes: u64) {
+        self.sink.discard(connection, bytes);
+    }
+
     fn close(&mut self, connection: &Connection, end: End) {
         self.pass_on(connection, [0, 0]);
         self.sink.close(&self.original(connection), end);

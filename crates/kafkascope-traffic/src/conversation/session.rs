@@ -9,7 +9,7 @@ use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, PayloadCounters, Segments,
-    SkipReason, Spool, quoted_segment,
+    SkipReason, Spool, UdpPorts, quoted_segment,
 };
 use crate::holds::earlier;
 use crate::stream::{self, KeyLog, Limits, Reassembler, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
@@ -22,6 +22,8 @@ const MAX_NOTICES: usize = 1 << 16;
 pub struct MessageReader<'p, S: ?Sized> {
     packets: PacketCounters,
     payloads: PayloadCounters,
+    /// They are only counted until the first message, because they explain why there is none.
+    udp_ports: UdpPorts,
     /// For each capture, whether it is a slice.
     pub(crate) are_slices: Vec<bool>,
     segments: Segments,
@@ -52,6 +54,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         Self {
             packets: PacketCounters::default(),
             payloads: PayloadCounters::default(),
+            udp_ports: UdpPorts::default(),
             are_slices: Vec::new(),
             segments,
             is_watching: false,
@@ -247,7 +250,8 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
     /// Packet counts.
     pub fn packets(&self) -> PacketCounters {
-        PacketCounters { lost_fragments: self.segments.lost_fragments(), ..self.packets }
+        let busiest_udp_port = self.udp_ports.busiest.filter(|_| self.counters().messages == 0);
+        PacketCounters { lost_fragments: self.segments.lost_fragments(), busiest_udp_port, ..self.packets }
     }
 
     /// Counts of empty and cut packets.
@@ -316,6 +320,9 @@ impl DynamicReader<'_, '_> {
         } else if outcome == Err(SkipReason::NotTcp) {
             if let Some(quoted) = quoted_segment(packet) {
                 self.reassembler.count_quoted(&quoted);
+            }
+            if self.streams.sink().sink().counters().messages == 0 {
+                self.udp_ports.count(packet);
             }
             if self.is_watching && self.notices.len() < MAX_NOTICES {
                 self.notices.extend(Notice::of(packet));

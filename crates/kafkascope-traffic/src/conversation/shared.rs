@@ -104,6 +104,9 @@ pub struct Counters {
     pub truncated: u64,
     /// Messages that were still being sent when a capture of running connections ended.
     pub cut_by_end: u64,
+    /// Captured bytes of Kafka connections that are in no message, without repetitions. The handshakes of TLS and proxies
+    /// don't count, nor do the headers of decrypted records.
+    pub skipped_bytes: u64,
     /// Frame boundaries that had to be inferred.
     pub inferred: u64,
     /// Those of them that nothing has confirmed.

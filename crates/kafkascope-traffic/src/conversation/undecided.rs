@@ -21,6 +21,8 @@ pub(super) struct UndecidedConnection {
     decoding: Option<Detection>,
     forward: UndecidedStream,
     backward: UndecidedStream,
+    /// All bytes that were captured, whether they are still buffered or not.
+    pub(super) captured: u64,
     pub(super) hold: Hold,
 }
 
@@ -69,6 +71,7 @@ impl UndecidedConnection {
             decoding,
             forward: UndecidedStream::default(),
             backward: UndecidedStream::default(),
+            captured: 0,
             hold: Hold::default(),
         }
     }
@@ -96,6 +99,7 @@ impl UndecidedConnection {
     }
 
     pub(super) fn data(&mut self, direction: Direction, bytes: &[u8], origin: Origin) {
+        self.captured += bytes.len() as u64;
         let UndecidedStream { stream, requests, .. } = self.side(direction);
         if stream.bytes.is_empty() {
             stream.start = origin.offset;
@@ -239,6 +243,7 @@ impl UndecidedConnection {
         let mut connection = KafkaConnection::open(shared, self.connection, client, self.decoding.is_some());
         connection.start_streams([requests.follows_gap, responses.follows_gap]);
         let (requests, responses) = (&requests.stream, &responses.stream);
+        shared.counters.skipped_bytes += self.captured - (requests.bytes.len() + responses.bytes.len()) as u64;
         let mut requests = requests.segments().peekable();
         let mut responses = responses.segments().peekable();
         loop {

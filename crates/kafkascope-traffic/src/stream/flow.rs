@@ -2,6 +2,7 @@
 #![allow(clippy::inline_always, reason = "called for each packet, but also from rare paths")]
 
 mod attempt;
+mod subflow;
 
 use std::cmp::Reverse;
 use std::net::SocketAddr;
@@ -10,13 +11,12 @@ use std::sync::Arc;
 use kafkascope_base::time::Time;
 
 use self::attempt::Attempt;
+use self::subflow::Subflow;
 use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
 use super::spans::Witnesses;
 use super::transport::{MIN_TIMEOUT, Watch};
-use super::{
-    Anchor, Close, Connection, ConnectionId, Counters, Direction, End, FirstClose, GapCause, StreamSink, Transport,
-};
+use super::{Anchor, Close, Connection, ConnectionId, Direction, End, FirstClose, GapCause, StreamSink, Transport};
 use crate::capture::{Segment, StreamNumbers};
 
 /// A connection is closed this many packets after a RST.
@@ -83,6 +83,8 @@ pub(super) struct Flow {
     first_packet: u64,
     packets: u64,
     attempt: Attempt,
+    /// Set while it may be the only subflow with data of a Multipath TCP connection.
+    subflow: Option<Box<Subflow>>,
     reset: Option<Reset>,
     is_waiting: bool,
     is_closed: bool,
@@ -170,6 +172,7 @@ impl Flow {
             first_packet: segment.packet,
             packets: 0,
             attempt: Attempt::default(),
+            subflow: None,
             witnesses: [u16::MAX; 2],
             reset: None,
             is_waiting: false,
@@ -221,7 +224,7 @@ impl Flow {
     /// Passes its bytes on again, and forgets its load.
     pub(super) fn resume(&mut self) {
         self.notifier.load = 0;
-        self.notifier.skipped.iter_mut().for_each(|skipped| skipped.is_skipping = false);
+        self.notifier.skipped.iter_mut().for_each(|skipped| skipped.is_skipping = skipped.is_subflow);
     }
 
     /// Its number in Wireshark.
@@ -404,7 +407,7 @@ impl Flow {
             out.counters.before_start += 1;
         }
         if self.is_closed {
-            self.count_late(side, segment, out.counters);
+            self.count_late(side, segment, out);
             return;
         }
         if segment.has_data() && self.continues_after_reset(side, segment.sequence) {
@@ -605,13 +608,19 @@ impl Flow {
     }
 
     /// Counts data after the end of the connection.
-    fn count_late(&mut self, side: Endpoint, segment: &Segment<'_>, counters: &mut Counters) {
+    fn count_late<S: StreamSink + ?Sized>(&mut self, side: Endpoint, segment: &Segment<'_>, out: &mut Output<'_, S>) {
         let bytes = segment.payload.len() as u64;
+        let direction = self.direction(side);
         let (half, _) = self.halves.of(side);
         if half.is_old(segment.sequence) {
-            counters.retransmitted_bytes += bytes;
+            out.counters.retransmitted_bytes += bytes;
         } else {
-            counters.dropped_bytes += bytes;
+            out.counters.dropped_bytes += bytes;
+        }
+        // The payload of a RST is an error message.
+        if !segment.rst {
+            let sequence = segment.sequence.wrapping_add(segment.syn.into());
+            half.discard(sequence, bytes, &mut out.stream(&mut self.notifier, direction, self.packets));
         }
     }
 

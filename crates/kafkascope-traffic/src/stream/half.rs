@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
 
+use super::captured::Captured;
 use super::output::StreamOutput;
 use super::{GapCause, Origin, StreamSink};
 use crate::capture::{Location, Segment};
@@ -40,6 +41,7 @@ pub(super) struct HalfConnection {
     acknowledged: u64,
     /// Boxed because most connections don't have any.
     early: Option<Box<Early>>,
+    captured: Option<Box<Captured>>,
     /// A segment of the sender was captured.
     pub(super) is_sender_seen: bool,
 }
@@ -309,8 +311,12 @@ impl HalfConnection {
         }
         let Some(position) = self.position(sequence).or_else(|| self.resume(sequence, length, out)) else {
             out.counters.dropped_bytes += payload.bytes.len() as u64;
+            self.discard(sequence, payload.bytes.len() as u64, out);
             return;
         };
+        if self.has_started() && position < self.next {
+            self.discard_before(self.next.cast_signed(), sequence, payload.bytes.len() as u64, out);
+        }
         if fin && self.fin().is_none() && position + length >= self.next {
             self.early().fin = Some(Fin { position: position + length, arrival: out.arrival() });
         }
@@ -330,6 +336,43 @@ impl HalfConnection {
             self.buffer(position, payload, out);
             self.deliver_buffered(out);
         }
+    }
+
+    /// Reports those bytes of an undeliverable segment that the capture hasn't had before.
+    pub(super) fn discard<S: StreamSink + ?Sized>(
+        &mut self,
+        sequence: u32,
+        length: u64,
+        out: &mut StreamOutput<'_, S>,
+    ) {
+        self.discard_before(i64::MAX, sequence, length, out);
+    }
+
+    /// The same for the part of a segment before a position.
+    #[cold]
+    fn discard_before<S: StreamSink + ?Sized>(
+        &mut self,
+        limit: i64,
+        sequence: u32,
+        length: u64,
+        out: &mut StreamOutput<'_, S>,
+    ) {
+        let (base, next) = (self.base.cast_signed(), self.next.cast_signed());
+        let start = next + i64::from(sequence.wrapping_sub(self.expected()).cast_signed());
+        let end = limit.min(start + length.cast_signed());
+        let is_keep_alive = length == 1 && (end == next || end <= base);
+        let is_delivered = self.captured.is_none() && base <= start && end <= next;
+        if length == 0 || is_keep_alive || is_delivered {
+            return;
+        }
+        out.discard(self.captured_so_far().insert(start..end));
+    }
+
+    /// The captured positions, including all that were delivered.
+    fn captured_so_far(&mut self) -> &mut Captured {
+        let captured = self.captured.get_or_insert_default();
+        captured.insert(captured.resumed.max(self.base).cast_signed()..self.next.cast_signed());
+        captured
     }
 
     /// Handles timeouts and limits.
@@ -489,7 +532,7 @@ impl HalfConnection {
         let end = position + payload.length();
         let mut at = position.max(self.next).min(end);
         out.counters.retransmitted_bytes += at - position;
-        let early = self.early();
+        let early = self.early.get_or_insert_default();
         if early.segments.is_empty() {
             early.since = out.time;
         }
@@ -504,6 +547,11 @@ impl HalfConnection {
                 let both = new.len().min(old.len());
                 out.counters.conflicting_overlaps += u64::from(new.get(..both) != old.get(..both));
                 out.counters.retransmitted_bytes += overlap_end - at;
+                if new.len() > both {
+                    // The first copy wins, although it was truncated.
+                    let beyond_first = (at + both as u64).cast_signed()..(at + new.len() as u64).cast_signed();
+                    out.discard(self.captured.get_or_insert_default().insert(beyond_first));
+                }
                 at = overlap_end;
                 continue;
             }
@@ -577,6 +625,9 @@ impl HalfConnection {
     fn skip_to<S: StreamSink + ?Sized>(&mut self, position: u64, cause: GapCause, out: &mut StreamOutput<'_, S>) {
         let offset = self.next - self.base;
         let missing = position.saturating_sub(self.next);
+        if missing > 0 {
+            self.captured_so_far().resumed = position;
+        }
         self.next += missing;
         out.gap(offset, missing, cause);
     }

@@ -45,6 +45,8 @@ pub struct Counters {
     pub evicted: u64,
     /// Connections that were given up, at least for a while, because live traffic was too fast.
     pub given_up: u64,
+    /// Subflows of Multipath TCP that were given up, because they have only a part of their connection's data.
+    pub subflows: u64,
     /// Connections that were captured before and after NAT.
     pub translated: u64,
     /// Those of them that were only recognized after both copies had delivered data.

@@ -57,6 +57,8 @@ pub(super) struct ConnectionNotifier {
     pub(super) watch: Option<Box<Watch>>,
     /// The recent work of the sink for this connection, in bytes.
     pub(super) load: u64,
+    /// Discarded bytes that the sink hasn't been told of, because it doesn't know the connection yet.
+    discarded: u64,
     /// Set once the connection was given up.
     pub(super) skipped: Option<Box<Skipped>>,
 }
@@ -68,6 +70,8 @@ const SEGMENT_LOAD: u64 = 4096;
 #[derive(Debug, Default)]
 pub(super) struct Skipped {
     pub(super) is_skipping: bool,
+    /// It is a subflow of Multipath TCP, and given up for good.
+    pub(super) is_subflow: bool,
     pub(super) bytes: [u64; 2],
     /// While bytes are skipped: the end offset of the gap that was already reported to the sink.
     told: [Option<u64>; 2],
@@ -75,8 +79,18 @@ pub(super) struct Skipped {
 
 impl ConnectionNotifier {
     pub(super) fn new(connection: Connection, stream: u32, numbers: Arc<StreamNumbers>) -> Self {
-        let (is_numbered, is_open, is_refused) = (false, false, false);
-        Self { connection, stream, numbers, is_numbered, is_open, is_refused, watch: None, load: 0, skipped: None }
+        Self {
+            connection,
+            stream,
+            numbers,
+            is_numbered: false,
+            is_open: false,
+            is_refused: false,
+            watch: None,
+            load: 0,
+            discarded: 0,
+            skipped: None,
+        }
     }
 
     /// Whether the sink knows the connection.
@@ -102,8 +116,24 @@ impl ConnectionNotifier {
         if !self.is_open {
             self.assign_number(counters);
             self.is_open = true;
+            counters.subflows += u64::from(self.skipped.as_ref().is_some_and(|skipped| skipped.is_subflow));
             sink.open(&self.connection);
+            self.report_discarded(sink);
         }
+    }
+
+    fn report_discarded<S: StreamSink + ?Sized>(&mut self, sink: &mut S) {
+        if self.is_open && !self.is_refused && self.discarded > 0 {
+            sink.discard(self.connection.id, std::mem::take(&mut self.discarded));
+        }
+    }
+
+    /// Leaves out all further bytes. A subflow only counts once it has data, because backup paths stay idle.
+    pub(super) fn give_up_subflow(&mut self, counters: &mut Counters) {
+        let skipped = self.skipped.get_or_insert_default();
+        skipped.is_skipping = true;
+        skipped.is_subflow = true;
+        counters.subflows += u64::from(self.is_open);
     }
 
     pub(super) fn close<S: StreamSink + ?Sized>(&self, sink: &mut S, end: End) {
@@ -141,6 +171,7 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
             watch.data(self.direction, bytes, origin);
         }
         if self.notifier.skipped.is_some() && self.skip(origin.offset, bytes.len() as u64) {
+            self.discard(bytes.len() as u64);
             return;
         }
         if !self.notifier.is_refused {
@@ -168,11 +199,27 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
         }
     }
 
+    /// See [`StreamSink::discard`].
+    #[cold]
+    pub(super) fn discard(&mut self, bytes: u64) {
+        self.notifier.discarded += bytes;
+        self.notifier.report_discarded(self.sink);
+    }
+
+    /// Tells the sink now that a stream was given up at this offset, instead of with its next bytes.
+    pub(super) fn interrupt(&mut self, offset: u64) {
+        let told = self.notifier.skipped.as_mut().and_then(|skipped| skipped.told.get_mut(self.direction as usize));
+        if let Some(told @ None) = told.filter(|_| self.notifier.is_open) {
+            *told = Some(offset + 1);
+            self.pass_gap(offset, 1, Extent::Unknown, GapCause::BufferLimit);
+        }
+    }
+
     /// Returns whether the next bytes are left out. The sink gets a gap where that begins, so that it doesn't wait for
     /// the rest of a message, and another one where it ends.
     #[cold]
     fn skip(&mut self, offset: u64, length: u64) -> bool {
-        let Some(Skipped { is_skipping, bytes, told }) = self.notifier.skipped.as_deref_mut() else { return false };
+        let Some(Skipped { is_skipping, bytes, told, .. }) = self.notifier.skipped.as_deref_mut() else { return false };
         let is_skipping = *is_skipping;
         let Some((bytes, told)) = bytes.iter_mut().zip(told).nth(self.direction as usize) else { return false };
         let gap = if is_skipping {

@@ -114,7 +114,7 @@ pub enum Extent {
 
 impl Gap {
     /// Whether its connection was given up. No more bytes may follow then, although they are still sent.
-    pub(crate) fn is_from_overload(&self) -> bool {
+    pub(crate) fn is_given_up(&self) -> bool {
         (self.cause, self.extent) == (GapCause::BufferLimit, Extent::Unknown)
     }
 }
@@ -126,7 +126,7 @@ pub enum GapCause {
     NotCaptured,
     /// Their packet was truncated (snap length).
     Truncated,
-    /// The buffer limit was reached while waiting for them.
+    /// The buffer limit was reached while waiting for them, or their connection was given up.
     BufferLimit,
     /// They can't be decrypted.
     Undecrypted,
@@ -187,6 +187,12 @@ pub trait StreamSink {
 
     /// The next bytes of a stream are missing.
     fn gap(&mut self, connection: &Connection, direction: Direction, gap: Gap);
+
+    /// This many bytes of a connection were captured for the first time, but won't be delivered. It may also be called
+    /// after the end of the connection.
+    fn discard(&mut self, connection: ConnectionId, bytes: u64) {
+        let _ = (connection, bytes);
+    }
 
     /// The end of a connection.
     fn close(&mut self, connection: &Connection, end: End);

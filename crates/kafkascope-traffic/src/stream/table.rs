@@ -140,7 +140,12 @@ impl Reassembler {
         self.counters.segments += 1;
         if let Some(slot) = self.slot(known, key, side, segment, sink) {
             self.last = slot;
-            self.with_flow(slot, sink, |flow, out| flow.push(side, segment, out));
+            self.with_flow(slot, sink, |flow, out| {
+                if let Some(packet) = packet.filter(|_| flow.may_be_subflow()) {
+                    flow.follow_subflow(side, packet, out);
+                }
+                flow.push(side, segment, out);
+            });
         }
         if !self.waiting.is_empty() || self.idle.len() > MAX_IDLE {
             self.check_waiting(sink);

@@ -263,11 +263,28 @@ fn outcome(data: &[u8]) -> Result<usize, SkipReason> {
 }
 
 #[test]
+fn vxlan_on_other_ports_must_be_exact() {
+    const HEADER: [u8; 8] = [8, 0, 0, 0, 0, 0, 1, 0];
+    let through = |parts: &[&[u8]]| outcome(&ipv4_of(17, &udp(10800, &parts.concat())));
+    let frame = ethernet(&[], 0x0800, &whole_ipv4());
+    assert_eq!(through(&[&HEADER, &frame]), Ok(5));
+    assert_eq!(through(&[&HEADER, &ethernet(&[0x8100], 0x0800, &whole_ipv4())]), Ok(5));
+    for reserved in [0, 1, 2, 3, 7] {
+        let mut header = HEADER;
+        header[reserved] |= 4;
+        assert_eq!(through(&[&header, &frame]), Err(SkipReason::NotTcp));
+    }
+    assert_eq!(through(&[&HEADER, &frame, &[0; 30]]), Err(SkipReason::NotTcp));
+    assert_eq!(through(&[&HEADER, &frame[..frame.len() - 1]]), Err(SkipReason::NotTcp));
+    assert_eq!(through(&[&HEADER, &ethernet(&[], 0x86dd, &whole_ipv4())]), Err(SkipReason::NotTcp));
+}
+
+#[test]
 fn detects_tunnels_by_port_and_header() {
     let frame = ethernet(&[], 0x0800, &whole_ipv4());
     let through = |port, header: &[u8]| outcome(&ipv4_of(17, &udp(port, &[header, &frame].concat())));
     assert_eq!(through(4789, &[8, 0, 0, 0, 0, 0, 1, 0]), Ok(5));
-    assert_eq!(through(4790, &[8, 0, 0, 0, 0, 0, 1, 0]), Err(SkipReason::NotTcp));
+    assert_eq!(through(4789, &[0x88, 0, 0, 7, 0, 0, 1, 0]), Ok(5));
     assert_eq!(through(4789, &[0, 0, 0, 0, 0, 0, 1, 0]), Err(SkipReason::NotTcp));
     assert_eq!(through(4789, &[8, 0, 0, 0, 0, 0, 1, 1]), Err(SkipReason::NotTcp));
     assert_eq!(through(6081, &[0, 0, 0x65, 0x58, 0, 0, 1, 0]), Ok(5));

@@ -39,6 +39,8 @@ pub(super) struct TlsConnection {
     /// Why it isn't decrypted so far, as the counters have it.
     counted: Option<Failure>,
     progress: Progress,
+    /// Captured bytes that are neither in a record that was read nor reported as discarded.
+    unaccounted: u64,
 }
 
 /// What is known about the hello messages of a connection, and what was tried without them.
@@ -76,6 +78,7 @@ impl TlsConnection {
             failure: None,
             counted: None,
             progress: Progress::default(),
+            unaccounted: 0,
         }
     }
 
@@ -100,6 +103,35 @@ impl TlsConnection {
     }
 
     pub(super) fn data<S: StreamSink + ?Sized>(
+        &mut self,
+        context: &mut Context<S>,
+        direction: Direction,
+        bytes: &[u8],
+        origin: Origin,
+    ) {
+        self.unaccounted += bytes.len() as u64;
+        self.process(context, direction, bytes, origin);
+        self.report_discarded(context);
+    }
+
+    /// Notes bytes that were captured, but not delivered.
+    pub(super) fn discard<S: StreamSink + ?Sized>(&mut self, context: &mut Context<S>, bytes: u64) {
+        self.unaccounted += bytes;
+        self.report_discarded(context);
+    }
+
+    /// Reports the bytes that won't be decrypted any more. Nothing shows how much of them is plaintext, so all count.
+    fn report_discarded<S: StreamSink + ?Sized>(&mut self, context: &mut Context<S>) {
+        let Some(readers) = self.readers.as_ref().filter(|_| self.is_open) else { return };
+        let discarded = self.unaccounted.saturating_sub(readers.iter().map(RecordReader::buffered).sum());
+        if discarded > 0 {
+            self.unaccounted -= discarded;
+            context.sink.discard(self.connection.id, discarded);
+        }
+    }
+
+    /// Decrypts or queues bytes.
+    fn process<S: StreamSink + ?Sized>(
         &mut self,
         context: &mut Context<S>,
         direction: Direction,
@@ -227,7 +259,7 @@ impl TlsConnection {
         }));
         for (direction, event) in self.take_queue(context) {
             match event {
-                Event::Data(origin, bytes) => self.data(context, direction, &bytes, origin),
+                Event::Data(origin, bytes) => self.process(context, direction, &bytes, origin),
                 Event::Gap(gap) => self.gap(context, direction, gap),
             }
         }
@@ -343,6 +375,7 @@ impl TlsConnection {
             }
         }
         reader.compact();
+        self.unaccounted = self.unaccounted.saturating_sub(reader.take_read());
         if let Some(((description, mark), alerts)) = reader.alert.take().zip(context.alerts.as_mut()) {
             let is_from_client = matches!(of(&mut self.hellos, direction).hello, Some(Hello::Client(_)));
             alerts.insert(self.connection.id, Alert { is_from_client, description: Some(description), mark });
@@ -364,6 +397,7 @@ impl TlsConnection {
             Some(readers) if self.is_open => {
                 let is_part = self.progress.has_dropped || readers.iter().any(RecordReader::has_failed);
                 context.counters.partly_decrypted += u64::from(is_part);
+                context.sink.discard(self.connection.id, self.unaccounted);
                 context.sink.close(&self.connection, end.unwrap_or(Close::EndOfCapture.into()));
                 None
             }

@@ -29,6 +29,8 @@ pub struct TlsDecryptor<S: ?Sized> {
     connections: HashMap<ConnectionId, State>,
     /// Undecided connections with data, by its earliest time.
     held: BTreeSet<(Time, ConnectionId)>,
+    /// Discarded bytes of undecided connections, which the sink doesn't know yet.
+    discarded: HashMap<ConnectionId, u64>,
     /// Closed connections without secrets, oldest first.
     closed: VecDeque<(Box<TlsConnection>, End)>,
     /// The last event showed that its connection can't be decrypted.
@@ -66,6 +68,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             context,
             connections: HashMap::new(),
             held: BTreeSet::new(),
+            discarded: HashMap::new(),
             closed: VecDeque::new(),
             has_refused: false,
             matching: Matching::default(),
@@ -206,6 +209,9 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
         } else {
             self.context.sink.open(connection);
         }
+        if let Some(bytes) = self.discarded.remove(&connection.id) {
+            self.discard(connection.id, bytes);
+        }
         for (direction, event) in events {
             match event {
                 Event::Data(origin, bytes) => self.data(connection, direction, &bytes, origin),
@@ -259,8 +265,7 @@ impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
         match state {
             None => self.context.sink.data(connection, direction, bytes, origin),
             Some(State::Undecided(_, events)) if events.is_empty() && is_plain() => {
-                self.connections.remove(&connection.id);
-                self.context.sink.open(connection);
+                self.settle(connection, false);
                 self.context.sink.data(connection, direction, bytes, origin);
             }
             Some(State::Undecided(..)) => self.decide(connection, direction, Event::Data(origin, bytes.to_vec())),
@@ -279,6 +284,14 @@ impl<S: StreamSink + ?Sized> StreamSink for TlsDecryptor<S> {
                 tls.gap(&mut self.context, direction, gap);
                 self.check(connection.id, gap.time);
             }
+        }
+    }
+
+    fn discard(&mut self, connection: ConnectionId, bytes: u64) {
+        match self.connections.get_mut(&connection) {
+            None => self.context.sink.discard(connection, bytes),
+            Some(State::Undecided(..)) => *self.discarded.entry(connection).or_default() += bytes,
+            Some(State::Tls(tls)) => tls.discard(&mut self.context, bytes),
         }
     }
 

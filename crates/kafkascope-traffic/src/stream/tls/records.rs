@@ -40,6 +40,8 @@ pub(super) struct RecordReader {
     pub(super) has_missed: bool,
     /// Number of the next record, from 1.
     record: u32,
+    /// Bytes of the records that were read or needn't be, since [`RecordReader::take_read`].
+    read: u64,
     /// Length of the plaintext so far, including gaps.
     offset: u64,
     /// The description of a fatal alert that was decrypted.
@@ -71,6 +73,7 @@ impl RecordReader {
             has_authenticated: false,
             has_missed: false,
             record: 1,
+            read: 0,
             offset: 0,
             alert: None,
         }
@@ -107,7 +110,17 @@ impl RecordReader {
         self.position = self.buffer.len();
         self.compact();
         let origin = Origin { packet: gap.packet, time: gap.time, ..Origin::default() };
-        gap.is_from_overload().then(|| self.gap(gap.cause, None, &origin)).flatten()
+        gap.is_given_up().then(|| self.gap(gap.cause, None, &origin)).flatten()
+    }
+
+    /// The number of bytes in the records that were completed since the last call.
+    pub(super) fn take_read(&mut self) -> u64 {
+        std::mem::take(&mut self.read)
+    }
+
+    /// The number of bytes that wait for the rest of their record.
+    pub(super) fn buffered(&self) -> u64 {
+        self.buffer.len().saturating_sub(self.position) as u64
     }
 
     /// Removes processed data from the buffer.
@@ -189,7 +202,7 @@ impl RecordReader {
 
     /// Ends the stream with a gap.
     fn give_up(&mut self) -> Plaintext<'_> {
-        let origin = self.finish_record(0);
+        let origin = self.pass_record(0);
         (self.decryptor, self.has_missed) = (None, true);
         (self.buffer, self.position) = (Vec::new(), 0);
         self.segments.clear();
@@ -207,6 +220,12 @@ impl RecordReader {
 
     /// Moves to the next record. Returns the origin of the segment that completed this one.
     fn finish_record(&mut self, length: usize) -> Origin {
+        self.read += (HEADER + length) as u64;
+        self.pass_record(length)
+    }
+
+    /// The same for a record that can't be read.
+    fn pass_record(&mut self, length: usize) -> Origin {
         self.skip(HEADER + length);
         while self.segments.front().is_some_and(|(end, _)| *end < self.start) {
             self.segments.pop_front();

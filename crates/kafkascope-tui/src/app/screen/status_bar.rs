@@ -205,9 +205,11 @@ impl App {
         for (priority, count, one, many) in [
             (25, status.drops, "dropped", "dropped"),
             (25, status.streams.given_up, "connection given up", "connections given up"),
+            (25, status.streams.subflows, "Multipath TCP subflow given up", "Multipath TCP subflows given up"),
             (24, status.faulty, "fault", "faults"),
             (18, status.conversation.truncated, "truncated", "truncated"),
             (17, status.streams.gaps, "gap", "gaps"),
+            (17, status.conversation.skipped_bytes, "byte skipped", "bytes skipped"),
             (16, status.conversation.unconfirmed, "guess", "guesses"),
             (15, status.streams.translated, "NAT copy merged", "NAT copies merged"),
             (15, status.streams.before_start, "packet ignored", "packets ignored"),

@@ -1,0 +1,39 @@
+//! Reads the number of dropped packets from the last messages of a capturing program.
+
+/// The packets that the system and the interface have dropped. `None` if no message says so.
+pub(super) fn count(notes: &[String]) -> Option<u64> {
+    notes.iter().filter_map(|note| of_tcpdump(note).or_else(|| of_dumpcap(note))).reduce(u64::saturating_add)
+}
+
+/// `7 packets dropped by kernel`, which `kafkascope-capture` prints too.
+fn of_tcpdump(note: &str) -> Option<u64> {
+    let (packets, _) = note.split_once(" dropped by ")?;
+    leading_number(packets)
+}
+
+/// `Packets received/dropped on interface 'lo': 10/7 (pcap:7/dumpcap:0/flushed:0/ps_ifdrop:0) (58.8%)`.
+fn of_dumpcap(note: &str) -> Option<u64> {
+    let (_, counts) = note.strip_prefix("Packets received/dropped ")?.rsplit_once("': ")?;
+    let (_, dropped) = counts.split_once('/')?;
+    let by_interface = counts.split_once("ps_ifdrop:").and_then(|(_, count)| leading_number(count));
+    Some(leading_number(dropped)?.saturating_add(by_interface.unwrap_or(0)))
+}
+
+fn leading_number(text: &str) -> Option<u64> {
+    text.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_the_report_of_each_program() {
+        let of = |text: &str| count(&text.lines().map(str::to_owned).collect::<Vec<_>>());
+        assert_eq!(of("9 packets captured\n7 packets dropped by kernel\n1 packet dropped by interface"), Some(8));
+        assert_eq!(of("0 packets dropped by kernel"), Some(0));
+        let dumpcap = "Packets received/dropped on interface 'a/b: lo': 10/7 (pcap:7/dumpcap:0/flushed:0/ps_ifdrop:2)";
+        assert_eq!(of(dumpcap), Some(9));
+        assert_eq!(of("tcpdump: listening on lo\n9 packets captured"), None);
+    }
+}
