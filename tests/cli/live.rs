@@ -227,6 +227,8 @@ fn exports_messages_immediately() {
     let path = recorded.to_str().unwrap();
     let recorded_messages: Vec<String> = stdout(&["export", path]).lines().map(str::to_owned).collect();
     assert!(recorded_messages == lines, "the recording differs");
+    let error = String::from_utf8(output.stderr).unwrap();
+    assert!(error.ends_with(&format!(" packets read, 0 dropped, {} Kafka messages\n", lines.len())), "{error}");
 }
 
 #[test]

@@ -150,7 +150,7 @@ fn arguments_stay_data_and_drops_are_reported() {
     let (interface, filter) = ("-z x';: >made;'", "$(: >made) `: >made` \\ $capture\n: >made");
     let (output, _) = host.start(&[&format!("--interface={interface}"), filter]).end();
     let error = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.success() && error.contains("7 packets dropped by kernel"), "{error}");
+    assert!(output.status.success() && error.contains(", 7 dropped, "), "{error}");
     let arguments = host.read("arguments");
     assert!(arguments.contains(&format!("\0-i\0{interface}\0")), "{arguments}");
     assert!(arguments.contains("\0--\0not tcp port 22 and ") && arguments.ends_with(&format!(" and ({filter})\0")));

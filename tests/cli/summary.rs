@@ -1,6 +1,6 @@
 //! `--summary json`.
 
-use kafkascope_testing::encapsulation::{ip_packets, pcap};
+use kafkascope_testing::encapsulation::{ip_packets, ipv4, pcap, pcap_records};
 use kafkascope_testing::{project_path, read};
 use serde_json::{Value, json};
 
@@ -24,6 +24,68 @@ fn has_all_counts() {
         assert_eq!((&summary["tls_not_decrypted"], &summary["unmatched_responses"]), (&json!(1), &json!(0)));
         assert_eq!(summary["complete"], true);
     }
+}
+
+/// Standard output and standard error for a capture on standard input.
+fn printed(arguments: &[&str], capture: &[u8]) -> [String; 2] {
+    let output = kafkascope(arguments).arg("-").write_stdin(capture).output().unwrap();
+    assert!(output.status.success());
+    [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap())
+}
+
+fn summary_of(command: &str, capture: &[u8]) -> Value {
+    serde_json::from_str(&printed(&[command, "-q", "--summary", "json"], capture)[1]).unwrap()
+}
+
+#[test]
+fn every_report_counts_skipped_bytes() {
+    const NOTE: &str = "2600 bytes skipped outside of messages";
+    let capture = read(&project_path("tests/data/capture-files/mid-message.pcap"));
+    for command in ["list", "export", "packets", "stats", "check", "describe"] {
+        assert_eq!(summary_of(command, &capture)["skipped_bytes"], 2600, "{command}");
+        assert!(printed(&[command], &capture)[1].contains(NOTE), "{command}");
+    }
+    for report in [&["stats"][..], &["check"], &["describe"], &["show", "--format", "html"]] {
+        let [text, _] = printed(report, &capture);
+        assert!(text.contains(NOTE) && !text.contains("Complete:"), "{report:?}");
+    }
+    assert_eq!(printed(&["check", "--format", "json"], &capture)[0].trim(), "[]");
+}
+
+#[test]
+fn names_multipath_tcp_instead_of_blaming_the_client() {
+    let capture = read(&project_path("tests/data/network/multipath.pcap.gz"));
+    let [findings, notes] = printed(&["check", "--all", "--format", "json"], &capture);
+    assert_eq!(findings.trim(), "[]");
+    assert!(notes.contains("2 Multipath TCP subflows"), "{notes}");
+    assert!(!printed(&["describe"], &capture)[0].contains("without leaving"));
+
+    // Without its handshakes, or without the second subflow, the data sequence numbers still show it.
+    let (header, records) = pcap_records(&capture);
+    let is_second = |record: &Vec<u8>| record[50..54].chunks(2).any(|port| port == 46977_u16.to_be_bytes());
+    let first_only: Vec<Vec<u8>> = records.iter().filter(|record| !is_second(record)).cloned().collect();
+    for (records, subflows) in [(&records[17..], 2), (&first_only[..], 1)] {
+        let summary = summary_of("list", &[header.clone(), records.concat()].concat());
+        assert_eq!((&summary["multipath_subflows"], &summary["faulty"]), (&json!(subflows), &json!(0)));
+    }
+}
+
+#[test]
+fn subflow_with_all_data_is_read_like_any_connection() {
+    let (header, records) = pcap_records(&read(&project_path("tests/data/network/multipath.pcap.gz")));
+    let [lines, notes] = printed(&["list"], &[header, records[..23].concat()].concat());
+    assert_eq!((lines.matches("Heartbeat").count(), notes.as_str()), (5, ""));
+}
+
+#[test]
+fn names_the_busiest_udp_port_of_a_capture_without_messages() {
+    let datagram =
+        |port: u16| ([1; 8], ipv4(17, &[&[0xc0, 0][..], &port.to_be_bytes(), &[0, 12, 0, 0], b"data"].concat()));
+    let udp = [123, 37008, 53, 53, 53, 37008].map(datagram);
+    let [_, notes] = printed(&["list"], &pcap(101, udp.clone()));
+    assert!(notes.contains("most undecoded UDP goes to port 37008 (2 packets)"), "{notes}");
+    let kafka = ip_packets(&read(&project_path("captures/44-kafkajs-gzip.pcap")));
+    assert_eq!(printed(&["list"], &pcap(101, udp.into_iter().chain(kafka)))[1], "");
 }
 
 #[test]

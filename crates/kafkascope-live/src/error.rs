@@ -113,38 +113,35 @@ fn execution_advice(program: &Path, error: &io::Error) -> Option<String> {
     use std::os::unix::fs::MetadataExt;
 
     use nix::errno::Errno;
-    use nix::unistd::{Gid, Group};
-
-    const BY_OWNER: u32 = 0o100;
-    const BY_GROUP: u32 = 0o010;
-    const BY_OTHERS: u32 = 0o001;
 
     match Errno::from_raw(error.raw_os_error()?) {
         // The system refuses to start a file whose capabilities it can't grant.
-        Errno::EPERM => {
-            let advice = "a file with capabilities runs only where they may be had: give a container --cap-add=NET_RAW \
-                          --cap-add=NET_ADMIN";
-            return Some(advice.to_owned());
-        }
-        Errno::EACCES => {}
-        _ => return None,
+        Errno::EPERM => Some(
+            "a file with capabilities runs only where they may be had: give a container --cap-add=NET_RAW \
+             --cap-add=NET_ADMIN"
+                .to_owned(),
+        ),
+        Errno::EACCES => program.metadata().ok().and_then(|file| group_advice(file.mode(), file.gid())),
+        _ => None,
     }
-    let file = program.metadata().ok()?;
-    if file.mode() & (BY_OWNER | BY_GROUP | BY_OTHERS) == 0 {
-        return Some("the file isn't executable".to_owned());
-    }
-    // Then a mount option or a security policy is the cause.
-    if file.mode() & BY_OTHERS != 0 || nix::unistd::access(program, nix::unistd::AccessFlags::X_OK).is_ok() {
+}
+
+/// Names the group of a file that only its members may run, as Debian can install dumpcap.
+#[cfg(unix)]
+pub(super) fn group_advice(mode: u32, group: u32) -> Option<String> {
+    use nix::unistd::{Gid, Group};
+
+    const RUN_BY_GROUP: u32 = 0o010;
+    const RUN_BY_OTHERS: u32 = 0o001;
+
+    // Nobody should be told to join the group of root.
+    if mode & RUN_BY_GROUP == 0 || mode & RUN_BY_OTHERS != 0 || group == 0 {
         return None;
     }
-    // Nobody should join the group of root.
-    if file.mode() & BY_GROUP == 0 || file.gid() == 0 {
-        return Some("it isn't executable for this user".to_owned());
-    }
-    let named = Group::from_gid(Gid::from_raw(file.gid())).ok().flatten();
-    let group = quoted(&named.map_or_else(|| file.gid().to_string(), |group| group.name));
-    let how = if cfg!(target_os = "linux") { format!(" with `sudo usermod -aG {group} $USER`") } else { String::new() };
-    Some(format!("it is reserved for the group {group}: join it{how}, and log in again"))
+    let known = Group::from_gid(Gid::from_raw(group)).ok().flatten();
+    let name = quoted(&known.map_or_else(|| group.to_string(), |known| known.name));
+    let how = if cfg!(target_os = "linux") { format!(" with `sudo usermod -aG {name} $USER`") } else { String::new() };
+    Some(format!("it is reserved for the group {name}: join that{how}, and log in again"))
 }
 
 #[cfg(not(unix))]

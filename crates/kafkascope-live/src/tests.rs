@@ -318,6 +318,17 @@ fn interprets_errors_of_each_program() {
     assert_eq!(message, "cannot capture on eth0: dumpcap: Invalid capture filter \"x y\" for interface 'lo'.");
 }
 
+#[cfg(unix)]
+#[test]
+fn names_the_group_that_may_run_a_program() {
+    let group = nix::unistd::Group::from_name("daemon").unwrap().unwrap().gid.as_raw();
+    let advice = crate::error::group_advice(0o754, group).unwrap();
+    assert!(advice.starts_with("it is reserved for the group daemon: "), "{advice}");
+    for (mode, group) in [(0o755, group), (0o744, group), (0o754, 0)] {
+        assert_eq!(crate::error::group_advice(mode, group), None);
+    }
+}
+
 /// Creates a program from a shell script.
 #[cfg(unix)]
 fn script(folder: &Path, name: &str, script: &str) -> Tool {

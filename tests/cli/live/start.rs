@@ -111,6 +111,33 @@ fn scripts_are_not_told_what_it_listens_to() {
 }
 
 #[test]
+fn ends_with_the_numbers_of_packets_drops_and_messages() {
+    let summary = crate::kafkascope(&["list", "--summary", "json", super::CAPTURE]).output().unwrap().stderr;
+    let summary: serde_json::Value = serde_json::from_slice(&summary).unwrap();
+    for (report, drops) in [("7 packets dropped by kernel", "7 dropped"), ("", "drops unknown")] {
+        let host = Host::with("tcpdump", &[&format!("cat '{}'; echo {report} >&2", super::CAPTURE)]);
+        let totals = format!("{} packets read, {drops}, {} Kafka messages\n", summary["packets"], summary["messages"]);
+        let errors = host.finish(host.start("any"), Some(0));
+        assert!(errors.ends_with(&totals), "{errors}");
+        assert_eq!(host.finish(host.start("any -q"), Some(0)), "");
+    }
+}
+
+#[test]
+fn tcpdump_is_tried_if_dumpcap_cannot_be_run() {
+    let with_dumpcap = |tcpdump: &str| {
+        let host = Host::with("tcpdump", &[tcpdump]);
+        fs::write(host.path("dumpcap"), "#!/bin/sh").unwrap();
+        host
+    };
+    let host = with_dumpcap(&format!("cat '{}'", super::CAPTURE));
+    assert!(host.finish(host.start("any"), Some(0)).contains("Kafka messages"));
+    let host = with_dumpcap("echo 'socket: Operation not permitted' >&2; exit 1");
+    let errors = host.finish(host.start("eth7"), Some(2));
+    assert!(errors.contains("dumpcap: Permission denied") && errors.contains("tcpdump may not capture"), "{errors}");
+}
+
+#[test]
 fn refusals_come_with_advice() {
     let syntax = "can't parse filter expression: syntax error";
     for (refusal, arguments, ending) in [

@@ -294,10 +294,11 @@ fn ip_protocol(ip: &[u8]) -> u8 {
 type Tunnel = fn(&[u8]) -> Vec<u8>;
 
 /// Tunnels over IP.
-pub const TUNNELS: [(&str, Tunnel); 17] = [
+pub const TUNNELS: [(&str, Tunnel); 18] = [
     ("IP in IPv4", |ip| ipv4(ip_protocol(ip), ip)),
     ("IP in IPv6", |ip| ipv6(ip_protocol(ip), ip)),
     ("VXLAN", |ip| ipv4(17, &udp(4789, &[&[8, 0, 0, 0, 0, 0, 42, 0], &ethernet(ip)[..]].concat()))),
+    ("VXLAN on any port", |ip| ipv4(17, &udp(10800, &[&[8, 0, 0, 0, 0, 0, 42, 0], &ethernet(ip)[..]].concat()))),
     ("VXLAN on Linux's old port, in IPv6", |ip| {
         ipv6(17, &udp(8472, &[&[8, 0, 0, 0, 0, 0, 42, 0], &tagged(&[[0x81, 0]], ether_type(ip), ip)[..]].concat()))
     }),

@@ -440,13 +440,15 @@ fn is_certainly_vxlan(payload: &[u8], missing: u32) -> bool {
         Some(untagged) => untagged,
         None => return false,
     };
-    let claimed = match (ether_type, ip) {
-        (ETHER_IPV4, &[0x45..=0x4f, _, high, low, ..]) => usize::from(u16::from_be_bytes([high, low])),
-        (ETHER_IPV6, &[0x60..=0x6f, _, _, _, high, low, ..]) => usize::from(u16::from_be_bytes([high, low])) + 40,
+    let (stated, uncounted) = match (ether_type, ip) {
+        (ETHER_IPV4, &[0x45..=0x4f, _, high, low, ..]) => (u16::from_be_bytes([high, low]), 0),
+        (ETHER_IPV6, &[0x60..=0x6f, _, _, _, high, low, ..]) => (u16::from_be_bytes([high, low]), 40),
         _ => return false,
     };
+    let claimed = usize::from(stated) + uncounted;
     let length = ip.len().saturating_add(missing as usize);
-    length == claimed || (claimed..=MIN_PAYLOAD).contains(&length)
+    // Before segmentation offload, the length may be 0.
+    stated == 0 || length == claimed || (claimed..=MIN_PAYLOAD).contains(&length)
 }
 
 /// Whether a frame that is labelled as Ethernet is an IP packet of exactly its length.

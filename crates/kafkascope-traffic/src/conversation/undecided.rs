@@ -116,6 +116,11 @@ impl UndecidedConnection {
 
     /// Decides with the bytes before a gap, or else drops them.
     pub(super) fn gap<S: ?Sized>(&mut self, shared: &Shared<'_, S>, direction: Direction, gap: Gap) -> Decision {
+        // A further subflow of Multipath TCP is given up before its first byte, so only its address can tell.
+        let is_unread = gap.is_given_up() && self.connection.handshake && self.first_bytes().is_empty();
+        if is_unread && shared.is_broker(self.connection.responder) {
+            return Decision::Kafka { client: Direction::Forward };
+        }
         self.side(direction).is_ended = true;
         let decision = self.decide(shared, true);
         if matches!(decision, Decision::Wait) {

@@ -7,6 +7,7 @@ use kafkascope_base::time::Time;
 use super::*;
 use crate::capture::{Location, Segment};
 
+mod discards;
 mod ends;
 mod overload;
 mod properties;
@@ -14,9 +15,9 @@ mod properties;
 const CLIENT: &str = "10.0.0.1:50000";
 const BROKER: &str = "10.0.0.2:9092";
 
-/// Records calls as text, and the ends of connections.
+/// Records calls as text, the ends of connections, and the numbers of discarded bytes.
 #[derive(Default)]
-struct Log(Vec<String>, Vec<End>);
+struct Log(Vec<String>, Vec<End>, Vec<u64>);
 
 impl StreamSink for Log {
     fn open(&mut self, connection: &Connection) {
@@ -35,6 +36,10 @@ impl StreamSink for Log {
         let arrow = arrow(direction);
         let Gap { offset, missing, cause, .. } = gap;
         self.0.push(format!("{} {arrow} {cause:?} {missing} @{offset}", connection.id.0));
+    }
+
+    fn discard(&mut self, _: ConnectionId, bytes: u64) {
+        self.2.push(bytes);
     }
 
     fn close(&mut self, connection: &Connection, end: End) {

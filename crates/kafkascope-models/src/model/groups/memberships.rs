@@ -48,8 +48,11 @@ impl Membership {
         if self.left.is_some() || self.removed.is_some() || self.is_redirected {
             return None;
         }
-        let (packet, closed_by) = connections.get(self.connection)?.first_close()?;
-        (closed_by == Side::Request).then_some(packet)
+        let connection = connections.get(self.connection)?;
+        let (packet, closed_by) = connection.first_close()?;
+        // The request to leave would be among its last bytes.
+        let is_end_missed = connection.missed(Side::Request).any_since(packet.time);
+        (closed_by == Side::Request && !is_end_missed).then_some(packet)
     }
 
     /// Starts the membership, or starts it over: in the protocols without JoinGroup, a member returns with the same id.
