@@ -62,7 +62,7 @@ impl Summary {
 
     /// The subflows that aren't decoded from some point on, because each has only pieces of a stream.
     pub fn multipath(&self) -> Loss {
-        let text = "Multipath TCP subflow(s) with only a part of the data (subflows aren't joined)";
+        let text = "Multipath TCP subflow(s) given up (joining them isn't supported)";
         Loss { key: "multipath_subflows", count: self.streams.subflows, text }
     }
 
