@@ -166,6 +166,7 @@ impl Saved {
         serde_json::json!({
             "messages": index.len(),
             self.key: self.count,
+            "skipped_bytes": index.status().summary().messages.skipped_bytes,
             "withheld": {
                 "secrets": secrets, "undecoded": undecoded, "copies": repeated, "contents": contents, "names": names,
                 "outside_messages": outside_messages,

@@ -123,6 +123,6 @@ fn asks_before_a_named_pipe_is_discarded() {
     terminal.press(&["q"]);
     terminal.expect(&["aren't saved"]);
     terminal.press(&["s", &saved, "Enter"]);
-    terminal.expect(&["kafkascope: saved 341 messages"]);
+    terminal.expect(&["kafkascope: saved 654 packets"]);
     end_input();
 }

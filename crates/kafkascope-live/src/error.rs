@@ -1,6 +1,7 @@
 //! Errors of live captures, with instructions for fixing them.
 
 use std::io;
+use std::path::Path;
 
 use kafkascope_traffic::capture::CaptureError;
 
@@ -82,12 +83,8 @@ impl LiveError {
 
     pub(super) fn cannot_run(tool: &Tool, error: &io::Error) -> Self {
         let mut message = error.to_string();
-        if error.kind() == io::ErrorKind::PermissionDenied {
-            // The system refuses to start a file whose capabilities it can't grant.
-            message.push_str(
-                "; a file with capabilities runs only where they may be had: give a container --cap-add=NET_RAW \
-                 --cap-add=NET_ADMIN",
-            );
+        if let Some(advice) = execution_advice(tool.path(), error) {
+            message = format!("{message}; {advice}");
         }
         Self::CannotRun { program: tool.path().display().to_string(), message }
     }
@@ -108,6 +105,48 @@ impl RecordingError {
     pub(super) fn wrap(error: io::Error) -> io::Error {
         io::Error::new(error.kind(), Self(error))
     }
+}
+
+/// Says why the system has refused to start a program, and what would allow it.
+#[cfg(unix)]
+fn execution_advice(program: &Path, error: &io::Error) -> Option<String> {
+    use std::os::unix::fs::MetadataExt;
+
+    use nix::errno::Errno;
+
+    match Errno::from_raw(error.raw_os_error()?) {
+        // The system refuses to start a file whose capabilities it can't grant.
+        Errno::EPERM => Some(
+            "a file with capabilities runs only where they may be had: give a container --cap-add=NET_RAW \
+             --cap-add=NET_ADMIN"
+                .to_owned(),
+        ),
+        Errno::EACCES => program.metadata().ok().and_then(|file| group_advice(file.mode(), file.gid())),
+        _ => None,
+    }
+}
+
+/// Names the group of a file that only its members may run, as Debian can install dumpcap.
+#[cfg(unix)]
+pub(super) fn group_advice(mode: u32, group: u32) -> Option<String> {
+    use nix::unistd::{Gid, Group};
+
+    const RUN_BY_GROUP: u32 = 0o010;
+    const RUN_BY_OTHERS: u32 = 0o001;
+
+    // Nobody should be told to join the group of root.
+    if mode & RUN_BY_GROUP == 0 || mode & RUN_BY_OTHERS != 0 || group == 0 {
+        return None;
+    }
+    let known = Group::from_gid(Gid::from_raw(group)).ok().flatten();
+    let name = quoted(&known.map_or_else(|| group.to_string(), |known| known.name));
+    let how = if cfg!(target_os = "linux") { format!(" with `sudo usermod -aG {name} $USER`") } else { String::new() };
+    Some(format!("it is reserved for the group {name}: join that{how}, and log in again"))
+}
+
+#[cfg(not(unix))]
+fn execution_advice(_: &Path, _: &io::Error) -> Option<String> {
+    None
 }
 
 /// Returns a command that allows the program to capture.

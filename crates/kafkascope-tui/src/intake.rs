@@ -9,8 +9,7 @@ use std::time::{Duration, Instant};
 
 use kafkascope_index::{CatchUp, Status};
 use kafkascope_live::RelayState;
-use kafkascope_traffic::capture::{Captures, Flow, InputDescription};
-use kafkascope_traffic::conversation::{ConnectionEventKind, Event};
+use kafkascope_traffic::capture::{Captures, Flow, InputDescription, Notice, NoticeKind};
 
 use self::rate::Rate;
 use self::repaint::Repaint;
@@ -199,10 +198,11 @@ impl Intake {
 
     /// Whether the input has messages, or packets that explain why it hasn't.
     pub(crate) fn has_evidence(&self) -> bool {
-        let has_failed = |(_, event): &(u64, Event)| matches!(event, Event::Connection(event) if matches!(event.kind, ConnectionEventKind::Failed { .. }));
+        let is_error = |notice: &Notice| !matches!(notice.kind, NoticeKind::Lookup { .. });
         !self.index.is_empty()
             || self.index.status().tls.undecrypted() > 0
-            || self.index.events(0, u64::MAX).0.iter().any(has_failed)
+            || self.index.transports(&mut 0).0.iter().any(|transport| transport.has_failed())
+            || self.index.notices_after(0).iter().any(is_error)
     }
 
     /// Whether reading the captured packets takes the key log.

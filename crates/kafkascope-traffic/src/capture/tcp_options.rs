@@ -4,6 +4,8 @@
 
 use std::ops::Range;
 
+use super::MultipathOption;
+
 const END: u8 = 0;
 const NO_OPERATION: u8 = 1;
 const MAX_SEGMENT_SIZE: u8 = 2;
@@ -12,6 +14,7 @@ const SELECTIVE_ACKNOWLEDGMENT: u8 = 5;
 const TIMESTAMPS: u8 = 8;
 const MD5_SIGNATURE: u8 = 19;
 const AUTHENTICATION: u8 = 29;
+const MULTIPATH: u8 = 30;
 
 /// The bytes between the fixed part of a TCP header and the payload, as far as they were captured.
 #[derive(Clone, Copy, Debug)]
@@ -44,6 +47,10 @@ impl<'a> TcpOptions<'a> {
     /// Where the options have a signature of the segment (RFC 2385, RFC 5925).
     pub(super) fn signature(self) -> Option<Range<usize>> {
         self.find(MD5_SIGNATURE).or_else(|| self.find(AUTHENTICATION))
+    }
+
+    pub(super) fn multipath(self) -> Option<MultipathOption> {
+        self.data(MULTIPATH).map(MultipathOption::read)
     }
 
     fn data(self, wanted: u8) -> Option<&'a [u8]> {

@@ -21,6 +21,8 @@ pub(super) struct UndecidedConnection {
     decoding: Option<Detection>,
     forward: UndecidedStream,
     backward: UndecidedStream,
+    /// All bytes that were captured, whether they are still buffered or not.
+    pub(super) captured: u64,
     pub(super) hold: Hold,
 }
 
@@ -69,6 +71,7 @@ impl UndecidedConnection {
             decoding,
             forward: UndecidedStream::default(),
             backward: UndecidedStream::default(),
+            captured: 0,
             hold: Hold::default(),
         }
     }
@@ -96,6 +99,7 @@ impl UndecidedConnection {
     }
 
     pub(super) fn data(&mut self, direction: Direction, bytes: &[u8], origin: Origin) {
+        self.captured += bytes.len() as u64;
         let UndecidedStream { stream, requests, .. } = self.side(direction);
         if stream.bytes.is_empty() {
             stream.start = origin.offset;
@@ -112,6 +116,11 @@ impl UndecidedConnection {
 
     /// Decides with the bytes before a gap, or else drops them.
     pub(super) fn gap<S: ?Sized>(&mut self, shared: &Shared<'_, S>, direction: Direction, gap: Gap) -> Decision {
+        // A further subflow of Multipath TCP is given up before its first byte, so only its address can tell.
+        let is_unread = gap.is_given_up() && self.connection.handshake && self.first_bytes().is_empty();
+        if is_unread && shared.is_broker(self.connection.responder) {
+            return Decision::Kafka { client: Direction::Forward };
+        }
         self.side(direction).is_ended = true;
         let decision = self.decide(shared, true);
         if matches!(decision, Decision::Wait) {
@@ -239,6 +248,7 @@ impl UndecidedConnection {
         let mut connection = KafkaConnection::open(shared, self.connection, client, self.decoding.is_some());
         connection.start_streams([requests.follows_gap, responses.follows_gap]);
         let (requests, responses) = (&requests.stream, &responses.stream);
+        shared.counters.skipped_bytes += self.captured - (requests.bytes.len() + responses.bytes.len()) as u64;
         let mut requests = requests.segments().peekable();
         let mut responses = responses.segments().peekable();
         loop {

@@ -7,6 +7,7 @@ use kafkascope_base::time::Time;
 use super::*;
 use crate::capture::{Location, Segment};
 
+mod discards;
 mod ends;
 mod overload;
 mod properties;
@@ -14,9 +15,9 @@ mod properties;
 const CLIENT: &str = "10.0.0.1:50000";
 const BROKER: &str = "10.0.0.2:9092";
 
-/// Records calls as text, and the ends of connections.
+/// Records calls as text, the ends of connections, and the numbers of discarded bytes.
 #[derive(Default)]
-struct Log(Vec<String>, Vec<End>);
+struct Log(Vec<String>, Vec<End>, Vec<u64>);
 
 impl StreamSink for Log {
     fn open(&mut self, connection: &Connection) {
@@ -35,6 +36,10 @@ impl StreamSink for Log {
         let arrow = arrow(direction);
         let Gap { offset, missing, cause, .. } = gap;
         self.0.push(format!("{} {arrow} {cause:?} {missing} @{offset}", connection.id.0));
+    }
+
+    fn discard(&mut self, _: ConnectionId, bytes: u64) {
+        self.2.push(bytes);
     }
 
     fn close(&mut self, connection: &Connection, end: End) {
@@ -534,4 +539,20 @@ fn handles_extreme_times() {
     capture.other_client(200).handshake();
     capture.other_client(1).client(".", 101, "ab");
     assert_eq!(capture.log()[..2], ["1 open 1", "1 > ab @0 #400"]);
+}
+
+/// Bytes that the peer has acknowledged won't be sent again. Others may be, so they are waited for longer.
+#[test]
+fn silence_ends_the_wait_for_missing_bytes() {
+    for (acknowledged, last_wait) in [(109, 1), (103, 9)] {
+        let mut capture = Capture::new();
+        capture.handshake().client(".", 101, "ab").client(".", 107, "gh").acknowledge(false, acknowledged).log();
+        let mut log_after = |seconds: i64| {
+            let silence = Silence { start: capture.time, duration: seconds * Time::SECOND };
+            capture.reassembler.stop_waiting(silence, &mut capture.sink);
+            capture.log()
+        };
+        assert_eq!(log_after(last_wait), [""; 0]);
+        assert_eq!(log_after(last_wait + 1), ["1 > NotCaptured 4 @2", "1 > gh @6 #5"]);
+    }
 }

@@ -339,6 +339,7 @@ fn failed_attempts_to_connect_can_be_saved_without_any_message() {
     let (mut ui, folder) = (traffic.ui(&options(), (160, 35)), tempfile::tempdir().unwrap());
     let path = folder.path().join("refused.pcapng");
     ui.settle();
+    assert!(ui.app.index.is_empty());
     ui.press("q");
     ui.assert_shown(&[QUESTION]);
     ui.press(&format!("esc s p {} q", name(&path)));

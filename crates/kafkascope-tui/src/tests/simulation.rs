@@ -264,7 +264,7 @@ impl<'l> Session<'l> {
         for path in saves.iter().map(|path| path.to_str().unwrap()) {
             assert!(
                 saved.contains(path) || lost.contains(path) || lost.contains("internal error"),
-                "nothing is said of {path}"
+                "nothing is said of {path}: {saved}; {lost}"
             );
         }
         // Without this warning, all messages on the screen have to be in a file.

@@ -111,7 +111,7 @@ fn two_exchanges_without_secrets() {
         ui.press(": \"293\" enter 2 space space");
         assert_eq!(ui.notice(), "4 messages selected; s saves, Esc clears the selection");
         ui.press(&format!("s s p ctrl-u \"{}\" enter", file.display()));
-        assert!(ui.notice().contains("saved 4 messages"), "{}", ui.notice());
+        assert!(ui.notice().contains("including 2 that were added as context"), "{}", ui.notice());
     });
     assert!(!has_password(&fs::read(&file).unwrap()));
     let catalog = Catalog::builtin();
