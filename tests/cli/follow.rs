@@ -123,7 +123,7 @@ fn quiet_input_shows_the_messages_behind_a_lost_packet() {
         let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
         let (sender, count) = std::sync::mpsc::channel();
         std::thread::spawn(move || sender.send(lines.filter(|line| line.contains("Metadata")).take(99).count()));
-        let count = count.recv_timeout(std::time::Duration::from_secs(60));
+        let count = count.recv_timeout(std::time::Duration::from_mins(1));
         child.kill().unwrap();
         child.wait().unwrap();
         assert_eq!(count, Ok(99), "{input}");

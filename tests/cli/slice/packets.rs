@@ -38,7 +38,7 @@ impl Saved {
     }
 
     fn of_packets(link: u32, packets: &[Vec<u8>], arguments: &[&str]) -> Self {
-        let time = |number: u32| (u64::from(number) << 32 | 1_700_000_000).to_le_bytes();
+        let time = |number: u32| ((u64::from(number) << 32) + 1_700_000_000).to_le_bytes();
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, pcap(link, (0..).map(time).zip(packets.iter().cloned()))).unwrap();
         Self::of(file.path(), arguments)

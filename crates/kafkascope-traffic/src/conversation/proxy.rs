@@ -195,7 +195,6 @@ impl Handshake {
     /// Overwrites what may be a login in the bytes of the client and of the server. They still parse afterwards.
     fn remove_credentials(&self, [client, server]: &mut [Vec<u8>; 2]) {
         match self {
-            Self::ProxyProtocol(_) => {}
             Self::Http => [client, server].into_iter().for_each(|message| overwrite_headers(message)),
             Self::Socks5 if server.get(1) == Some(&SOCKS_PASSWORD) => {
                 // The version and the methods are followed by a version, the user's name and the password.
@@ -203,7 +202,7 @@ impl Handshake {
                 let password = overwrite_sized(client, 2 + methods + 1);
                 overwrite_sized(client, password);
             }
-            Self::Socks5 => {}
+            Self::Socks5 | Self::ProxyProtocol(_) => {}
         }
     }
 }

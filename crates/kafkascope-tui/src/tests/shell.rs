@@ -125,7 +125,8 @@ impl TestUi {
                     answer = Some(Event::Copied { what, delivery: self.delivery });
                 }
                 Effect::ReleaseTerminal(note) => self.release_note = Some(note),
-                Effect::Quit(exit) => self.exit = Some(exit),
+                // The real loop ends with the first one.
+                Effect::Quit(exit) => _ = self.exit.get_or_insert(exit),
                 Effect::Clear | Effect::SetMouse(_) | Effect::Suspend => {}
             }
         }

@@ -247,9 +247,9 @@ impl<'l> Session<'l> {
     fn signal(&mut self) {
         let signal = self.random.choice([SIGHUP, SIGTERM]).unwrap();
         self.log.push(format!("signal {signal}"));
-        let saves = self.unfinished_saves();
+        let running = self.unfinished_saves();
         self.ui.send(Event::Terminal(Incoming::End(signal)));
-        assert_eq!(self.ui.release_note.is_some(), !saves.is_empty());
+        assert_eq!(self.ui.release_note.is_some(), !running.is_empty());
         self.ui.step();
         let cancelled =
             if signal == SIGTERM && self.random.u8(..4) == 0 { self.unfinished_saves() } else { Vec::new() };
@@ -261,7 +261,7 @@ impl<'l> Session<'l> {
         let exit = self.ui.exit.clone().expect("a signal ends the UI");
         assert_eq!(exit.signal, Some(signal));
         let [saved, lost] = [exit.saved, exit.lost].map(Option::unwrap_or_default);
-        for path in saves.iter().map(|path| path.to_str().unwrap()) {
+        for path in running.iter().map(|path| path.to_str().unwrap()) {
             assert!(
                 saved.contains(path) || lost.contains(path) || lost.contains("internal error"),
                 "nothing is said of {path}: {saved}; {lost}"
