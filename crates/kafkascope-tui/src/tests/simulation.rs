@@ -184,7 +184,7 @@ impl<'l> Session<'l> {
             }
             349 => self.signal(),
             350..450 => self.ui.advance(Duration::from_millis(self.random.choice([1, 20, 60, 200]).unwrap())),
-            450..460 => self.ui.resize(self.random.u16(..140), self.random.u16(..40)),
+            450..460 => self.resize(),
             460..490 => self.ui.draw(),
             490..510 => self.ui.settle(),
             510..520 => {
@@ -206,6 +206,15 @@ impl<'l> Session<'l> {
                 }
             }
         }
+    }
+
+    fn resize(&mut self) {
+        // Until the user moves the cursor, the height of the tree decides where that is.
+        let is_as_opened = self.ui.app.message.view.as_ref().is_none_or(|view| view.tree.start_of_search() == 0);
+        if let Some(held) = self.held.as_mut().filter(|_| is_as_opened) {
+            held.place = None;
+        }
+        self.ui.resize(self.random.u16(..140), self.random.u16(..40));
     }
 
     fn press(&mut self, keys: &str) {
@@ -423,7 +432,7 @@ impl<'l> Session<'l> {
             && app.typeahead.is_empty()
         {
             let place = (view.tree.selected(), view.hex.cursor);
-            assert_eq!(*held.place.get_or_insert(place), place, "the cursor has moved by itself");
+            assert_eq!(*held.place.get_or_insert(place), place, "the cursor has moved by itself:\n{}", self.ui.text());
         }
     }
 
