@@ -1,7 +1,6 @@
-//! Finds the sections of PEM text.
+//! Reads PEM text with the `pem` crate, after removing what clients allow around and between its lines.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+pub use ::pem::Pem;
 
 pub const BEGIN: &str = "-----BEGIN ";
 /// What to say if [`Sections::has_skipped`] is set.
@@ -19,47 +18,105 @@ pub enum Layout {
 /// The content of PEM text.
 #[derive(Default)]
 pub struct Sections {
-    /// Labels and bodies.
-    pub all: Vec<(String, String)>,
+    /// In the order of the text.
+    pub all: Vec<Section>,
     /// There is a certificate that is neither commented out nor starts in the right way.
     pub has_skipped: bool,
 }
+
+/// A section that isn't decoded yet, so that damage in one that nobody needs does no harm.
+pub struct Section {
+    /// What follows `BEGIN`, such as `CERTIFICATE`.
+    pub label: String,
+    /// The section in the strict form of RFC 7468.
+    text: String,
+}
+
+const CERTIFICATE_LABELS: [&str; 3] = ["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"];
+const END: &str = "-----END ";
+const DASHES: &str = "-----";
+/// The header that has the cipher of a key in OpenSSL's traditional format.
+pub const CIPHER_HEADER: &str = "DEK-Info";
 
 impl Sections {
     /// `None` if a section has no end. Lines must end with `\n`.
     pub fn parse(text: &str, layout: Layout) -> Option<Self> {
         let text = if layout == Layout::Free { &text.replace("\\r", "").replace("\\n", "\n") } else { text };
-        let is_comment = |line: &&str| ["#", ";", "//"].iter().any(|mark| line.trim_start().starts_with(mark));
-        let text: String = text.split_inclusive('\n').filter(|line| !is_comment(line)).collect();
-        let (mut sections, mut parts) = (Self::default(), text.split(BEGIN));
-        let mut between = parts.next()?;
-        let mut starts_line = between.is_empty() || between.ends_with('\n');
-        // Word processors replace the hyphens by dashes.
-        sections.has_skipped = between.contains("BEGIN CERTIFICATE");
-        for part in parts {
-            if starts_line || layout == Layout::Free {
-                let (label, rest) = part.split_once("-----")?;
-                let (body, rest) = rest.split_once("-----END ")?;
-                sections.all.push((label.to_owned(), body.to_owned()));
-                between = rest.split_once("-----").map_or("", |(_, after)| after);
+        let mut sections = Self::default();
+        let mut rest = text;
+        while let Some((before, after_begin)) = rest.split_once(BEGIN) {
+            sections.note_skipped(before);
+            // It is also empty after the end of a section: files are concatenated without their last line break.
+            let line_start = before.rsplit('\n').next().unwrap_or_default();
+            if line_start.is_empty() || layout == Layout::Free && !is_comment(line_start) {
+                let (section, after) = Section::read(after_begin)?;
+                sections.all.push(section);
+                rest = after;
             } else {
-                between = part;
-                sections.has_skipped |= part.split('-').next().is_some_and(is_certificate);
+                sections.has_skipped |= !is_comment(line_start) && starts_with_certificate_label(after_begin);
+                rest = after_begin.split_once('\n').map_or("", |(_, next_lines)| next_lines);
             }
-            sections.has_skipped |= between.contains("BEGIN CERTIFICATE");
-            // Nothing is between files that were concatenated without their last line break.
-            starts_line = between.is_empty() || between.ends_with('\n');
         }
+        sections.note_skipped(rest);
         Some(sections)
+    }
+
+    /// Looks at the text between sections. Word processors replace the hyphens by dashes.
+    fn note_skipped(&mut self, text: &str) {
+        self.has_skipped |= text.lines().any(|line| !is_comment(line) && line.contains("BEGIN CERTIFICATE"));
     }
 }
 
-/// Whether a section with this label is a certificate.
-pub fn is_certificate(label: &str) -> bool {
-    matches!(label, "CERTIFICATE" | "X509 CERTIFICATE" | "TRUSTED CERTIFICATE")
+/// Only for lines between sections. In a section, a line of base64 can start with `//`.
+fn is_comment(line: &str) -> bool {
+    ["#", ";", "//"].iter().any(|mark| line.trim_start().starts_with(mark))
 }
 
-/// Decodes a body.
-pub fn decode(body: &str) -> Option<Vec<u8>> {
-    STANDARD.decode(body.split_whitespace().collect::<String>()).ok()
+fn starts_with_certificate_label(text: &str) -> bool {
+    text.split('-').next().is_some_and(|label| CERTIFICATE_LABELS.contains(&label))
 }
+
+impl Section {
+    /// Reads what follows [`BEGIN`], and returns the text after the section.
+    fn read(text: &str) -> Option<(Self, &str)> {
+        let (label, rest) = text.split_once(DASHES)?;
+        let (body, rest) = rest.split_once(END)?;
+        let (end_label, rest) = rest.split_once(DASHES)?;
+        let text = format!("{BEGIN}{label}{DASHES}\n{}{END}{end_label}{DASHES}\n", normalize(body));
+        Some((Self { label: label.to_owned(), text }, rest))
+    }
+
+    /// Whether it is a certificate.
+    pub fn is_certificate(&self) -> bool {
+        CERTIFICATE_LABELS.contains(&&*self.label)
+    }
+
+    /// `None` if it is damaged.
+    pub fn decode(&self) -> Option<Pem> {
+        ::pem::parse(&self.text).ok()
+    }
+}
+
+/// Puts each header on a line of its own, and one empty line after them. In a setting, lines may be indented, or joined by
+/// spaces.
+fn normalize(body: &str) -> String {
+    let mut headers = String::new();
+    let mut data = String::new();
+    let is_content = |line: &&str| !line.is_empty() && !line.starts_with(['#', ';']);
+    for line in body.lines().map(str::trim).filter(is_content) {
+        if let Some((_, rest)) = line.split_once(&format!("{CIPHER_HEADER}:")) {
+            let rest = rest.trim_start();
+            let (cipher, joined_lines) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
+            headers.extend([CIPHER_HEADER, ": ", cipher, "\n"]);
+            data.push_str(joined_lines);
+        } else if line.contains(':') && data.is_empty() {
+            headers.extend([line, "\n"]);
+        } else {
+            data.push_str(line);
+        }
+    }
+    if headers.is_empty() { format!("{data}\n") } else { format!("{headers}\n{data}\n") }
+}
+
+#[cfg(test)]
+mod tests;

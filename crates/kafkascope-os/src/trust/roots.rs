@@ -14,8 +14,8 @@ pub fn read(path: &Path) -> Result<Roots, String> {
     let bytes = small_file::read(path, 16 << 20).map_err(|error| error.to_string())?;
     let sections = Sections::parse(&Encoding::detect(&bytes).decode_lossy(&bytes), Layout::Lines).ok_or(INVALID)?;
     let note = if sections.has_skipped { format!(" ({})", pem::SKIPPED) } else { String::new() };
-    let bodies = sections.all.iter().filter(|(label, _)| pem::is_certificate(label));
-    let certificates: Option<Vec<_>> = bodies.map(|(_, body)| pem::decode(body).map(Into::into)).collect();
+    let found = sections.all.iter().filter(|section| section.is_certificate());
+    let certificates: Option<Vec<_>> = found.map(|section| Some(section.decode()?.into_contents().into())).collect();
     let certificates = if sections.all.is_empty() { vec![bytes.into()] } else { certificates.ok_or(INVALID)? };
     let roots = Roots::new(&certificates, &format!("the file of --registry-ca{note}"));
     if roots.is_empty() {

@@ -1,31 +1,20 @@
 //! Reads the certificates and keys in PEM text.
 
 use kafkascope_os::trust::der::{Der, SEQUENCE};
-use kafkascope_os::trust::pem;
-use kafkascope_os::trust::pem::{Layout, Sections};
+use kafkascope_os::trust::pem::{CIPHER_HEADER, Layout, Pem, Sections};
 
 use super::contents::{Entry, Key, KeyData, OrDamaged, Store, StoreError};
 
 pub(super) fn parse(text: &str, layout: Layout) -> Result<Store, StoreError> {
     let sections = Sections::parse(text, layout).or_damaged()?;
     let mut store = Store { has_skipped: sections.has_skipped, ..Store::default() };
-    for (label, body) in &sections.all {
-        let data = match label.as_str() {
-            _ if pem::is_certificate(label) => {
-                store.certificates.push(Entry { der: decode(body)?.into(), is_trusted: true, key_id: None });
-                continue;
-            }
-            "ENCRYPTED PRIVATE KEY" => KeyData::Encrypted(decode(body)?),
-            _ if label.ends_with("PRIVATE KEY") => match body.split_once("DEK-Info:") {
-                Some((_, rest)) => {
-                    let (info, body) = rest.trim_start().split_once(char::is_whitespace).or_damaged()?;
-                    KeyData::Traditional { info: info.to_owned(), bytes: decode(body)? }
-                }
-                None => KeyData::Plain(decode(body)?),
-            },
-            _ => continue,
-        };
-        store.keys.push(Key { data, id: None });
+    for section in &sections.all {
+        if section.is_certificate() {
+            let der = section.decode().or_damaged()?.into_contents().into();
+            store.certificates.push(Entry { der, is_trusted: true, key_id: None });
+        } else if section.label.ends_with("PRIVATE KEY") {
+            store.keys.push(Key { data: key_data(section.decode().or_damaged()?), id: None });
+        }
     }
     for entry in &store.certificates {
         Der(&entry.der).take(SEQUENCE).or_damaged()?;
@@ -33,6 +22,10 @@ pub(super) fn parse(text: &str, layout: Layout) -> Result<Store, StoreError> {
     Ok(store)
 }
 
-fn decode(body: &str) -> Result<Vec<u8>, StoreError> {
-    pem::decode(body).or_damaged()
+fn key_data(key: Pem) -> KeyData {
+    match key.headers().get(CIPHER_HEADER).map(str::to_owned) {
+        _ if key.tag() == "ENCRYPTED PRIVATE KEY" => KeyData::Encrypted(key.into_contents()),
+        Some(info) => KeyData::Traditional { info, bytes: key.into_contents() },
+        None => KeyData::Plain(key.into_contents()),
+    }
 }
