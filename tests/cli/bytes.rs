@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::tui::Terminal;
+use crate::tui::{Terminal, gate};
 
 /// An ApiVersions request of version 0 from the client `shop`.
 const REQUEST: &str = "0000000e0012000000000007000473686f70";
@@ -34,14 +34,17 @@ fn files_pipes_and_arguments_open() {
     let path = folder.path().join("response.bin");
     std::fs::write(&path, RESPONSE).unwrap();
     let path = path.display();
+    let (wait, open_gate) = gate(folder.path());
     let command = format!(
-        "kafkascope {path}; (sleep 0.5; echo {REQUEST}) | kafkascope -; \
+        "kafkascope {path}; ({wait}; echo {REQUEST}) | kafkascope -; \
          kafkascope explain --open --response-of Metadata:0 < {path}; echo nothing here | kafkascope explain --open"
     );
     let Some(terminal) = Terminal::start("bytes", (120, 35), &command) else { return };
-    for texts in
-        [["response.bin", "broker-1"], ["standard input", "ApiVersionsRequest"], ["standard input", "broker-1"]]
-    {
+    terminal.expect(&["response.bin", "broker-1"]);
+    terminal.press(&["q"]);
+    terminal.expect(&["waiting for input"]);
+    open_gate();
+    for texts in [["standard input", "ApiVersionsRequest"], ["standard input", "broker-1"]] {
         terminal.expect(&texts);
         terminal.press(&["q"]);
     }

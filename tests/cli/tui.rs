@@ -1,5 +1,6 @@
 //! The terminal UI in tmux. Skipped if tmux isn't installed.
 
+use std::cell::RefCell;
 use std::io::Write;
 #[cfg(target_os = "linux")]
 use std::net::{TcpListener, TcpStream};
@@ -471,10 +472,15 @@ fn decrypts_with_late_secrets() {
     input.write_all(first).unwrap();
     terminal.expect(&["0 messages", "live", "no messages yet"]);
     std::fs::copy(format!("{name}.keylog"), &keys).unwrap();
-    // The key log is only read again after a delay.
-    sleep(Duration::from_millis(500));
-    input.write_all(second).unwrap();
-    terminal.expect(&["→ :9392", "live"]);
+    // Packets make the program look at the key log again, but not all of a burst do.
+    let pieces = RefCell::new(second.chunks(200));
+    terminal.wait("nothing is decrypted", |screen| {
+        (&input).write_all(pieces.borrow_mut().next().unwrap_or_default()).unwrap();
+        screen.contains("→ :9392") && screen.contains("live")
+    });
+    for piece in pieces.into_inner() {
+        input.write_all(piece).unwrap();
+    }
     // The list follows input that takes long.
     terminal.press(&["g", "g"]);
     terminal.expect(&["→ :9392  ApiVersions", "ApiVersionsRequest message v3", "live"]);

@@ -104,14 +104,12 @@ fn errors_have_line_and_suggestion() {
     assert!(twice.starts_with("config.toml:3: "), "{twice}");
 }
 
+#[cfg(not(windows))]
 #[test]
 fn default_path_follows_xdg() {
     let path = |set: &'static [(&'static str, &'static str)]| {
         default_path(move |name| set.iter().find(|(key, _)| *key == name).map(|(_, value)| OsString::from(value)))
     };
-    if cfg!(windows) {
-        return;
-    }
     let file = |path: &str| Some(PathBuf::from(path));
     assert_eq!(path(&[("HOME", "/home/me")]), file("/home/me/.config/kafkascope/config.toml"));
     assert_eq!(path(&[("HOME", "/home/me"), ("XDG_CONFIG_HOME", "/x")]), file("/x/kafkascope/config.toml"));

@@ -125,8 +125,14 @@ fn run_separately(test: &str, run: fn()) {
         return;
     }
     run();
-    let Ok(status) = std::fs::read_to_string("/proc/self/status") else { return };
-    let Some(line) = status.lines().find_map(|line| line.strip_prefix("VmHWM:")) else { return };
+    if !cfg!(target_os = "linux") {
+        // Only Linux has the peak in a file. The test above has still run.
+        return;
+    }
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let Some(line) = status.lines().find_map(|line| line.strip_prefix("VmHWM:")) else {
+        return kafkascope_testing::skip("/proc doesn't have the peak of memory");
+    };
     let peak: u64 = line.trim().trim_end_matches(" kB").parse().unwrap();
     assert!(peak < MAX_KIB, "{peak} KiB");
 }
