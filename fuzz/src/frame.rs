@@ -107,9 +107,11 @@ fn walk<'p>(way: &Way<'p>, bytes: &[u8], visitor: &mut impl Visitor<'p>) -> Deco
 pub(super) fn check(catalog: &Catalog, way: &Way<'_>, bytes: &[u8]) {
     let mut closed = Tree::default();
     let outcome = walk(way, bytes, &mut closed);
-    assert_eq!(walk(way, bytes, &mut NullVisitor), outcome);
     check_tree(&closed, &outcome, bytes);
-    if outcome.is_exact() {
+    // The decoder may stop earlier where it withholds bytes.
+    let unwithheld = walk(way, bytes, &mut NullVisitor);
+    assert!(unwithheld == outcome || closed.nodes().iter().any(|node| node.is_withheld), "{unwithheld:?} {outcome:?}");
+    if unwithheld.is_exact() {
         check_reencoding(way, bytes);
     }
     check_decoded(super::decoding(catalog), way, bytes);

@@ -29,8 +29,9 @@ pub fn check<'p>(
     let outcome = selection.read((layout, frame), u64::MAX, &mut routed);
     assert_eq!(outcome, dissect::<dyn Visitor>(layout, frame, &mut Selector::new(selection, frame, &mut decoded)));
     assert_eq!(routed.lines, decoded.lines);
-    // Consumers rely on this for effects that they can't undo. With options, the decoder may withhold parts of a request.
-    if options.is_none() || layout.side == Side::Response {
+    // Consumers rely on this for effects that they can't undo. The decoder may withhold parts of a request, or a whole body.
+    let is_sealed = outcome.undecoded > 0 && !decoded.lines.iter().any(|(method, ..)| *method == "field");
+    if !is_sealed && (options.is_none() || layout.side == Side::Response) {
         assert_eq!(decoded.lines.get(..routed.abandoned.len()), Some(routed.abandoned.as_slice()));
     }
 }

@@ -85,6 +85,9 @@ pub fn decode_response<'a>(frame: &[u8], api: impl Into<Api<'a>>, version: i16) 
     let frame = first_frame(frame)?;
     let found = fit_response(&SCHEMAS, key, version, frame, true, 0);
     let mut message = message(frame, key, version, found)?;
+    if let Some(evidence) = SecretEvidence::in_response(&SCHEMAS, &message.layout, frame) {
+        evidence.seal(&mut message.layout);
+    }
     message.correlation_id = wire::frame::correlation_id(frame);
     Ok(message)
 }
@@ -166,6 +169,7 @@ impl Message {
     /// Includes passwords, tokens and other secrets in everything that is derived from the message.
     #[must_use]
     pub fn show_secrets(self) -> Self {
+        // The caller has asked for them.
         Self { show_secrets: true, ..self }
     }
 

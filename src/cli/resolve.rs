@@ -132,6 +132,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         decoding: DecodeOptions {
             decoders: Some(decoders),
             max_inflate: line.common.max_inflate,
+            // This is the only way for a command to get secrets.
             show_secrets: line.common.show_secrets,
             ..DecodeOptions::new(catalog)
         },

@@ -157,7 +157,7 @@ pub fn heading(out: &mut String, message: &Message<'_, '_>, zone: &Zone) {
     if let (Some(correlation), Some(expected)) = (message.correlation(), message.expected_correlation) {
         let _ = write!(out, ", correlation id {correlation}, expected {expected}");
     }
-    // A request that fits has no diagnosis to say this.
+    // A message that fits has no diagnosis to say this.
     if message.layout.marks.has(Marks::SEALED)
         && fits_exactly(&message.layout, message.frame)
         && let Some(clause) = misplaced_token(&message.layout, message.frame)

@@ -1,7 +1,7 @@
 //! The part of indexing that runs on any thread: checking messages for errors and compressing pages.
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Interest, Member, MessageLayout, Span, Value, Verdict, Visitor, dissect,
+    DecodeOptions, Interest, Member, MessageLayout, SecretAccess, Span, Value, Verdict, Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{Plan, Side};
 use kafkascope_traffic::conversation::Message;
@@ -130,6 +130,11 @@ struct CheckingVisitor {
 }
 
 impl<'p> Visitor<'p> for CheckingVisitor {
+    fn secret_access(&self) -> SecretAccess {
+        // It only keeps whether there is an error code, for every message of a capture.
+        SecretAccess::Internal
+    }
+
     #[inline]
     fn checks_only(&self) -> bool {
         true

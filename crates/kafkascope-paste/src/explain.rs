@@ -15,7 +15,8 @@ use std::collections::HashSet;
 
 use kafkascope_base::sort::ColdSort;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, LayoutMatch, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts, payload_version,
+    DecodeOptions, LayoutMatch, MIN_RESPONSE_WITH_SECRET, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts,
+    payload_version,
 };
 use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_repair::{Kind, Mistake, Repairer};
@@ -173,7 +174,7 @@ pub fn explain_response<'p>(
 ) -> Explained<'p> {
     let mut framings = framings(bytes);
     framings.retain(|framing| framing.starts_with_size() == has_size);
-    identify_among(&ResponseLayouts::new(catalog), bytes, &Hint::ResponseOf(key, Some(version)), &framings)
+    identify(&ResponseLayouts::new(catalog), bytes, &Hint::ResponseOf(key, Some(version)), &framings, false)
 }
 
 /// Iterator over the messages of the input.
@@ -325,9 +326,18 @@ fn identify<'p>(
     show_secrets: bool,
 ) -> Explained<'p> {
     let is_token = |explained: &Explained<'_>| matches!(explained.finding, Finding::Payload(_));
-    secrets::explain_secret(layouts.catalog(), bytes, hint, framings)
-        .filter(|explained| !show_secrets || is_token(explained))
-        .unwrap_or_else(|| identify_among(layouts, bytes, hint, framings))
+    let request = secrets::explain_secret(layouts.catalog(), bytes, hint, framings);
+    if let Some(explained) = request.filter(|explained| !show_secrets || is_token(explained)) {
+        return explained;
+    }
+    if let Some(explained) = secrets::explain_response_with_secret(layouts, bytes, hint, framings) {
+        return explained;
+    }
+    let explained = identify_among(layouts, bytes, hint, framings);
+    if show_secrets {
+        return explained;
+    }
+    secrets::withhold_misread_response(layouts, bytes, hint, framings, &explained).unwrap_or(explained)
 }
 
 /// The ways to read bytes as a request.
@@ -600,8 +610,11 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     if let Finding::Message { fit, .. } = &mut finding
         && guessed
     {
-        // Any of the candidates may be the right one.
-        fit.layout.context.may_hold_secrets |= ranked.iter().any(|(reading, _)| reading.may_hold_secrets());
+        // Any of the candidates may be the right one. But a response with a secret isn't tiny, and if it matched exactly,
+        // it would have been recognized before.
+        let is_cleared = !reading.is_request() && (score.is_exact || bytes.len() < MIN_RESPONSE_WITH_SECRET);
+        fit.layout.context.may_hold_secrets |=
+            !is_cleared && ranked.iter().any(|(reading, _)| reading.may_hold_secrets());
         if is_inferred && close > MAX_CANDIDATES {
             let header = catalog.header(Side::Response, 0);
             finding = Finding::Response(MessageLayout { header, body: None, ..fit.layout });

@@ -67,9 +67,14 @@ pub(crate) use protobuf::raw_fields;
 pub use records::{BatchInfo, PlainRecord};
 pub use reporting::format_path;
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
+pub use secrets::SecretAccess;
 pub use secrets::client_id::{ClientId, Withheld, is_client_id};
 pub use secrets::evidence::{Circumstances, SecretEvidence};
-pub use secrets::lookalike::{find_token, is_token};
+pub use secrets::lookalike::{find_broker_token, find_token, is_token};
+pub(crate) use secrets::may_hold_secrets;
+pub use secrets::responses::{
+    MIN_RESPONSE_WITH_SECRET, has_token_in_place, is_response_with_secret, resembles_response_with_secret,
+};
 pub use secrets::shapes::after_client_id;
 pub use secrets::shapes::{fits_exactly, is_bare_token, starts_with_header};
 pub(crate) use skip::Skipper;
@@ -443,7 +448,22 @@ pub trait Visitor<'p> {
         self.part(part, span);
     }
 
-    /// Options for decoding records and payloads. If `None`, they are reported as plain byte arrays.
+    /// Like [`Visitor::value`], but only what the bytes say may be shown. The bytes themselves are a credential.
+    #[inline]
+    fn value_of_withheld_bytes(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
+        self.value(member, value, span);
+    }
+
+    /// Whether the visitor receives secrets. By default, only if its options ask for them.
+    #[inline]
+    fn secret_access(&self) -> SecretAccess {
+        let is_asked = self.options().is_some_and(|options| options.show_secrets);
+        // This is how `--show-secrets` and the library's option reach the decoder.
+        if is_asked { SecretAccess::Shown } else { SecretAccess::Withheld }
+    }
+
+    /// Options for decoding records and payloads. If `None`, they are reported as plain byte arrays, which the decoder
+    /// doesn't search for secrets.
     #[inline]
     fn options(&self) -> Option<DecodeOptions<'p>> {
         None
@@ -517,7 +537,12 @@ pub trait Visitor<'p> {
 #[derive(Debug, Default)]
 pub struct NullVisitor;
 
-impl Visitor<'_> for NullVisitor {}
+impl Visitor<'_> for NullVisitor {
+    fn secret_access(&self) -> SecretAccess {
+        // It keeps nothing, and whether bytes match mustn't depend on the policy.
+        SecretAccess::Internal
+    }
+}
 
 #[cfg(test)]
 mod tests;

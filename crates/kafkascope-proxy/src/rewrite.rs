@@ -6,7 +6,9 @@ use std::collections::HashMap;
 use std::io::{self, Write};
 use std::ops::Range;
 
-use kafkascope_protocol::dissect::{Interest, Member, Part, Scope, Span, Value, Visitor, dissect, fit_response};
+use kafkascope_protocol::dissect::{
+    Interest, Member, Part, Scope, SecretAccess, Span, Value, Visitor, dissect, fit_response,
+};
 use kafkascope_protocol::encode::uvarint;
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Field, Side, Type};
 
@@ -239,6 +241,11 @@ struct Finder {
 }
 
 impl Visitor<'_> for Finder {
+    fn secret_access(&self) -> SecretAccess {
+        // The proxy must replace every address, or the client would bypass it.
+        SecretAccess::Internal
+    }
+
     fn enter(&mut self, scope: Scope<'_>, _: u32) {
         match scope {
             _ if self.skipping > 0 => self.skipping += 1,

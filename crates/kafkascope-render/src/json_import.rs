@@ -21,6 +21,7 @@ pub fn messages_from_json(catalog: &Catalog, json: Json) -> Result<Vec<PlacedMes
 
 fn payload_json(catalog: &Catalog, plan: &Plan, side: Option<Side>, raw: &[u8]) -> Vec<u8> {
     let mut text = vec![b'{'];
+    // The text is only compared with the JSON that the user has given along with these bytes.
     let mut writer = JsonWriter::new(DecodeOptions { show_secrets: true, ..DecodeOptions::new(catalog) }, &mut text);
     if let Some(side) = side {
         dissect(&MessageLayout { has_size: false, ..MessageLayout::new(catalog, plan, side) }, raw, &mut writer);

@@ -10,7 +10,7 @@ use foldhash::quality::FixedState;
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    ClientId, DecodeOptions, DecodeOutcome, Interest, Marks, MessageLayout, Verdict, Visitor, dissect,
+    ClientId, DecodeOptions, DecodeOutcome, Interest, Marks, MessageLayout, SecretAccess, Verdict, Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
 
@@ -106,7 +106,7 @@ impl<'p> RepairBudget<'p> {
     fn misfit(&self, layout: &MessageLayout<'p>, frame: &[u8]) -> Option<DecodeOutcome> {
         let body = layout.body.filter(|_| layout.truncated == 0 && !layout.marks.has(Marks::MISFRAMED))?;
         // Batches aren't searched, but the data that members of a group exchange is.
-        let options = DecodeOptions { show_secrets: true, ..DecodeOptions::new(self.catalog) };
+        let options = DecodeOptions::new(self.catalog);
         let mut checker = Checker { options: (!body.has_records() && !body.has_secrets()).then_some(options) };
         let outcome = dissect::<dyn Visitor<'p>>(layout, frame, &mut checker);
         (!outcome.is_exact()).then_some(outcome)
@@ -164,6 +164,11 @@ struct Checker<'p> {
 }
 
 impl<'p> Visitor<'p> for Checker<'p> {
+    fn secret_access(&self) -> SecretAccess {
+        // It keeps nothing.
+        SecretAccess::Internal
+    }
+
     fn checks_only(&self) -> bool {
         true
     }

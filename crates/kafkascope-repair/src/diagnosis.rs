@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use kafkascope_protocol::dissect::{Fault, MessageLayout, Span, Verdict};
+use kafkascope_protocol::dissect::{Fault, Marks, MessageLayout, Span, Verdict};
 use serde_json::{Value, json};
 
 use crate::{Kind, Mistake, Reception, Region, Repair, excerpt};
@@ -197,6 +197,12 @@ impl Diagnosis {
         frame: &'b [u8],
     ) -> Option<(MessageLayout<'p>, &'b [u8])> {
         let (trusted, rest) = frame.split_at_checked(self.misread_from? as usize)?;
-        Some((MessageLayout { truncated: layout.truncated + rest.len() as u32, ..*layout }, trusted))
+        let truncated = layout.truncated + rest.len() as u32;
+        Some((MessageLayout { truncated, ..self.withholding(layout) }, trusted))
+    }
+
+    /// The layout for a part or a repaired copy of the message, in which as much is withheld as in the message itself.
+    pub fn withholding<'p>(&self, layout: &MessageLayout<'p>) -> MessageLayout<'p> {
+        MessageLayout { marks: layout.marks.with(Marks::OUT_OF_STEP, self.has_withheld), ..*layout }
     }
 }

@@ -1,17 +1,17 @@
-//! The diagnosis of a [sealed](Marks::SEALED) request, which mustn't depend on the secret in it.
+//! The diagnosis of a [sealed](Marks::SEALED) message, which mustn't depend on the secret in it.
 
-use kafkascope_protocol::dissect::{Marks, MessageLayout, after_client_id, find_token};
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::dissect::{Marks, MessageLayout, after_client_id, find_broker_token, find_token};
+use kafkascope_protocol::protocol::{ApiKey, Side};
 
-/// The layout with which the request is read if secrets are shown.
+/// The layout with which the message is read if secrets are shown.
 pub(super) fn unsealed<'p>(layout: &MessageLayout<'p>) -> MessageLayout<'p> {
     MessageLayout { marks: layout.marks.without(Marks::SEALED), ..*layout }
 }
 
 /// A copy of a `SaslAuthenticate` request with asterisks for its token, in which repairs can be searched. `None` for
-/// other requests, and if the token isn't found: their secrets may be anywhere.
+/// other messages, and if the token isn't found: their secrets may be anywhere.
 pub(super) fn with_blank_token(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<Vec<u8>> {
-    if !is_login(layout) {
+    if !is_login(layout) || layout.side == Side::Response {
         return None;
     }
     let start = token_offset(layout, frame)?;
@@ -22,13 +22,17 @@ pub(super) fn with_blank_token(layout: &MessageLayout<'_>, frame: &[u8]) -> Opti
     Some(blank)
 }
 
-/// A clause about the request.
+/// A clause about the message.
 pub(super) fn symptom(layout: &MessageLayout<'_>, frame: &[u8]) -> &'static str {
+    if layout.side == Side::Response {
+        return misplaced_token(layout, frame)
+            .unwrap_or("the body is withheld because it fits a response of another API, with a secret");
+    }
     misplaced_token(layout, frame)
         .unwrap_or("the body is withheld because it may hold a secret; --show-secrets shows the mistake")
 }
 
-/// A clause about a request whose body is a SASL token although its API is another one. It may fit that API too.
+/// A clause about a message whose body is a SASL token although its API is another one. It may fit that API too.
 pub fn misplaced_token(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<&'static str> {
     let is_misplaced = !is_login(layout) && token_offset(layout, frame).is_some();
     is_misplaced.then_some("the body looks like a SASL token, which belongs in SaslAuthenticate (API key 36)")
@@ -39,6 +43,10 @@ fn is_login(layout: &MessageLayout<'_>) -> bool {
 }
 
 fn token_offset(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<usize> {
-    let body = after_client_id(frame.get(if layout.has_size { 4 } else { 0 }..)?)?;
+    let message = frame.get(if layout.has_size { 4 } else { 0 }..)?;
+    if layout.side == Side::Response {
+        return Some(frame.len() - message.len() + find_broker_token(message)?);
+    }
+    let body = after_client_id(message)?;
     Some(frame.len() - body.len() + find_token(body)?)
 }

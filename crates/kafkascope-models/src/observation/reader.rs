@@ -176,8 +176,10 @@ impl<'p> ObservationReader<'p> {
         }
         if is_certain && self.needs.findings {
             if diagnosis.misread_from.is_some() {
+                let envelope = Envelope { layout: diagnosis.withholding(&message.layout), ..message.envelope };
+                let message = Message { envelope, ..*message };
                 observation.repaired =
-                    diagnosis.repairs.iter().map_while(|repair| self.read_repaired(message, repair, names)).collect();
+                    diagnosis.repairs.iter().map_while(|repair| self.read_repaired(&message, repair, names)).collect();
             }
             observation.misfit = Some(Box::new(Misfit::new(diagnosis, &message.layout, message.frame)));
         }

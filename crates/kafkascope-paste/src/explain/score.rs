@@ -5,7 +5,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use kafkascope_protocol::dissect::{
-    DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, Span, Value, Visitor, dissect,
+    DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor, dissect,
     dissect_payload, is_convincing,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
@@ -32,6 +32,8 @@ pub(super) struct Score {
     pub(super) is_odd: bool,
     /// Some bytes are read as unknown tagged fields, which any bytes can be.
     pub(super) has_unknown_tags: bool,
+    /// A string has control characters or isn't UTF-8, as when it has taken in other fields.
+    pub(super) has_binary_text: bool,
     /// Hash of the names and positions of all values. Equal for versions that differ only in absent parts.
     pub(super) fields: u64,
 }
@@ -61,6 +63,7 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         contradictions: 0,
         is_cut: false,
         has_unknown_tags: false,
+        has_binary_text: false,
         fields: DefaultHasher::new(),
     };
     start.hash(&mut evidence.fields);
@@ -103,6 +106,7 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         codes: evidence.codes,
         is_odd,
         has_unknown_tags: evidence.has_unknown_tags,
+        has_binary_text: evidence.has_binary_text,
         fields: evidence.fields.finish(),
     }
 }
@@ -122,6 +126,7 @@ struct Evidence<'b, 'p> {
     /// The bytes end before the message does.
     is_cut: bool,
     has_unknown_tags: bool,
+    has_binary_text: bool,
     fields: DefaultHasher,
 }
 
@@ -136,9 +141,13 @@ impl Evidence<'_, '_> {
             Err(error) if error.error_len().is_none() && (is_cut || start.len() < text.len()) => {
                 str::from_utf8(start.get(..error.valid_up_to()).unwrap_or_default()).unwrap_or_default()
             }
-            Err(_) => return -CONTRADICTION,
+            Err(_) => {
+                self.has_binary_text = true;
+                return -CONTRADICTION;
+            }
         };
         let controls = valid.chars().filter(|char| char.is_control()).count() as i32;
+        self.has_binary_text |= controls > 0;
         // In the middle of a text, any character passes for the length of a compact string.
         let is_binary = |at: u32| self.bytes.get(at as usize).map(|byte| !(b' '..=b'~').contains(byte));
         let has_start = is_binary(span.start) == Some(true);
@@ -166,6 +175,11 @@ impl Evidence<'_, '_> {
 }
 
 impl<'p> Visitor<'p> for Evidence<'_, 'p> {
+    fn secret_access(&self) -> SecretAccess {
+        // It only weighs values, and the layouts with secrets need the same chance as all others.
+        SecretAccess::Internal
+    }
+
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         // Empty arrays only differ in their names.
         if let Scope::Array(Member::Field(field), ..) = scope {

@@ -2,13 +2,15 @@
 //! the guesses would depend on the secret.
 
 use kafkascope_protocol::dissect::{
-    Circumstances, MessageLayout, RequestHead, SecretEvidence, is_bare_token, is_token,
+    Circumstances, MessageLayout, RequestHead, ResponseLayouts, SecretEvidence, find_broker_token, fits_exactly,
+    is_bare_token, is_response_with_secret, is_token, resembles_response_with_secret,
 };
-use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire::frame::frame_size;
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 
-use super::readings::{Form, Framing, Reading, requests};
+use super::readings::{Form, Framing, Reading, requests, responses, responses_of};
+use super::score::score;
 use super::{Explained, Finding, Hint, conclude, rank};
 
 /// Explains a SASL token, or a request that has to be sealed. `None` for all other bytes.
@@ -21,8 +23,7 @@ pub(super) fn explain_secret<'p>(
     if matches!(hint, Hint::ResponseOf(..)) {
         return None;
     }
-    let mut stated = framings.iter().filter_map(|framing| requests(catalog, bytes, *framing).into_iter().next());
-    let Some(mut reading) = stated.find(|reading| has_plausible_header(reading, bytes)) else {
+    let Some(mut reading) = stated_request(catalog, bytes, framings) else {
         return explain_token(catalog, bytes);
     };
     let (frame, truncated) = (bytes.get(reading.start..)?, reading.missing().unwrap_or(0));
@@ -31,6 +32,137 @@ pub(super) fn explain_secret<'p>(
     SecretEvidence::in_request(catalog, &captured, frame, Circumstances::default())?.seal(&mut fit.layout);
     let stated = Some(fit.layout).filter(|layout| layout.body.is_some());
     Some(Explained { stated, ..conclude(catalog, bytes, hint, &rank(catalog, bytes, [reading])) })
+}
+
+/// Explains bytes that are exactly a response with a secret. Other layouts may fit as well, but would show it.
+pub(super) fn explain_response_with_secret<'p>(
+    layouts: &ResponseLayouts<'p>,
+    bytes: &[u8],
+    hint: &Hint,
+    framings: &[Framing],
+) -> Option<Explained<'p>> {
+    let catalog = layouts.catalog();
+    if *hint != Hint::None || stated_request(catalog, bytes, framings).is_some_and(|reading| !is_produce(&reading)) {
+        return None;
+    }
+    let has_secret = |reading: &Reading<'p>| {
+        let (Finding::Message { fit, .. }, Some(frame)) = (reading.finding, bytes.get(reading.start..)) else {
+            return false;
+        };
+        is_response_with_secret(catalog, &fit.layout, frame)
+    };
+    // A size that matches is no correlation id.
+    let framings = framings.iter().filter(|framing| framing.form != Form::Unsized || !starts_with_size(bytes));
+    let readings = framings.flat_map(|framing| responses(layouts, bytes, *framing));
+    let ranked = rank(catalog, bytes, readings.filter(has_secret));
+    (!ranked.is_empty()).then(|| conclude(catalog, bytes, hint, &ranked))
+}
+
+/// Replaces an explanation that would show the secret of a response as other fields. `None` if it may stay.
+pub(super) fn withhold_misread_response<'p>(
+    layouts: &ResponseLayouts<'p>,
+    bytes: &[u8],
+    hint: &Hint,
+    framings: &[Framing],
+    explained: &Explained<'p>,
+) -> Option<Explained<'p>> {
+    let catalog = layouts.catalog();
+    let sealed = match *hint {
+        Hint::ResponseOf(key, version) => seal_other_response(catalog, bytes, (key, version), framings, explained)?,
+        Hint::Request => seal_supposed_request(layouts, bytes, framings)?,
+        Hint::None if may_show_secret(catalog, bytes, framings, explained) => {
+            return Some(damaged_response(catalog, bytes));
+        }
+        _ => return None,
+    };
+    let Finding::Message { fit, .. } = sealed.finding else { return None };
+    let stated = Some(fit.layout).filter(|layout| layout.body.is_some());
+    Some(Explained { stated, ..conclude(catalog, bytes, hint, &rank(catalog, bytes, [sealed])) })
+}
+
+/// The reading as a request, if the bytes are rather a response with a secret.
+fn seal_supposed_request<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], framings: &[Framing]) -> Option<Reading<'p>> {
+    explain_response_with_secret(layouts, bytes, &Hint::None, framings)?;
+    let mut reading = requests(layouts.catalog(), bytes, *framings.first()?).into_iter().next()?;
+    let Finding::Message { fit, .. } = &mut reading.finding else { return None };
+    // The secret may be in the place of the client id.
+    SecretEvidence::FalseHeader.seal(&mut fit.layout);
+    Some(reading)
+}
+
+/// The reading that the hint or a request states, if there is evidence that the bytes answer another request.
+fn seal_other_response<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    (key, version): (ApiKey, Option<i16>),
+    framings: &[Framing],
+    explained: &Explained<'p>,
+) -> Option<Reading<'p>> {
+    // Without a version, one that fits has to be contradicted. Otherwise the newest is taken, whatever the secret is.
+    let best = match explained.finding {
+        Finding::Message { version, fit, .. } if fits_exactly(&fit.layout, bytes.get(explained.start..)?) => {
+            Some(version)
+        }
+        _ => None,
+    };
+    framings.iter().find_map(|framing| {
+        let mut reading = responses_of(catalog, bytes, *framing, key, version.or(best)).into_iter().next()?;
+        let frame = bytes.get(reading.start..)?;
+        let Finding::Message { fit, .. } = &mut reading.finding else { return None };
+        SecretEvidence::in_response(catalog, &fit.layout, frame)?.seal(&mut fit.layout);
+        Some(reading)
+    })
+}
+
+/// Whether the bytes resemble a response with a secret, and the guess is neither such a response nor better than that.
+fn may_show_secret(catalog: &Catalog, bytes: &[u8], framings: &[Framing], guess: &Explained<'_>) -> bool {
+    if !resembles_response_with_secret(bytes) || matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_)))
+    {
+        return false;
+    }
+    if stated_request(catalog, bytes, framings).is_some_and(|reading| !is_produce(&reading) || !guess.guessed) {
+        return false;
+    }
+    let reading = Reading { start: guess.start, form: Form::Unsized, finding: guess.finding, prior: 0 };
+    let has_token = find_broker_token(bytes).is_some();
+    match guess.finding {
+        Finding::Message { fit, .. } => {
+            let is_exact = bytes.get(guess.start..).is_some_and(|frame| fits_exactly(&fit.layout, frame));
+            // In a malformed message of an API with secrets, all text is withheld.
+            let has_secrets = fit.layout.body.is_some_and(Plan::has_secrets);
+            if is_exact { has_token || score(catalog, &reading, bytes).has_binary_text } else { !has_secrets }
+        }
+        Finding::Payload(plan) => !plan.has_secrets() && (has_token || !score(catalog, &reading, bytes).is_exact),
+        Finding::Response(_) => true,
+        // These show no bytes, or are no response.
+        Finding::Unknown | Finding::Records => false,
+    }
+}
+
+fn damaged_response<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Explained<'p> {
+    const REMARK: &str =
+        "this may be a damaged response with a secret; to decode it, use --response-of API[:VERSION] or --show-secrets";
+    // Without a size that matches, it is unknown where the header is.
+    let has_size = starts_with_size(bytes);
+    let header = if has_size { catalog.header(Side::Response, 0) } else { None };
+    let mut layout = MessageLayout { header, has_size, ..MessageLayout::unknown(Side::Response) };
+    layout.context.may_hold_secrets = true;
+    Explained { guessed: true, ..Explained::whole(bytes, Finding::Response(layout), vec![REMARK.to_owned()]) }
+}
+
+/// The request that the bytes say they are, if they have a plausible header.
+fn stated_request<'p>(catalog: &'p Catalog, bytes: &[u8], framings: &[Framing]) -> Option<Reading<'p>> {
+    let mut stated = framings.iter().filter_map(|framing| requests(catalog, bytes, *framing).into_iter().next());
+    stated.find(|reading| has_plausible_header(reading, bytes))
+}
+
+/// A response with a small correlation id starts like a Produce request, and its first name may pass for a client id.
+fn is_produce(reading: &Reading<'_>) -> bool {
+    matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. })
+}
+
+fn starts_with_size(bytes: &[u8]) -> bool {
+    frame_size(bytes).is_some_and(|size| size as usize + 4 == bytes.len())
 }
 
 /// Whether a reading has a client id, or else the right size and a known API. Responses start like API key 0.
@@ -46,7 +178,7 @@ fn has_plausible_header(reading: &Reading<'_>, bytes: &[u8]) -> bool {
 fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>> {
     /// A token may follow the remains of a header.
     const MAX_HEADER: usize = 64;
-    let remark = if is_bare_token(bytes) {
+    let remark = if is_bare_token(bytes) || matches!(find_broker_token(bytes), Some(0..=4)) {
         "this looks like a SASL token; to decode it, use --as sasl-plain, sasl-scram or sasl-oauthbearer"
     } else if matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
         return None;
@@ -56,7 +188,6 @@ fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>
         return None;
     };
     let plan = catalog.plan("SaslToken", 0)?;
-    let has_size = frame_size(bytes).is_some_and(|size| size as usize + 4 == bytes.len());
     let whole = Explained::whole(bytes, Finding::Payload(plan), vec![remark.to_owned()]);
-    Some(Explained { start: if has_size { 4 } else { 0 }, guessed: true, ..whole })
+    Some(Explained { start: if starts_with_size(bytes) { 4 } else { 0 }, guessed: true, ..whole })
 }

@@ -8,7 +8,7 @@ use super::metadata_log::{METADATA_LOG, has_secret_records};
 use super::primitive::integer;
 use super::state::SecretPolicy;
 use super::walk::{DecodeOutcome, MessageLayout, Walker};
-use super::{Interest, Marks, Member, Part, Scope, Span, Visitor};
+use super::{Interest, Marks, Member, Part, Scope, SecretAccess, Span, Visitor};
 use crate::protocol::{Field, Plan};
 use crate::values::framing::RecordPart;
 use crate::wire::Bytes;
@@ -20,7 +20,7 @@ pub fn dissect<'p, V: Visitor<'p> + ?Sized>(
     frame: &[u8],
     visitor: &mut V,
 ) -> DecodeOutcome {
-    let secret_policy = SecretPolicy::for_frame(visitor.options(), layout, frame);
+    let secret_policy = SecretPolicy::for_frame(visitor, layout, frame);
     let mut walker = Walker::new(visitor, layout.truncated, layout.context);
     walker.secret_policy = secret_policy;
     walker.frame(layout, frame);
@@ -31,7 +31,7 @@ pub fn dissect<'p, V: Visitor<'p> + ?Sized>(
 /// metadata log, frame version, record type and version as varints (KIP-631).
 #[inline(never)]
 pub fn dissect_payload<'p, V: Visitor<'p> + ?Sized>(plan: &'p Plan, payload: &[u8], visitor: &mut V) -> DecodeOutcome {
-    let secret_policy = SecretPolicy::for_payload(visitor.options(), plan, payload);
+    let secret_policy = SecretPolicy::for_payload(visitor, plan, payload);
     let mut walker = Walker::new(visitor, 0, DecodeContext::default());
     walker.secret_policy = secret_policy;
     walker.standalone_payload(plan, payload);
@@ -46,7 +46,7 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
     let mut input = Bytes::new(records);
     walker.visitor.enter(Scope::Message, 0);
     if let Some(options) = walker.visitor.options() {
-        let is_metadata_log = !options.show_secrets && has_secret_records(records, options);
+        let is_metadata_log = walker.withholds_secrets() && has_secret_records(records, options);
         walker.enter_topic(is_metadata_log.then_some(METADATA_LOG), options);
         walker.batches(&mut input, options);
     }
@@ -100,6 +100,11 @@ pub fn leading_ints<const N: usize>(layout: &MessageLayout<'_>, frame: &[u8], na
 pub(super) struct Skipping;
 
 impl Visitor<'_> for Skipping {
+    fn secret_access(&self) -> SecretAccess {
+        // It keeps nothing, and the policy itself needs its result.
+        SecretAccess::Internal
+    }
+
     fn checks_only(&self) -> bool {
         true
     }

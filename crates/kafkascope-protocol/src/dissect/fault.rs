@@ -194,7 +194,7 @@ impl FaultKind {
 }
 
 impl Fault {
-    /// The type in the one fault of a request whose body is withheld as a whole.
+    /// The type in the one fault of a message whose body is withheld as a whole.
     pub(super) const SEALED: &str = "withheld";
 
     /// Whether it stands for all faults of a body that is withheld as a whole, because it may have a secret anywhere.
@@ -316,6 +316,9 @@ impl Fault {
     /// Likely causes.
     pub fn cause(&self) -> &'static str {
         match self.kind {
+            _ if self.is_sealed() && self.name.to_lowercase().ends_with("response") => {
+                "the correlation id, the API or a length is wrong; --show-secrets shows the place"
+            }
             _ if self.is_sealed() => "the API key, the version or a length is wrong; --show-secrets shows the place",
             FaultKind::Wire(WireErrorKind::UnexpectedEnd { .. }) => {
                 "the message is truncated, or an earlier length or the version is wrong"

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use kafkascope_base::work;
 
 use super::decode::dissect;
-use super::{DecodeOutcome, Member, MessageLayout, Part, Span, Value, Visitor};
+use super::{DecodeOutcome, Member, MessageLayout, Part, SecretAccess, Span, Value, Visitor};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
 
 /// `UNSUPPORTED_VERSION`: brokers respond with this error, encoded as version 0, to ApiVersions requests of an
@@ -229,6 +229,11 @@ impl DecodeBudget {
 }
 
 impl Visitor<'_> for DecodeBudget {
+    fn secret_access(&self) -> SecretAccess {
+        // It only counts values, and the policy must not change which messages are found.
+        SecretAccess::Internal
+    }
+
     #[inline]
     fn checks_only(&self) -> bool {
         true

@@ -33,7 +33,7 @@ impl Marks {
     pub const MISFRAMED: Self = Self::of(1 << 9);
     /// It has none, so its header starts at its first byte.
     pub const UNSIZED: Self = Self::of(1 << 10);
-    /// A request with [`SecretEvidence`](super::SecretEvidence) of a secret in an unknown place. Its body is only decoded
+    /// A message with [`SecretEvidence`](super::SecretEvidence) of a secret in an unknown place. Its body is only decoded
     /// for visitors that show secrets.
     pub const SEALED: Self = Self::of(1 << 11);
     /// A malformed message for which the `RepairBudget` has no search left.
@@ -42,6 +42,9 @@ impl Marks {
     pub const READABLE: Self = Self::of(1 << 13);
     /// The bytes after the message start no frame. If it is malformed, its size may be wrong and they may be its end.
     pub const BEFORE_STRAY_BYTES: Self = Self::of(1 << 14);
+    /// A part or a repaired copy of a malformed message whose text was withheld. It may fit its layout, but a name in it
+    /// may still be a secret.
+    pub const OUT_OF_STEP: Self = Self::of(1 << 15);
 
     const fn of(flags: u16) -> Self {
         Self { flags, proxy_time: 0 }

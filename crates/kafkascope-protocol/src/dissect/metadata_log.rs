@@ -2,7 +2,10 @@
 //! values of ordinary records.
 
 use super::payload::metadata_type;
-use super::{DecodeOptions, Member, NullVisitor, Span, Value, Visitor, dissect_payload, dissect_records, payload_plan};
+use super::{
+    DecodeOptions, Member, NullVisitor, SecretAccess, Span, Value, Visitor, dissect_payload, dissect_records,
+    payload_plan,
+};
 use crate::protocol::{Catalog, Plan, SchemaKind};
 
 pub(super) const METADATA_LOG: &[u8] = b"__cluster_metadata";
@@ -11,7 +14,7 @@ const FRAME_VERSION: u8 = 1;
 
 /// Whether any value is exactly a metadata record of a type that can hold a secret.
 pub(super) fn has_secret_records(records: &[u8], options: DecodeOptions<'_>) -> bool {
-    let options = DecodeOptions { show_secrets: true, decoders: None, ..options };
+    let options = DecodeOptions { decoders: None, ..options };
     let mut finder = Finder { options, has_found: false };
     dissect_records::<dyn Visitor>(records, &mut finder);
     finder.has_found
@@ -23,6 +26,11 @@ struct Finder<'p> {
 }
 
 impl<'p> Visitor<'p> for Finder<'p> {
+    fn secret_access(&self) -> SecretAccess {
+        // It finds the records that have to be withheld, and keeps none of them.
+        SecretAccess::Internal
+    }
+
     fn options(&self) -> Option<DecodeOptions<'p>> {
         Some(self.options)
     }

@@ -16,9 +16,6 @@ use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, Prefix, Sc
 use crate::values::framing::{RecordPart, SchemaHeader};
 use crate::wire::{self, Bytes};
 
-/// The `ConfigResourceType` of log levels.
-const BROKER_LOGGER: i64 = 8;
-
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Updates the state from a field with a special role, or decodes the field's payload. Returns whether the value
     /// was reported to the visitor.
@@ -45,10 +42,6 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             (FieldRole::Assignor, Value::String(name)) => {
                 self.state.assignor = name.map_or(self.context.protocol_name, short_name);
             }
-            (FieldRole::Configuration, Value::String(name)) => {
-                self.state.sensitivity = catalog.sensitivity(name.unwrap_or_default());
-            }
-            (FieldRole::ConfigResource, Value::Int(resource)) => self.state.in_loggers = resource == BROKER_LOGGER,
             (FieldRole::Codec, Value::Int(code)) => self.state.codec = Codec(u8::try_from(code).unwrap_or(u8::MAX)),
             (FieldRole::Payload, Value::Bytes(Some(bytes))) if !bytes.is_empty() => {
                 return self.find_content(field, bytes, options).is_some_and(|content| {
@@ -125,7 +118,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.visitor.enter(Scope::Payload(member, plan), at.start);
         let outer_policy = self.secret_policy;
         if let Content::Payload(plan) = content {
-            self.secret_policy = outer_policy.max(SecretPolicy::for_payload(Some(options), plan, bytes));
+            self.secret_policy = outer_policy.max(SecretPolicy::for_payload(self.visitor, plan, bytes));
         }
         // If the payload contains secrets, its undecoded bytes are withheld too.
         let shown = match self.redact(member, Value::Bytes(Some(bytes)), at) {

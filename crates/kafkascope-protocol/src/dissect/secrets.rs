@@ -1,7 +1,7 @@
 //! Withholding of secrets. This is the only place that decides what visitors may see.
 //!
-//! Unless [`DecodeOptions::show_secrets`] is set, a visitor that returns [`DecodeOptions`] receives [`Value::Withheld`]
-//! instead of secret values and [`Visitor::withheld`] instead of [`Visitor::part`], so outputs can't leak them.
+//! Unless a visitor has another [`SecretAccess`], it receives [`Value::Withheld`] instead of secret values and
+//! [`Visitor::withheld`] instead of [`Visitor::part`]. So an output that does nothing about secrets doesn't get any.
 //!
 //! Bytes are withheld if there is evidence of a secret:
 //!
@@ -10,40 +10,71 @@
 //! 3. They are a request that isn't valid or may be a token, while the connection's login expects a token.
 //! 4. They don't fit their API but parse as a SASL token or as a request with a secret, or they follow a secret whose size
 //!    was too small.
+//! 5. They are a response that has a broker's token, or that doesn't fit its request but is exactly a response with a secret.
 //!
 //! All else is shown. [`SecretPolicy`] follows from a message's layout, and withholds single values. [`SecretEvidence`] is found in
-//! its bytes and its connection, and withholds undecoded bytes or [seals](seal) a request. Neither changes whether the
+//! its bytes and its connection, and withholds undecoded bytes or [seals](seal) a message. Neither changes whether the
 //! message has a fault.
 
 pub(super) mod client_id;
 pub(super) mod evidence;
 pub(super) mod lookalike;
+pub(super) mod responses;
 mod seal;
 pub(super) mod shapes;
+
+use std::sync::LazyLock;
 
 use self::evidence::SecretEvidence;
 use self::shapes::{MAX_STRAY_BYTES, after_client_id, has_named_client, may_have_secret, without_size};
 use super::primitive::primitive;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
-use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Member, Part, Span, Value, Visitor};
-use crate::protocol::{ApiKey, Catalog, Plan, Secret, Sensitivity, Side, Struct};
+use super::{DecodeContext, DecodeOptions, Fault, FaultKind, Marks, Member, Part, Span, Value, Visitor};
+use crate::protocol::{ApiKey, Catalog, Field, FieldRole, Plan, Secret, Sensitivity, Side, Struct};
 use crate::wire::Bytes;
+
+/// What a visitor receives of secrets. `tests/library/secret_owners.rs` lists the files that may ask for more than the default.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum SecretAccess {
+    /// Only their lengths.
+    #[default]
+    Withheld,
+    /// The true values, for a visitor that shows none of them: it tells whether bytes match a layout, or copies them.
+    /// The decoder looks for no evidence, but a message that is [marked](Marks::SEALED) stays sealed.
+    Internal,
+    /// Everything.
+    Shown,
+}
+
+/// Whether a message may hold secrets even if it is flawless. A fast path has to leave these to the decoder, as well as
+/// all messages with a flaw.
+#[inline]
+pub(crate) fn may_hold_secrets(layout: &MessageLayout<'_>) -> bool {
+    layout.context.may_hold_secrets || layout.body.is_none_or(Plan::has_secrets)
+}
 
 impl SecretPolicy {
     /// Selects the policy for a frame.
     #[inline]
-    pub(super) fn for_frame<'p>(options: Option<DecodeOptions<'p>>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
-        let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_none_or(Plan::has_secrets);
-        match options {
-            Some(options) if may_hold_secrets && !options.show_secrets => Self::examine(options, layout, frame),
-            _ => Self::ShowAll,
+    pub(super) fn for_frame<'p, V: Visitor<'p> + ?Sized>(
+        visitor: &V,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> Self {
+        if may_hold_secrets(layout) && visitor.secret_access() == SecretAccess::Withheld {
+            Self::examine(visitor.options(), layout, frame)
+        } else {
+            Self::ShowAll
         }
     }
 
     /// Selects the policy for a frame whose API carries secrets or is unknown.
     #[cold]
-    fn examine<'p>(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
+    fn examine<'p>(options: Option<DecodeOptions<'p>>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
+        if layout.marks.has(Marks::OUT_OF_STEP) {
+            return Self::HideAll;
+        }
         let policy = Self::probe(options, |probe| {
             Walker::new(probe, layout.truncated, layout.context).frame(layout, frame);
         });
@@ -51,7 +82,7 @@ impl SecretPolicy {
         let is_harmless = match (layout.side, layout.body) {
             // A guess at pasted bytes flags them, but a header with a name leaves no doubt about the API.
             (Side::Request, Some(plan)) if !layout.context.may_hold_secrets || has_named_client(message) => {
-                policy == Self::HideAll && !may_have_secret(options.catalog, plan, message)
+                policy == Self::HideAll && !may_have_secret(plan, message)
             }
             _ if layout.context.may_hold_secrets => false,
             (Side::Request, _) => after_client_id(message).is_some_and(|body| body.len() <= MAX_STRAY_BYTES),
@@ -61,22 +92,25 @@ impl SecretPolicy {
     }
 
     /// Selects the policy for a payload.
-    pub(super) fn for_payload<'p>(options: Option<DecodeOptions<'p>>, plan: &'p Plan, payload: &[u8]) -> Self {
-        match options {
-            Some(options) if plan.has_secrets() && !options.show_secrets => Self::probe(options, |probe| {
-                Walker::new(probe, 0, DecodeContext::default()).standalone_payload(plan, payload);
-            }),
-            _ => Self::ShowAll,
+    pub(super) fn for_payload<'p, V: Visitor<'p> + ?Sized>(visitor: &V, plan: &'p Plan, payload: &[u8]) -> Self {
+        if !plan.has_secrets() || visitor.secret_access() != SecretAccess::Withheld {
+            return Self::ShowAll;
         }
+        Self::probe(visitor.options(), |probe| {
+            Walker::new(probe, 0, DecodeContext::default()).standalone_payload(plan, payload);
+        })
     }
 
     /// Decodes data that may hold secrets in advance, since a fault can cast doubt on earlier values.
-    fn probe<'p>(options: DecodeOptions<'p>, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> Self {
-        let mut probe = Probe::new(Some(options));
+    fn probe<'p>(options: Option<DecodeOptions<'p>>, decode: impl FnOnce(&mut dyn Visitor<'p>)) -> Self {
+        let mut probe = Probe::new(options);
         decode(&mut probe);
         if probe.is_out_of_step { Self::HideAll } else { Self::HideSecrets }
     }
 }
+
+/// The `ConfigResourceType` of log levels.
+const BROKER_LOGGER: i64 = 8;
 
 /// Size in bytes from which a number may reveal part of a secret.
 const MIN_SECRET_NUMBER: u32 = 8;
@@ -98,15 +132,16 @@ struct Probe<'p> {
 
 impl<'p> Probe<'p> {
     fn new(options: Option<DecodeOptions<'p>>) -> Self {
-        Self {
-            options: options.map(|options| DecodeOptions { show_secrets: true, ..options }),
-            is_out_of_step: false,
-            has_fault: false,
-        }
+        Self { options, is_out_of_step: false, has_fault: false }
     }
 }
 
 impl<'p> Visitor<'p> for Probe<'p> {
+    fn secret_access(&self) -> SecretAccess {
+        // The policy follows from what it finds, also in a sealed body. It keeps no value.
+        SecretAccess::Shown
+    }
+
     fn options(&self) -> Option<DecodeOptions<'p>> {
         self.options
     }
@@ -154,8 +189,26 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     #[cold]
     fn emit_redacted(&mut self, member: Member<'p>, value: Value<'_>, span: Span) {
+        match (member.field().map(|field| field.role), value) {
+            (Some(FieldRole::Configuration), Value::String(name)) => {
+                self.state.sensitivity = Sensitivity::of_configuration(name.unwrap_or_default());
+            }
+            (Some(FieldRole::ConfigResource), Value::Int(resource)) => {
+                self.state.in_loggers = resource == BROKER_LOGGER
+            }
+            _ => {}
+        }
         let value = self.redact(member, value, span);
         self.visitor.value(member, value, span);
+    }
+
+    /// Reports the claims of a JSON Web Token without a signature. Whoever has their bytes has the whole token.
+    pub(super) fn emit_unsigned_claims(&mut self, field: &'p Field, value: Value<'_>, span: Span) {
+        if self.secret_policy == SecretPolicy::HideSecrets {
+            self.visitor.value_of_withheld_bytes(Member::Field(field), value, span);
+        } else {
+            self.emit(Member::Field(field), value, span);
+        }
     }
 
     /// Replaces a secret value with its length. Empty values are not secret.
@@ -188,17 +241,32 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.secret_policy == SecretPolicy::HideAll && !self.in_header && characters() > 1
     }
 
+    /// Whether the visitor must not receive secrets.
+    #[inline]
+    pub(super) fn withholds_secrets(&self) -> bool {
+        self.visitor.secret_access() == SecretAccess::Withheld
+    }
+
+    /// The schemas with which bytes are compared for evidence. A visitor without options brings none.
+    #[cold]
+    fn catalog_for_evidence(&self) -> &'p Catalog {
+        static BUILTIN: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
+        self.visitor.options().map_or_else(|| &*BUILTIN, |options| options.catalog)
+    }
+
     /// Treats the rest of the message as one that may hold secrets.
     pub(super) fn hide_secrets(&mut self) {
-        if self.visitor.options().is_some_and(|options| !options.show_secrets) {
+        if self.withholds_secrets() {
             self.secret_policy = self.secret_policy.max(SecretPolicy::HideSecrets);
         }
     }
 
     /// Whether bytes that belong to no known field have to be withheld for what they contain.
     fn contains_secret(&self, bytes: &[u8]) -> bool {
-        let options = self.visitor.options().filter(|options| self.is_request && !options.show_secrets);
-        options.is_some_and(|options| SecretEvidence::in_undecoded(options.catalog, bytes).is_some())
+        self.is_request
+            && bytes.len() > MAX_STRAY_BYTES
+            && self.withholds_secrets()
+            && SecretEvidence::in_undecoded(self.catalog_for_evidence(), bytes).is_some()
     }
 
     /// Reports the remaining input, which is no field of the message.

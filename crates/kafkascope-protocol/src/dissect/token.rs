@@ -11,8 +11,8 @@ use serde::de::IgnoredAny;
 
 use super::array::StructArray;
 use super::walk::{Halt, Walker};
-use super::{FaultKind, Member, Part, Scope, Visitor};
-use crate::protocol::{Field, Plan};
+use super::{FaultKind, Member, Part, Scope, Value, Visitor};
+use crate::protocol::{Field, Plan, Sensitivity};
 use crate::wire::Bytes;
 
 /// Longer tokens are not decoded. Brokers reject them (`sasl.server.max.receive.size`).
@@ -244,9 +244,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         let name = pair.get(..length).unwrap_or_default();
         let is_auth = name == b"auth";
-        if let Some(options) = self.visitor.options() {
-            self.state.sensitivity = options.catalog.extension_sensitivity(name);
-        }
+        self.state.sensitivity = Sensitivity::of_extension(name);
         self.emit_text(reader, list.named("Name")?, length)?;
         reader.accept(b"=");
         if is_auth {
@@ -282,15 +280,24 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         {
             self.emit_text(reader, list.named("Header")?, header.len())?;
             reader.accept(b".");
+            if signature.is_empty() {
+                self.unsigned_claims(reader, list.named("Claims")?, claims.len());
+                return Ok(());
+            }
             self.emit_text(reader, list.named("Claims")?, claims.len())?;
             reader.accept(b".");
-            return if signature.is_empty() {
-                Ok(())
-            } else {
-                self.emit_text(reader, list.named("Signature")?, signature.len())
-            };
+            return self.emit_text(reader, list.named("Signature")?, signature.len());
         }
         self.emit_text(reader, list.named("Token")?, token.len())
+    }
+
+    /// Reports claims of `length` bytes, and reads the dot with which an unsigned JWT ends.
+    fn unsigned_claims(&mut self, reader: &mut TokenReader<'_>, field: &'p Field, length: usize) {
+        self.emit_delimiters(reader);
+        let (text, rest) = reader.input.split(length);
+        self.emit_unsigned_claims(field, Value::String(Some(text.as_slice())), self.span(text.offset(), rest));
+        reader.input = rest;
+        reader.accept(b".");
     }
 
     /// Reads the required prefix of a field.

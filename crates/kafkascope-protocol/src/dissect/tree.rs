@@ -36,6 +36,8 @@ pub struct Tree<'p> {
     switches: Vec<(usize, &'p Plan)>,
     /// Records and uncompressed legacy messages, in order.
     records: Vec<RecordNode>,
+    /// Where the values start that may be shown although their bytes are withheld, in order. All are in the frame.
+    shown_values: Vec<u32>,
     /// Cancels decoding when set.
     cancel: Option<Arc<AtomicBool>>,
 }
@@ -181,7 +183,7 @@ impl<'p> Tree<'p> {
     pub fn value<'b>(&'b self, frame: &'b [u8], node: &Node<'_>) -> Option<Value<'b>> {
         let NodeKind::Value(member) = node.kind else { return None };
         let bytes = self.bytes(frame, node.span);
-        if !node.is_withheld {
+        if !node.is_withheld || node.span.buffer == 0 && self.shown_values.binary_search(&node.span.start).is_ok() {
             return value_of(member.ty(), bytes);
         }
         Some(match value_of(member.ty(), bytes)? {
@@ -406,6 +408,7 @@ impl Default for Tree<'_> {
             readings: Vec::new(),
             switches: Vec::new(),
             records: Vec::new(),
+            shown_values: Vec::new(),
             cancel: None,
         }
     }
@@ -452,6 +455,11 @@ impl<'p> Visitor<'p> for Tree<'p> {
         // Unlike other types, raw bytes have no length prefix that marks them as null.
         let is_null = matches!(value, Value::Bytes(None)) && member.ty() == Type::Raw;
         self.push(if is_null { NodeKind::Null(member) } else { NodeKind::Value(member) }, span);
+    }
+
+    fn value_of_withheld_bytes(&mut self, member: Member<'p>, _: Value<'_>, span: Span) {
+        self.shown_values.push(span.start);
+        self.push_withheld(NodeKind::Value(member), span);
     }
 
     fn record(&mut self, offset: i64, _: i64) {

@@ -148,7 +148,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             result = self.size(&mut input, &mut beyond, layout.truncated);
         }
         match result {
-            Ok(()) if self.is_sealed(layout, frame) => self.sealed_request(&mut input, layout, frame),
+            Ok(()) if self.is_sealed(layout, frame) => self.sealed_message(&mut input, layout, frame),
             Ok(()) => self.header_and_body(&mut input, layout, frame),
             Err(Halt) => {}
         }

@@ -1,7 +1,7 @@
 //! A visitor that collects decoded values as instances.
 
 use super::{Datum, Instance, Tagged};
-use crate::dissect::{Member, Part, Scope, Span, Value, Visitor};
+use crate::dissect::{Member, Part, Scope, SecretAccess, Span, Value, Visitor};
 
 /// Collects the values of a decoded message, so that it can be encoded again. After a fault, the instances are
 /// incomplete and can't be encoded.
@@ -55,6 +55,11 @@ impl Collector {
 }
 
 impl<'p> Visitor<'p> for Collector {
+    fn secret_access(&self) -> SecretAccess {
+        // The values are encoded again, which must result in the same bytes.
+        SecretAccess::Internal
+    }
+
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         match scope {
             Scope::Header(..) | Scope::Body(_) | Scope::Struct(..) => {
@@ -97,7 +102,7 @@ impl<'p> Visitor<'p> for Collector {
             Value::Bytes(bytes) => Datum::Bytes(owned(bytes)),
             Value::Records(bytes) => Datum::Records(owned(bytes)),
             Value::NullStruct => Datum::Struct(None),
-            // Secrets are only withheld from visitors that return options.
+            // Only the header of a sealed request can have such a value.
             Value::Withheld(_) => return,
         };
         self.put(place, datum);

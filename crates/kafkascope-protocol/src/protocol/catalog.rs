@@ -17,7 +17,7 @@ use super::payload::{FieldRole, PayloadSchema, Payloads, TopicFormat};
 use super::plan::Plan;
 use super::release::{ReleaseRow, Releases};
 use super::schema::{Schema, SchemaError, SchemaKind, TypeName, VersionRange};
-use super::secrets::{Secrets, Sensitivity};
+use super::secrets::Sensitivity;
 use super::traits::{EnumerationId, FieldTraits, Secret};
 
 /// Names and contents of the embedded schema files, sorted by name.
@@ -44,8 +44,8 @@ pub struct Catalog {
     releases: Releases,
     enumerations: OnceLock<Enumerations>,
     glossary: OnceLock<Glossary>,
-    secrets: Secrets,
     secret_requests: OnceLock<Vec<(ApiKey, i16)>>,
+    secret_responses: OnceLock<Vec<(ApiKey, i16)>>,
     payloads: Payloads,
     unknown_attributes: Vec<SchemaError>,
 }
@@ -135,7 +135,7 @@ impl Catalog {
             releases: Releases::default(),
             enumerations: OnceLock::new(),
             glossary: OnceLock::new(),
-            secrets: Secrets::builtin(),
+            secret_responses: OnceLock::new(),
             secret_requests: OnceLock::new(),
             payloads: Payloads::parse(PAYLOADS),
             unknown_attributes: Vec::new(),
@@ -363,17 +363,18 @@ impl Catalog {
         self.api_plan(key, side, self.api_versions(key, side).last).is_some_and(Plan::has_secrets)
     }
 
-    /// All versions of the requests that have secret fields.
-    pub(crate) fn requests_with_secrets(&self) -> impl Iterator<Item = &Plan> {
-        let requests = self.secret_requests.get_or_init(|| {
-            let keys = self.apis.iter().flatten().map(|api| api.key);
+    /// All versions of the requests or responses that have secret fields.
+    pub(crate) fn messages_with_secrets(&self, side: Side) -> impl Iterator<Item = &Plan> {
+        let known = if side == Side::Request { &self.secret_requests } else { &self.secret_responses };
+        let messages = known.get_or_init(|| {
             let with_versions = |key| {
-                let versions = self.api_versions(key, Side::Request);
+                let versions = self.api_versions(key, side);
                 (versions.first..=versions.last).map(move |version| (key, version))
             };
-            keys.filter(|key| self.has_secrets(*key, Side::Request)).flat_map(with_versions).collect()
+            let is_listed = |key: &ApiKey| self.api_schema_name(*key, side).is_some_and(super::Secret::is_in_message);
+            self.apis.iter().flatten().map(|api| api.key).filter(is_listed).flat_map(with_versions).collect()
         });
-        requests.iter().filter_map(|(key, version)| self.api_plan(*key, Side::Request, *version))
+        messages.iter().filter_map(move |(key, version)| self.api_plan(*key, side, *version))
     }
 
     /// The header that precedes the body of a request or response.
@@ -433,17 +434,7 @@ impl Catalog {
 
     /// Whether the name is that of a password or another secret. The values of unknown names may be secret as well.
     pub fn is_sensitive(&self, name: &[u8]) -> bool {
-        self.sensitivity(name) == Sensitivity::Sensitive
-    }
-
-    /// What the name of a configuration says about its value.
-    pub(crate) fn sensitivity(&self, name: &[u8]) -> Sensitivity {
-        self.secrets.configuration(name)
-    }
-
-    /// What the name of an OAUTHBEARER extension says about its value.
-    pub(crate) fn extension_sensitivity(&self, name: &[u8]) -> Sensitivity {
-        self.secrets.extension(name)
+        Sensitivity::of_configuration(name) == Sensitivity::Sensitive
     }
 
     /// Descriptions of fields and messages.
@@ -490,7 +481,7 @@ impl FieldTraits for Catalog {
     }
 
     fn secret(&self, path: &str) -> Secret {
-        self.secrets.field(path)
+        super::Secret::of_field(path)
     }
 
     fn role(&self, path: &str) -> FieldRole {

@@ -21,13 +21,15 @@ pub(crate) enum Sensitivity {
 
 /// The contents of `schemas/secrets.tsv`.
 #[derive(Debug, Default)]
-pub(super) struct Secrets {
+struct Secrets {
     fields: HashMap<&'static str, Secret>,
     /// Substrings of the names of secret configurations, in lower case.
     names: Vec<Finder<'static>>,
     /// OAUTHBEARER extensions whose values aren't secret.
     extensions: Vec<&'static [u8]>,
 }
+
+static SECRETS: LazyLock<Secrets> = LazyLock::new(Secrets::builtin);
 
 static CONFIGURATIONS: LazyLock<HashMap<&[u8], Sensitivity>> = LazyLock::new(|| {
     let mut known = HashMap::default();
@@ -41,7 +43,7 @@ static CONFIGURATIONS: LazyLock<HashMap<&[u8], Sensitivity>> = LazyLock::new(|| 
 });
 
 impl Secrets {
-    pub(super) fn builtin() -> Self {
+    fn builtin() -> Self {
         let mut secrets = Self::default();
         for (subject, rule) in rows(include_str!("../../schemas/secrets.tsv")) {
             match rule {
@@ -54,20 +56,32 @@ impl Secrets {
         }
         secrets
     }
+}
 
-    pub(super) fn field(&self, path: &str) -> Secret {
-        self.fields.get(path).copied().unwrap_or_default()
+impl Secret {
+    /// The rule for a field, as in `SaslPlain.Password`.
+    pub(super) fn of_field(path: &str) -> Self {
+        SECRETS.fields.get(path).copied().unwrap_or_default()
     }
 
-    pub(super) fn extension(&self, name: &[u8]) -> Sensitivity {
-        if self.extensions.contains(&name) { Sensitivity::Public } else { Sensitivity::Unknown }
+    /// Whether a message has a field with a rule. This needs no schema to be parsed.
+    pub(super) fn is_in_message(name: &str) -> bool {
+        SECRETS.fields.keys().any(|path| path.split('.').next() == Some(name))
+    }
+}
+
+impl Sensitivity {
+    /// What the name of an OAUTHBEARER extension says about its value.
+    pub(crate) fn of_extension(name: &[u8]) -> Self {
+        if SECRETS.extensions.contains(&name) { Self::Public } else { Self::Unknown }
     }
 
-    pub(super) fn configuration(&self, name: &[u8]) -> Sensitivity {
+    /// What the name of a configuration says about its value.
+    pub(crate) fn of_configuration(name: &[u8]) -> Self {
         CONFIGURATIONS.get(without_listener(name)).copied().unwrap_or_else(|| {
             let name = name.to_ascii_lowercase();
-            let is_named = self.names.iter().any(|part| part.find(&name).is_some());
-            if is_named { Sensitivity::Sensitive } else { Sensitivity::Unknown }
+            let is_named = SECRETS.names.iter().any(|part| part.find(&name).is_some());
+            if is_named { Self::Sensitive } else { Self::Unknown }
         })
     }
 }
@@ -96,7 +110,6 @@ mod tests {
 
     #[test]
     fn keys_of_plug_ins_are_sensitive_by_name() {
-        let secrets = Secrets::builtin();
         for (name, expected) in [
             ("rsm.config.storage.azure.account.key", Sensitivity::Sensitive),
             ("rsm.config.storage.azure.sas.token", Sensitivity::Sensitive),
@@ -104,7 +117,7 @@ mod tests {
             // Kafka defines it as a number.
             ("delegation.token.max.lifetime.ms", Sensitivity::Public),
         ] {
-            assert_eq!(secrets.configuration(name.as_bytes()), expected, "{name}");
+            assert_eq!(Sensitivity::of_configuration(name.as_bytes()), expected, "{name}");
         }
     }
 }

@@ -222,8 +222,8 @@ pub trait FieldConsumer<'p, T> {
 
     /// Forgets what it got of this message, which is about to be read again from its start. Open structs get no `leave`.
     ///
-    /// All earlier calls are then repeated, so an effect that may happen twice needs no undoing: the lookup of a topic
-    /// id, for example. But a consumer with [options](Self::options) must keep no text, which may be withheld next time.
+    /// All earlier calls are then repeated, unless the decoder withholds the body. So an effect that may happen twice needs
+    /// no undoing: the lookup of a topic id, for example. But it must keep no text, which may be part of a secret.
     fn reset(&mut self);
 
     /// A payload whose contents are decoded with `plan`. It starts at `offset` with its length. By default, it is

@@ -4,10 +4,10 @@
 use std::collections::VecDeque;
 
 use kafkascope_protocol::dissect::{
-    DecodeContext, Marks, Member, MessageLayout, RequestHead, Scope, ShortName, Span, Value, Visitor, dissect,
-    leading_ints, short_name,
+    DecodeContext, Marks, Member, MessageLayout, RequestHead, Scope, SecretAccess, ShortName, Span, Value, Visitor,
+    dissect, leading_ints, short_name,
 };
-use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_protocol::protocol::{ApiKey, Plan};
 
 use super::timing::Wait;
 
@@ -237,6 +237,7 @@ pub(super) fn leading_int(layout: &MessageLayout<'_>, frame: &[u8], name: &'stat
 #[derive(Debug, Default)]
 struct Fields<'f> {
     frame: &'f [u8],
+    has_secrets: bool,
     mechanism: Option<&'f [u8]>,
     group: Option<&'f [u8]>,
     protocol_type: Option<&'f [u8]>,
@@ -251,13 +252,19 @@ struct Fields<'f> {
 
 impl<'f> Fields<'f> {
     fn read(layout: &MessageLayout<'_>, frame: &'f [u8]) -> Self {
-        let mut fields = Self { frame, ..Self::default() };
+        let has_secrets = layout.body.is_some_and(Plan::has_secrets);
+        let mut fields = Self { frame, has_secrets, ..Self::default() };
         dissect::<dyn Visitor>(layout, frame, &mut fields);
         fields
     }
 }
 
 impl<'p> Visitor<'p> for Fields<'_> {
+    fn secret_access(&self) -> SecretAccess {
+        // Of a message with secrets, only the error code and the API of an enclosed request are kept.
+        if self.has_secrets { SecretAccess::Internal } else { SecretAccess::Withheld }
+    }
+
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         if let Scope::Array(Member::Field(field), _, count) = scope
             && &*field.path == "SyncGroupRequest.Assignments"

@@ -7,8 +7,8 @@
 //! received byte. Once it is spent nothing decodes, so nothing is detected until more data arrives.
 
 use kafkascope_protocol::dissect::{
-    DecodeBudget, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, RequestHead, ResponseLayouts, Span,
-    Value, Visitor, check_frame, dissect, is_convincing,
+    DecodeBudget, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, RequestHead, ResponseLayouts,
+    SecretAccess, Span, Value, Visitor, check_frame, dissect, is_convincing,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire;
@@ -251,6 +251,11 @@ struct Prefix<'b> {
 }
 
 impl Visitor<'_> for Prefix<'_> {
+    fn secret_access(&self) -> SecretAccess {
+        // It only counts values, and the policy must not change which messages are found.
+        SecretAccess::Internal
+    }
+
     fn checks_only(&self) -> bool {
         true
     }
@@ -278,6 +283,11 @@ fn evidence(catalog: &Catalog, plan: &Plan, frame: &[u8]) -> u64 {
     #[derive(Default)]
     struct Unconstrained(u64);
     impl<'p> Visitor<'p> for Unconstrained {
+        fn secret_access(&self) -> SecretAccess {
+            // It only counts bytes, and the policy must not change what a response is taken for.
+            SecretAccess::Internal
+        }
+
         fn value(&mut self, _: Member<'p>, value: Value<'_>, span: Span) {
             if matches!(value, Value::String(_) | Value::Bytes(_) | Value::Records(_) | Value::Uuid(_)) {
                 self.0 += u64::from(span.len);

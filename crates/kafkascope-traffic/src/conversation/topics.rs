@@ -18,7 +18,8 @@ use std::net::IpAddr;
 use foldhash::quality::RandomState;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Evidence, Interest, Member, MessageLayout, Scope, Span, TopicId, TopicNames, Value, Visitor, dissect,
+    DecodeOptions, Evidence, Interest, Member, MessageLayout, Scope, SecretAccess, Span, TopicId, TopicNames, Value,
+    Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, FieldRole, Plan, Side, TopicFormat};
 
@@ -223,6 +224,11 @@ fn topic_interest(scope: Scope<'_>) -> Interest {
 }
 
 impl<'p> Visitor<'p> for MetadataLog<'p> {
+    fn secret_access(&self) -> SecretAccess {
+        // It only keeps whether one known name occurs.
+        SecretAccess::Internal
+    }
+
     #[inline]
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         self.interest = topic_interest(scope);

@@ -2,7 +2,8 @@
 
 use super::Probe;
 use super::client_id::is_client_id;
-use super::lookalike::{find_token, is_token};
+use super::lookalike::{find_broker_token, find_token, is_token};
+use super::responses::{fits_response_with_secret, has_token_in_place};
 use super::shapes::{
     MAX_STRAY_BYTES, after_client_id, contains_request_with_secrets, cuts_request_with_secrets, fits_exactly,
     has_token_in_header, is_bare_token, is_body_with_secret, is_headless_body_with_secret, is_one_value,
@@ -26,6 +27,8 @@ pub enum SecretEvidence {
     Token,
     /// They parse as a request with a secret.
     OtherRequest,
+    /// They parse as a response with a secret, and not as the response to their request.
+    OtherResponse,
     /// The frame has no header, and parses as a SASL token or comes where the login expects one.
     BareToken,
     /// Even the header may be a part of a secret: it is missing, is text, or isn't this client's and is next to a secret.
@@ -67,11 +70,28 @@ impl SecretEvidence {
         if request.has_false_header(in_body.is_some()) { Some(Self::FalseHeader) } else { in_body }
     }
 
+    /// Looks for evidence that a response has a secret that its supposed request doesn't account for.
+    #[cold]
+    pub fn in_response(catalog: &Catalog, layout: &MessageLayout<'_>, frame: &[u8]) -> Option<Self> {
+        let message = without_size(layout, frame);
+        // The policy already covers the secrets that its own layout has.
+        let key = layout.body.filter(|body| body.has_secrets()).and_then(|body| body.api_key).map(ApiKey);
+        // A bare token has no header, and no request that it could contradict.
+        layout.header?;
+        let expects_token = key == Some(ApiKey::SASL_AUTHENTICATE);
+        if fits_exactly(layout, frame) {
+            // A token and the zeros around it also pass for a name and numbers, as in JoinGroup.
+            return (!expects_token && has_token_in_place(message)).then_some(Self::Token);
+        }
+        if !expects_token && find_broker_token(message).is_some() {
+            return Some(Self::Token);
+        }
+        (layout.truncated == 0 && fits_response_with_secret(catalog, message, key)).then_some(Self::OtherResponse)
+    }
+
     /// Looks for evidence in bytes of a request that belong to no known field.
     pub(super) fn in_undecoded(catalog: &Catalog, bytes: &[u8]) -> Option<Self> {
-        if bytes.len() <= MAX_STRAY_BYTES {
-            None
-        } else if is_token(bytes) {
+        if is_token(bytes) {
             Some(Self::Token)
         } else {
             contains_request_with_secrets(catalog, bytes).then_some(Self::OtherRequest)
@@ -89,12 +109,12 @@ impl SecretEvidence {
         is_response.then_some(Self::UnknownApi)
     }
 
-    /// Whether the header of the request may be shown.
+    /// Whether the header of the message may be shown.
     pub fn spares_header(self) -> bool {
         !matches!(self, Self::BareToken | Self::FalseHeader)
     }
 
-    /// Notes the evidence in the layout of a request, so that no visitor receives its body by accident.
+    /// Notes the evidence in the layout of a message, so that no visitor receives its body by accident.
     pub fn seal(self, layout: &mut MessageLayout<'_>) {
         layout.marks = layout.marks.with(Marks::SEALED, true);
         if !self.spares_header() {
@@ -172,7 +192,7 @@ impl Request<'_> {
 
     fn carries_secrets(&self) -> bool {
         match self.layout.body {
-            Some(plan) => may_have_secret(self.catalog, plan, self.message),
+            Some(plan) => may_have_secret(plan, self.message),
             None => self.key().is_some_and(|key| self.catalog.has_secrets(key, Side::Request)),
         }
     }

@@ -1,4 +1,4 @@
-//! Recognizes the SASL tokens of clients by their bytes, wherever a mistake has put them.
+//! Recognizes SASL tokens by their bytes, wherever a mistake has put them.
 //!
 //! The result shouldn't depend on the secret in a token, or it would tell something about it. So [`find_token`] only
 //! compares what comes before the secret, and otherwise only needs it to be text.
@@ -33,6 +33,29 @@ pub fn is_token(bytes: &[u8]) -> bool {
     }
     let password = find_plain(bytes).and_then(|token| bytes.get(token.password));
     password.is_some_and(|password| is_one_value(bytes, 0) || !is_ordinary_field(password))
+}
+
+/// Finds a broker's token with a secret, near the start of a response or by itself. Returns its offset.
+pub fn find_broker_token(bytes: &[u8]) -> Option<usize> {
+    /// A size, a header, an error code, an empty error message and a length take 16 bytes, and a mistake may add some.
+    const MAX_OFFSET: usize = 24;
+    let bytes = bytes.get(..MAX_EXAMINED).unwrap_or(bytes);
+    (0..=MAX_OFFSET).find(|offset| bytes.get(*offset..).is_some_and(starts_with_broker_token))
+}
+
+/// Only SCRAM has such tokens: the first one has the salt, and the final one the signature (RFC 5802, section 7).
+pub(super) fn starts_with_broker_token(bytes: &[u8]) -> bool {
+    /// Real signatures are much longer, but their end may be missing.
+    const MIN_SIGNATURE: usize = 6;
+    let is_base64 = |byte: &&u8| byte.is_ascii_alphanumeric() || b"+/".contains(byte);
+    match bytes {
+        [b'r', b'=', rest @ ..] => {
+            let nonce = rest.iter().take_while(|byte| byte.is_ascii_graphic() && **byte != b',').count();
+            rest.get(nonce..).is_some_and(|rest| rest.starts_with(b",s="))
+        }
+        [b'v', b'=', rest @ ..] => rest.iter().take_while(is_base64).count() >= MIN_SIGNATURE,
+        _ => false,
+    }
 }
 
 /// Whether the bytes in the place of a password are rather a number, an id, or a string with its length.

@@ -1,13 +1,13 @@
-//! Requests whose body is withheld as a whole, because there is [`SecretEvidence`] of a secret somewhere in it.
+//! Messages whose body is withheld as a whole, because there is [`SecretEvidence`] of a secret somewhere in it.
 //!
-//! In a request with a wrong API key or length, the decoder reads a password as names, numbers and lengths. Even the
+//! With a wrong API key, correlation id or length, the decoder reads a password as names, numbers and lengths. Even the
 //! place at which it fails would tell something about the password. So a visitor that doesn't ask for secrets receives only
-//! the header, the length of the rest and, if the request has any faults, one in their place.
+//! the header, the length of the rest and, if the message has any faults, one in their place.
 
-use super::Probe;
 use super::client_id::is_client_id;
 use super::evidence::{Circumstances, SecretEvidence};
 use super::shapes::fits_exactly;
+use super::{Probe, SecretAccess, responses};
 use crate::dissect::primitive::primitive;
 use crate::dissect::state::SecretPolicy;
 use crate::dissect::walk::{MessageLayout, Walker};
@@ -19,28 +19,29 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Whether the visitor gets no fields of the body.
     #[inline]
     pub(in crate::dissect) fn is_sealed(&self, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
-        if !self.is_request {
-            return false;
-        }
         if layout.marks.has(Marks::SEALED) {
             return layout.header.is_none() || !self.shows_secrets();
         }
-        // With this policy, the request is known to be in step.
-        if self.secret_policy == SecretPolicy::HideSecrets {
+        // With this policy, the message is known to be in step.
+        if self.secret_policy == SecretPolicy::HideSecrets
+            || !self.is_request && frame.len() < responses::MIN_RESPONSE_WITH_SECRET
+        {
             return false;
         }
         // Not every caller has looked for evidence.
-        let Some(options) = self.visitor.options().filter(|options| !options.show_secrets) else { return false };
-        !fits_exactly(layout, frame) && has_foreign_secret(options.catalog, layout, frame)
+        self.withholds_secrets()
+            && !fits_exactly(layout, frame)
+            && layout.header.is_some()
+            && has_foreign_secret(self.catalog_for_evidence(), layout, frame)
     }
 
     fn shows_secrets(&self) -> bool {
-        self.visitor.options().is_some_and(|options| options.show_secrets)
+        self.visitor.secret_access() == SecretAccess::Shown
     }
 
-    /// Reports what follows the size of a sealed request.
+    /// Reports what follows the size of a sealed message.
     #[cold]
-    pub(in crate::dissect) fn sealed_request(
+    pub(in crate::dissect) fn sealed_message(
         &mut self,
         input: &mut Bytes<'_>,
         layout: &MessageLayout<'p>,
@@ -52,8 +53,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let start = *input;
         // Without a size, the header isn't where the layout has it.
         let header = layout.header.filter(|_| !layout.marks.has(Marks::UNSIZED));
-        if !header.is_some_and(|header| self.sealed_header(input, header)) {
-            self.sealed_fault(*input, "request");
+        if !header.is_some_and(|header| self.sealed_header(input, layout.side, header)) {
+            self.sealed_fault(*input, if self.is_request { "request" } else { "response" });
         } else if let Some(body) = layout.body {
             let surplus = self.harmless_surplus(start, layout, frame);
             self.sealed_body(input, body, surplus);
@@ -61,19 +62,19 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.emit_rest(input, Part::Undecoded);
     }
 
-    /// The number of bytes after the last field of a request. `None` if decoding it would result in a fault.
+    /// The number of bytes after the last field of a message. `None` if decoding it would result in a fault.
     fn harmless_surplus(&self, mut input: Bytes<'_>, layout: &MessageLayout<'p>, frame: &[u8]) -> Option<usize> {
         let mut probe = Probe::new(self.visitor.options());
         let mut walker = Walker::<dyn Visitor<'p>>::new(&mut probe, layout.truncated, layout.context);
-        walker.is_request = true;
+        walker.is_request = self.is_request;
         walker.header_and_body(&mut input, layout, frame);
         let surplus = walker.outcome.trailing as usize;
         (self.complete && !probe.has_fault).then_some(surplus)
     }
 
-    /// Reports the fields of a header that can't be parts of a secret. Returns whether the client id could be read.
-    fn sealed_header(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) -> bool {
-        let scope = Scope::Header(Side::Request, plan);
+    /// Reports the fields of a header that can't be parts of a secret. Returns whether all of them could be read.
+    fn sealed_header(&mut self, input: &mut Bytes<'_>, side: Side, plan: &'p Plan) -> bool {
+        let scope = Scope::Header(side, plan);
         self.visitor.enter(scope, input.offset());
         let mut is_complete = true;
         let mut is_aligned = true;
@@ -118,16 +119,18 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             let ty = if self.shows_secrets() { "header" } else { Fault::SEALED };
             self.fault(name, ty, span, FaultKind::Wire(WireErrorKind::Other));
         } else {
-            // The request may be valid.
+            // The message may be valid.
             self.fault(name, "struct", span, FaultKind::Truncated { missing: self.missing });
         }
     }
 }
 
-/// Whether a request has a secret that its API doesn't account for. [`SecretPolicy`] covers the others.
+/// Whether a message has a secret that its API doesn't account for. [`SecretPolicy`] covers the others.
 #[cold]
 fn has_foreign_secret(catalog: &Catalog, layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
-    layout.header.is_some()
-        && SecretEvidence::in_request(catalog, layout, frame, Circumstances::default())
-            .is_some_and(|evidence| evidence != SecretEvidence::ApiWithSecrets)
+    let evidence = match layout.side {
+        Side::Request => SecretEvidence::in_request(catalog, layout, frame, Circumstances::default()),
+        Side::Response => SecretEvidence::in_response(catalog, layout, frame),
+    };
+    evidence.is_some_and(|evidence| evidence != SecretEvidence::ApiWithSecrets)
 }

@@ -8,7 +8,7 @@ use crate::dissect::decode::Skipping;
 use crate::dissect::primitive::primitive;
 use crate::dissect::skip::{after_outline, after_tagged_fields};
 use crate::dissect::{DecodeOptions, Marks, Member, MessageLayout, RequestHead, Span, Value, Visitor, dissect};
-use crate::protocol::{ApiKey, Catalog, FieldRole, Plan, Secret, Side};
+use crate::protocol::{ApiKey, Catalog, FieldRole, Plan, Secret, Sensitivity, Side};
 use crate::wire::frame::{correlation_id, frame_size};
 use crate::wire::{self, Bytes};
 
@@ -18,13 +18,16 @@ const FIXED_HEADER: usize = 10;
 /// So few bytes are a stray int32 or tag buffer, which is a common fault of clients.
 pub(super) const MAX_STRAY_BYTES: usize = 4;
 
+/// HMACs, signatures and salted passwords are digests, and none is shorter.
+pub(super) const MIN_DIGEST: u32 = 16;
+
 /// The header and body of a frame.
 #[inline]
 pub(super) fn without_size<'b>(layout: &MessageLayout<'_>, frame: &'b [u8]) -> &'b [u8] {
     if layout.has_size && !layout.marks.has(Marks::UNSIZED) { frame.get(4..).unwrap_or_default() } else { frame }
 }
 
-/// Whether a request is complete, has a known layout, and ends where that does.
+/// Whether a message is complete, has a known layout, and ends where that does.
 #[inline]
 pub fn fits_exactly(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
     let Some((header, body)) = layout.header.zip(layout.body) else { return false };
@@ -32,7 +35,7 @@ pub fn fits_exactly(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
         return false;
     }
     let message = without_size(layout, frame);
-    let rest = after_usual_header(header, message).or_else(|| after_outline(header, message));
+    let rest = after_usual_header(layout.side, header, message).or_else(|| after_outline(header, message));
     match rest.and_then(|rest| after_outline(body, rest)) {
         Some(rest) => rest.is_empty(),
         // The few layouts with nullable structs have no outline.
@@ -40,9 +43,15 @@ pub fn fits_exactly(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
     }
 }
 
-/// A shortcut for headers with a client id and without tagged fields.
+/// A shortcut for headers without tagged fields. Those of requests also need a client id.
 #[inline]
-fn after_usual_header<'b>(header: &Plan, message: &'b [u8]) -> Option<&'b [u8]> {
+fn after_usual_header<'b>(side: Side, header: &Plan, message: &'b [u8]) -> Option<&'b [u8]> {
+    if side == Side::Response {
+        return match (header.version, message) {
+            (0, [_, _, _, _, body @ ..]) | (1, [_, _, _, _, 0, body @ ..]) => Some(body),
+            _ => None,
+        };
+    }
     let (&[.., 0, length], rest) = message.split_first_chunk::<FIXED_HEADER>()? else { return None };
     match (header.version, rest.get(usize::from(length)..)?) {
         (1, body) | (2, [0, body @ ..]) => Some(body),
@@ -99,12 +108,12 @@ pub fn after_client_id(message: &[u8]) -> Option<&[u8]> {
 }
 
 /// Whether a request has fields for secrets. Those that are only secret under certain names need such a name.
-pub(super) fn may_have_secret(catalog: &Catalog, plan: &Plan, message: &[u8]) -> bool {
+pub(super) fn may_have_secret(plan: &Plan, message: &[u8]) -> bool {
     if !plan.has_secrets() {
         return false;
     }
     let needs_name = plan.fields().iter().all(|field| matches!(field.secret, Secret::No | Secret::ByName));
-    !needs_name || catalog.is_sensitive(message)
+    !needs_name || Sensitivity::of_configuration(message) == Sensitivity::Sensitive
 }
 
 /// Whether a body is one string or byte array with a length in any form, like that of `SaslAuthenticate`.
@@ -163,18 +172,23 @@ pub(super) fn is_headless_body_with_secret(catalog: &Catalog, message: &[u8]) ->
 
 /// The body starts at `classic`, or at `flexible` in flexible versions.
 fn fits_request_with_secret(catalog: &Catalog, classic: &[u8], flexible: Option<&[u8]>) -> bool {
-    catalog.requests_with_secrets().any(|plan| {
+    catalog.messages_with_secrets(Side::Request).any(|plan| {
         let Some(body) = (if plan.flexible { flexible } else { Some(classic) }) else { return false };
         if plan.api_key == Some(ApiKey::SASL_AUTHENTICATE.0) {
             return is_login_body(plan, body);
         }
-        if !after_outline(plan, body).is_some_and(<[u8]>::is_empty) {
-            return false;
-        }
-        let layout = MessageLayout { body: Some(plan), has_size: false, ..MessageLayout::unknown(Side::Request) };
-        let mut search = SecretSearch { options: DecodeOptions::new(catalog), is_found: false };
-        dissect::<dyn Visitor>(&layout, body, &mut search).is_exact() && search.is_found
+        is_exact_with_secret(catalog, Side::Request, plan, body)
     })
+}
+
+/// Whether a body matches a plan exactly, and has a secret value then.
+pub(super) fn is_exact_with_secret(catalog: &Catalog, side: Side, plan: &Plan, body: &[u8]) -> bool {
+    if !after_outline(plan, body).is_some_and(<[u8]>::is_empty) {
+        return false;
+    }
+    let layout = MessageLayout { body: Some(plan), has_size: false, ..MessageLayout::unknown(side) };
+    let mut search = SecretSearch { options: DecodeOptions::new(catalog), is_found: false };
+    dissect::<dyn Visitor>(&layout, body, &mut search).is_exact() && search.is_found
 }
 
 /// Any single string fits `SaslAuthenticate`, so the token decides. Then the end may be wrong too.
@@ -198,8 +212,6 @@ impl<'p> Visitor<'p> for SecretSearch<'p> {
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
-        /// HMACs and salted passwords are digests, and none is shorter.
-        const MIN_DIGEST: u32 = 16;
         let (Some(field), Value::Withheld(length)) = (member.field(), value) else { return };
         // Any three strings fit an envelope, so it only counts if there is a request in it.
         self.is_found |= field.role != FieldRole::Payload && (field.secret != Secret::Always || length >= MIN_DIGEST);

@@ -6,7 +6,9 @@
 //! decoder will. `fuzz/src/route.rs` compares the two.
 
 use super::{FieldConsumer, FieldValue, ScopeId, SelectedField, Selection};
-use crate::dissect::{DecodeOptions, Interest, Marks, Member, MessageLayout, Skipper, Span, Value, primitive};
+use crate::dissect::{
+    DecodeOptions, Interest, Marks, Member, MessageLayout, Skipper, Span, Value, may_hold_secrets, primitive,
+};
 use crate::protocol::{Catalog, Element, Field, FieldRole, Plan, SchemaKind, Skip, Struct, Type};
 use crate::wire::{self, Bytes};
 
@@ -82,7 +84,7 @@ impl<'p, T: Clone> MessageRoute<'p, T> {
         consumer: &mut impl FieldConsumer<'p, T>,
     ) -> bool {
         let options = consumer.options();
-        if options.is_some_and(|options| self.needs_decoder(layout, options)) {
+        if may_hold_secrets(layout) || options.is_some_and(|options| self.needs_decoder(options)) {
             return false;
         }
         let Some(body) = complete_body(layout, frame) else { return false };
@@ -95,12 +97,10 @@ impl<'p, T: Clone> MessageRoute<'p, T> {
         is_flawless
     }
 
-    /// Whether the layout alone shows that the decoder may withhold a value or look into one.
+    /// Whether the plan alone shows that the decoder may look into a value.
     #[inline]
-    fn needs_decoder(&self, layout: &MessageLayout<'p>, options: DecodeOptions<'p>) -> bool {
-        layout.context.may_hold_secrets
-            || self.plan.has_payloads()
-            || self.plan.has_secrets()
+    fn needs_decoder(&self, options: DecodeOptions<'p>) -> bool {
+        self.plan.has_payloads()
             || self.plan.has_records() && !options.internal_only
             || self.plan.top().has_topics && options.topics.is_some()
     }

@@ -2,7 +2,9 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kafkascope_protocol::dissect::{Circumstances, Member, Part, Scope, SecretEvidence, Span, Visitor, fit_request};
+use kafkascope_protocol::dissect::{
+    Circumstances, Member, Part, Scope, SecretAccess, SecretEvidence, Span, Visitor, fit_request,
+};
 use kafkascope_protocol::encode::{self, Collector, Datum};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Prefix, Side};
 use kafkascope_testing::{data, hex};
@@ -218,6 +220,10 @@ impl UnknownTags<'_> {
 }
 
 impl<'p> Visitor<'p> for UnknownTags<'p> {
+    fn secret_access(&self) -> SecretAccess {
+        SecretAccess::Internal
+    }
+
     fn enter(&mut self, scope: Scope<'p>, _: u32) {
         match scope {
             Scope::Header(..) => self.in_header = true,

@@ -2,8 +2,10 @@
 
 use std::net::IpAddr;
 
-use kafkascope_protocol::dissect::{Fault, Member, MessageLayout, Span, TopicId, Value, Visitor, dissect};
-use kafkascope_protocol::protocol::Meaning;
+use kafkascope_protocol::dissect::{
+    Fault, Member, MessageLayout, SecretAccess, Span, TopicId, Value, Visitor, dissect,
+};
+use kafkascope_protocol::protocol::{Meaning, Side};
 
 /// The values up to the cluster id, which comes before the many topics of a Metadata response.
 #[derive(Debug, Default)]
@@ -15,6 +17,7 @@ pub(super) struct Signs {
     /// It has neither an error code nor a fault.
     pub(super) is_success: bool,
     host: Option<IpAddr>,
+    is_request: bool,
     is_done: bool,
 }
 
@@ -24,13 +27,18 @@ const MAX_ID: usize = 255;
 
 impl Signs {
     pub(super) fn read(layout: &MessageLayout<'_>, frame: &[u8]) -> Self {
-        let mut signs = Self { is_success: true, ..Self::default() };
+        let mut signs = Self { is_success: true, is_request: layout.side == Side::Request, ..Self::default() };
         dissect::<dyn Visitor>(layout, frame, &mut signs);
         signs
     }
 }
 
 impl<'p> Visitor<'p> for Signs {
+    fn secret_access(&self) -> SecretAccess {
+        // The connection has sealed a request with a secret. Otherwise the part that isn't read would be searched for one.
+        if self.is_request { SecretAccess::Internal } else { SecretAccess::Withheld }
+    }
+
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
         let Some(field) = member.field().filter(|_| !self.is_done) else { return };
         match (&*field.name, value) {

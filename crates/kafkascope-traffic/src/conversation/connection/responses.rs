@@ -8,6 +8,7 @@ use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
 
+use super::secrets::seal_misplaced_token;
 use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, Position, header_only};
 use crate::conversation::context::has_replica_id;
 use crate::conversation::in_flight::{Call, InFlightRequest};
@@ -156,6 +157,7 @@ impl KafkaConnection {
         let mut fit = fit_response(shared.catalog, key, version, frame.bytes, true, frame.missing());
         fit.layout.context = request.known;
         fit.layout.marks = frame.marks.with(Marks::REPLICATION, request.is_replication);
+        seal_misplaced_token(shared.catalog, &mut fit.layout, frame.bytes);
         if let Some(subjects) = request.subjects.filter(|_| !frame.resynced) {
             let outline = shared.outliner.read(&fit.layout, frame.bytes, Depth::Subjects);
             let is_other = outline.is_some_and(|outline| outline.contradicts(subjects));
@@ -222,6 +224,7 @@ impl KafkaConnection {
             .with(Marks::EARLIER_REQUEST, is_earlier)
             .with(Marks::UNKNOWN_CLIENT, client_id.is_none())
             .with(Marks::UNKNOWN_VERSION, identified.is_some_and(|(_, is_certain)| !is_certain));
+        seal_misplaced_token(catalog, &mut fit.layout, frame.bytes);
         let kind = MessageKind::Api { key, version, correlation: correlation_id(frame.bytes) };
         let frame = Frame { resynced: frame.resynced || body.is_some(), ..frame };
         let client_id = client_id.as_ref().map_or(IdSource::Header(None), IdSource::Stored);

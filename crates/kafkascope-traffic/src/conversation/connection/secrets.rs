@@ -1,7 +1,7 @@
 //! What a connection contributes to the policy for secrets: its login, and its previous request.
 
 use kafkascope_protocol::dissect::{
-    Circumstances, MAX_TOKEN, MessageLayout, SecretEvidence, is_bare_token, starts_with_header,
+    Circumstances, MAX_TOKEN, MessageLayout, SecretEvidence, has_token_in_place, is_bare_token, starts_with_header,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
@@ -17,6 +17,18 @@ pub(super) enum Preceding {
     Secret,
     /// It may have had a secret and didn't fit its size, so the next bytes may be the rest of that secret.
     CutSecret,
+}
+
+/// Seals a response with a SASL token that its API doesn't account for. It may fit that API, and the decoder only examines
+/// the responses that don't.
+#[inline]
+pub(super) fn seal_misplaced_token(catalog: &Catalog, layout: &mut MessageLayout<'_>, frame: &[u8]) {
+    if frame.get(4..).is_some_and(has_token_in_place)
+        && let Some(evidence) = SecretEvidence::in_response(catalog, layout, frame)
+    {
+        evidence.seal(layout);
+        layout.context.may_hold_secrets = true;
+    }
 }
 
 impl KafkaConnection {

@@ -92,7 +92,7 @@ impl<'p> Visitor<'p> for Pairs<'_, 'p> {
         match (topic, value) {
             (TopicField::Id, Value::Uuid(id)) => fields.id = Some(id),
             // Decompressed data is in another buffer than the frame.
-            (TopicField::Name, _) if span.buffer == 0 => fields.name = Some((field.ty, span)),
+            (TopicField::Name, Value::String(_)) if span.buffer == 0 => fields.name = Some((field.ty, span)),
             _ => {}
         }
     }
