@@ -63,6 +63,13 @@ use self::context::Context;
 use self::exit::End;
 use self::terminal::{Terminal, visible};
 
+/// The declaration of all commands and options, for tests that have to try each of them.
+pub fn declaration() -> clap::Command {
+    let mut parser = parser::parser();
+    parser.build();
+    parser
+}
+
 /// Runs the command that the process was started with. Returns its exit code.
 pub fn main() -> ExitCode {
     let terminal = Terminal::detect();

@@ -69,7 +69,7 @@ fn parse_normalized(
 
 /// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
 /// those that have an effect.
-fn parser() -> clap::Command {
+pub(super) fn parser() -> clap::Command {
     let share = |arg: clap::Arg| {
         let id = arg.get_id().clone();
         // The last one applies, as after an alias. A filter must not get lost that way.

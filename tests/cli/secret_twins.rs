@@ -1,338 +1,288 @@
-//! Twins are two inputs that differ only in a secret. Every command must print the same for both, whatever mistake the
-//! client has made around that secret.
+//! Every command must print the same for [twins](kafkascope_testing::twins), which differ only in a secret.
 //!
-//! `KAFKASCOPE_TWINS=SEED:CASES cargo test --test cli twins` makes other mistakes, and this many in each request.
+//! Commands, formats, tables and flags come from the declaration of the command line, so a new one is tried without a
+//! change here. A new command, or an option with a free value, fails these tests until they are told how to try it.
 
+use std::collections::BTreeSet;
+use std::fmt::Write;
 use std::fs;
-use std::ops::Range;
-use std::path::Path;
+use std::process::Output;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use fastrand::Rng;
-use kafkascope::dissect::{DecodeOptions, NullVisitor, dissect, fit_request};
+use clap::{Arg, Command};
+use kafkascope::dissect::{DecodeOptions, Tree, dissect, dissect_payload};
 use kafkascope::explain::{Finding, Hint, explain};
 use kafkascope::output::ndjson::{PastedMessage, write_pasted};
-use kafkascope::protocol::{ApiKey, Catalog, Side};
+use kafkascope::protocol::{Catalog, Side};
 use kafkascope::repair::Repairer;
-use kafkascope_testing::capture::Capture;
-use kafkascope_testing::thoroughness;
+use kafkascope_query::filter::FIELDS;
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::report;
+use kafkascope_testing::twins::{self, requests, responses};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::frame;
+/// Mistakes in each message, for the outputs that show the most.
+const MANY: u32 = 12;
+/// A length, a flag and a count may be read from a secret one after another. More bytes would be a part of it.
+const MAX_LEAK: usize = 4;
 
-/// They have the same length, and differ in every character.
-const SECRETS: [&str; 2] = ["Zq7wXk9vRt2mYp4sLh6n", "b3Ke0TfA8uNc5GdW1yJr"];
-const SECRET_NAME: &str = "ssl.key.password";
-
-/// A request with each of the secrets.
-#[derive(Clone)]
-struct Twins {
-    description: String,
-    /// The mechanism and version of the SaslHandshake before it.
-    handshake: Option<(&'static str, i16)>,
-    /// The tokens of the login that come before it.
-    earlier: Vec<Vec<u8>>,
-    frames: [Vec<u8>; 2],
-    /// Bytes were added or removed before the end of the API version.
-    is_header_shifted: bool,
-}
-
-fn request(api: &str, version: i16, body: &Value) -> Vec<u8> {
-    let message = json!({ "header": { "correlationId": 3, "clientId": "app" }, "body": body });
-    kafkascope::encode_request(api, version, &message).unwrap()
-}
-
-fn authenticate(version: i16, token: &str) -> Vec<u8> {
-    request("SaslAuthenticate", version, &json!({ "authBytes": STANDARD.encode(token) }))
-}
-
-fn logins() -> Vec<Twins> {
-    let mut all = Vec::new();
-    for (mechanism, token) in [
-        ("PLAIN", "\0alice\0SECRET"),
-        ("PLAIN", "bob\0bob\0SECRETSECRETSECRET"),
-        ("SCRAM-SHA-256", "c=biws,r=fyko+d2lbbFgONRv9qkxdawL,p=SECRETSECRETAAA="),
-        ("OAUTHBEARER", "n,,\x01auth=Bearer SECRETSECRET==\x01\x01"),
-        ("COMPANY-KEY", "SECRET"),
-    ] {
-        // The version of SaslAuthenticate, or none for a bare token.
-        for version in [None, Some(0), Some(1), Some(2)] {
-            let wrap = |token: &str| version.map_or_else(|| frame(&[token.as_bytes()]), |it| authenticate(it, token));
-            let earlier = if mechanism.starts_with("SCRAM") { vec![wrap("n,,n=alice,r=fyko")] } else { Vec::new() };
-            let frames = SECRETS.map(|secret| wrap(&token.replace("SECRET", secret)));
-            let mut add = |handshake: Option<i16>| {
-                let description = format!("{mechanism} as {version:?} after handshake {handshake:?}");
-                let handshake = handshake.map(|version| (mechanism, version));
-                all.push(Twins {
-                    description,
-                    handshake,
-                    earlier: earlier.clone(),
-                    frames: frames.clone(),
-                    is_header_shifted: false,
-                });
-            };
-            add(Some(1));
-            if version.is_none() {
-                add(Some(0));
-            }
-            // Without a handshake, only its form says that something is a token.
-            if mechanism != "COMPANY-KEY" {
-                add(None);
-            }
+/// The arguments that give a command its input. `None` if it is tried elsewhere, or has no use for twins.
+#[allow(clippy::match_same_arms, reason = "each has its own reason")]
+fn input_of(command: &str) -> Option<&'static str> {
+    match command {
+        "list" | "show" | "export" | "records" | "packets" | "stats" | "describe" | "check" | "slice" => {
+            Some("twin.pcapng")
         }
+        "diff" => Some("first.pcapng twin.pcapng"),
+        "explain" => Some("-r twin.hex"),
+        // The terminal UI has its own test of twins. The other two open it, or print as `list`, `export` and `records` do.
+        "open" | "live" | "proxy" => None,
+        // They read no traffic. `encode` writes the secrets that it is given.
+        "layout" | "schema" | "encode" | "completions" | "man" | "help" => None,
+        _ => panic!("say how to try the command '{command}' with twins"),
     }
-    all
 }
 
-fn administration() -> Vec<Twins> {
-    let body = |api: &str, secret: &str| {
-        let configs = json!([{ "name": SECRET_NAME, "value": secret }, { "name": "retention.ms", "value": "1" }]);
-        let bytes = STANDARD.encode(secret);
-        match api {
-            "CreateTopics" => json!({ "topics": [{ "name": "orders", "configs": configs }] }),
-            "AlterUserScramCredentials" => {
-                json!({ "upsertions": [{ "name": "alice", "salt": bytes, "saltedPassword": bytes }] })
-            }
-            "RenewDelegationToken" => json!({ "hmac": bytes }),
-            _ => json!({ "resources": [{ "resourceType": 4, "resourceName": "1", "configs": configs }] }),
+/// The ways to give an option of a command's own. There are none if it prints no traffic, or is meant to show secrets.
+#[allow(clippy::match_same_arms, reason = "each has its own reason")]
+fn uses_of(command: &str, option: &Arg) -> Vec<String> {
+    let Some(name) = option.get_long() else { return Vec::new() };
+    let declared = option.get_possible_values();
+    let values: Vec<String> = match (command, name) {
+        (_, "help" | "read") | ("check", "explain" | "list" | "fail-on" | "set") | ("explain", "open") => Vec::new(),
+        _ if !option.get_action().takes_values() => return vec![format!("--{name}")],
+        _ if !declared.is_empty() => declared.iter().map(|value| value.get_name().to_owned()).collect(),
+        ("list", "fields") => {
+            // Only filters have these.
+            let names =
+                FIELDS.iter().map(|field| field.name).filter(|name| !["frame", "resent", "unanswered"].contains(name));
+            vec![names.collect::<Vec<_>>().join(",")]
         }
+        ("stats", "by") => vec!["topic,group,client_id,error".to_owned()],
+        ("show", "packet") => vec!["1-".to_owned()],
+        ("export", "columns") => vec!["body.topics,body.brokers,body.errorMessage --table messages".to_owned()],
+        ("describe" | "check", "client" | "group" | "topic" | "broker") => vec!["*".to_owned()],
+        ("stats", "interval") => vec!["1s".to_owned()],
+        // This is the first login.
+        ("diff", "message") => vec!["5 --message 5".to_owned()],
+        ("explain", "response-of") => vec!["Metadata:12".to_owned(), "JoinGroup".to_owned()],
+        // They select or sort what is printed anyway, or say that the bytes are no message.
+        (_, "message" | "sort" | "top" | "only" | "baseline") | ("explain", "as") => Vec::new(),
+        _ => panic!("say how to try '{command} --{name}' with twins"),
     };
-    let apis = [
-        ("CreateTopics", 4),
-        ("CreateTopics", 7),
-        ("AlterConfigs", 0),
-        ("AlterConfigs", 2),
-        ("IncrementalAlterConfigs", 0),
-        ("IncrementalAlterConfigs", 1),
-        ("AlterUserScramCredentials", 0),
-        ("RenewDelegationToken", 1),
-        ("RenewDelegationToken", 2),
-    ];
-    let twins = |(api, version): (&str, i16)| Twins {
-        description: format!("{api} v{version}"),
-        handshake: None,
-        earlier: Vec::new(),
-        frames: SECRETS.map(|secret| request(api, version, &body(api, secret))),
-        is_header_shifted: false,
-    };
-    apis.map(twins).to_vec()
+    let keeps_secrets = |value: &String| name == "redact" && value == "none";
+    values.iter().filter(|value| !keeps_secrets(value)).map(|value| format!("--{name} {value}")).collect()
 }
 
-impl Twins {
-    fn splice(&mut self, range: Range<usize>, bytes: &[u8], what: &str) {
-        self.description = format!("{}, {what} at {range:?}: {bytes:02x?}", self.description);
-        self.is_header_shifted |= (4..8).contains(&range.start) && range.len() != bytes.len();
-        for frame in &mut self.frames {
-            frame.splice(range.clone(), bytes.iter().copied());
-        }
-    }
-
-    fn correct_size(&mut self) {
-        for frame in &mut self.frames {
-            let size = frame.len() as u32 - 4;
-            frame[..4].copy_from_slice(&size.to_be_bytes());
-        }
-    }
-
-    /// Bytes after the size that a mistake can change. The name of a configuration says that its value is secret.
-    fn public_bytes(&self, length: usize, random: &mut Rng) -> Option<Range<usize>> {
-        let [one, other] = &self.frames;
-        let name = one.windows(SECRET_NAME.len()).position(|bytes| bytes == SECRET_NAME.as_bytes());
-        let is_name = |offset: usize| name.is_some_and(|start| (start..start + SECRET_NAME.len()).contains(&offset));
-        let is_public = |offset: usize| one.get(offset) == other.get(offset) && !is_name(offset);
-        let starts = (4..=one.len() - length).filter(|start| (*start..start + length.max(1)).all(is_public));
-        random.choice(starts.collect::<Vec<_>>()).map(|start| start..start + length)
-    }
-
-    fn make_mistake(&mut self, catalog: &Catalog, random: &mut Rng) -> Option<()> {
-        let (length, width) = (self.frames[0].len(), *random.choice(&[1, 1, 2, 4])?);
-        match random.u8(..8) {
-            0 | 1 if self.frames[0][..8] == self.frames[1][..8] && self.frames[0][6] == 0 => {
-                let key = random.choice(catalog.apis())?.key;
-                let version = random.i16(0..=catalog.api_versions(key, Side::Request).last.max(0) + 1);
-                self.splice(4..8, &[key.0.to_be_bytes(), version.to_be_bytes()].concat(), "API");
-            }
-            0..=3 => {
-                let range = self.public_bytes(1, random)?;
-                let change = if random.bool() { *random.choice(&[1, 255])? } else { random.u8(1..40) };
-                self.splice(range.clone(), &[self.frames[0][range.start].wrapping_add(change)], "number");
-            }
-            4 => self.splice(self.public_bytes(width, random)?, &[], "missing"),
-            5 => self.splice(self.public_bytes(0, random)?, &vec![0; width], "surplus"),
-            6 => self.splice(random.usize(8..length)..length, &[], "end"),
-            _ => {
-                let size = random.u32(4..length as u32 + 8).to_be_bytes();
-                self.splice(0..4, if random.u8(..4) == 0 { &[] } else { &size }, "size");
-                return Some(());
-            }
-        }
-        self.correct_size();
-        Some(())
-    }
-
-    /// Whether the mistake has made it a valid request of an API without secrets. Only a login can be told from that.
-    fn is_other_request(&self, catalog: &Catalog) -> bool {
-        let frame = &self.frames[0];
-        let [key, version] = [4, 6].map(|at| i16::from_be_bytes([frame[at], frame[at + 1]]));
-        let layout = fit_request(catalog, ApiKey(key), version, frame, true, 0).layout;
-        !catalog.has_secrets(ApiKey(key), Side::Request) && dissect(&layout, frame, &mut NullVisitor).is_exact()
-    }
+/// Two folders with the same files, but for the secrets in them.
+struct Inputs {
+    folders: [TempDir; 2],
+    /// What each connection has.
+    descriptions: Vec<String>,
 }
 
-/// Each request as it should be, and with seeded mistakes. After a handshake, it may have two.
-fn mistakes(catalog: &Catalog) -> Vec<Twins> {
-    let wanted = std::env::var("KAFKASCOPE_TWINS").unwrap_or(format!("1:{}", 12 * thoroughness()));
-    let (seed, cases) = wanted.split_once(':').unwrap();
-    let (mut random, mut all) = (Rng::with_seed(seed.parse().unwrap()), Vec::new());
-    for (is_login, requests) in [(true, logins()), (false, administration())] {
-        for valid in requests {
-            for _ in 0..cases.parse().unwrap() {
-                let mut twins = valid.clone();
-                twins.make_mistake(catalog, &mut random);
-                if twins.handshake.is_some() && twins.frames[0].len() > 16 && random.u8(..3) == 0 {
-                    twins.make_mistake(catalog, &mut random);
-                }
-                if is_login || !twins.is_other_request(catalog) {
-                    all.push(twins);
-                }
+impl Inputs {
+    fn new(requests: &[requests::Twins], responses: &[responses::Twins]) -> Self {
+        let captures = twins::captures(requests, responses);
+        let mut pasted_responses = responses::sound();
+        pasted_responses.dedup_by_key(|twins| twins.own.0);
+        let folders = [0, 1].map(|twin| {
+            let folder = TempDir::new().unwrap();
+            fs::write(folder.path().join("twin.pcapng"), &captures[twin]).unwrap();
+            fs::write(folder.path().join("first.pcapng"), &captures[0]).unwrap();
+            let mut pasted = String::new();
+            for byte in pasted_responses.iter().flat_map(|twins| &twins.frames[twin]) {
+                write!(pasted, "{byte:02x}").unwrap();
             }
-            all.extend(rare_mistakes(&valid));
-            all.push(valid);
-        }
+            fs::write(folder.path().join("twin.hex"), pasted).unwrap();
+            folder
+        });
+        let descriptions =
+            requests.iter().map(|twins| &twins.description).chain(responses.iter().map(|twins| &twins.description));
+        Self { folders, descriptions: descriptions.cloned().collect() }
     }
-    all
-}
 
-/// Mistakes that the seeded ones seldom include.
-fn rare_mistakes(valid: &Twins) -> Vec<Twins> {
-    let mut ends_in_header = valid.clone();
-    ends_in_header.splice(0..4, &9_u32.to_be_bytes(), "size");
-    // A broker's error starts with a brace.
-    let like_error = valid.frames[0].windows(4).position(|bytes| bytes == b"n,,\x01").map(|start| {
-        let mut twins = valid.clone();
-        twins.splice(start..start + 1, b"{", "number");
-        twins
-    });
-    [ends_in_header].into_iter().chain(like_error).collect()
-}
-
-/// A capture with a connection for each request. Every other request comes in two packets, and is followed by another.
-fn capture(all: &[Twins], twin: usize) -> Vec<u8> {
-    let mut capture = Capture::new(&[]);
-    for (number, twins) in all.iter().enumerate() {
-        capture.push(Side::Request, &frame(&[b"\0\x12\0\0\0\0\0\x01\0\x03app"]), &[]);
-        capture.push(Side::Response, &frame(&[b"\0\0\0\x01\0\0\0\0\0\0"]), &[]);
-        if let Some((mechanism, version)) = twins.handshake {
-            let name = [&[0, mechanism.len() as u8], mechanism.as_bytes()].concat();
-            capture.push(
-                Side::Request,
-                &frame(&[b"\0\x11", &version.to_be_bytes(), b"\0\0\0\x02\0\x03app", &name]),
-                &[],
-            );
-            capture.push(Side::Response, &frame(&[b"\0\0\0\x02\0\0\0\0\0\x01", &name]), &[]);
-        }
-        for token in &twins.earlier {
-            capture.push(Side::Request, token, &[]);
-        }
-        let bytes = &twins.frames[twin];
-        if number % 2 == 0 {
-            capture.push(Side::Request, bytes, &[]);
-        } else {
-            for part in <[&[u8]; 2]>::from(bytes.split_at(1 + number % (bytes.len() - 1))) {
-                capture.push(Side::Request, part, &[]);
-            }
-            capture.push(Side::Request, &frame(&[b"\0\x03\0\x01\0\0\0\x09\0\x03app\0\0\0\0"]), &[]);
-        }
-        capture.reconnect();
+    fn with_many_mistakes() -> Self {
+        Self::new(&requests::mistakes(MANY), &responses::comparable(MANY / 3))
     }
-    capture.bytes
-}
 
-/// All that a command writes, in a folder with the capture `twin.pcapng`.
-fn output(command: &str, folder: &Path) -> Vec<u8> {
-    let arguments: Vec<&str> = command.split(' ').chain(["twin.pcapng"]).collect();
-    let output = crate::kafkascope(&arguments).current_dir(folder).output().unwrap();
-    assert!(output.status.success() && !output.stdout.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
-    [output.stdout, output.stderr].concat()
+    fn run(&self, line: &str, twin: usize) -> Output {
+        let arguments: Vec<&str> = line.split_whitespace().collect();
+        crate::kafkascope(&arguments).current_dir(self.folders[twin].path()).output().unwrap()
+    }
+
+    /// Runs a command line for both twins, and notes if the outputs differ. Returns whether it was accepted.
+    fn compare(&self, line: &str, problems: &mut Vec<String>) -> bool {
+        let one = self.run(line, 0);
+        // The code 1 says that there are findings or differences.
+        let is_refused_for_secret = String::from_utf8_lossy(&one.stderr).contains("use --show-secrets to print");
+        if !matches!(one.status.code(), Some(0 | 1)) && !is_refused_for_secret {
+            assert_eq!(one.status.code(), Some(2), "{line}: {}", String::from_utf8_lossy(&one.stderr));
+            return false;
+        }
+        let other = self.run(line, 1);
+        if one != other {
+            let [one, other] = [one, other].map(|output| [output.stdout, output.stderr].concat());
+            let differences = differences(&one, &other).join("\n");
+            // Messages name their connections, which are numbered from 1.
+            let numbers =
+                differences.split("\"connection\":").skip(1).filter_map(|rest| rest.split(',').next()?.parse().ok());
+            let cases: BTreeSet<_> = numbers.map(|number: usize| &self.descriptions[number - 1]).collect();
+            problems.push(format!("{line}:\n{differences}\n{cases:#?}"));
+        }
+        true
+    }
 }
 
 /// The first lines that differ.
 fn differences(one: &[u8], other: &[u8]) -> Vec<String> {
     let [one, other] = [one, other].map(String::from_utf8_lossy);
     let pairs = one.lines().zip(other.lines()).filter(|(one, other)| one != other);
-    pairs.take(20).map(|(one, other)| format!("{one:.700}\n{other:.700}")).collect()
+    pairs.take(5).map(|(one, other)| format!("{one:.700}\n{other:.700}")).collect()
 }
 
-fn assert_same_output(commands: &[&str]) {
-    let all = mistakes(&Catalog::builtin());
-    let folders = [0, 1].map(|twin| {
-        let folder = TempDir::new().unwrap();
-        fs::write(folder.path().join("twin.pcapng"), capture(&all, twin)).unwrap();
-        folder
-    });
-    for command in commands {
-        let [one, other] = folders.each_ref().map(|folder| output(command, folder.path()));
-        let differences = differences(&one, &other).join("\n");
-        // Messages name their connections, which are numbered from 1.
-        let connection =
-            differences.split("\"connection\":").skip(1).filter_map(|rest| rest.split(',').next()?.parse().ok());
-        let cases: Vec<_> = connection.map(|number: usize| &all[number - 1].description).collect();
-        assert!(one == other, "{command}:\n{differences}\n{cases:#?}");
+/// Tries each option of a command. Flags and declared values select an output, so they are tried in each format too.
+fn compare_all_uses(inputs: &Inputs, command: &Command, input: &str, problems: &mut Vec<String>) {
+    let name = command.get_name();
+    let own = command.get_arguments().filter(|option| !option.is_global_set());
+    let (formats, others): (Vec<_>, Vec<_>) = own.partition(|option| option.get_long() == Some("format"));
+    let formats: Vec<String> = formats.into_iter().flat_map(|option| uses_of(name, option)).collect();
+    let formats = if formats.is_empty() { vec![String::new()] } else { formats };
+    let mut combinations: Vec<[String; 2]> = formats.iter().map(|format| [format.clone(), String::new()]).collect();
+    for option in others {
+        let selects_output = !option.get_action().takes_values() || !option.get_possible_values().is_empty();
+        // `stats` only writes CSV for one table.
+        let formats = if selects_output || option.get_long() == Some("by") { &formats[..] } else { &[String::new()] };
+        for other in uses_of(name, option) {
+            combinations.extend(formats.iter().map(|format| [format.clone(), other.clone()]));
+        }
     }
-    let [one, other] = folders.each_ref().map(|folder| output("export --show-secrets", folder.path()));
-    assert!(one != other, "the comparison must be able to fail");
+    let mut untried: BTreeSet<&String> = combinations.iter().flatten().collect();
+    for [format, other] in &combinations {
+        if inputs.compare(&format!("{name} {format} {other} {input}"), problems) {
+            untried.retain(|option| ![format, other].contains(option));
+        }
+    }
+    problems.extend(untried.iter().map(|option| format!("'{name} {option}' is refused in every combination")));
 }
 
 #[test]
-fn twins_have_the_same_messages() {
-    assert_same_output(&[
+fn twins_are_the_same_in_every_output() {
+    // Some of the requests are enough here, because the next test has them all.
+    let requests: Vec<_> = requests::mistakes(0).into_iter().step_by(10).collect();
+    let inputs = Inputs::new(&requests, &responses::comparable(1));
+    let mut problems = Vec::new();
+    for command in kafkascope::cli::declaration().get_subcommands() {
+        if let Some(input) = input_of(command.get_name()) {
+            compare_all_uses(&inputs, command, input, &mut problems);
+        }
+    }
+    report(&problems);
+    for line in ["export --show-secrets twin.pcapng", "explain --show-secrets -r twin.hex"] {
+        assert!(inputs.run(line, 0) != inputs.run(line, 1), "the comparison must be able to fail");
+    }
+}
+
+#[test]
+fn twins_with_many_mistakes_are_the_same_in_the_longest_outputs() {
+    let inputs = Inputs::with_many_mistakes();
+    let mut problems = Vec::new();
+    for command in [
         "export",
-        "export --format tree",
         "export --table fields",
+        "export --table messages",
         "list",
-        "list --exchanges",
         "list --fold --format ndjson",
         "show",
-        "show --format html",
-    ]);
+        "show --packet 1-",
+        "slice",
+        "slice --redact all",
+        "check --all --format json",
+        "describe",
+        "stats",
+    ] {
+        assert!(inputs.compare(&format!("{command} twin.pcapng"), &mut problems), "{command}");
+    }
+    report(&problems);
+}
+
+/// A slice masks a secret everywhere once it has seen it in its own field, so this capture has it in none.
+#[test]
+fn mispaired_twins_have_the_same_slice() {
+    let mut mispaired = responses::comparable(2);
+    mispaired.retain(|twins| twins.own != twins.paired);
+    let inputs = Inputs::new(&[], &mispaired);
+    let mut problems = Vec::new();
+    assert!(inputs.compare("slice twin.pcapng", &mut problems));
+    report(&problems);
 }
 
 #[test]
 fn withholding_changes_neither_messages_nor_whether_they_have_faults() {
-    let folder = TempDir::new().unwrap();
-    fs::write(folder.path().join("twin.pcapng"), capture(&mistakes(&Catalog::builtin()), 0)).unwrap();
-    let [withheld, shown] = ["export -q", "export -q --show-secrets"].map(|command| {
-        let text = String::from_utf8(output(command, folder.path())).unwrap();
+    let inputs = Inputs::with_many_mistakes();
+    let [withheld, shown] = ["export -q twin.pcapng", "export -q --show-secrets twin.pcapng"].map(|line| {
+        let text = String::from_utf8(inputs.run(line, 0).stdout).unwrap();
         let messages = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
         let outline =
             |message: Value| json!([message["index"], message["api"], message["size"], message["faults"] == json!([])]);
         messages.map(|message| outline(message).to_string()).collect::<Vec<_>>().join("\n")
     });
-    assert!(withheld == shown, "{:#?}", differences(withheld.as_bytes(), shown.as_bytes()));
+    assert!(!shown.is_empty() && withheld == shown, "{:#?}", differences(withheld.as_bytes(), shown.as_bytes()));
 }
 
 #[test]
-fn twins_have_the_same_packets() {
-    assert_same_output(&["packets", "show --packet 1-"]);
+fn twins_are_the_same_as_the_response_to_any_request() {
+    let mut problems = Vec::new();
+    for twins in responses::mispaired() {
+        let (api, version) = twins.paired;
+        let [one, other] =
+            twins.frames.each_ref().map(|frame| kafkascope::decode_response(frame, api, version).unwrap().to_json());
+        if one != other {
+            problems.push(format!("{}: {one}", twins.description));
+        }
+    }
+    report(&problems);
 }
 
 #[test]
-fn twins_have_the_same_slices() {
-    assert_same_output(&["slice", "slice --redact all"]);
+fn trees_of_malformed_twins_show_only_single_bytes() {
+    let catalog = Catalog::builtin();
+    let mut problems = Vec::new();
+    for twins in responses::malformed(10 * MANY) {
+        let mut tree = Tree::with_options(DecodeOptions::new(&catalog));
+        dissect(&twins.layout(), &twins.frames[0], &mut tree);
+        if twins.longest_leak(&tree, 0) > MAX_LEAK {
+            problems.push(twins.description);
+        }
+    }
+    report(&problems);
 }
 
+/// The guess at a damaged response may depend on its secret, so these are compared by what their trees show.
 #[test]
-fn twins_have_the_same_reports() {
-    assert_same_output(&[
-        "check --all",
-        "check --all --format json",
-        "check --format html",
-        "describe",
-        "stats",
-        "export --table messages",
-    ]);
+fn pasted_responses_of_twins_show_only_single_bytes() {
+    let catalog = Catalog::builtin();
+    let mut problems = Vec::new();
+    for twins in responses::sound().into_iter().chain(responses::malformed(MANY / 3)) {
+        // With and without the size.
+        for skipped in [0, 4] {
+            let bytes = &twins.frames[0][skipped..];
+            for explained in explain(&catalog, bytes, &Hint::None).unwrap() {
+                let frame = &bytes[explained.start..explained.end];
+                let mut tree = Tree::with_options(DecodeOptions::new(&catalog));
+                match explained.finding {
+                    Finding::Message { fit, .. } => dissect(&fit.layout, frame, &mut tree),
+                    Finding::Response(layout) => dissect(&layout, frame, &mut tree),
+                    Finding::Payload(plan) => dissect_payload(plan, frame, &mut tree),
+                    Finding::Records | Finding::Unknown => continue,
+                };
+                if twins.longest_leak(&tree, skipped + explained.start) > MAX_LEAK {
+                    problems.push(format!("{} from {skipped}: {:?}", twins.description, explained.remarks));
+                }
+            }
+        }
+    }
+    report(&problems);
 }
 
 /// What `explain` makes of some bytes.
@@ -360,13 +310,47 @@ fn explanation(catalog: &Catalog, bytes: &[u8]) -> String {
 fn twins_have_the_same_explanation() {
     let catalog = Catalog::builtin();
     let mut problems = Vec::new();
-    let is_login = |twins: &Twins| twins.description.contains("handshake");
-    let is_recognizable = |twins: &&Twins| twins.handshake.is_none() && (is_login(twins) || !twins.is_header_shifted);
-    for twins in mistakes(&catalog).iter().filter(is_recognizable) {
+    let is_login = |twins: &requests::Twins| twins.description.contains("handshake");
+    let is_recognizable =
+        |twins: &&requests::Twins| twins.handshake.is_none() && (is_login(twins) || !twins.is_header_shifted);
+    for twins in requests::mistakes(MANY).iter().filter(is_recognizable) {
         let [one, other] = twins.frames.each_ref().map(|frame| explanation(&catalog, frame));
         if one != other {
             problems.push(format!("{}:\n{one}\n{other}", twins.description));
         }
     }
     assert!(problems.is_empty(), "{} differ:\n{}", problems.len(), problems.join("\n"));
+}
+
+/// Its claims are shown, so it has no twin. But with their bytes, the token could be used as it is.
+#[test]
+fn no_output_has_the_bytes_of_an_unsigned_jwt() {
+    const CLAIMS: &str = "eyJzdWIiOiJhbGljZSJ9";
+    let token = format!("n,,\x01auth=Bearer eyJhbGciOiJub25lIn0.{CLAIMS}.\x01\x01");
+    let login = [
+        (Side::Request, crate::frame(&[b"\0\x11\0\x01\0\0\0\x01\0\x03app\0\x0bOAUTHBEARER"])),
+        (Side::Response, crate::frame(&[b"\0\0\0\x01\0\0\0\0\0\0"])),
+        (Side::Request, crate::frame(&[b"\0\x24\0\0\0\0\0\x02\0\x03app", &crate::frame(&[token.as_bytes()])])),
+    ];
+    let capture = pcapng(&login, &[]);
+    let output = |arguments: &[&str]| {
+        let output = crate::kafkascope(arguments).arg("-").write_stdin(capture.clone()).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let fields = output(&["export", "--table", "fields"]);
+    let claims: Value = serde_json::from_str(fields.lines().find(|row| row.contains(".claims")).unwrap()).unwrap();
+    assert_eq!(
+        json!([claims["hex"], claims["value"], claims["label"]]),
+        json!([null, r#"{"sub":"alice"}"#, "withheld"])
+    );
+    assert!(output(&["show"]).contains(r#"Claims json = {"sub":"alice"}"#));
+    // Only the claims have a "z", which is 7a in hex.
+    for (arguments, shown) in [
+        (["show", "--format", "dump"], " 7a "),
+        (["show", "--packet", "5"], " 7a "),
+        (["list", "-f", "frame contains zdW"], "SaslAuthenticate"),
+    ] {
+        assert!(!output(&arguments).contains(shown), "{arguments:?}");
+        assert!(output(&[&arguments[..], &["--show-secrets"]].concat()).contains(shown), "{arguments:?}");
+    }
 }

@@ -15,4 +15,5 @@ mod indexing;
 mod leaks;
 #[path = "../corpus/saving.rs"]
 mod saving;
+mod secret_owners;
 mod tour;

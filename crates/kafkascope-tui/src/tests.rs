@@ -59,6 +59,7 @@ mod tables;
 mod tasks;
 mod traffic;
 mod truth;
+mod twins;
 mod views;
 
 const MONOCHROME: Theme = Theme::new(ColorDepth::None, Background::Dark);

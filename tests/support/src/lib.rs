@@ -20,6 +20,7 @@ pub mod json;
 pub mod metrics;
 mod recordings;
 mod trials;
+pub mod twins;
 
 use std::io::Read;
 use std::path::{Path, PathBuf};

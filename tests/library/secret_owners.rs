@@ -1,0 +1,58 @@
+//! The decoder withholds secrets unless it is told otherwise. These are the only files that may tell it so.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use kafkascope_testing::project_path;
+use regex::Regex;
+
+const OWNERS: [&str; 18] = [
+    // The user asks for secrets, or has typed the bytes.
+    "src/cli/resolve.rs",
+    "src/api/message.rs",
+    "crates/kafkascope-pages/src/message/change.rs",
+    "crates/kafkascope-render/src/json_import.rs",
+    // The policy itself.
+    "crates/kafkascope-protocol/src/dissect.rs",
+    "crates/kafkascope-protocol/src/dissect/metadata_log.rs",
+    "crates/kafkascope-protocol/src/dissect/secrets.rs",
+    // They tell what a message is, and show nothing of it.
+    "crates/kafkascope-index/src/checker.rs",
+    "crates/kafkascope-paste/src/explain/score.rs",
+    "crates/kafkascope-protocol/src/dissect/decode.rs",
+    "crates/kafkascope-protocol/src/dissect/fit.rs",
+    "crates/kafkascope-repair/src/budget.rs",
+    "crates/kafkascope-traffic/src/conversation/clusters/signs.rs",
+    "crates/kafkascope-traffic/src/conversation/context.rs",
+    "crates/kafkascope-traffic/src/conversation/detect.rs",
+    "crates/kafkascope-traffic/src/conversation/topics.rs",
+    // They pass on bytes as they are.
+    "crates/kafkascope-protocol/src/encode/collect.rs",
+    "crates/kafkascope-proxy/src/rewrite.rs",
+];
+
+/// The Rust files in a folder that aren't tests.
+fn sources(folder: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let paths = paths.filter(|path| path.file_stem().is_some_and(|name| name != "tests"));
+    let files = paths.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
+    files.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
+}
+
+#[test]
+fn only_the_owners_ask_for_secrets_and_each_says_why() {
+    let asks =
+        Regex::new(r"show_secrets(: | = )(true|line\.)|showing_secrets\(true|(^|\{)\s*SecretAccess::(Internal|Shown)")
+            .unwrap();
+    let mut found = BTreeSet::new();
+    for path in ["src", "crates"].iter().flat_map(|folder| sources(&project_path(folder))) {
+        let text = fs::read_to_string(&path).unwrap();
+        let lines: Vec<&str> = text.lines().take_while(|line| *line != "mod tests {").collect();
+        for pair in lines.windows(2).filter(|pair| asks.is_match(pair[1])) {
+            assert!(pair[0].trim_start().starts_with("//"), "{}: say why above {}", path.display(), pair[1]);
+            found.insert(path.clone());
+        }
+    }
+    assert_eq!(found, OWNERS.into_iter().map(project_path).collect());
+}

@@ -1,0 +1,49 @@
+//! Twins are two inputs that differ only in a secret. Every output must be the same for both, whatever mistake the
+//! sender has made around that secret.
+//!
+//! `KAFKASCOPE_TWINS=SEED:CASES cargo test twins` makes other mistakes, and this many in each message.
+
+pub mod requests;
+pub mod responses;
+
+use std::sync::LazyLock;
+
+use fastrand::Rng;
+use kafkascope_protocol::encode::frame_from_json;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use serde_json::Value;
+
+use crate::capture::Capture;
+use crate::thoroughness;
+
+/// They have the same length, and differ in every character.
+pub const SECRETS: [&str; 2] = ["Zq7wXk9vRt2mYp4sLh6n", "b3Ke0TfA8uNc5GdW1yJr"];
+const SECRET_NAME: &str = "ssl.key.password";
+
+static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
+
+/// Two captures with a connection for each request, and then for each response.
+pub fn captures(requests: &[requests::Twins], responses: &[responses::Twins]) -> [Vec<u8>; 2] {
+    [0, 1].map(|twin| {
+        let mut capture = Capture::new(&[]);
+        requests::record(&mut capture, requests, twin);
+        responses::record(&mut capture, responses, twin);
+        capture.bytes
+    })
+}
+
+/// The source of mistakes, and their number in each message.
+fn trials(usual_cases: u32) -> (Rng, u32) {
+    let wanted = std::env::var("KAFKASCOPE_TWINS").unwrap_or(format!("1:{}", usual_cases * thoroughness()));
+    let (seed, cases) = wanted.split_once(':').unwrap();
+    (Rng::with_seed(seed.parse().unwrap()), cases.parse().unwrap())
+}
+
+fn encode(side: Side, api: &str, version: i16, message: &Value) -> Vec<u8> {
+    frame_from_json(&CATALOG, CATALOG.api_by_name(api).unwrap().key, side, version, message).unwrap()
+}
+
+fn frame(parts: &[&[u8]]) -> Vec<u8> {
+    let body = parts.concat();
+    [&(body.len() as u32).to_be_bytes(), body.as_slice()].concat()
+}
