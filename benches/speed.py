@@ -9,6 +9,7 @@ machine. The tasks take turns, and the fastest run of each counts, with its memo
 import argparse
 import shutil
 import sys
+import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,6 +25,7 @@ class Goal(NamedTuple):
 
 CAPTURES = ("production", "small", "bulk", "lz4")
 COPY = "copying with tcpdump"
+SAVE = "saving with tcpdump"
 GOALS = (
     Goal("list", COPY, 2, 64),
     Goal("check", COPY, 4, 200),
@@ -45,6 +47,8 @@ TREE_GOALS = (
     Goal("export --exchanges", COPY, 8, 120),
     Goal("packets", COPY, 5, 64),
 )
+# These write files, and so does their baseline. A slice of messages has no goal of its own.
+SLICE_GOALS = (Goal("slice --packets --redact none", SAVE, 3, 80), Goal("slice --packets", "slice", 1, 80))
 # Small requests cost more per byte, and compressed ones expand.
 OTHER_RATIOS = {
     ("small", "list"): 3,
@@ -58,16 +62,27 @@ OTHER_RATIOS = {
 }
 
 
+def saving_commands(program: str, capture: Path, folder: Path) -> dict[str, list[str]]:
+    # Run by root, tcpdump writes as another user.
+    folder.chmod(0o777)
+    commands = {SAVE: ["tcpdump", "-w", str(folder / "copy.pcap"), "-r", str(capture)]}
+    for task in ("slice", *(goal.task for goal in SLICE_GOALS)):
+        commands[task] = [program, *task.split(), "-o", str(folder / "slice.pcapng"), str(capture)]
+    return commands
+
+
 def check(program: str, capture: Path, runs: int) -> list[bool]:
     """Prints a line for each goal, and returns which ones are met."""
     goals = GOALS + TREE_GOALS if capture.stem in TREE_CAPTURES else GOALS
     commands = {COPY: ["tcpdump", "-w", "-", "-r", str(capture)]}
     commands |= {goal.task: [program, *goal.task.split(), str(capture)] for goal in goals}
-    rounds = [{task: measure(command) for task, command in commands.items()} for _ in range(runs)]
+    with tempfile.TemporaryDirectory() as folder:
+        commands |= saving_commands(program, capture, Path(folder))
+        rounds = [{task: measure(command) for task, command in commands.items()} for _ in range(runs)]
     fastest = {task: min(results[task] for results in rounds) for task in commands}
     print(f"{capture.stem}: tcpdump copies it in {fastest[COPY][0]:.3f} s")
     met = []
-    for goal in goals:
+    for goal in goals + SLICE_GOALS:
         seconds, megabytes = fastest[goal.task]
         ratio, allowed = seconds / fastest[goal.baseline][0], OTHER_RATIOS.get((capture.stem, goal.task), goal.ratio)
         met.append(ratio <= allowed and megabytes <= goal.megabytes)

@@ -194,7 +194,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 self.state.sensitivity = Sensitivity::of_configuration(name.unwrap_or_default());
             }
             (Some(FieldRole::ConfigResource), Value::Int(resource)) => {
-                self.state.in_loggers = resource == BROKER_LOGGER
+                self.state.in_loggers = resource == BROKER_LOGGER;
             }
             _ => {}
         }
