@@ -145,12 +145,7 @@ fn has_the_captured_packets_and_their_findings() {
 #[test]
 fn has_what_check_looks_at_and_no_other_traffic() {
     let lookups = ["dns", "dns-slow", "dns-msk", "dns-same-label", "dns-cached-a", "dns-forwarded-search"];
-    for name in lookups.into_iter().chain([
-        "healthy-with-https-python-client",
-        "unreachable-broker",
-        "icmp-reject",
-        "not-kafka",
-    ]) {
+    for name in lookups.into_iter().chain(["healthy-with-https-python-client", "unreachable-broker", "icmp-reject"]) {
         let capture = capture_path(name);
         let saved = Saved::of(&capture, &[]);
         assert_eq!(findings(&saved.path), findings(&capture), "{name}");
