@@ -140,7 +140,7 @@ fn save_packets(
     let has_whole_matches = arguments.connections && matches.is_some();
     let saved = if has_whole_matches || !input.numbers.is_empty() || input.count.is_some() {
         let numbers = &selected_messages(slicer.index, matches, input)?;
-        let period = input.filter.as_ref().filter(|_| !arguments.connections);
+        let period = if arguments.connections { None } else { input.filter.as_ref() };
         slicer.write_packets(&PacketChoice::Messages { numbers, period }, target)?
     } else {
         let traffic = &kafka_traffic(slicer.index, slicer.decoding);

@@ -196,8 +196,8 @@ impl<'i, 'p> PacketCursor<'i, 'p> {
     pub fn payload(&mut self, PacketEntry(packet): &PacketEntry, bytes: &[u8]) -> Payload {
         let Some(tcp) = self.index.tcp_in(packet, bytes) else { return Payload::default() };
         let cargo = self.index.cargo(packet, &tcp.header, &mut self.finder);
-        let parts = cargo.parts.iter().filter(|_| !cargo.is_tls);
-        let pieces = parts.map(|part| Piece {
+        let plain_parts = if cargo.is_tls { &[] } else { &cargo.parts[..] };
+        let pieces = plain_parts.iter().map(|part| Piece {
             message: part.message,
             offset: part.offset as usize,
             bytes: part.bytes.start as usize..part.bytes.end as usize,

@@ -274,7 +274,8 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
 
     /// Packet counts.
     pub fn packets(&self) -> PacketCounters {
-        let busiest_udp_port = self.udp_ports.busiest.filter(|_| self.counters().messages == 0);
+        let has_messages = self.counters().messages > 0;
+        let busiest_udp_port = if has_messages { None } else { self.udp_ports.busiest };
         PacketCounters { lost_fragments: self.segments.lost_fragments(), busiest_udp_port, ..self.packets }
     }
 

@@ -348,7 +348,7 @@ impl HalfConnection {
         self.discard_before(i64::MAX, sequence, length, out);
     }
 
-    /// The same for the part of a segment before a position.
+    /// Reports the bytes of a segment that lie before `limit` as discarded.
     #[cold]
     fn discard_before<S: StreamSink + ?Sized>(
         &mut self,

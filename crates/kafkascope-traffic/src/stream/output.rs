@@ -208,8 +208,12 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
 
     /// Tells the sink now that a stream was given up at this offset, instead of with its next bytes.
     pub(super) fn interrupt(&mut self, offset: u64) {
-        let told = self.notifier.skipped.as_mut().and_then(|skipped| skipped.told.get_mut(self.direction as usize));
-        if let Some(told @ None) = told.filter(|_| self.notifier.is_open) {
+        if !self.notifier.is_open {
+            return;
+        }
+        let Some(skipped) = &mut self.notifier.skipped else { return };
+        let Some(told) = skipped.told.get_mut(self.direction as usize) else { return };
+        if told.is_none() {
             *told = Some(offset + 1);
             self.pass_gap(offset, 1, Extent::Unknown, GapCause::BufferLimit);
         }

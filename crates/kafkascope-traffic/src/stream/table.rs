@@ -141,7 +141,9 @@ impl Reassembler {
         if let Some(slot) = self.slot(known, key, side, segment, sink) {
             self.last = slot;
             self.with_flow(slot, sink, |flow, out| {
-                if let Some(packet) = packet.filter(|_| flow.may_be_subflow()) {
+                if let Some(packet) = packet
+                    && flow.may_be_subflow()
+                {
                     flow.follow_subflow(side, packet, out);
                 }
                 flow.push(side, segment, out);

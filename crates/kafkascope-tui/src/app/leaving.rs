@@ -94,7 +94,7 @@ impl App {
             self.mode = Mode::Leave(departure);
             return true;
         }
-        if let Some(catching_up) = catching_up.filter(|_| !has_caught_up) {
+        if !has_caught_up && let Some(catching_up) = catching_up {
             self.wait(LATEST_PACKETS, Deferred::Leave(Box::new(departure), catching_up));
             return false;
         }

@@ -102,10 +102,11 @@ impl<'a, 'p> Masker<'a, 'p> {
         }
         is_overwritten |= scrub_copies(data.get_mut(..done).unwrap_or_default(), attempt);
         for piece in &payload.pieces {
-            let end = piece.bytes.end.min(data.len());
-            let Some(own) = data.get_mut(piece.bytes.start..end).filter(|_| piece.bytes.start >= done) else {
+            if piece.bytes.start < done {
                 continue;
-            };
+            }
+            let end = piece.bytes.end.min(data.len());
+            let Some(own) = data.get_mut(piece.bytes.start..end) else { continue };
             let length = self.cursor.matching_length(packet, piece, own).map_err(|error| unreadable(packet, &error))?;
             let (matching, rest) = own.split_at_mut(length.min(own.len()));
             is_overwritten |= self.patches.of(piece.message, self.slicer, attempt)?.apply(piece.offset, matching);
@@ -177,7 +178,10 @@ fn tls_length(data: &[u8], start: usize, payload: &Payload) -> usize {
     match data.get(start..).unwrap_or_default() {
         // With this alert, a server refuses a client that doesn't speak TLS.
         alert @ [21, 3, _, 0, 2, 2, _] => alert.len(),
-        records if payload.is_tls => tls_records_in(records, payload.continued.filter(|_| start == 0)),
+        records if payload.is_tls => {
+            let continued = if start == 0 { payload.continued } else { None };
+            tls_records_in(records, continued)
+        }
         _ => 0,
     }
 }

@@ -13,7 +13,7 @@ impl KafkaConnection {
         counters.skipped_bytes += self.requests.take_skipped() + self.responses.take_skipped();
     }
 
-    /// The same at the end of the connection, when buffered bytes can't either.
+    /// Counts all bytes that are in no message as skipped. The connection has ended, so this includes buffered ones.
     pub(super) fn count_rest_as_skipped(&mut self, counters: &mut Counters) {
         for stream in [&mut self.requests, &mut self.responses] {
             counters.skipped_bytes += std::mem::take(&mut stream.unaccounted);

@@ -39,11 +39,16 @@ impl Flow {
         packet: &Packet<'_>,
         out: &mut Output<'_, S>,
     ) {
-        let Some(outline) = TcpOutline::of(packet).filter(|_| !self.is_closed) else { return };
+        if self.is_closed {
+            return;
+        }
+        let Some(outline) = TcpOutline::of(packet) else { return };
         let segment = &outline.segment;
         let Some(option) = outline.multipath() else {
             // The server has declined it.
-            self.subflow.take_if(|_| segment.syn);
+            if segment.syn {
+                self.subflow = None;
+            }
             return;
         };
         if option.is_join || self.subflow.get_or_insert_default().shows_other_subflow(side, segment, option) {

@@ -122,7 +122,10 @@ impl TlsConnection {
 
     /// Reports the bytes that won't be decrypted any more. Nothing shows how much of them is plaintext, so all count.
     fn report_discarded<S: StreamSink + ?Sized>(&mut self, context: &mut Context<S>) {
-        let Some(readers) = self.readers.as_ref().filter(|_| self.is_open) else { return };
+        if !self.is_open {
+            return;
+        }
+        let Some(readers) = &self.readers else { return };
         let discarded = self.unaccounted.saturating_sub(readers.iter().map(RecordReader::buffered).sum());
         if discarded > 0 {
             self.unaccounted -= discarded;

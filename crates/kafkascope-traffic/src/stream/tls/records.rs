@@ -224,7 +224,7 @@ impl RecordReader {
         self.pass_record(length)
     }
 
-    /// The same for a record that can't be read.
+    /// Moves past a record, whether or not it could be read.
     fn pass_record(&mut self, length: usize) -> Origin {
         self.skip(HEADER + length);
         while self.segments.front().is_some_and(|(end, _)| *end < self.start) {
