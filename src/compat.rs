@@ -3,8 +3,8 @@
 //! The lists have the names that were released. Don't extend them: new items belong in `api`.
 
 pub use kafkascope_paste::notation as paste;
+pub use kafkascope_protocol::repair;
 pub use kafkascope_protocol::{protocol, wire};
-pub use kafkascope_repair as repair;
 pub use kafkascope_traffic::{conversation, stream};
 
 /// Encodes messages.
@@ -43,9 +43,9 @@ pub mod index {
             cancelled: &AtomicBool,
             listener: &dyn Fn(Update),
         ) {
-            let historian = kafkascope_models::historian::new;
+            let batch_outcomes = kafkascope_models::batch_outcomes::new;
             let follower = kafkascope_index::matching::Follower::polling(cancelled);
-            kafkascope_index::records::follow(index, decoding, filter, historian, follower, listener);
+            kafkascope_index::records::follow(index, decoding, filter, batch_outcomes, follower, listener);
         }
     }
 }

@@ -14,7 +14,9 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use kafkascope_config::registry::{encoded, subject_path};
-use kafkascope_record_schemas::registry::{LookupError, Reference, Registered, Registry, Row, SchemaId, Subject};
+use kafkascope_protocol::record_schemas::registry::{
+    LookupError, Reference, Registered, Registry, Row, SchemaId, Subject,
+};
 use serde_json::Value;
 
 use self::http::Failure;

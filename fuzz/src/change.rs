@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use kafkascope_pages::message::change::{Target, changed};
-use kafkascope_pages::message::decoded::DecodedMessage;
-use kafkascope_pages::pasted::{Found, Hints, find};
+use kafkascope_inspect::change::{Target, changed};
+use kafkascope_inspect::decoded::DecodedMessage;
+use kafkascope_inspect::pasted::{Found, Hints, find};
 
 use super::{catalog, decoding};
 

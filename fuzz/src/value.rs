@@ -6,7 +6,9 @@ use kafkascope::dissect::{DecodeOptions, Decoders, MessageLayout};
 use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::protocol::Side;
 use kafkascope_base::json_syntax::is_json;
-use kafkascope_record_schemas::registry::{LookupError, Reference, Registered, Registry, SchemaId, SchemaType};
+use kafkascope_protocol::record_schemas::registry::{
+    LookupError, Reference, Registered, Registry, SchemaId, SchemaType,
+};
 use serde_json::value::RawValue;
 
 use super::check_text;

@@ -168,7 +168,7 @@ impl Question {
             keys,
             filter: filter.map(|filter| Matcher::new(Arc::new(filter), decoding)),
             jobs: available_parallelism().unwrap_or(NonZeroUsize::MIN),
-            historian: Some(kafkascope_models::historian::new),
+            batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
             early_damage,
             on_damage: Box::new(on_damage),
             ..CaptureInput::new(captures, &SCHEMAS)

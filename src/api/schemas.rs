@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
+use kafkascope_protocol::record_schemas::saved_registry::SavedRegistry;
 use kafkascope_protocol::values::framing::RecordPart;
-use kafkascope_record_schemas::saved_registry::SavedRegistry;
 use kafkascope_render::json;
 
 use super::{Error, SCHEMAS};

@@ -8,7 +8,7 @@ use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_findings::{Severity, infos};
 use kafkascope_pages::html::Contents;
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only, Verdict};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only};
 
 use super::args::CheckArgs;
 use super::context::Context;
@@ -72,7 +72,7 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
 /// A capture can't be judged if no message matches the filter, only one direction was captured, or there is no
 /// response. The same applies if at least half of the messages can't be decoded, or half of the keys and values lack
 /// their schema.
-pub(super) fn judge(verdict: Option<Verdict>, level: Severity) -> anyhow::Result<End> {
+pub(super) fn judge(verdict: Option<CheckOutcome>, level: Severity) -> anyhow::Result<End> {
     let verdict = verdict.context("the capture wasn't examined")?;
     match verdict.inconclusive {
         _ if verdict.worst >= Some(level) => Ok(End::Found),

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_inspect::reader;
 use kafkascope_pages::diff::DiffOptions;
-use kafkascope_pages::message::reader;
 use kafkascope_pipeline::Numbers;
 use kafkascope_report::diff;
 use kafkascope_report::diff::Snapshot;

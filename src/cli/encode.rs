@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use anyhow::{Context as _, bail};
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
-use kafkascope_pages::message::notation::{Listing, Notation};
+use kafkascope_inspect::notation::{Listing, Notation};
 use kafkascope_protocol::encode::{EncodeError, EncodedMessage, PlacedMessage};
 use kafkascope_protocol::protocol::Catalog;
 use serde_json::Value;

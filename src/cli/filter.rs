@@ -1,7 +1,7 @@
 //! The filter of `--filter`, `--from` and `--to`.
 
 use anyhow::{Context, bail};
-use kafkascope_grouping::FieldColumns;
+use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{FIELDS, Filter, WIRESHARK_FIELDS};
 use kafkascope_query::zone::Zone;

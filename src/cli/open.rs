@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, bail};
 use kafkascope_index::MessageIndex;
-use kafkascope_pages::pasted::{Hints, Origin};
+use kafkascope_inspect::pasted::{Hints, Origin};
 use kafkascope_pipeline::Summary;
 use kafkascope_traffic::capture::{InputDescription, Reread};
 use kafkascope_tui::{self as tui, Document, Exit, FirstInput, InputOptions, Pasted, ProxyInfo, Subject};

@@ -9,7 +9,7 @@ use clap::{ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches};
 use kafkascope_base::suggest::did_you_mean;
 
 use super::args::{Arguments, CaptureOptions, Command, CommandLine, Files, ValueOptions};
-use super::habits::{self, Rewrite};
+use super::foreign_options::{self, Rewrite};
 use super::normalize::normalize;
 use super::{help, tips};
 
@@ -23,7 +23,9 @@ pub(crate) fn parse(
     let parse = |arguments: &[OsString]| parse_normalized(&mut root.clone(), arguments, default_command);
     let parsed = parse(&arguments);
     let is_accepted = !parsed.as_ref().is_err_and(clap::Error::use_stderr);
-    match habits::rewrite(&root, &arguments, is_accepted, |rewrite: &Rewrite| parse(&rewrite.arguments()).is_ok()) {
+    match foreign_options::rewrite(&root, &arguments, is_accepted, |rewrite: &Rewrite| {
+        parse(&rewrite.arguments()).is_ok()
+    }) {
         Some(rewrite) if rewrite.is_certain => {
             Ok(CommandLine { names_json: rewrite.names_json, ..parse(&rewrite.arguments())? })
         }

@@ -215,7 +215,7 @@ pub(super) fn all_messages(
         topics: topic_sources::looking_ahead(topics, &captures, catalog, options, &keys, look_ahead),
         options: options.clone(),
         keys,
-        historian: Some(kafkascope_models::historian::new),
+        batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
         ..CaptureInput::new(captures, catalog)
     }
 }

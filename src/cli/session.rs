@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::bail;
 use kafkascope_formats::format::Format;
+use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::{exchanges, list, ndjson};
-use kafkascope_grouping::FieldColumns;
 use kafkascope_live::{Clock, Relay, RelayState};
 use kafkascope_pipeline::Summary;
 use kafkascope_protocol::values::Patience;

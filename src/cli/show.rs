@@ -2,9 +2,9 @@
 
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::tree_text;
+use kafkascope_inspect::notation::Notation;
+use kafkascope_inspect::{dump, notation};
 use kafkascope_pages::html::messages;
-use kafkascope_pages::message::notation::Notation;
-use kafkascope_pages::message::{dump, notation};
 
 use super::args::ShowArgs;
 use super::context::Context;

@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
+use kafkascope_certificates::roots;
 use kafkascope_config::ConfigError;
 use kafkascope_config::registry::{Credentials, Location, Secret, Url};
 use kafkascope_config::values::ValueSettings;
-use kafkascope_os::trust::roots;
 use kafkascope_protocol::dissect::Decoders;
-use kafkascope_record_schemas::registry::Registry;
-use kafkascope_record_schemas::saved_registry::SavedRegistry;
+use kafkascope_protocol::record_schemas::registry::Registry;
+use kafkascope_protocol::record_schemas::saved_registry::SavedRegistry;
 
 use super::args::ValueOptions;
 use super::terminal::Terminal;

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use kafkascope_base::text::display_text;
 use kafkascope_config::registry::subject_path;
-use kafkascope_record_schemas::registry::Row;
-use kafkascope_record_schemas::saved_registry::SavedRegistry;
+use kafkascope_protocol::record_schemas::registry::Row;
+use kafkascope_protocol::record_schemas::saved_registry::SavedRegistry;
 use serde_json::Value;
 
 use super::http::{Client, Failure};

@@ -8,10 +8,9 @@ use std::{fmt, thread};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use kafkascope_base::text::escaped;
+use kafkascope_certificates::{Roots, Trust};
 use kafkascope_config::registry::{Credentials, Url};
-use kafkascope_os::trust;
-use kafkascope_os::trust::{Roots, Trust};
-use kafkascope_record_schemas::registry::ServerError;
+use kafkascope_protocol::record_schemas::registry::ServerError;
 use serde_json::Value;
 use ureq::http::{HeaderValue, Response, Uri};
 use ureq::unversioned::resolver::DefaultResolver;
@@ -238,7 +237,7 @@ impl Client {
         };
         let unreachable =
             |cause: &str| Failure::Unavailable(format!("cannot reach the registry {}: {cause}", self.url));
-        if let Some(cause) = tls.and_then(trust::refusal) {
+        if let Some(cause) = tls.and_then(kafkascope_certificates::refusal) {
             return unreachable(&cause);
         }
         let cause = match (error, tls) {
@@ -278,7 +277,7 @@ fn tls_cause(error: &rustls::Error) -> String {
         rustls::Error::AlertReceived(HandshakeFailure) => format!(
             "it refuses the TLS handshake; it must not require a client certificate, and needs a cipher suite with \
              ECDHE and AES-GCM or ChaCha20, and a key of {}",
-            trust::SUPPORTED_KEYS
+            kafkascope_certificates::SUPPORTED_KEYS
         ),
         rustls::Error::InvalidMessage(_) => "it doesn't speak TLS; try http://".into(),
         _ => format!("TLS: {error}").replace('"', "'"),

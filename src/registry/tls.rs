@@ -4,8 +4,7 @@ use std::fmt;
 use std::io::{Read, Write};
 use std::sync::Arc;
 
-use kafkascope_os::trust;
-use kafkascope_os::trust::Trust;
+use kafkascope_certificates::Trust;
 use rustls::pki_types::ServerName;
 use rustls::{ALL_VERSIONS, ClientConnection, StreamOwned};
 use ureq::Error;
@@ -31,7 +30,8 @@ impl<Tcp: Transport> Connector<Tcp> for TlsConnector {
         let Some(trust) = &self.0 else { return Ok(Some(Either::A(tcp))) };
         let host = details.uri.host().ok_or(Error::HostNotFound)?.trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(|_| Error::HostNotFound)?;
-        let config = trust::client_config(Arc::clone(trust), host, ALL_VERSIONS)?.with_no_client_auth();
+        let config =
+            kafkascope_certificates::client_config(Arc::clone(trust), host, ALL_VERSIONS)?.with_no_client_auth();
         let mut socket = TransportAdapter::new(tcp.boxed(), Arc::clone(&details.current_time));
         socket.set_timeout(details.timeout);
         let mut connection = ClientConnection::new(Arc::new(config), name)?;

@@ -112,11 +112,11 @@ fn links_lead_to_files_and_headings() {
         ".ci/README.md",
         "benches/README.md",
         "examples/spark/README.md",
-        "crates/kafkascope-findings/src/rules/README.md",
-        "crates/kafkascope-formats/README.md",
-        "crates/kafkascope-models/README.md",
-        "crates/kafkascope-proxy/README.md",
-        "crates/kafkascope-report/README.md",
+        "crates/diagnosis/findings/src/rules/README.md",
+        "crates/dissector/formats/README.md",
+        "crates/diagnosis/models/README.md",
+        "crates/app/proxy/README.md",
+        "crates/app/report/README.md",
     ];
     let mut broken = Vec::new();
     for page in pages().into_iter().chain(others.map(str::to_owned)) {

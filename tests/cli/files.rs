@@ -220,7 +220,7 @@ fn refuses_to_replace_inputs() {
     fs::write(folder.path("keys.log"), "# keys\n").unwrap();
     fs::hard_link(folder.path("keys.log"), folder.path("link.log")).unwrap();
     fs::write(folder.path("config.toml"), "[screen]\n").unwrap();
-    let schema = project_path("crates/kafkascope-protocol/schemas/messages/FetchRequest.json");
+    let schema = project_path("crates/core/protocol/schemas/messages/FetchRequest.json");
     fs::create_dir_all(folder.path("drafts/new")).unwrap();
     fs::copy(schema, folder.path("drafts/new/FetchRequest.json")).unwrap();
     for (arguments, input) in [

@@ -4,7 +4,7 @@
 //!
 //! | tests | what they need |
 //! | --- | --- |
-//! | `cookbook`, `habits`, `manual` (completion), `proxy::command`, `proxy::settings` | a Unix shell |
+//! | `cookbook`, `foreign_options`, `manual` (completion), `proxy::command`, `proxy::settings` | a Unix shell |
 //! | `files`, `folders` | modes, owners, links and `ulimit` |
 //! | `follow`, `proxy_recording`, two tests in `proxy`, one in `registry` | signals or named pipes |
 //! | `live`, `live_pid`, `live_ssh`, `recorder`, `viewers` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
@@ -49,10 +49,10 @@ mod fold;
 mod folders;
 #[cfg(unix)]
 mod follow;
+#[cfg(unix)]
+mod foreign_options;
 mod grouping;
 mod guides;
-#[cfg(unix)]
-mod habits;
 mod help;
 mod hosts;
 mod html;

@@ -212,7 +212,7 @@ fn groups(messages: &[Json]) -> Rows {
 
 /// The oldest version of each API that Kafka 4 supports.
 fn oldest_versions() -> BTreeMap<String, i64> {
-    let text = fs::read_to_string(project_path("crates/kafkascope-protocol/schemas/versions.tsv")).unwrap();
+    let text = fs::read_to_string(project_path("crates/core/protocol/schemas/versions.tsv")).unwrap();
     let mut lines = text.lines().map(|line| line.split('\t').collect::<Vec<_>>());
     let release = lines.next().unwrap().iter().position(|title| title.starts_with("4.")).unwrap();
     let requests = lines.filter(|cells| cells[1] == "request" && !cells[release].is_empty());

@@ -11,25 +11,25 @@ const OWNERS: [&str; 18] = [
     // The user asks for secrets, or has typed the bytes.
     "src/cli/resolve.rs",
     "src/api/message.rs",
-    "crates/kafkascope-pages/src/message/change.rs",
-    "crates/kafkascope-render/src/json_import.rs",
+    "crates/dissector/inspect/src/change.rs",
+    "crates/core/render/src/json_import.rs",
     // The policy itself.
-    "crates/kafkascope-protocol/src/dissect.rs",
-    "crates/kafkascope-protocol/src/dissect/metadata_log.rs",
-    "crates/kafkascope-protocol/src/dissect/secrets.rs",
+    "crates/core/protocol/src/dissect.rs",
+    "crates/core/protocol/src/dissect/metadata_log.rs",
+    "crates/core/protocol/src/dissect/secrets.rs",
     // They tell what a message is, and show nothing of it.
-    "crates/kafkascope-index/src/checker.rs",
-    "crates/kafkascope-paste/src/explain/score.rs",
-    "crates/kafkascope-protocol/src/dissect/decode.rs",
-    "crates/kafkascope-protocol/src/dissect/fit.rs",
-    "crates/kafkascope-repair/src/budget.rs",
-    "crates/kafkascope-traffic/src/conversation/clusters/signs.rs",
-    "crates/kafkascope-traffic/src/conversation/context.rs",
-    "crates/kafkascope-traffic/src/conversation/detect.rs",
-    "crates/kafkascope-traffic/src/conversation/topics.rs",
+    "crates/dissector/index/src/checker.rs",
+    "crates/dissector/paste/src/explain/score.rs",
+    "crates/core/protocol/src/dissect/decode.rs",
+    "crates/core/protocol/src/dissect/fit.rs",
+    "crates/core/protocol/src/repair/budget.rs",
+    "crates/core/traffic/src/conversation/clusters/signs.rs",
+    "crates/core/traffic/src/conversation/context.rs",
+    "crates/core/traffic/src/conversation/detect.rs",
+    "crates/core/traffic/src/conversation/topics.rs",
     // They pass on bytes as they are.
-    "crates/kafkascope-protocol/src/encode/collect.rs",
-    "crates/kafkascope-proxy/src/rewrite.rs",
+    "crates/core/protocol/src/encode/collect.rs",
+    "crates/app/proxy/src/rewrite.rs",
 ];
 
 /// The Rust files in a folder that aren't tests.

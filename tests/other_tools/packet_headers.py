@@ -22,7 +22,7 @@ from typing import NamedTuple
 from xml.etree import ElementTree
 
 ROOT = Path(__file__).parents[2]
-SAMPLES = ROOT / "crates/kafkascope-traffic/src/packet_tree/samples.txt"
+SAMPLES = ROOT / "crates/core/traffic/src/packet_tree/samples.txt"
 CAPTURES = [
     "captures/44-any-nano.pcap",
     "captures/44-any-sll2.pcap",

@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 
 use kafkascope_base::time::Time;
 use kafkascope_base::units::counted;
+use kafkascope_document::Contents;
 use kafkascope_models::model;
 use kafkascope_pipeline::{Renderer, Rows, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
-use kafkascope_query::document::Contents;
 use kafkascope_query::names::code_name;
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_traffic::conversation::Message;

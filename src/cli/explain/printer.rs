@@ -4,11 +4,11 @@ use std::io::{self, Write};
 
 use anyhow::bail;
 use kafkascope_formats::tree_json;
+use kafkascope_inspect::dump;
+use kafkascope_inspect::pasted::{Content, Found, Item};
 use kafkascope_os::files::Output;
 use kafkascope_pages::html::Focus;
 use kafkascope_pages::html::messages::{MessagePage, Section};
-use kafkascope_pages::message::dump;
-use kafkascope_pages::pasted::{Content, Found, Item};
 use kafkascope_pipeline::LARGE;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_render::tree_formatter::TreeFormatter;

@@ -17,7 +17,7 @@ use kafkascope_proxy::client_config::{ClientConfig, Redirect};
 use kafkascope_proxy::command::{ClientCommand, Redirected};
 use kafkascope_proxy::tap::Feed;
 use kafkascope_report::describe::Scope;
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, Only, Verdict};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
 
@@ -134,7 +134,7 @@ struct Report {
 
 /// What `--fail-on` needs to know.
 struct Outcome {
-    verdict: Option<Verdict>,
+    verdict: Option<CheckOutcome>,
     drops: u64,
 }
 
@@ -219,7 +219,7 @@ mod tests {
     #[test]
     fn dropped_traffic_never_passes() {
         let judge = |worst, drops| {
-            let verdict = Some(Verdict { worst, inconclusive: None, is_damaged: false });
+            let verdict = Some(CheckOutcome { worst, inconclusive: None, is_damaged: false });
             Outcome { verdict, drops }.judge(Severity::Warning).ok()
         };
         assert_eq!(judge(Some(Severity::Note), 0), Some(End::Done));

@@ -27,7 +27,7 @@ fn fields_can_have_their_former_names() {
     assert!(raw(&commit).ends_with(&hex("00000009000000000000")));
 
     let catalog = Catalog::builtin();
-    let table = include_str!("../../../crates/kafkascope-protocol/schemas/former_names.tsv");
+    let table = include_str!("../../../crates/core/protocol/schemas/former_names.tsv");
     for (path, _) in table.lines().filter_map(|line| line.split_once('\t')) {
         let message = path.split('.').next().unwrap();
         let mut plans = (0..=catalog.versions(message).last).filter_map(|version| catalog.plan(message, version));

@@ -1,0 +1,307 @@
+//! The section of a client: what it writes, reads and commits, its settings, and its events.
+
+use std::cmp::Reverse;
+
+use kafkascope_base::duration::Duration;
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_base::units::amount;
+use kafkascope_document::Section;
+use kafkascope_models::model::{Admission, Lane, Subject, short_commits};
+use kafkascope_models::observation::{Place, Symbol};
+use kafkascope_models::scene::{Count, Profile, Progress, Records, Role};
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_query::codes;
+
+use super::{events, pace, settings};
+use crate::describe::facts::Facts;
+use crate::describe::sums::{Read, Sent};
+use crate::describe::{Ordered, lag};
+use crate::settings::name_in;
+use crate::wording::{counted, cut_off, joined, listed, number, size};
+
+/// Two of the default intervals of commits, and some time to join a group.
+const COMMIT_PERIOD: Duration = Duration::from_seconds(12);
+const NOT_CAPTURED: &str = "its records weren't captured";
+
+// The lengths of lists. The brief ones are for the first screen.
+const MAX_NAMES: usize = 3;
+const MAX_DIFFERENCES: usize = 4;
+const MAX_LAGS: usize = 8;
+const MAX_BRIEF_TOPICS: usize = 2;
+const MAX_TOPICS: usize = 8;
+const MAX_BRIEF_APIS: usize = 4;
+const MAX_APIS: usize = 16;
+
+pub(in crate::describe) fn section(facts: &Facts<'_>, client: &Profile<'_>) -> Section {
+    let mut section = facts.section(title(facts, client), Subject::of(client.instance));
+    if let Some(producer) = &client.producer {
+        add_writes(facts, client, producer, &mut section);
+        pace::add_of_producer(facts, producer, &mut section);
+        section.add_all("commits", pace::transactions(client, producer));
+    }
+    match &client.consumer {
+        Some(consumer) if is_only_member(client, consumer) => add_membership(facts, client, &mut section),
+        Some(consumer) => add_reads(facts, client, consumer, &mut section),
+        None => {}
+    }
+    if client.roles().next().is_none() {
+        section.add("looked up", looked_up(facts, client));
+        section.add("sent", requests(facts, client));
+    }
+    if !facts.is_brief() {
+        section.add_all("heartbeats", pace::heartbeats(client));
+    }
+    section.add_all("settings", settings::lines(facts, client));
+    if !facts.is_brief() {
+        section.add("differs", differences(client));
+    }
+    events::add_of_client(facts, client, &mut section);
+    section
+}
+
+fn title(facts: &Facts<'_>, client: &Profile<'_>) -> String {
+    let id = client.instance.id.map_or_else(|| "client without an id".to_owned(), |id| facts.names.text(id));
+    let about = joined([
+        client.software(facts.names).or(client.library.map(|library| library.name().to_owned())),
+        client.user().map(|user| format!("user {}", facts.names.text(user))),
+        client.is_broker.then(|| "a broker".to_owned()),
+    ]);
+    let about = if about.is_empty() { about } else { format!(" ({about})") };
+    let hosts = facts.hosts_with_id_of(client.instance);
+    joined([
+        Some(format!("{id} at {}{about}", client.instance.host)),
+        (hosts > 1).then(|| format!("one of {hosts} hosts with this id")),
+    ])
+}
+
+fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, section: &mut Section) {
+    if producer.places.is_empty() {
+        let topics = looked_up(facts, client);
+        let lookups = if topics.is_empty() { topics } else { format!(", looked up {topics}") };
+        return section.add("writes", format!("no records in this capture{lookups}"));
+    }
+    let accounts = producer.places.iter().filter_map(|place| facts.description.partitions.get(place));
+    let sent = Sent::of(accounts.filter_map(|account| account.writer(client.instance)));
+    let is_exact = facts.has_all_of(client.instance);
+    let records = Count::<Records>::new(sent.fates.total(), is_exact);
+    let records = records.map_or_else(|| NOT_CAPTURED.to_owned(), |count| count.to_string());
+    let volume = format!("{}: {records}{}", topics(facts, client, &producer.places), period(facts, producer));
+    if sent.is_plain() && is_exact {
+        section.add("writes", volume + ", all acknowledged");
+    } else {
+        let error = sent.last_error.map(|code| format!("last error {}", codes::name(facts.scene.catalog, code)));
+        section.add("writes", volume);
+        section.add("records", joined([Some(sent.text(facts)), error]));
+    }
+    if !facts.is_brief() {
+        section.add_all("batches", batching(&producer.pace.data, "request"));
+    }
+}
+
+/// Whether a client takes part in a group without reading, as workers of Kafka Connect do.
+fn is_only_member(client: &Profile<'_>, consumer: &Role<'_>) -> bool {
+    let fetches = [ApiKey::FETCH, ApiKey::SHARE_FETCH].into_iter().any(|api| client.activity.has_called(api));
+    !client.groups.is_empty() && !fetches && consumer.places.is_empty()
+}
+
+fn add_membership(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section) {
+    let with_admission = |wanted| {
+        let all = client.groups.iter().copied();
+        let chosen: Vec<_> =
+            all.filter(|group| facts.models.groups.admission(*group, client.instance) == wanted).collect();
+        (!chosen.is_empty()).then(|| groups(facts, &chosen))
+    };
+    let about_records = match client.foreign_protocol(facts.models) {
+        Some(protocol) => format!(", whose protocol type is {}", facts.names.quoted(protocol)),
+        None => "; this capture has no Fetch request from it".to_owned(),
+    };
+    section.add_all("member", with_admission(Admission::Member).map(|groups| format!("of {groups}{about_records}")));
+    section.add_all("refused", with_admission(Admission::Refused).map(|groups| format!("by {groups}")));
+    section.add_all("uses", with_admission(Admission::Unknown).map(|groups| format!("{groups}{about_records}")));
+}
+
+/// `group "billing"`, or `groups "a", "b"`.
+fn groups(facts: &Facts<'_>, groups: &[Symbol]) -> String {
+    let noun = if groups.len() == 1 { "group" } else { "groups" };
+    format!("{noun} {}", listed(groups.iter().map(|group| facts.names.quoted(*group)), MAX_NAMES))
+}
+
+fn add_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, section: &mut Section) {
+    let readers_at = |place: Place| {
+        facts.description.partitions.get(&place).into_iter().flat_map(|account| account.readers_of(client.instance))
+    };
+    let mut places: Vec<Place> = consumer.places.iter().copied().collect();
+    let mut read = Read::default();
+    for reader in places.iter().copied().flat_map(readers_at) {
+        read.add_share(reader, client.instance);
+    }
+    // Commits may name the topics that fetches only have the ids of, so that their partitions would count twice.
+    let has_unnamed_topics = places.iter().any(|(topic, _)| facts.names.generation(*topic).is_none());
+    if has_unnamed_topics && read.fetched.is_some() {
+        places.retain(|place| readers_at(*place).next().is_some());
+    }
+    read.partitions = places.len() as u64;
+
+    section.add("reads", what_it_reads(facts, client, consumer, &places));
+    section.add_all("lag", lags(facts, client));
+    if !facts.is_brief() {
+        section.add("began", read.beginning());
+    }
+    if !read.is_plain() || read.fetched > Some(0) && !facts.is_brief() {
+        section.add_all("records", read.text(facts));
+    }
+    if !facts.is_brief() {
+        section.add_all("batches", batching(&consumer.pace.data, "response with records"));
+    }
+    pace::add_of_consumer(facts, consumer, section);
+    section.add_all("commits", commits(facts, client, consumer, &read));
+}
+
+fn what_it_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, places: &[Place]) -> String {
+    let began_earlier = client.connections.iter().any(|connection| !connection.has_start());
+    let partitions = if !places.is_empty() {
+        topics(facts, client, places)
+    } else if began_earlier && client.activity.has_called(ApiKey::FETCH) {
+        "unknown partitions, because its fetch session began before the capture".to_owned()
+    } else {
+        "no partition in this capture".to_owned()
+    };
+    let own_groups = client.unrefused_groups(facts.models);
+    let groups = if own_groups.is_empty() { String::new() } else { format!(", in {}", groups(facts, &own_groups)) };
+    let volume = match facts.flows.fetched_by(client) {
+        Some(records) if records.at_least() == 0 => records.to_string(),
+        Some(records) => format!("{records}{}", period(facts, consumer)),
+        None => NOT_CAPTURED.to_owned(),
+    };
+    format!("{partitions}{groups}: {volume}")
+}
+
+/// A client's lag in each of its groups. The lag of a partition that it has handed over is its successor's.
+fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
+    let mut by_group = Ordered::<Option<Symbol>, Vec<&Progress<'_>>>::default();
+    for progress in facts.last_held_by(client.instance).iter().filter(|progress| !progress.may_be_fetched_by_id) {
+        by_group.entry(progress.reader.group).or_default().push(progress);
+    }
+    let mut lines = Vec::new();
+    for (group, partitions) in &by_group {
+        let Some(lag) = lag::text(partitions) else { continue };
+        lines.push(match group {
+            Some(group) if by_group.len() > 1 => format!("{lag} for group {}", facts.names.quoted(*group)),
+            _ => lag,
+        });
+    }
+    if !cut_off(&mut lines, MAX_LAGS).is_empty() {
+        lines.push("more groups in --format json".to_owned());
+    }
+    lines
+}
+
+fn commits(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, read: &Read) -> Option<String> {
+    // Share consumers acknowledge records in their fetches.
+    if client.activity.has_called(ApiKey::SHARE_FETCH) {
+        return None;
+    }
+    if let Some(pace) = pace::commits(client, consumer) {
+        return Some(joined([Some(pace), odd_commits(facts, client, consumer)]));
+    }
+    // The protocol shows in requests to the coordinator, which would get the commits, too.
+    let has_coordinator = client.setting("group.protocol").is_some();
+    let would_show = has_coordinator && facts.has_all_of(client.instance);
+    let is_due = client.fetched > Some(0) && client.duration() >= COMMIT_PERIOD;
+    (is_due && would_show && !read.has_commits).then(|| "none in this capture".to_owned())
+}
+
+fn odd_commits(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>) -> Option<String> {
+    if client.retreats > 0 {
+        return counted(client.retreats, "to a lower offset");
+    }
+    let positions =
+        consumer.places.iter().filter_map(|place| facts.models.partitions.positions.get(client.instance, *place));
+    let are_short = facts.has_all_of(client.instance) && short_commits(positions).is_some();
+    are_short.then(|| "none past the last record that it had fetched".to_owned())
+}
+
+/// What a client has written to a topic and read from it.
+#[derive(Default)]
+struct Usage {
+    partitions: u64,
+    records: u64,
+}
+
+/// Lists the topics of some partitions. If some are left out, they are those with the fewest records.
+fn topics<'p>(facts: &Facts<'_>, client: &Profile<'_>, places: impl IntoIterator<Item = &'p Place>) -> String {
+    let mut topics = Ordered::<Symbol, Usage>::default();
+    for place @ (topic, _) in places {
+        let usage = topics.entry(*topic).or_default();
+        usage.partitions += 1;
+        let Some(account) = facts.description.partitions.get(place) else { continue };
+        let shares = account.readers_of(client.instance).filter_map(|reader| reader.shares.get(&client.instance));
+        let written = account.writer(client.instance).map(|written| written.stream.fates.total());
+        usage.records = shares.map(|share| share.records.len()).chain(written).fold(usage.records, u64::saturating_add);
+    }
+    let limit = if facts.is_brief() { MAX_BRIEF_TOPICS } else { MAX_TOPICS };
+    if topics.len() > limit {
+        topics.sort_by_cached_key(|_, usage| Reverse(usage.records));
+    }
+    listed(topics.iter().map(|(topic, usage)| topic_with_extent(facts, *topic, usage.partitions)), limit)
+}
+
+/// `orders (2 of 6 partitions)`.
+fn topic_with_extent(facts: &Facts<'_>, topic: Symbol, used: u64) -> String {
+    let flow = facts.flows.topics.get(&topic);
+    let seen = flow.map_or(0, |flow| flow.partitions.len() as u64);
+    let extent = match flow.and_then(|flow| flow.size) {
+        Some(size) if size > used => format!("{used} of {size} partitions"),
+        _ if seen > used => format!("{used} of at least {seen} partitions"),
+        Some(_) => amount(used, "partition"),
+        None => format!("{} seen", amount(used, "partition")),
+    };
+    let basis = if facts.names.inferred_id(topic).is_some() { "name inferred, " } else { "" };
+    format!("{} ({basis}{extent})", facts.names.text(topic))
+}
+
+/// ` from 0.2 s to 11.0 s`, when the messages with records passed. A burst isn't spread over the whole capture.
+fn period(facts: &Facts<'_>, role: &Role<'_>) -> String {
+    let Some((first, last)) = role.record_period.or(role.pace.data.requests.times) else { return String::new() };
+    let first = facts.clock.at(first);
+    let last = facts.clock.at(last);
+    if first == last { format!(" at {first}") } else { format!(" from {first} to {last}") }
+}
+
+/// `message` is what carries the records.
+fn batching(lane: &Lane, message: &str) -> Option<String> {
+    let rounded_mean = lane.records.saturating_add(lane.requests.count / 2).checked_div(lane.requests.count)?;
+    let compression = match lane.compressed {
+        0 => "uncompressed",
+        bytes if bytes >= lane.bytes => "compressed",
+        bytes if bytes * 2 > lane.bytes => "mostly compressed",
+        _ => "mostly uncompressed",
+    };
+    Some(format!("{} {compression}, {} per {message} on average", size(lane.bytes), amount(rounded_mean, "record")))
+}
+
+fn looked_up(facts: &Facts<'_>, client: &Profile<'_>) -> String {
+    listed(client.activity.wanted.iter().map(|topic| facts.names.quoted(*topic)), MAX_NAMES)
+}
+
+/// The requests of a client that is neither a producer nor a consumer, those with errors first.
+fn requests(facts: &Facts<'_>, client: &Profile<'_>) -> String {
+    let mut apis: Vec<_> = client.activity.calls.iter().filter(|calls| calls.requests > 0).collect();
+    apis.small_code_sort_by_key(|calls| Reverse((calls.failed_requests() > 0, calls.requests)));
+    let texts = apis.iter().map(|calls| {
+        let failed =
+            counted(calls.failed_requests(), "failed").map(|failed| format!(" ({failed})")).unwrap_or_default();
+        format!("{} {}{failed}", number(calls.requests), codes::api(facts.scene.catalog, calls.api))
+    });
+    listed(texts, if facts.is_brief() { MAX_BRIEF_APIS } else { MAX_APIS })
+}
+
+/// What sets a client apart from the other instances of its application.
+fn differences(client: &Profile<'_>) -> String {
+    let texts = client.differences.iter().map(|difference| {
+        let name = name_in(client.library, difference.what);
+        let peers = amount(difference.peers as u64, "peer");
+        format!("{name} {} where {peers} have {}", difference.own, difference.usual)
+    });
+    listed(texts, MAX_DIFFERENCES)
+}

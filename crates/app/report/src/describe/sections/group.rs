@@ -1,0 +1,75 @@
+//! The sections of groups.
+
+use kafkascope_base::units::amount;
+use kafkascope_document::Section;
+use kafkascope_models::model::{Admission, Group, Subject};
+use kafkascope_models::observation::{Instance, Symbol};
+
+use super::events;
+use super::reading::{Reading, first_lines};
+use crate::describe::Ordered;
+use crate::describe::facts::Facts;
+use crate::wording::{joined, listed};
+
+const MAX_MEMBERS: usize = 8;
+
+/// The clients and the topics of a group that are in the scope.
+#[derive(Default)]
+struct Activity<'a> {
+    clients: Vec<Instance>,
+    topics: Ordered<Symbol, Reading<'a>>,
+}
+
+pub(in crate::describe) fn sections(facts: &Facts<'_>, is_wanted: impl Fn(Subject) -> bool) -> Vec<Section> {
+    let mut groups = activities(facts);
+    groups.retain(|name, _| facts.selection.has_group([*name]) && is_wanted(Subject::ALL.group(*name)));
+    groups.iter().filter_map(|(name, activity)| section(facts, *name, activity)).collect()
+}
+
+fn activities<'a>(facts: &Facts<'a>) -> Ordered<Symbol, Activity<'a>> {
+    let mut groups = Ordered::<Symbol, Activity<'a>>::default();
+    for client in facts.selection.clients() {
+        for group in &client.groups {
+            groups.entry(*group).or_default().clients.push(client.instance);
+        }
+    }
+    for (place @ (topic, _), account) in facts.selection.partitions() {
+        for reader in &account.readers {
+            let Some(group) = reader.group else { continue };
+            groups.entry(group).or_default().topics.entry(topic).or_default().add(facts, place, reader);
+        }
+    }
+    groups
+}
+
+fn section(facts: &Facts<'_>, name: Symbol, activity: &Activity<'_>) -> Option<Section> {
+    let names = facts.names;
+    let subject = Subject::ALL.group(name);
+    let clients_with = |admission| {
+        let chosen =
+            activity.clients.iter().filter(|client| facts.models.groups.admission(name, **client) == admission);
+        let texts: Vec<_> =
+            chosen.map(|client| format!("{} at {}", names.client(client.client()), client.host)).collect();
+        listed(texts.into_iter(), MAX_MEMBERS)
+    };
+    let topics = activity.topics.iter().map(|(topic, reading)| reading.line(facts, &names.text(*topic)));
+
+    let mut section = facts.section(format!("group {}", names.text(name)), subject);
+    section.add("state", state(facts, facts.models.groups.get(name)?));
+    section.add("members", clients_with(Admission::Member));
+    section.add("refused", clients_with(Admission::Refused));
+    section.add("others", clients_with(Admission::Unknown));
+    section.add_all("reads", first_lines(facts, topics));
+    section.add_all("events", events::of_subject(facts, subject, subject.cluster(names)));
+    Some(section)
+}
+
+fn state(facts: &Facts<'_>, group: &Group) -> String {
+    let rebalances = amount(group.rebalances, "rebalance");
+    joined([
+        group.protocol.name().map(|protocol| format!("{protocol} protocol")),
+        group.assignor.map(|assignor| format!("assignor {}", facts.names.text(assignor))),
+        group.coordinator.map(|broker| format!("coordinator {broker}")),
+        (group.generation > 0).then(|| format!("generation {}, {rebalances}", group.generation)),
+    ])
+}

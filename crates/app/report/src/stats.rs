@@ -1,0 +1,151 @@
+//! `stats`: the statistics of a capture as text, JSON, CSV and Markdown.
+//!
+//! A [`Query`] asks for the overview, for one of the named `tables`, or for a grouping by fields of filters.
+
+mod connection_details;
+mod digest;
+mod entry;
+mod format;
+mod overview;
+mod query;
+mod source;
+mod tables;
+mod totals;
+mod view;
+
+use std::io::{self, Write};
+
+use kafkascope_base::time::Time;
+use kafkascope_document::{Block, Cell, Document, Table};
+use kafkascope_formats::document::csv;
+use kafkascope_formats::document::json::Json;
+use kafkascope_formats::format::FormatOptions;
+use kafkascope_formats::grouping::{Grouped, Grouping};
+use kafkascope_models::analysis::Analysis;
+use kafkascope_models::stats::Intervals;
+use kafkascope_pipeline::{self as pipeline, Input, Summary};
+use kafkascope_query::filter::Matcher;
+
+pub use self::connection_details::{ConnectionKey, ConnectionTable, connection_table};
+pub(crate) use self::digest::Digest;
+pub use self::format::StatsFormat;
+pub use self::overview::linked_overview;
+pub use self::query::Query;
+use self::query::Rows;
+use self::source::{Source, time_in};
+pub(crate) use self::totals::span;
+pub use self::view::{StatsTable, StatsView};
+
+/// The width of a sparkline in files and pipes.
+const SPARKLINE_WIDTH: usize = 100;
+
+/// Reads messages and writes their statistics.
+pub fn write<'p>(
+    input: Input<'_, 'p>,
+    query: &Query,
+    format: StatsFormat,
+    options: &FormatOptions<'p>,
+    out: &mut dyn Write,
+) -> io::Result<Summary> {
+    let mut printer = Printer { query, format, options, is_filtered: input.is_filtered(), out };
+    match &query.rows {
+        Rows::View(view) => printer.view(input, *view),
+        Rows::Grouping(grouping) => printer.grouping(input, grouping),
+    }
+}
+
+struct Printer<'a, 'p> {
+    query: &'a Query,
+    format: StatsFormat,
+    options: &'a FormatOptions<'p>,
+    is_filtered: bool,
+    out: &'a mut dyn Write,
+}
+
+impl<'p> Printer<'_, 'p> {
+    fn view(&mut self, input: Input<'_, 'p>, view: StatsView) -> io::Result<Summary> {
+        let options = self.options;
+        let intervals = match view {
+            StatsView::Intervals(length) => Intervals::fixed(length.nanoseconds()),
+            _ => Intervals::default(),
+        };
+        let filter = input.filter().map(Matcher::filter);
+        let mut analysis = Analysis::new(options.decoding, view.needs(), filter).with_statistics(intervals);
+        let mut summary = pipeline::run(input, &mut analysis)?;
+        summary.limits.extend(analysis.limits());
+
+        let is_text = self.format == StatsFormat::Text;
+        let source =
+            Source { always_names_cluster: !is_text, ..Source::new(&analysis, options.decoding, &options.zone) };
+        let Some(mut table) = view.table(&source) else {
+            overview::write(&source, &summary, self.format, options, self.out)?;
+            return Ok(summary);
+        };
+        if matches!(view, StatsView::Intervals(_)) && is_text && !table.is_empty() {
+            let sparkline = tables::intervals::sparkline(&source, options.width.unwrap_or(SPARKLINE_WIDTH));
+            writeln!(self.out, "{sparkline}\n")?;
+        }
+        if let Some(column) = self.query.sort {
+            sort(&mut table, column);
+        }
+        let total = table.len();
+        table.truncate(self.query.top);
+        table.mention_total(total);
+        let contents = if let StatsView::Table(named) = view { named.contents() } else { "messages" };
+        self.table(table, contents, source.models.names.inference_note())?;
+        Ok(summary)
+    }
+
+    fn grouping(&mut self, input: Input<'_, 'p>, grouping: &Grouping) -> io::Result<Summary> {
+        let mut grouped = Grouped::new(grouping, self.options.decoding, input.filter().map(Matcher::filter));
+        let mut summary = pipeline::run_relayed(input, &mut grouped)?;
+        summary.limits.extend(grouped.limits());
+        let (mut table, total) = grouped.sheet(self.query.top);
+        let approximation = grouped.approximation();
+        drop(grouped);
+
+        if total > 0 {
+            // Records may match although their message doesn't.
+            summary.no_match = None;
+        }
+        if approximation.is_none() {
+            table.mention_total(total);
+        }
+        for cell in table.columns.iter_mut().flat_map(|column| &mut column.cells) {
+            if let Cell::Time(microseconds) = *cell {
+                *cell = time_in(&self.options.zone, Time::from_nanoseconds(microseconds.saturating_mul(1000))).into();
+            }
+        }
+        self.table(table, grouping.unit(), approximation)?;
+        Ok(summary)
+    }
+
+    /// Writes a single table. People also get the `note` and, if the table is empty, are told which `contents` it lacks.
+    fn table(&mut self, mut table: Table, contents: &str, note: Option<String>) -> io::Result<()> {
+        match self.format {
+            StatsFormat::Json => return Json::Table(&table).write(self.out),
+            StatsFormat::Csv => return self.out.write_all(&csv::write(&table)),
+            StatsFormat::Text | StatsFormat::Markdown => {}
+        }
+        if let Some(sorted) = self.query.sort.and_then(|column| table.columns.get_mut(column)) {
+            sorted.pin();
+        }
+        let mut document = Document::default();
+        if table.is_empty() {
+            let place = if self.is_filtered { "match the filter" } else { "in the capture" };
+            document.add(Block::Lines(vec![format!("No {contents} {place}")]));
+        }
+        document.add(Block::Table(table));
+        document.add(Block::Lines(Vec::from_iter(note)));
+        self.format.write_document(&document, self.options, self.out)
+    }
+}
+
+fn sort(table: &mut Table, column: usize) {
+    // A table with times is in their order already. Their texts don't sort, because they lack trailing zeros.
+    if table.columns.get(column).is_some_and(|column| column.heading.key == "time") {
+        table.reverse();
+    } else {
+        table.sort(column);
+    }
+}

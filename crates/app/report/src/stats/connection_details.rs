@@ -1,0 +1,109 @@
+//! The table of connections for the terminal UI and web pages, which look up single rows and show all their values.
+
+use kafkascope_document::Table;
+use kafkascope_formats::document::cell;
+use kafkascope_models::analysis::Analysis;
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::zone::Zone;
+use kafkascope_traffic::stream::Transport;
+
+use super::source::Source;
+use super::tables::connections;
+
+/// The details of a connection, in groups that belong together.
+static DETAILS: [&[&str]; 6] = [
+    &["client", "broker", "client_id", "library", "user", "leg"],
+    &["requests", "responses", "errors", "bytes"],
+    &["opened", "start", "syns", "duration_ms", "longest_idle_ms", "end", "closed_by"],
+    &["client_bytes", "broker_bytes", "rtt_ms", "client_rtt_ms", "turns", "longest_wait_ms"],
+    &[
+        "retransmissions",
+        "harmless_retransmissions",
+        "lost_segments",
+        "longest_stall_ms",
+        "zero_windows",
+        "zero_window_ms",
+        "uncaptured_bytes",
+        "unacknowledged_bytes",
+    ],
+    &["tls_version", "server_name", "tls_handshake", "tls_alert", "tls_alert_by", "certificate_expires"],
+];
+
+/// Connections to brokers and failed attempts, in the order in which they were opened.
+#[derive(Debug)]
+pub struct ConnectionTable {
+    pub table: Table,
+    /// What each row is about.
+    keys: Vec<ConnectionKey>,
+}
+
+/// Identifies a connection or an attempt.
+#[derive(Debug)]
+pub struct ConnectionKey {
+    /// `None` if it wasn't established.
+    pub number: Option<u64>,
+    pub has_messages: bool,
+    /// Its packets that findings can cite, starting with its first one.
+    pub packets: Vec<u64>,
+}
+
+impl ConnectionTable {
+    pub fn keys(&self) -> &[ConnectionKey] {
+        &self.keys
+    }
+
+    /// Titles and values of all that is known about a row, in groups. Values are truncated to `room` columns.
+    pub fn details(&self, row: usize, room: usize) -> Vec<Vec<(String, String)>> {
+        let detail = |key: &&str| {
+            let column = self.table.column(key)?;
+            let value = column.cell(row);
+            (!value.is_empty()).then(|| (column.heading.title.to_string(), cell::text(value, room)))
+        };
+        DETAILS.iter().map(|keys| keys.iter().filter_map(detail).collect()).collect()
+    }
+}
+
+pub fn connection_table<'p>(analysis: &Analysis<'p>, decoding: DecodeOptions<'p>, zone: &Zone) -> ConnectionTable {
+    let source = &Source::new(analysis, decoding, zone);
+    let all = source.models.selected_connections();
+    let keys = all.iter().map(|connection| ConnectionKey {
+        number: connection.number,
+        has_messages: connections::has_messages(source, connection),
+        packets: connection.transport.as_deref().map(packets).unwrap_or_default(),
+    });
+    ConnectionTable { table: connections::table(source, &all), keys: keys.collect() }
+}
+
+/// The numbers of all packets that a transport names.
+fn packets(transport: &Transport) -> Vec<u64> {
+    let mut marks = vec![transport.opened];
+    for sent in [&transport.client.sent, &transport.server.sent] {
+        marks.extend(sent.first_losses.iter().copied().chain(sent.closed));
+        marks.extend(sent.longest_zero_window.map(|(start, _)| start));
+        for stall in sent.longest_stall.iter().chain(&sent.last_stall) {
+            marks.extend([stall.start].into_iter().chain(stall.last_repeat));
+        }
+    }
+    if let Some(tls) = &transport.tls {
+        marks.extend([tls.hello].into_iter().chain(tls.alert.map(|alert| alert.mark)));
+    }
+    marks.into_iter().map(|mark| mark.packet).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::Catalog;
+
+    use super::*;
+    use crate::stats::view::{StatsTable, StatsView};
+
+    #[test]
+    fn details_have_every_column() {
+        let mut keys = DETAILS.concat();
+        let headings = StatsView::Table(StatsTable::Connection).headings(&Catalog::builtin());
+        let mut expected: Vec<_> = headings.iter().skip(1).map(|column| &*column.key).collect();
+        keys.sort_unstable();
+        expected.sort_unstable();
+        assert_eq!(keys, expected);
+    }
+}

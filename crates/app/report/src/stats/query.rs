@@ -1,0 +1,108 @@
+//! What `--by`, `--interval`, `--sort` and `--top` ask for. Mistakes are found before a capture is read.
+
+use clap::ValueEnum;
+use kafkascope_base::duration::Duration;
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_document::Heading;
+use kafkascope_formats::grouping::Grouping;
+use kafkascope_protocol::protocol::Catalog;
+
+use super::view::{StatsTable, StatsView};
+
+#[derive(Debug)]
+pub struct Query {
+    pub(super) rows: Rows,
+    /// The position of the column to sort by.
+    pub(super) sort: Option<usize>,
+    pub(super) top: usize,
+}
+
+#[derive(Debug)]
+pub(super) enum Rows {
+    View(StatsView),
+    Grouping(Grouping),
+}
+
+impl Query {
+    /// A name of both a table and a field means the table, unless only the field has the column to sort by.
+    /// `interval` is in nanoseconds.
+    pub fn new(
+        by: &[String],
+        interval: Option<i64>,
+        sort: Option<&str>,
+        top: Option<usize>,
+        catalog: &Catalog,
+    ) -> Result<Self, String> {
+        reject_plurals(by)?;
+        let top = top.unwrap_or(usize::MAX);
+        let view = match (by, interval) {
+            ([], None) => Some(StatsView::Overview),
+            ([], Some(length)) => Some(StatsView::Intervals(Duration::from_nanoseconds(length))),
+            ([name], None) => table_named(name).map(StatsView::Table),
+            _ => None,
+        };
+        let Some(sort) = sort else {
+            let rows = match view {
+                Some(view) => Rows::View(view),
+                None => Rows::Grouping(grouping(by, interval, catalog)?),
+            };
+            return Ok(Self { rows, sort: None, top });
+        };
+
+        let of_view = view.map(|view| view.headings(catalog));
+        if let Some((view, headings)) = view.zip(of_view.as_ref()) {
+            if let Some(column) = Heading::position(headings, sort) {
+                return Ok(Self { rows: Rows::View(view), sort: Some(column), top });
+            }
+            // No field has this table's name.
+            if view == StatsView::Table(StatsTable::Rebalance) {
+                return Err(unknown_column(sort, headings));
+            }
+        }
+        let mut grouping = grouping(by, interval, catalog)?;
+        match grouping.sort_by(sort) {
+            Ok(column) => Ok(Self { rows: Rows::Grouping(grouping), sort: Some(column), top }),
+            Err(of_grouping) => Err(unknown_column(sort, &of_view.unwrap_or(of_grouping))),
+        }
+    }
+}
+
+fn table_named(name: &str) -> Option<StatsTable> {
+    let ignores_case = true;
+    StatsTable::from_str(name, ignores_case).ok()
+}
+
+/// The plurals of tables are also the names of arrays, which would be grouped by their lengths.
+fn reject_plurals(by: &[String]) -> Result<(), String> {
+    for name in by {
+        if let Some(singular) = name.strip_suffix('s')
+            && table_named(singular).is_some()
+        {
+            return Err(format!("unknown table \"{name}\"{}", did_you_mean(name, [singular])));
+        }
+    }
+    Ok(())
+}
+
+fn grouping(by: &[String], interval: Option<i64>, catalog: &Catalog) -> Result<Grouping, String> {
+    // On its own, `partition` means a partition of a topic, as it does in the table.
+    let with_topic = ["topic", "partition"].map(str::to_owned);
+    let by = if by == ["partition"] { &with_topic } else { by };
+    Grouping::new(by, interval, catalog).map_err(|error| about_tables(by, catalog).unwrap_or(error))
+}
+
+/// Explains a name that is no field, if a table was meant.
+fn about_tables(by: &[String], catalog: &Catalog) -> Option<String> {
+    let name = by.iter().find(|name| Grouping::new(std::slice::from_ref(name), None, catalog).is_err())?;
+    if name == "rebalance" {
+        return Some("the table of rebalances can't be combined with fields or --interval".to_owned());
+    }
+    let hint = did_you_mean(name, ["rebalance", "host"]);
+    (!hint.is_empty()).then(|| format!("unknown field {name:?}{hint}"))
+}
+
+fn unknown_column(name: &str, known: &[Heading]) -> String {
+    let keys: Vec<&str> = known.iter().map(|heading| &*heading.key).collect();
+    let hint = did_you_mean(name, keys.iter().copied());
+    format!("unknown column {name:?}{hint}\nThe columns are {}", keys.join(", "))
+}

@@ -1,0 +1,107 @@
+//! The tables of APIs and of brokers, which both show traffic and the times of responses.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
+use foldhash::HashSet;
+use kafkascope_base::duration::Duration;
+use kafkascope_document::{Cell, Columns, Row, Table};
+use kafkascope_models::scene::Traffic;
+use kafkascope_models::stats::ApiStats;
+
+use super::encrypted;
+use crate::stats::entry::{Entry, OTHERS};
+use crate::stats::source::Source;
+
+/// An API or a broker.
+struct Served<'a, K> {
+    /// `None` in the row of the others.
+    key: Option<&'a K>,
+    /// `None` for a broker without readable messages.
+    stats: Option<&'a ApiStats>,
+    encrypted: Option<&'a Traffic>,
+}
+
+/// The parts of the latency, each summed over all requests.
+struct TimeSpent {
+    queued: Duration,
+    waited: Duration,
+    delay: Duration,
+    transfer: Duration,
+}
+
+pub(in crate::stats) fn apis(source: &Source<'_, '_>) -> Table {
+    let entries = Entry::ranked(&source.statistics.apis, |stats| stats.traffic.messages());
+    let rows: Vec<_> =
+        entries.iter().map(|api| Served { key: api.key, stats: Some(api.stats), encrypted: None }).collect();
+
+    let mut columns = Columns::<Served<'_, &str>>::default();
+    columns.add("api", "API", |row| row.key.copied().unwrap_or(OTHERS));
+    add_traffic_and_times(&mut columns);
+    columns.table_with("APIs", &rows, Served::annotate)
+}
+
+/// The brokers with messages, and then those that only have `encrypted` traffic.
+pub(in crate::stats) fn brokers(source: &Source<'_, '_>, encrypted: &BTreeMap<SocketAddr, Traffic>) -> Table {
+    let counted = &source.statistics.brokers;
+    let mut rows = Vec::new();
+    for Entry { key, stats } in Entry::ranked(counted, |stats| stats.traffic.messages()) {
+        rows.push(Served { key, stats: Some(stats), encrypted: key.and_then(|address| encrypted.get(address)) });
+    }
+    let others = rows.pop_if(|row| row.key.is_none());
+    for (address, traffic) in encrypted {
+        if counted.get(address).is_none() {
+            rows.push(Served { key: Some(address), stats: None, encrypted: Some(traffic) });
+        }
+    }
+    rows.extend(others);
+
+    let last_cluster = |address: &SocketAddr| source.models.names.topics().cluster(*address, u64::MAX);
+    let clusters: HashSet<_> = counted.rows().map(|(address, _)| last_cluster(address)).collect();
+    let names_cluster = source.always_names_cluster || clusters.len() > 1;
+    let cluster = |row: &Served<'_, SocketAddr>| {
+        if names_cluster && row.stats.is_some() { source.cluster_id(last_cluster(row.key?)) } else { None }
+    };
+
+    let mut columns = Columns::<Served<'_, SocketAddr>>::default();
+    columns.add("broker", "Broker", |row| row.key.map_or_else(|| OTHERS.to_owned(), ToString::to_string));
+    add_traffic_and_times(&mut columns);
+    columns.add("cluster", "Cluster", cluster).priority(1);
+    encrypted::add_columns(&mut columns, |row| row.encrypted);
+    columns.table_with("Brokers", &rows, Served::annotate)
+}
+
+fn add_traffic_and_times<'c, 'a: 'c, K>(columns: &mut Columns<'c, Served<'a, K>>) {
+    columns.add("requests", "Requests", |row| Some(row.stats?.traffic.requests));
+    columns.add("responses", "Responses", |row| Some(row.stats?.traffic.responses)).priority(9);
+    columns.add("errors", "Errors", |row| Some(row.stats?.traffic.errors));
+    columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.stats?.traffic.bytes))).priority(5);
+    columns.add("p50_ms", "Delay p50", |row| row.stats?.times.quantile(0.5).map(Cell::Duration)).priority(2);
+    columns.add("p95_ms", "Delay p95", |row| row.stats?.times.quantile(0.95).map(Cell::Duration)).priority(6);
+    columns.add("p99_ms", "Delay p99", |row| row.stats?.times.quantile(0.99).map(Cell::Duration)).priority(3);
+    columns.add("max_ms", "Max", |row| row.stats?.times.max_delay.map(Cell::Duration)).priority(4);
+    columns.start_details();
+    columns.add("queued_total_ms", "Total queued", |row| Some(row.time_spent()?.queued)).priority(10);
+    columns.add("waited_total_ms", "Total waited", |row| Some(row.time_spent()?.waited)).priority(11);
+    columns.add("delay_total_ms", "Total delay", |row| Some(row.time_spent()?.delay)).priority(12);
+    columns.add("transfer_total_ms", "Total transfer", |row| Some(row.time_spent()?.transfer)).priority(13);
+    columns.add("rtt_ms", "RTT", Served::round_trip).priority(14);
+    columns.add("proxy_mean_ms", "In proxy", |row| row.stats?.times.in_proxy.mean().map(Cell::Duration)).priority(5);
+    columns.add("proxy_max_ms", "Max in proxy", |row| row.stats?.times.in_proxy.max.map(Cell::Duration)).priority(15);
+}
+
+impl<K> Served<'_, K> {
+    fn time_spent(&self) -> Option<TimeSpent> {
+        let [queued, waited, delay, transfer] = self.stats?.times.totals?.map(Duration::from_nanoseconds);
+        Some(TimeSpent { queued, waited, delay, transfer })
+    }
+
+    fn round_trip(&self) -> Option<Duration> {
+        let with_messages = self.stats.and_then(|stats| stats.times.round_trip).map(Duration::from_nanoseconds);
+        with_messages.or_else(|| self.encrypted?.round_trip)
+    }
+
+    fn annotate(&self) -> Row {
+        Row { is_others: self.key.is_none(), ..Row::default() }
+    }
+}

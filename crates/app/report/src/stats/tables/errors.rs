@@ -1,0 +1,26 @@
+//! The table of error codes. Those that are only routine come last.
+
+use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_models::stats::{ErrorStats, Links};
+use kafkascope_query::names::code_name;
+
+use crate::stats::entry::Entry;
+use crate::stats::source::Source;
+
+pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
+    let catalog = source.decoding.catalog;
+    let rows = Entry::ranked(&source.statistics.errors, |error| (error.responses - error.routine, error.routine));
+
+    let mut columns = Columns::<Entry<'_, i64, ErrorStats>>::default();
+    columns.add("error", "Error", |row| row.name(|code| Cell::text(&code_name(catalog, "ErrorCode", *code))));
+    columns.add("count", "Responses", |row| row.stats.responses);
+    columns.add("apis", "APIs", |row| api_names(source, &row.stats.apis)).priority(2);
+    columns.add("clients", "Clients", |row| source.client_ids(&row.stats.clients)).priority(1);
+    columns.add("routine", "Routine", |row| row.stats.routine);
+    columns.table_with("Errors", &rows, Entry::annotate)
+}
+
+fn api_names(source: &Source<'_, '_>, apis: &Links) -> Cell {
+    let names = apis.rows.iter().filter_map(|row| source.statistics.apis.key(*row));
+    Cell::names(names.copied(), apis.has_more)
+}

@@ -1,0 +1,54 @@
+//! The tables of groups and of their rebalances.
+
+use std::cmp::Reverse;
+
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_models::model::{Group, Rebalance};
+use kafkascope_models::observation::{Client, Symbol};
+
+use crate::stats::entry::Entry;
+use crate::stats::source::Source;
+
+/// The groups with the most rebalances come first.
+pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
+    let models = source.models;
+    let mut groups: Vec<_> = models.groups.all().filter(|(_, group)| group.is_selected).collect();
+    groups.small_code_sort_by_key(|(_, group)| Reverse(group.rebalances));
+    let rows = Entry::in_order(groups, models.groups.others().filter(|group| group.is_selected));
+    let lags = models.partitions.group_lags();
+
+    let mut columns = Columns::<Entry<'_, Symbol, Group>>::default();
+    columns.add("group", "Group", |row| row.name(|group| source.name(*group)));
+    columns.add("protocol", "Protocol", |row| row.stats.protocol.name()).priority(3);
+    columns.add("members", "Members", |row| row.stats.members);
+    columns.add("generations", "Generations", |row| row.stats.generation_count()).priority(4);
+    columns.add("rebalances", "Rebalances", |row| row.stats.rebalances);
+    columns.add("rebalance_max_ms", "Longest", |row| row.stats.longest_rebalance).priority(2);
+    columns.add("lag", "Lag", |row| lags.get(row.key?)?.records.map(Cell::Int)).priority(1);
+    columns
+        .add("partitions_without_lag", "Lag unknown for", |row| Some(Cell::unless_zero(lags.get(row.key?)?.unknown)))
+        .priority(1);
+    source.add_cluster(&mut columns, |row| row.key.copied());
+    columns.table_with("Groups", &rows, Entry::annotate)
+}
+
+pub(in crate::stats) fn rebalances(source: &Source<'_, '_>) -> Table {
+    let mut rows: Vec<_> = source.models.groups.rebalances().iter().filter(|rebalance| rebalance.is_selected).collect();
+    rows.small_code_sort_by_key(|rebalance| rebalance.start);
+    let client_id = |client| if let Client::Id(id) = client { Some(source.name(id)) } else { None };
+
+    let mut columns = Columns::<&Rebalance>::default();
+    columns.add("time", "Time", |row| source.time(row.start));
+    columns.add("group", "Group", |row| source.name(row.group));
+    columns.add("protocol", "Protocol", |row| row.protocol.name()).priority(6);
+    columns.add("generation", "Generation", |row| Cell::Id(row.generation)).priority(3);
+    columns.add("duration_ms", "Duration", |row| row.duration());
+    columns.add("members", "Members", |row| row.size).priority(4);
+    columns.add("cause", "Cause", |row| row.cause.name());
+    columns.add("client_id", "Client", |row| client_id(row.client?)).priority(1);
+    columns.add("reason", "Reason", |row| Some(source.name(row.reason?))).priority(2);
+    columns.add("message", "Message", |row| Cell::id(Some(row.message))).priority(5);
+    source.add_cluster(&mut columns, |row| Some(row.group));
+    columns.table("Rebalances", &rows)
+}

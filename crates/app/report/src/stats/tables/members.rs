@@ -1,0 +1,78 @@
+//! The table of the members of groups: by group, and then in the order in which they appeared.
+
+use foldhash::HashMap;
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_models::model::{Membership, Models};
+use kafkascope_models::observation::Place;
+
+use crate::stats::source::Source;
+
+struct MemberRow<'a> {
+    member: &'a Membership,
+    /// The partitions that the member had last. `None` if neither an assignment nor a commit shows them.
+    partitions: Option<Vec<Place>>,
+    /// The lags of those of its partitions in which the lag is known.
+    lags: Vec<i64>,
+}
+
+pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
+    let mut columns = Columns::<MemberRow<'_>>::default();
+    columns.add("group", "Group", |row| source.name(row.member.group));
+    columns.add("client_id", "Client", |row| Some(source.name(row.member.instance.id?))).priority(1);
+    columns.add("host", "Host", |row| row.member.instance.host.to_string());
+    columns.add("state", "State", |row| state(source.models, row.member)).priority(3);
+    columns.add("partitions", "Partitions", |row| Some(source.partitions(row.partitions.as_ref()?))).priority(2);
+    columns.add("commits", "Commits", |row| row.member.commits).priority(1);
+    columns.add("lag", "Lag", |row| Cell::int(row.lags.iter().copied().reduce(i64::saturating_add)));
+    columns.add("partitions_without_lag", "Lag unknown for", |row| Cell::unless_zero(row.unknown_lags()));
+    columns.add("partitions_from", "Partitions from", MemberRow::source_of_partitions).priority(4);
+    columns.add("member", "Member", |row| source.name(row.member.member)).priority(5);
+    columns.table("Members", &rows(source.models))
+}
+
+fn rows(models: &Models) -> Vec<MemberRow<'_>> {
+    let mut owned = HashMap::<_, Vec<Place>>::default();
+    for (owner, place) in models.groups.last_owners(&models.names) {
+        owned.entry((owner.group, owner.member)).or_default().push(place);
+    }
+    let mut members: Vec<&Membership> = models.groups.memberships().filter(|member| member.is_selected).collect();
+    members.small_code_sort_by_key(|member| models.names.bytes(member.group));
+
+    let mut rows = Vec::new();
+    for member in members {
+        let mut partitions = owned.remove(&(member.group, member.member));
+        if member.assigned.is_some() {
+            partitions.get_or_insert_default();
+        }
+        let lag = |place: &Place| models.partitions.lag(*place, models.partitions.commits.get(member.group, *place)?);
+        let lags = partitions.iter().flatten().filter_map(lag).collect();
+        rows.push(MemberRow { member, partitions, lags });
+    }
+    rows
+}
+
+fn state(models: &Models, member: &Membership) -> &'static str {
+    if member.left.is_some() {
+        "left"
+    } else if member.removed.is_some() {
+        "removed"
+    } else if member.abandoned(&models.connections).is_some() {
+        "disconnected"
+    } else {
+        "active"
+    }
+}
+
+impl MemberRow<'_> {
+    fn unknown_lags(&self) -> u64 {
+        (self.partitions.as_ref().map_or(0, Vec::len) - self.lags.len()) as u64
+    }
+
+    fn source_of_partitions(&self) -> Option<&'static str> {
+        if self.member.assigned.is_some() {
+            return Some("assignment");
+        }
+        self.partitions.is_some().then_some("commits")
+    }
+}

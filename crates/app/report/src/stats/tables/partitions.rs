@@ -1,0 +1,125 @@
+//! The table of partitions. It is sorted by topic and number, so that uneven partitions stand out.
+
+use foldhash::HashMap;
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_document::{Cell, Columns, Row, Table};
+use kafkascope_models::model::{Consumers, Cursor, Models, Offset, Partition, PartitionLag};
+use kafkascope_models::observation::{Place, Symbol};
+
+use super::topics::add_identity;
+use crate::stats::entry::OTHERS;
+use crate::stats::source::Source;
+
+struct PartitionRow<'a> {
+    /// `None` in the row of the others.
+    place: Option<Place>,
+    partition: &'a Partition,
+    lag: Option<LargestLag>,
+}
+
+/// The lag of a group by its commits, or of a client by its fetches.
+#[derive(Clone, Copy)]
+struct LargestLag {
+    offsets: i64,
+    group: Option<Symbol>,
+    client_id: Option<Symbol>,
+}
+
+pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
+    let models = source.models;
+    let end_to_end = |row: &PartitionRow<'_>, percent| row.partition.end_to_end.percentile(percent).map(Cell::Duration);
+
+    let mut columns = Columns::<PartitionRow<'_>>::default();
+    columns.add("topic", "Topic", |row| row.topic().map_or_else(|| OTHERS.to_owned(), |topic| source.name(topic)));
+    columns.add("partition", "Partition", |row| row.place.map(|(_, number)| Cell::Id(number)));
+    columns.add("leader", "Leader", |row| models.nodes.leader(row.place?).map(Cell::Id)).priority(3);
+    columns.add("records_produced", "Produced", |row| row.partition.volume.produced);
+    columns.add("records_fetched", "Fetched", |row| row.partition.volume.fetched);
+    columns.add("records_replicated", "Replicated", |row| row.partition.volume.replicated).priority(9);
+    columns.add("bytes", "Bytes", |row| Cell::Size(row.partition.volume.total.bytes)).priority(7);
+    columns
+        .add("high_watermark", "Watermark", |row| Cell::id(row.partition.high_watermark.map(Offset::get)))
+        .priority(4);
+    columns
+        .add("last_stable_offset", "Stable", |row| Cell::id(row.partition.last_stable_offset.map(Offset::get)))
+        .priority(8);
+    columns.add("lag", "Lag", |row| Some(Cell::Int(row.lag?.offsets))).priority(1);
+    columns.add("end_to_end_p50_ms", "End-to-end p50", |row| end_to_end(row, 50)).priority(5);
+    columns.add("end_to_end_p99_ms", "End-to-end p99", |row| end_to_end(row, 99)).priority(6);
+    columns.add("share_percent", "Share %", |row| row.share_of_topic(models).map(Cell::Float)).priority(2);
+    columns.add("lag_group", "Lag of", |row| Some(source.name(row.lag?.group?))).priority(10);
+    columns.add("broker", "Broker", |row| Some(row.partition.broker?.to_string())).priority(11);
+    columns.add("lag_client", "Lag of client", |row| Some(source.name(row.lag?.client_id?))).priority(10);
+    add_identity(source, &mut columns, PartitionRow::topic);
+    columns.table_with("Partitions", &rows(models), |row| Row { is_others: row.place.is_none(), ..Row::default() })
+}
+
+fn rows(models: &Models) -> Vec<PartitionRow<'_>> {
+    let names = &models.names;
+    let all = &models.partitions.partitions;
+    let mut used: Vec<_> = all.rows().filter(|(_, partition)| partition.is_used).collect();
+    used.small_code_sort_by_key(|((topic, number), _)| {
+        (names.bytes(*topic), names.cluster(*topic), names.generation(*topic), *number)
+    });
+
+    let group_lags = largest_group_lags(models);
+    let cursors = models.partitions.cursors.current(names);
+    let mut rows = Vec::new();
+    for (place, partition) in used {
+        let cursors = cursors.get(place).map(Vec::as_slice).unwrap_or_default();
+        let lag = largest_lag(models, partition, cursors, group_lags.get(place).copied());
+        rows.push(PartitionRow { place: Some(*place), partition, lag });
+    }
+    rows.extend(all.others().map(|partition| PartitionRow { place: None, partition, lag: None }));
+    rows
+}
+
+fn largest_group_lags(models: &Models) -> HashMap<Place, LargestLag> {
+    let mut largest = HashMap::<Place, LargestLag>::default();
+    for PartitionLag { group, place, lag } in models.partitions.lags() {
+        let Some(offsets) = lag else { continue };
+        if largest.get(&place).is_none_or(|known| offsets > known.offsets) {
+            largest.insert(place, LargestLag { offsets, group: Some(group), client_id: None });
+        }
+    }
+    largest
+}
+
+fn largest_lag(
+    models: &Models,
+    partition: &Partition,
+    cursors: &[&Cursor],
+    of_group: Option<LargestLag>,
+) -> Option<LargestLag> {
+    let slowest = |among| {
+        let (cursor, offsets) = models.partitions.slowest_reader(partition, cursors, among)?;
+        Some(LargestLag { offsets, group: None, client_id: cursor.instance.id })
+    };
+    match (of_group, slowest(Consumers::Present)) {
+        (Some(group), Some(client)) if client.offsets > group.offsets => Some(client),
+        (Some(lag), _) | (None, Some(lag)) => Some(lag),
+        // A consumer that has left is only of interest if nothing else is known.
+        (None, None) => slowest(Consumers::IncludingFormer),
+    }
+}
+
+impl PartitionRow<'_> {
+    fn topic(&self) -> Option<Symbol> {
+        self.place.map(|(topic, _)| topic)
+    }
+
+    /// The partition's percentage of its topic's produced records or else of its fetched or replicated ones.
+    fn share_of_topic(&self, models: &Models) -> Option<f64> {
+        let own = &self.partition.volume;
+        let all = &models.partitions.topics.get(&self.topic()?)?.volume;
+        percentage(own.produced, all.produced)
+            .or_else(|| percentage(own.fetched, all.fetched))
+            .or_else(|| percentage(own.replicated, all.replicated))
+    }
+}
+
+/// Rounds to one decimal. `None` if the whole is 0.
+fn percentage(part: u64, whole: u64) -> Option<f64> {
+    let per_mille = (u128::from(part) * 1000 + u128::from(whole / 2)).checked_div(whole.into())?;
+    Some(f64::from(u32::try_from(per_mille).ok()?) / 10.0)
+}

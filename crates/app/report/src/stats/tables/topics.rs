@@ -1,0 +1,75 @@
+//! The table of topics. What applications write and read comes before what is only replicated.
+
+use kafkascope_document::{Cell, Columns, Heading, Table};
+use kafkascope_models::model::{Topic, Volume};
+use kafkascope_models::observation::Symbol;
+use kafkascope_models::stats::Links;
+use kafkascope_protocol::dissect::{Codec, uuid_text};
+
+use crate::stats::entry::Entry;
+use crate::stats::source::{NO_CLIENT_ID, Source};
+
+/// The columns in overviews. They show the bytes by direction, because a sum with replication would mislead.
+pub(in crate::stats) static IN_OVERVIEW: &[Heading] = &[
+    Heading::new("topic", "Topic", 0),
+    Heading::new("records_produced", "Produced", 0),
+    Heading::new("records_fetched", "Fetched", 0),
+    Heading::new("bytes_in", "In", 1),
+    Heading::new("bytes_out", "Out", 1),
+    Heading::new("bytes_replicated", "Replicated", 2),
+    Heading::new("batch_bytes", "Per batch", 6),
+    Heading::new("codecs", "Codec", 7),
+    Heading::new("producers", "Producers", 3),
+    Heading::new("consumers", "Consumers", 4),
+    Heading::new("cluster", "Cluster", 1),
+];
+
+pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
+    let rows = Entry::ranked(&source.models.partitions.topics, |Topic { volume, .. }| {
+        (volume.produced_bytes.saturating_add(volume.fetched_bytes), volume.replicated_bytes)
+    });
+
+    let mut columns = Columns::<Entry<'_, Symbol, Topic>>::default();
+    columns.add("topic", "Topic", |row| row.name(|topic| source.name(*topic)));
+    columns.add("records_produced", "Produced", |row| row.stats.volume.produced);
+    columns.add("records_fetched", "Fetched", |row| row.stats.volume.fetched);
+    columns.add("bytes", "Bytes", |row| Cell::Size(row.stats.volume.total.bytes)).priority(5);
+    columns.add("batches", "Batches", |row| u64::from(row.stats.volume.total.batches)).priority(8);
+    columns.add("batch_bytes", "Per batch", |row| mean_batch_size(&row.stats.volume)).priority(6);
+    columns.add("codecs", "Codec", |row| codecs(&row.stats.volume)).priority(7);
+    columns.add("producers", "Producers", |row| client_ids(source, &row.stats.producers)).priority(3);
+    columns.add("consumers", "Consumers", |row| client_ids(source, &row.stats.consumers)).priority(4);
+    columns.add("records_replicated", "Replicated", |row| row.stats.volume.replicated).priority(10);
+    columns.add("bytes_in", "Bytes in", |row| Cell::Size(row.stats.volume.produced_bytes)).priority(11);
+    columns.add("bytes_out", "Bytes out", |row| Cell::Size(row.stats.volume.fetched_bytes)).priority(11);
+    columns
+        .add("bytes_replicated", "Bytes replicated", |row| Cell::Size(row.stats.volume.replicated_bytes))
+        .priority(11);
+    add_identity(source, &mut columns, |row| row.key.copied());
+    columns.table_with("Topics", &rows, Entry::annotate)
+}
+
+/// Adds the columns that tell topics with the same name apart.
+pub(super) fn add_identity<'a, R: 'a>(
+    source: &'a Source<'_, '_>,
+    columns: &mut Columns<'a, R>,
+    topic: fn(&R) -> Option<Symbol>,
+) {
+    let names = &source.models.names;
+    columns.add("topic_id", "Id", move |row| Some(Cell::text(&uuid_text(names.topic_id(topic(row)?)?)))).priority(12);
+    columns.add("inferred_topic_id", "Inferred id", move |row| names.inferred_id(topic(row)?)).priority(13);
+    source.add_cluster(columns, topic);
+}
+
+fn mean_batch_size(volume: &Volume) -> Option<Cell> {
+    volume.total.bytes.checked_div(volume.total.batches.into()).map(Cell::Size)
+}
+
+fn codecs(volume: &Volume) -> Cell {
+    Cell::names(volume.total.codecs().map(Codec::name), false)
+}
+
+fn client_ids(source: &Source<'_, '_>, clients: &Links) -> Cell {
+    let name = |link: &u32| Topic::client_id(*link).map_or_else(|| NO_CLIENT_ID.to_owned(), |id| source.name(id));
+    Cell::names(clients.rows.iter().map(name), clients.has_more)
+}

@@ -1,0 +1,116 @@
+//! The period, size and completeness of a capture, with which overviews begin.
+
+use std::cmp::Reverse;
+
+use kafkascope_base::time::Time;
+use kafkascope_base::units::{self, amount};
+use kafkascope_document::Cell;
+use kafkascope_formats::document::cell;
+use kafkascope_formats::document::json::{Breaks, Json};
+use kafkascope_models::scene::percent;
+use kafkascope_models::stats::Statistics;
+use kafkascope_pipeline::Summary;
+use kafkascope_query::zone::Zone;
+
+use super::source::Source;
+use super::tables::clients::refused_versions;
+use crate::completeness::{ONLY_FORWARDED, losses};
+use crate::wording::{cut_off, size};
+
+/// The width of a client id in a sentence, and in a list of several.
+const SINGLE_ID: usize = 48;
+const LISTED_ID: usize = 30;
+const MAX_LISTED: usize = 5;
+
+pub(super) fn lines(source: &Source<'_, '_>, summary: &Summary) -> Vec<String> {
+    let total = source.statistics.total;
+    let coverage = &source.models.coverage;
+    if total.messages() == 0 && coverage.selected.forwarded > 0 {
+        return vec![ONLY_FORWARDED.to_owned()];
+    }
+    let packets = amount(summary.packets.packets, "packet");
+    let Some((first, last)) = source.statistics.times else {
+        let what = if coverage.is_filtered { "No message matches the filter" } else { "No Kafka messages" };
+        return vec![format!("{what} in {packets}")];
+    };
+    let messages = amount(total.messages(), "message");
+    let connections = amount(connections(source, summary), "connection");
+    let mut lines =
+        vec![span(source.zone, first, last), format!("{messages}, {}, {connections}, {packets}", size(total.bytes))];
+    lines.extend(most_bytes(source));
+    lines.extend(refused_clients(source));
+    lines.push(match losses(summary, coverage).as_slice() {
+        [] => "Complete: nothing is missing from these connections".to_owned(),
+        losses => format!("Incomplete: {}", losses.join(", ")),
+    });
+    lines
+}
+
+pub(super) fn json<'a>(source: &Source<'_, '_>, summary: &Summary) -> Json<'a> {
+    let Statistics { times, total, .. } = source.statistics;
+    let mut members = vec![
+        ("start", Json::value(times.map(|(first, _)| first.to_string()))),
+        ("end", Json::value(times.map(|(_, last)| last.to_string()))),
+        ("requests", Json::value(total.requests)),
+        ("responses", Json::value(total.responses)),
+        ("errors", Json::value(total.errors)),
+        ("bytes", Json::value(total.bytes)),
+        ("connections", Json::value(connections(source, summary))),
+        ("packets", Json::value(summary.packets.packets)),
+    ];
+    members.extend(summary.losses().map(|loss| (loss.key, Json::value(loss.count))));
+    Json::Object(Breaks::None, members)
+}
+
+/// The number of connections with messages that match the filter, or of all if there are too many to track.
+fn connections(source: &Source<'_, '_>, summary: &Summary) -> u64 {
+    let counted = &source.statistics.connections;
+    if counted.others().is_some() { summary.messages.connections } else { counted.rows().len() as u64 }
+}
+
+/// Names the client and the API with the most bytes, because their tables are sorted by messages.
+fn most_bytes(source: &Source<'_, '_>) -> Option<String> {
+    let Statistics { clients, apis, total, .. } = source.statistics;
+    // With one client, the tables say it all.
+    if clients.rows().len() < 2 {
+        return None;
+    }
+    let (id, of_client) = clients.rows().min_by_key(|(_, client)| Reverse(client.traffic.bytes))?;
+    let (api, of_api) = apis.rows().min_by_key(|(_, api)| Reverse(api.traffic.bytes))?;
+    let client = cell::text(&source.client_id(id).into(), SINGLE_ID);
+    let client_share = percent(of_client.traffic.bytes, total.bytes);
+    let api_share = percent(of_api.traffic.bytes, total.bytes);
+    Some(format!("Most bytes: client {client} ({client_share} %), API {api} ({api_share} %)"))
+}
+
+/// Names the first clients that use versions which Kafka 4 doesn't support any more.
+fn refused_clients(source: &Source<'_, '_>) -> Option<String> {
+    let clients = source.statistics.clients.rows();
+    let refused = clients.filter(|(_, client)| !refused_versions(source.decoding.catalog, client).is_empty());
+    let ids: Vec<Cell> = refused.map(|(id, _)| source.client_id(id).into()).collect();
+    let mut names = cell::texts(ids.iter(), LISTED_ID);
+    let more = cut_off(&mut names, MAX_LISTED).len();
+    if more > 0 {
+        names.push(format!("{more} more"));
+    }
+    let list = names.join(", ");
+    (!list.is_empty()).then(|| format!("Refused by Kafka 4: {list}"))
+}
+
+/// `2026-11-29 10:00:00 to 10:05:02 UTC (5 min 2 s)`.
+pub(crate) fn span(zone: &Zone, first: Time, last: Time) -> String {
+    let to_second = |time| {
+        let mut text = String::new();
+        zone.write(&mut text, time);
+        text.truncate("2026-11-29T10:00:00".len());
+        text.replace('T', " ")
+    };
+    let start = to_second(first);
+    let end = to_second(last);
+    let end = match end.split_once(' ') {
+        Some((date, time_of_day)) if start.starts_with(date) => time_of_day,
+        _ => &end,
+    };
+    let length = units::text(units::milliseconds, (last - first).milliseconds());
+    format!("{start} to {end} {} ({length})", zone.name())
+}

@@ -1,0 +1,212 @@
+//! A packet in the panes.
+
+use kafkascope_base::bits::mask_text;
+use kafkascope_base::text::sanitize;
+use kafkascope_index::packets::DecodedPacket;
+use kafkascope_inspect::contents::Piece;
+use kafkascope_protocol::dissect::Span;
+use kafkascope_render::regions::Region;
+use kafkascope_render::tree_formatter::NodeLine;
+use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
+
+use super::{Dissection, Look, Outline};
+use crate::message::node_info::Info;
+
+/// A packet, and the mapping from its bytes to its nodes.
+#[derive(Debug)]
+pub(crate) struct Packet {
+    decoded: DecodedPacket,
+    /// The nodes that have bytes of their own, in order.
+    leaves: Vec<u32>,
+}
+
+impl Packet {
+    pub(crate) fn new(decoded: DecodedPacket) -> Self {
+        let is_leaf = |node: &Node| !matches!(node.kind, Kind::Group | Kind::Bits { .. } | Kind::Derived);
+        let leaves = (0..).zip(&decoded.tree.nodes).filter(|(_, node)| is_leaf(node) && !node.bytes.is_empty());
+        let leaves = leaves.map(|(number, _)| number).collect();
+        Self { decoded, leaves }
+    }
+
+    /// The message that a byte belongs to and its offset there, or else the first byte of any message in the packet.
+    pub(crate) fn message_byte(&self, at: u32) -> Option<(u64, u32)> {
+        let mut parts = self.decoded.tree.nodes.iter().filter_map(|node| match node.kind {
+            Kind::Message { number, offset } => Some((number, offset, &node.bytes)),
+            _ => None,
+        });
+        match parts.clone().find(|(.., bytes)| bytes.contains(&at)) {
+            Some((number, offset, bytes)) => Some((number, offset.saturating_add(at - bytes.start))),
+            None => parts.next().map(|(number, offset, _)| (number, offset)),
+        }
+    }
+
+    pub(crate) fn node(&self, node: u32) -> Option<&Node> {
+        self.decoded.tree.nodes.get(node as usize)
+    }
+
+    fn bytes(&self, node: u32) -> &[u8] {
+        <dyn Dissection>::bytes(self, node)
+    }
+}
+
+impl Dissection for Packet {
+    fn reference(&self) -> String {
+        format!("packet {}", self.decoded.row.number)
+    }
+
+    fn titles(&self) -> Vec<String> {
+        let row = &self.decoded.row;
+        let title = || sanitize(&format!("{} {} -> {}", self.reference(), row.source, row.destination));
+        (!row.source.is_empty()).then(title).into_iter().collect()
+    }
+
+    fn type_name(&self) -> &'static str {
+        "packet"
+    }
+
+    fn buffer_name(&self, _: u32) -> String {
+        "packet".to_owned()
+    }
+
+    fn buffer(&self, _: u32) -> &[u8] {
+        &self.decoded.bytes
+    }
+
+    fn first_secret(&self, span: Span) -> Option<u32> {
+        let withheld = &self.decoded.withheld;
+        let next = withheld.get(withheld.partition_point(|range| range.end <= span.start))?;
+        Some(next.start.max(span.start)).filter(|start| *start < span.end())
+    }
+
+    fn contains_secret(&self, node: u32) -> bool {
+        self.outline(node).is_some_and(|node| self.first_secret(node.span).is_some())
+    }
+
+    fn stream_offset(&self) -> Option<u64> {
+        None
+    }
+
+    fn file_offset(&self, offset: u32) -> Option<u64> {
+        self.decoded.file_offset?.checked_add(offset.into())
+    }
+
+    fn offset_of(&self, file_offset: u64) -> Option<u64> {
+        file_offset.checked_sub(self.decoded.file_offset?)
+    }
+
+    fn captured_at(&self, span: Span) -> String {
+        let file = self.file_offset(span.start).map(|offset| format!(", file offset {offset}"));
+        self.reference() + &file.unwrap_or_default()
+    }
+
+    fn outline(&self, node: u32) -> Option<Outline> {
+        let Node { kind, bytes, parent, descendants, .. } = self.node(node)?;
+        let span = Span { buffer: 0, start: bytes.start, len: bytes.len() as u32 };
+        Some(Outline { span, is_derived: *kind == Kind::Derived, parent: *parent, descendants: *descendants })
+    }
+
+    fn node_at(&self, _: u32, offset: u32) -> Option<u32> {
+        let ends_before = |leaf: &u32| self.node(*leaf).is_none_or(|leaf| leaf.bytes.end <= offset);
+        let leaf = *self.leaves.get(self.leaves.partition_point(ends_before))?;
+        self.node(leaf)?.bytes.contains(&offset).then_some(leaf)
+    }
+
+    /// The layers below TCP rarely matter, and their summaries have the addresses.
+    fn unfolded(&self) -> Vec<u32> {
+        let wanted = |(number, node): (u32, &Node)| match (node.kind, node.layer) {
+            (Kind::Message { .. }, _) => Some(node.parent),
+            (Kind::Group, Layer::Transport | Layer::Application) if node.depth == 1 => Some(number),
+            _ => None,
+        };
+        (0..).zip(&self.decoded.tree.nodes).filter_map(wanted).collect()
+    }
+
+    fn name(&self, node: u32) -> String {
+        let mark = if self.is_fault(node) { "!! " } else { "" };
+        self.node(node).map(|node| format!("{mark}{}", node.name)).unwrap_or_default()
+    }
+
+    fn line(&self, node: u32) -> NodeLine {
+        let value = self.node(node).map(|node| node.value.clone()).unwrap_or_default();
+        NodeLine { name: self.name(node), value, ..NodeLine::default() }
+    }
+
+    fn look(&self, number: u32, _: bool) -> Look {
+        let Some(node) = self.node(number) else { return Look::Field };
+        match node.kind {
+            Kind::Fault => Look::Fault,
+            Kind::Group => Look::Contents(vec![Piece::Value(node.value.clone())]),
+            Kind::Message { .. } => Look::Contents(vec![Piece::Value(format!("({})", node.value))]),
+            _ => Look::Field,
+        }
+    }
+
+    fn is_fault(&self, node: u32) -> bool {
+        self.node(node).is_some_and(|node| node.kind == Kind::Fault)
+    }
+
+    fn region(&self, node: u32) -> Region {
+        match self.node(node).map(|node| node.layer) {
+            Some(Layer::Link) | None => Region::Frame,
+            Some(Layer::Network) => Region::Header,
+            Some(Layer::Transport) => Region::RecordBatch,
+            Some(Layer::Application) => Region::RequestBody,
+        }
+    }
+
+    fn region_name(&self, region: Region) -> &'static str {
+        match region {
+            Region::Frame => "link",
+            Region::Header => "network",
+            Region::RecordBatch => "transport",
+            _ => "application",
+        }
+    }
+
+    fn mask(&self, node: u32) -> Option<String> {
+        let Kind::Bits { mask } = self.node(node)?.kind else { return None };
+        Some(mask_text(self.bytes(node), mask)).filter(|mask| !mask.is_empty())
+    }
+
+    fn remarks(&self, node: u32, _: &NodeLine) -> Vec<String> {
+        match node {
+            0 => vec![sanitize(&self.decoded.row.notes.join(", ")), sanitize(&self.decoded.row.contents)],
+            _ => self.node(node).map(|node| node.field.to_owned()).into_iter().collect(),
+        }
+    }
+
+    fn details(&self, number: u32, _: &NodeLine) -> (Info, Info) {
+        let (Some(node), Some(outline)) = (self.node(number), self.outline(number)) else {
+            return (Info::new(), Info::new());
+        };
+        let about = match node.kind {
+            Kind::Message { number, offset } => format!("bytes of message #{number}, from its offset 0x{offset:04x}"),
+            Kind::Derived => "computed; it has no bytes of its own".to_owned(),
+            _ => String::new(),
+        };
+        let field = if node.field.is_empty() { String::new() } else { format!("{} in Wireshark", node.field) };
+        let mut meaning = vec![
+            ("about", about),
+            ("field", field),
+            ("packet", sanitize(&self.decoded.row.notes.join(", "))),
+            ("carries", sanitize(&self.decoded.row.contents)),
+        ];
+        meaning.retain(|(_, text)| !text.is_empty());
+        (meaning, vec![("location", self.captured_at(outline.span))])
+    }
+
+    fn value_to_copy(&self, number: u32) -> Result<Vec<u8>, String> {
+        let (Some(node), name) = (self.node(number), self.name(number)) else { return Ok(Vec::new()) };
+        match node.kind {
+            Kind::Group => Err(format!("{name} has no value of its own; copy it as hex (h)")),
+            _ if self.contains_secret(number) => Err(format!("{name} is withheld; use --show-secrets to copy it")),
+            Kind::Payload | Kind::Message { .. } => Ok(self.bytes(number).to_vec()),
+            _ => Ok(node.value.clone().into_bytes()),
+        }
+    }
+
+    fn path_to_copy(&self, node: u32) -> String {
+        let field = self.node(node).map(|node| node.field).filter(|field| node > 0 && !field.is_empty());
+        field.map_or_else(|| <dyn Dissection>::path(self, node).join(" / "), str::to_owned)
+    }
+}

@@ -1,0 +1,385 @@
+//! Two messages side by side: a request and its response, or any two with their differences.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use kafkascope_base::width::start;
+use kafkascope_config::action::Motion;
+use kafkascope_inspect::alignment::{MAX_PAIRS, Pair, align};
+use kafkascope_inspect::decoded::DecodedMessage;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::widgets::{Clear, Widget};
+use unicode_width::UnicodeWidthStr;
+
+use super::hex::Offsets;
+use super::tree::guides::{Branch, Fold, Guides};
+use super::tree::row::{draw_node, draw_place, places};
+use crate::draw::scroll::Scroll;
+use crate::draw::text::{Pen, draw_title};
+use crate::draw::theme::Theme;
+use crate::message::dissection::Dissection;
+
+/// Two messages whose fields are folded alike.
+#[derive(Debug)]
+pub(crate) struct Comparison<'p> {
+    left: Arc<DecodedMessage<'p>>,
+    right: Arc<DecodedMessage<'p>>,
+    pub(crate) is_exchange: bool,
+    pairs: Vec<Pair>,
+    /// The parent of each pair. The root is its own.
+    parents: Vec<u32>,
+    left_shape: Shape,
+    right_shape: Shape,
+    /// Visible pairs by row, in order.
+    rows: Vec<u32>,
+    unfolded: HashSet<u32>,
+    scroll: Scroll,
+    /// The height of the rows, once they were drawn.
+    height: u16,
+}
+
+/// Where the branches of one of the messages end.
+#[derive(Debug)]
+struct Shape {
+    /// For each pair: the last of its children that this message has, or 0.
+    last_children: Vec<u32>,
+}
+
+impl Shape {
+    fn new(pairs: &[Pair], parents: &[u32], node_of: fn(&Pair) -> Option<u32>) -> Self {
+        let mut last_children = vec![0; pairs.len()];
+        for (number, (pair, parent)) in (0..).zip(pairs.iter().zip(parents)) {
+            if node_of(pair).is_some()
+                && let Some(last_child) = last_children.get_mut(*parent as usize)
+            {
+                *last_child = number;
+            }
+        }
+        Self { last_children }
+    }
+
+    fn last_child(&self, pair: u32) -> u32 {
+        self.last_children.get(pair as usize).copied().unwrap_or_default()
+    }
+}
+
+/// Messages are unfolded level by level up to this number of rows.
+const INITIAL_ROWS: usize = 40;
+/// Columns between the messages.
+const GUTTER: u16 = 4;
+/// A narrower message needs all of its room for names and values, so its title has the offset of the selected row.
+const MIN_WIDTH_FOR_OFFSETS: u16 = 50;
+/// Columns of a title that its line and its spaces take.
+const TITLE_MARGINS: usize = 3;
+/// The pair of the headers follows that of the roots.
+const HEADERS: u32 = 1;
+
+impl<'p> Comparison<'p> {
+    pub(crate) fn new(left: DecodedMessage<'p>, right: DecodedMessage<'p>, is_exchange: bool) -> Self {
+        let pairs = align(&left, &right, is_exchange);
+        let parents = parents(&pairs);
+        let mut comparison = Self {
+            left: Arc::new(left),
+            right: Arc::new(right),
+            is_exchange,
+            left_shape: Shape::new(&pairs, &parents, |pair| pair.left),
+            right_shape: Shape::new(&pairs, &parents, |pair| pair.right),
+            parents,
+            pairs,
+            rows: Vec::new(),
+            unfolded: HashSet::from([0]),
+            scroll: Scroll::default(),
+            height: 0,
+        };
+        comparison.update_rows();
+        if is_exchange {
+            // The header of a request and that of its response have little in common.
+            comparison.unfold_levels(INITIAL_ROWS, |number, pair| number != HEADERS && pair.right.is_some());
+        } else {
+            comparison.unfold_levels(INITIAL_ROWS, |_, pair| pair.differs);
+        }
+        comparison
+    }
+
+    /// Unfolds the wanted pairs level by level, as long as there are at most `max_rows` rows.
+    fn unfold_levels(&mut self, max_rows: usize, is_wanted: impl Fn(u32, &Pair) -> bool) {
+        loop {
+            let can_unfold = |number: &u32| {
+                let is_folded = self.has_children(*number) && !self.unfolded.contains(number);
+                is_folded && self.pair(*number).is_some_and(|pair| is_wanted(*number, pair))
+            };
+            let level: Vec<u32> = self.rows.iter().copied().filter(can_unfold).collect();
+            if level.is_empty() {
+                return;
+            }
+            let rows_before = self.rows.len();
+            self.unfolded.extend(&level);
+            self.update_rows();
+            // The fields of the bodies are shown, however many they are.
+            if self.rows.len() > max_rows.max(rows_before) && rows_before > 2 {
+                for number in &level {
+                    self.unfolded.remove(number);
+                }
+                return self.update_rows();
+            }
+        }
+    }
+
+    /// Puts the result of an exchange on the first screen. What only the request has is unfolded as far as the rest
+    /// stays visible, and the first error of the response is selected.
+    fn show_result(&mut self) {
+        self.unfold_levels(self.height.into(), |number, _| number != HEADERS);
+        let Some(error) = self.right.next_problem(0, true) else { return };
+        if let Some(pair) = self.pairs.iter().position(|pair| pair.right == Some(error)) {
+            self.select(pair as u32);
+        }
+    }
+
+    fn branch(&self, number: u32, shape: &Shape) -> Branch {
+        let mut continues = Vec::new();
+        let mut child = number;
+        while child > 0
+            && let Some(&parent) = self.parents.get(child as usize)
+        {
+            continues.push(child < shape.last_child(parent));
+            child = parent;
+        }
+        continues.reverse();
+        Branch { continues, fold: Fold::new(self.has_children(number), self.unfolded.contains(&number)) }
+    }
+
+    fn pair(&self, pair: u32) -> Option<&Pair> {
+        self.pairs.get(pair as usize)
+    }
+
+    fn has_children(&self, pair: u32) -> bool {
+        self.pair(pair).is_some_and(|pair| pair.descendants > 0)
+    }
+
+    /// Whether a pair is highlighted.
+    fn differs(&self, pair: u32) -> bool {
+        !self.is_exchange && self.pair(pair).is_some_and(|pair| pair.differs)
+    }
+
+    /// Number of different fields. `None` for a request and its response.
+    pub(crate) fn differences(&self) -> Option<u64> {
+        let is_field = |pair: &&Pair| pair.differs && pair.descendants == 0;
+        (!self.is_exchange).then(|| self.pairs.iter().filter(is_field).count() as u64)
+    }
+
+    /// The selected field if there is nothing below it; on the right if it's in both messages.
+    pub(crate) fn leaf(&self) -> Option<(&Arc<DecodedMessage<'p>>, u32)> {
+        let pair = self.pair(self.selected()).filter(|pair| pair.descendants == 0)?;
+        let right = pair.right.map(|node| (&self.right, node));
+        right.or(pair.left.map(|node| (&self.left, node)))
+    }
+
+    fn update_rows(&mut self) {
+        self.rows.clear();
+        let mut next = 0;
+        while let Some(pair) = self.pairs.get(next as usize) {
+            self.rows.push(next);
+            next += if self.unfolded.contains(&next) { 1 } else { 1 + pair.descendants };
+        }
+    }
+
+    fn selected(&self) -> u32 {
+        self.rows.get(self.scroll.cursor as usize).copied().unwrap_or_default()
+    }
+
+    fn select(&mut self, pair: u32) {
+        // The ancestors are the closest pairs above with less depth.
+        let mut depth = self.pair(pair).map_or(0, |pair| pair.depth);
+        for at in (0..pair).rev() {
+            let above = self.pair(at).map_or(0, |pair| pair.depth);
+            if above < depth {
+                depth = above;
+                self.unfolded.insert(at);
+            }
+        }
+        self.update_rows();
+        let row = self.rows.binary_search(&pair).unwrap_or_default();
+        self.scroll.jump(row as u64, self.rows.len() as u64, self.height.into());
+    }
+
+    pub(crate) fn apply(&mut self, motion: Motion) {
+        let pair = self.selected();
+        match motion {
+            Motion::Right if self.unfolded.contains(&pair) => self.apply(Motion::Down),
+            Motion::Right => self.toggle(),
+            Motion::Left if self.unfolded.contains(&pair) && self.has_children(pair) => self.toggle(),
+            Motion::Left => {
+                let depth = self.pair(pair).map_or(0, |pair| pair.depth);
+                let parent = (0..pair).rfind(|at| self.pair(*at).is_some_and(|pair| pair.depth < depth));
+                self.select(parent.unwrap_or_default());
+            }
+            _ => self.scroll.apply(motion, self.rows.len() as u64, self.height.into()),
+        }
+    }
+
+    pub(crate) fn scroll(&mut self, down: bool, rows: u64) {
+        self.scroll.scroll(down, rows, self.rows.len() as u64, self.height.into());
+    }
+
+    /// Folds or unfolds the selected field in both messages.
+    pub(crate) fn toggle(&mut self) {
+        let pair = self.selected();
+        if self.has_children(pair) && !self.unfolded.remove(&pair) {
+            self.unfolded.insert(pair);
+        }
+        self.update_rows();
+    }
+
+    /// Folds or unfolds everything in the selected field.
+    pub(crate) fn toggle_all(&mut self) {
+        let pair = self.selected();
+        let end = pair + self.pair(pair).map_or(0, |pair| pair.descendants);
+        let parents: Vec<u32> = (pair..=end).filter(|pair| self.has_children(*pair)).collect();
+        if parents.iter().all(|parent| self.unfolded.contains(parent)) {
+            self.unfolded.retain(|unfolded| !(pair..=end).contains(unfolded));
+        } else {
+            self.unfolded.extend(parents);
+        }
+        self.update_rows();
+    }
+
+    /// Selects the next or previous different field. Returns false if there is none.
+    pub(crate) fn next_difference(&mut self, forward: bool) -> bool {
+        let selected = self.selected();
+        let is_difference =
+            |pair: &u32| self.differs(*pair) && self.pair(*pair).is_some_and(|pair| pair.descendants == 0);
+        let count = self.pairs.len() as u32;
+        let found =
+            if forward { (selected + 1..count).find(is_difference) } else { (0..selected).rfind(is_difference) };
+        if let Some(pair) = found {
+            self.select(pair);
+        }
+        found.is_some()
+    }
+
+    /// The title of one of the messages, each of which has `width` columns.
+    fn title(&self, message: &Arc<DecodedMessage<'p>>, selected: Option<u32>, width: u16) -> String {
+        let mut end = String::new();
+        if self.pairs.len() >= MAX_PAIRS {
+            end.push_str(", only the beginning");
+        }
+        if width < MIN_WIDTH_FOR_OFFSETS {
+            end = format!("{end} {}", places(message, &[selected], Offsets::Frame, width).concat());
+        }
+        let room = usize::from(width).saturating_sub(TITLE_MARGINS + end.width());
+        format!("{}{}", shortened_heading(&message.heading, room), end.trim_end())
+    }
+
+    /// Scrolls so that the cursor is visible in an area, whose first line has the titles.
+    pub(crate) fn lay_out(&mut self, area: Rect) {
+        let is_first = std::mem::replace(&mut self.height, area.height.saturating_sub(1)) == 0;
+        if is_first && self.is_exchange && self.height > 0 {
+            self.show_result();
+        }
+        self.scroll.reveal_cursor(self.rows.len() as u64, self.height.into());
+    }
+
+    pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+        Clear.render(area, buffer);
+        if area.height == 0 || area.width <= GUTTER {
+            return;
+        }
+        let title = Rect { height: 1, ..area };
+        let area = Rect { y: area.y + 1, height: area.height - 1, ..area };
+        let width = (area.width - GUTTER) / 2;
+        let columns = |area: Rect| {
+            let right = area.x + width + GUTTER;
+            (Rect { width, ..area }, Rect { x: right, width: area.right() - right, ..area })
+        };
+        let rows: Vec<u32> =
+            self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
+        let branches = |shape| -> Vec<Branch> { rows.iter().map(|number| self.branch(*number, shape)).collect() };
+        let nodes = |side: fn(&Pair) -> Option<u32>| -> Vec<Option<u32>> {
+            rows.iter().map(|number| self.pair(*number).and_then(side)).collect()
+        };
+        let (left_area, right_area) = columns(area);
+        draw_side(&self.left, &nodes(|pair| pair.left), &branches(&self.left_shape), left_area, buffer, theme);
+        draw_side(&self.right, &nodes(|pair| pair.right), &branches(&self.right_shape), right_area, buffer, theme);
+        let selected = self.pair(self.selected());
+        let (left_title, right_title) = columns(title);
+        let left_name = self.title(&self.left, selected.and_then(|pair| pair.left), width);
+        let right_name = self.title(&self.right, selected.and_then(|pair| pair.right), width);
+        draw_title(&[left_name], Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
+        draw_title(&[right_name], right_title, buffer, theme, false);
+        for (y, number) in (area.y..).zip(&rows) {
+            let Some(pair) = self.pair(*number) else { continue };
+            let line = Rect { y, height: 1, ..area };
+            let (left, right) = columns(line);
+            if self.differs(*number) {
+                let sign = match (pair.left, pair.right) {
+                    (Some(_), Some(_)) => " <> ",
+                    (Some(_), None) => " <  ",
+                    _ => "  > ",
+                };
+                Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(sign, theme.different());
+                if pair.descendants == 0 {
+                    buffer.set_style(left, theme.different());
+                    buffer.set_style(right, theme.different());
+                }
+            } else {
+                Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(" │  ", theme.faint());
+            }
+            if *number == self.selected() {
+                theme.select_line(line, true, buffer);
+            }
+        }
+        self.scroll.bar(self.rows.len() as u64, area.height.into()).draw(area, buffer, theme);
+    }
+}
+
+/// Shortens `#7 TIME FROM -> TO, remarks` by whole parts, so that no address is cut.
+fn shortened_heading(heading: &str, columns: usize) -> String {
+    let mut words = heading.splitn(3, ' ');
+    let number = words.next().unwrap_or_default();
+    let after_time = words.nth(1).unwrap_or_default();
+    // Pasted bytes have no time and no addresses.
+    if !after_time.contains(" -> ") {
+        return start(heading, columns).into_owned();
+    }
+    let addresses = after_time.split(", ").next().unwrap_or_default();
+    let candidates = [heading.to_owned(), format!("{number} {after_time}"), format!("{number} {addresses}")];
+    candidates.into_iter().find(|candidate| candidate.width() <= columns).unwrap_or_else(|| number.to_owned())
+}
+
+/// The parent of each pair.
+fn parents(pairs: &[Pair]) -> Vec<u32> {
+    let mut ancestors: Vec<u32> = Vec::new();
+    let mut parents = Vec::with_capacity(pairs.len());
+    for (number, pair) in (0..).zip(pairs) {
+        ancestors.truncate(pair.depth.into());
+        parents.push(ancestors.last().copied().unwrap_or_default());
+        ancestors.push(number);
+    }
+    parents
+}
+
+/// Draws the rows of one message. A row that only the other message has gets no node.
+fn draw_side(
+    message: &dyn Dissection,
+    nodes: &[Option<u32>],
+    branches: &[Branch],
+    area: Rect,
+    buffer: &mut Buffer,
+    theme: Theme,
+) {
+    let guides = Guides::new(branches, area.width);
+    let places = places(message, nodes, Offsets::Frame, area.width);
+    for (y, ((node, branch), place)) in (area.y..).zip(nodes.iter().zip(branches).zip(&places)) {
+        let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
+        let Some(node) = node else {
+            pen.put(&guides.passing(branch), theme.faint());
+            continue;
+        };
+        if area.width >= MIN_WIDTH_FOR_OFFSETS {
+            draw_place(place, &mut pen, theme);
+        }
+        pen.put(&guides.before(branch), theme.faint());
+        draw_node(message, *node, branch.fold, &mut pen, theme);
+    }
+}

@@ -1,0 +1,348 @@
+//! The text of a row in a tree: name, type, value, explanation and `[offset, length]`.
+//!
+//! As the pane narrows, a row loses its explanation, then the notes on its encoding, and then its type. Its name, its
+//! value and its offset stay.
+
+use std::borrow::Cow;
+
+use kafkascope_base::width::{end, start};
+use kafkascope_inspect::bits::Bits;
+use kafkascope_inspect::contents::{Piece, as_text};
+use kafkascope_protocol::dissect::Span;
+use kafkascope_render::tree_formatter::NodeLine;
+use ratatui::style::Style;
+use unicode_width::UnicodeWidthStr;
+
+use super::guides::Fold;
+use crate::draw::text::{Pen, short_size};
+use crate::draw::theme::Theme;
+use crate::message::dissection::{Dissection, Look};
+use crate::panes::hex::Offsets;
+
+const EQUALS: &str = " = ";
+/// A name gives way to this much of its value, and to all of a number.
+const MIN_VALUE: usize = 9;
+/// Less of a name wouldn't identify it.
+const MIN_NAME: usize = 9;
+/// Less of an explanation wouldn't explain anything.
+const MIN_EXPLANATION: usize = 32;
+/// In a row with this many columns, the explanations start in the middle, so that they line up.
+const ALIGNED_ROW: u16 = 96;
+/// Columns that a mask leaves for the name and the value of its bits.
+const AFTER_MASK: usize = 24;
+/// From this width, a pane has a column to spare after the offsets.
+const ROOMY_PANE: u16 = 60;
+/// With fewer columns, the word `offset` would take the place of a record's key.
+const ROOMY_RECORD: u16 = 40;
+/// With fewer columns, a folded element only has its index as its name.
+const NARROW_ELEMENT: u16 = 22;
+/// Columns of a text's quote and ellipsis.
+const QUOTES: usize = 2;
+/// The row of a record's value has this many of its characters, however wide it is.
+const MAX_VALUE: usize = 60;
+
+/// Formats where the bytes of nodes are, as `[0x0004,  2B]`, so that the rows line up. A row without a node, a node
+/// without bytes of its own, and one that stands for some bits get an empty text.
+pub(crate) fn places(message: &dyn Dissection, nodes: &[Option<u32>], offsets: Offsets, width: u16) -> Vec<String> {
+    let span_of = |node: u32| if message.mask(node).is_some() { None } else { message.place(node) };
+    let spans: Vec<Option<Span>> = nodes.iter().map(|node| node.and_then(span_of)).collect();
+    let digits = spans.iter().flatten().map(|span| short_size(span.len).len()).max().unwrap_or_default();
+    let margin = if width >= ROOMY_PANE { " " } else { "" };
+    let text = |span: Span| {
+        format!("[{}, {:>digits$}]{margin}", offsets.text(message, span.buffer, span.start), short_size(span.len))
+    };
+    spans.into_iter().map(|span| span.map(text).unwrap_or_default()).collect()
+}
+
+/// Draws the place of a row at its right end, and keeps the rest of the row clear of it.
+pub(crate) fn draw_place(place: &str, pen: &mut Pen<'_>, theme: Theme) {
+    if !place.is_empty() {
+        pen.reserve(place.len() as u16 + 1);
+        pen.put_right(place, theme.faint());
+    }
+}
+
+/// Draws the name of a node, then what it contains or its type and value, and then its explanation.
+pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, pen: &mut Pen<'_>, theme: Theme) {
+    let line = NodeLine { name: message.name(node), ..message.line(node) };
+    let name_style = theme.region(message.region(node));
+    if let Some(mask) = message.mask(node) {
+        let bits = Bits { mask, name: line.name, value: line.value, about: line.note };
+        return draw_bits(&bits, name_style, pen, theme);
+    }
+    match message.look(node, matches!(fold, Fold::Unfolded | Fold::Abridged)) {
+        Look::Fault => return draw_fault(&line, pen, theme),
+        Look::Wrong => {
+            pen.put("! ", theme.warning());
+            Field::fitting(&line, pen.room().into()).draw(theme.warning(), theme.warning(), pen, theme);
+        }
+        look if message.is_doubtful(node) => draw_doubtful(&line, &look, pen, theme),
+        Look::Contents(mut contents) => {
+            if let Some(offset) = message.record_offset(node) {
+                let label = if pen.room() >= ROOMY_RECORD { "offset " } else { "@" };
+                contents.insert(0, Piece::Name(format!("{label}{offset} ")));
+            }
+            // The row above has the name of the array.
+            let gives_way = fold == Fold::Folded && pen.room() < NARROW_ELEMENT && message.is_element(node);
+            let name = if gives_way { line.name.trim_start_matches(|letter| letter != '[') } else { &line.name };
+            draw_contents(name, name_style, &contents, pen, theme);
+        }
+        Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
+        Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
+    }
+    draw_explanation(&line.note, pen, theme);
+}
+
+/// Draws a field with the part of its text that has a match. Returns false, and draws nothing, if the ordinary row has
+/// the match or the value is no text.
+pub(super) fn draw_excerpt(message: &dyn Dissection, node: u32, found: Span, pen: &mut Pen<'_>, theme: Theme) -> bool {
+    let Some(field) = message.span(node) else { return false };
+    let name = message.name(node);
+    let room = usize::from(pen.room()).saturating_sub(name.width() + EQUALS.len() + QUOTES).min(MAX_VALUE) as u32;
+    let before = room.saturating_sub(found.len) / 2;
+    if found.end() <= field.start + room || found.start <= field.start + before || message.is_doubtful(node) {
+        return false;
+    }
+    let start = found.start - before;
+    let rest = message.bytes_in(Span { start, len: field.end().saturating_sub(start), ..field });
+    let continuations = rest.iter().take_while(|byte| matches!(byte, 0x80..0xc0)).count();
+    let Some(excerpt) = as_text(rest.split_at(continuations).1) else { return false };
+    pen.put(&name, theme.region(message.region(node)));
+    pen.put(EQUALS, theme.faint());
+    pen.put(&format!("…{excerpt}"), Style::new());
+    true
+}
+
+/// Draws a node that a mistake may have shifted, without colors. The question mark shows that in any terminal.
+fn draw_doubtful(line: &NodeLine, look: &Look, pen: &mut Pen<'_>, theme: Theme) {
+    let faint = theme.doubtful();
+    pen.put("? ", faint);
+    let Look::Contents(contents) = look else {
+        return Field::fitting(line, pen.room().into()).draw(faint, faint, pen, theme);
+    };
+    pen.put(&line.name, faint);
+    pen.skip(1);
+    for Piece::Name(text) | Piece::Value(text) | Piece::Error(text) in contents {
+        pen.put(text, faint);
+    }
+}
+
+/// As much of a field as fits into its row.
+#[derive(Debug, PartialEq, Eq)]
+struct Field<'a> {
+    name: Cow<'a, str>,
+    ty: &'a str,
+    value: Cow<'a, str>,
+}
+
+impl<'a> Field<'a> {
+    fn fitting(line: &'a NodeLine, room: usize) -> Self {
+        let mut field = Self { name: line.name.as_str().into(), ty: &line.ty, value: line.value.as_str().into() };
+        if field.width() <= room {
+            return field;
+        }
+        field.value = without_encoding(&line.value).into();
+        if field.width() <= room {
+            return field;
+        }
+        field.ty = "";
+        if field.width() <= room || field.value.is_empty() {
+            return field;
+        }
+        let number = field.value.chars().take_while(|letter| letter.is_ascii_digit() || *letter == '-').count();
+        let kept_of_value = field.value.width().min(MIN_VALUE.max(number + " …".width()));
+        field.name = without_middle(&line.name, room.saturating_sub(EQUALS.len() + kept_of_value).max(MIN_NAME));
+        field.value = keeping_label(&field.value, room.saturating_sub(field.name.width() + EQUALS.len())).into();
+        field
+    }
+
+    fn width(&self) -> usize {
+        let ty = if self.ty.is_empty() { 0 } else { 1 + self.ty.width() };
+        let value = if self.value.is_empty() { 0 } else { EQUALS.len() + self.value.width() };
+        self.name.width() + ty + value
+    }
+
+    fn draw(&self, name_style: Style, value_style: Style, pen: &mut Pen<'_>, theme: Theme) {
+        pen.put(&self.name, name_style);
+        if !self.ty.is_empty() {
+            pen.put(&format!(" {}", self.ty), theme.faint());
+        }
+        if !self.value.is_empty() {
+            pen.put(EQUALS, theme.faint());
+            pen.put(&self.value, value_style);
+        }
+    }
+}
+
+/// Removes what a value says about its encoding: the size before its contents, and remarks on its length prefix or its
+/// bytes. `6 bytes "key-36" (varint len=6)` becomes `"key-36"`, and `3 (byte 06, offset 3)` becomes `3 (offset 3)`.
+fn without_encoding(value: &str) -> String {
+    let Some((content, remarks)) = split_remarks(value) else { return without_size(value).to_owned() };
+    let is_about_encoding = |remark: &str| {
+        let first_word = remark.split([' ', '=']).next().unwrap_or_default();
+        matches!(first_word, "compact" | "n+1" | "len+1" | "int16" | "int32" | "varint" | "uvarint" | "byte" | "bytes")
+    };
+    let kept: Vec<&str> = remarks.split(", ").filter(|remark| !is_about_encoding(remark)).collect();
+    // A label of one word, such as a topic that is called `compact`, is no remark on the encoding.
+    let is_label = !remarks.contains([' ', '=']);
+    match (is_label, kept.is_empty()) {
+        (true, _) => value.to_owned(),
+        (false, true) => without_size(content).to_owned(),
+        (false, false) => format!("{} ({})", without_size(content), kept.join(", ")),
+    }
+}
+
+/// Splits `-1 (all)` into `-1` and `all`.
+fn split_remarks(value: &str) -> Option<(&str, &str)> {
+    value.strip_suffix(')')?.rsplit_once(" (")
+}
+
+/// Removes the size before quoted text. Hex digits keep it, because they would look like a number.
+fn without_size(value: &str) -> &str {
+    let after_count = value.trim_start_matches(|letter: char| letter.is_ascii_digit());
+    match after_count.strip_prefix(" bytes ").or_else(|| after_count.strip_prefix(" byte ")) {
+        Some(content) if content.starts_with(['"', '{', '[']) => content,
+        _ => value,
+    }
+}
+
+/// Shortens a name in its middle, because the names of siblings often share their beginning or their end.
+fn without_middle(name: &str, columns: usize) -> Cow<'_, str> {
+    if name.width() <= columns {
+        return name.into();
+    }
+    let beginning = start(name, columns / 2 + 1);
+    let rest = end(name, columns + 1 - beginning.width());
+    format!("{beginning}{}", rest.trim_start_matches('…')).into()
+}
+
+/// Shortens an id before its label, which says more: `EwmgvZ3X… (orders)`. Other values are cut when they are drawn.
+fn keeping_label(value: &str, columns: usize) -> String {
+    let Some((id, label)) = split_remarks(value) else { return value.to_owned() };
+    let room_for_id = columns.saturating_sub(label.width() + " ()".len());
+    if id.parse::<i64>().is_ok() || room_for_id < MIN_VALUE / 2 {
+        return value.to_owned();
+    }
+    format!("{} ({label})", start(id, room_for_id))
+}
+
+/// Draws a name and a summary. If that is too long, what precedes its first error gives way to the error.
+fn draw_contents(name: &str, name_style: Style, contents: &[Piece], pen: &mut Pen<'_>, theme: Theme) {
+    let width = |piece: &Piece| {
+        let (Piece::Name(text) | Piece::Value(text) | Piece::Error(text)) = piece;
+        text.width()
+    };
+    let room = usize::from(pen.room());
+    let error = contents.iter().position(|piece| matches!(piece, Piece::Error(_)));
+    let (before, from_error) = contents.split_at(error.unwrap_or(contents.len()));
+    let mut pieces = contents;
+    match from_error.first().map(width) {
+        Some(error) if name.width() + 1 + before.iter().map(width).sum::<usize>() + error > room => {
+            const OMISSION: &str = " … ";
+            pen.put(&without_middle(name, room.saturating_sub(OMISSION.width() + error).max(MIN_NAME)), name_style);
+            pen.put(OMISSION, theme.faint());
+            pieces = from_error;
+        }
+        _ => {
+            pen.put(name, name_style);
+            pen.skip(1);
+        }
+    }
+    for piece in pieces {
+        match piece {
+            Piece::Name(text) => pen.put(text, theme.faint()),
+            Piece::Value(text) => pen.put(text, Style::new()),
+            Piece::Error(text) => pen.put(text, theme.error()),
+        }
+    }
+}
+
+/// Draws what was expected and found. The cause is always begun, because it matters more than an explanation.
+fn draw_fault(line: &NodeLine, pen: &mut Pen<'_>, theme: Theme) {
+    pen.put(&line.name, theme.warning());
+    if !line.ty.is_empty() && line.ty.width() + line.value.width() + 2 <= usize::from(pen.room()) {
+        pen.put(&format!(" {}", line.ty), theme.faint());
+    }
+    if !line.value.is_empty() {
+        pen.put(&format!(" {}", line.value), theme.warning());
+    }
+    pen.skip(2);
+    pen.put(&line.note, theme.faint());
+}
+
+fn draw_explanation(explanation: &str, pen: &mut Pen<'_>, theme: Theme) {
+    pen.skip(2);
+    if usize::from(pen.room()) < explanation.width().min(MIN_EXPLANATION) {
+        return;
+    }
+    if pen.width() >= ALIGNED_ROW {
+        pen.skip(pen.room().saturating_sub(pen.width() / 2));
+    }
+    pen.put(explanation, theme.explanation());
+}
+
+/// Draws `.... .... ...1 .... = transactional: true`. In a narrow tree, `…` replaces dots at the ends of the mask.
+pub(super) fn draw_bits(bits: &Bits, name_style: Style, pen: &mut Pen<'_>, theme: Theme) {
+    let Bits { mask: whole, name, value, about } = bits;
+    let room = usize::from(pen.room());
+    let mut mask = whole.as_str();
+    // This doesn't depend on the name, so that the masks of a field stay aligned.
+    while mask.len() + AFTER_MASK > room
+        && let Some(rest) = mask.strip_prefix(".... .... ")
+    {
+        mask = rest;
+    }
+    let mut mask = if mask.len() < whole.len() { format!("… {mask}") } else { mask.to_owned() };
+    if format!("{mask} = {name}: {value}").width() > room && mask.ends_with(" ....") {
+        mask = format!("{} …", mask.trim_end_matches(" ...."));
+    }
+    pen.put(&format!("{mask} = "), theme.faint());
+    pen.put(name, name_style);
+    pen.put(": ", theme.faint());
+    pen.put(value, Style::new());
+    draw_explanation(about, pen, theme);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fitted(name: &str, ty: &str, value: &str, room: usize) -> String {
+        let line = NodeLine { name: name.into(), ty: ty.into(), value: value.into(), note: String::new() };
+        let field = Field::fitting(&line, room);
+        format!("{}|{}|{}", field.name, field.ty, field.value)
+    }
+
+    #[test]
+    fn encoding_gives_way_before_the_type() {
+        let fit = |room| fitted("TransactionalId", "string", "\"tx-p\" (compact, len+1=5)", room);
+        assert_eq!(fit(50), "TransactionalId|string|\"tx-p\" (compact, len+1=5)");
+        assert_eq!(fit(49), "TransactionalId|string|\"tx-p\"");
+        assert_eq!(fit(30), "TransactionalId||\"tx-p\"");
+        assert_eq!(fit(20), "Trans…nalId||\"tx-p\"");
+    }
+
+    #[test]
+    fn numbers_and_labels_stay_whole() {
+        let name = "TopicAuthorizedOperations";
+        assert_eq!(fitted(name, "int32", "-2147483648", 30), "TopicAut…rations||-2147483648");
+        assert_eq!(fitted("TopicId", "uuid", "EwmgvZ3XQiKdLi84KCwuPg (txn)", 25), "TopicId||EwmgvZ3X… (txn)");
+    }
+
+    #[test]
+    fn removes_only_remarks_on_the_encoding() {
+        for (value, expected) in [
+            ("6 bytes \"key-36\" (varint len=6)", "\"key-36\""),
+            ("2 bytes 0001 (int32 len=2)", "2 bytes 0001"),
+            ("353 bytes (compact, len+1=354)", "353 bytes"),
+            ("2 (compact, n+1)", "2"),
+            ("3 (byte 06, offset 3)", "3 (offset 3)"),
+            ("\"a\\xff\" (int16 len=2, not UTF-8)", "\"a\\xff\" (not UTF-8)"),
+            ("\"a (int16 len=1)\" (int16 len=15)", "\"a (int16 len=1)\""),
+            ("EwmgvZ3XQiKdLi84KCwuPg (compact)", "EwmgvZ3XQiKdLi84KCwuPg (compact)"),
+            ("-1 (all)", "-1 (all)"),
+        ] {
+            assert_eq!(without_encoding(value), expected);
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! Time, units, text that is safe to print, and collections of limited size.
+//!
+//! Knows nothing of Kafka.
+//!
+//! This crate is a part of kafkascope, and has no stable API of its own.
+
+pub mod bits;
+#[allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+pub mod bounded;
+pub mod cpu_priority;
+pub mod duration;
+pub mod json_syntax;
+pub mod quantity;
+pub mod saved_text;
+pub mod small_file;
+pub mod sort;
+#[allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
+pub mod spread;
+pub mod suggest;
+pub mod table;
+pub mod text;
+pub mod time;
+pub mod units;
+pub mod width;
+pub mod work;

@@ -1,0 +1,289 @@
+//! A registry in a file: saved answers of `GET /schemas`, or the values of the `_schemas` topic.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, HashMap};
+use std::fmt;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_base::text::escaped;
+use kafkascope_base::units::counted;
+use kafkascope_base::{saved_text, small_file};
+use serde::de::{Deserializer, SeqAccess, Visitor};
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use crate::record_schemas::proto::message_names;
+use crate::record_schemas::registry::{
+    LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject,
+};
+
+/// Number of rows after which Confluent's registry ends a list without saying so.
+const SERVER_PAGE: usize = 1000;
+
+/// Schemas that were saved from a registry.
+#[derive(Default)]
+pub struct SavedRegistry {
+    /// By id, then by context.
+    ids: HashMap<SchemaId, BTreeMap<String, Entry>>,
+    /// By qualified subject, then by version.
+    subjects: HashMap<String, BTreeMap<i32, Version>>,
+    /// The last list has as many rows as a full page.
+    is_cut: bool,
+    /// Rows whose id or schema can't be read.
+    damaged_rows: usize,
+    /// Protobuf schemas by the full names of their messages. Only an `Any` needs them.
+    messages: OnceLock<HashMap<String, Lookup>>,
+}
+
+type Lookup = Arc<Result<Registered, LookupError>>;
+
+/// What an id means in one context.
+struct Entry {
+    schema: Lookup,
+    /// Without the context.
+    subjects: Vec<String>,
+    /// Rows disagree about the schema.
+    has_conflict: bool,
+}
+
+struct Version {
+    schema: Lookup,
+    is_deleted: bool,
+}
+
+impl SavedRegistry {
+    /// Size limit of a file, in bytes.
+    pub const MAX_SIZE: u64 = 512 << 20;
+
+    /// Reads a file in UTF-8 or UTF-16. Errors don't include its name.
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let bytes = small_file::read(path, Self::MAX_SIZE).map_err(|error| error.to_string())?;
+        let text = saved_text::decode(&bytes).map_err(|error| error.to_string())?;
+        drop(bytes);
+        Self::parse(&text)
+    }
+
+    /// Reads a sequence of JSON values: rows, or arrays of rows. Values without a schema are ignored.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let mut loader = Loader::default();
+        let text = text.trim_start_matches('\u{feff}');
+        if text.trim_start().starts_with('<') {
+            return Err(format!("HTML or XML instead of JSON; {EXPECTED}"));
+        }
+        for value in serde_json::Deserializer::from_str(text).into_iter::<&RawValue>() {
+            let value = value.map_err(|error| {
+                if error.is_eof() { format!("truncated JSON: {error}") } else { format!("invalid JSON: {error}") }
+            })?;
+            if value.get().starts_with('[') {
+                let rows = value.deserialize_seq(&mut loader).map_err(|error| error.to_string())?;
+                loader.registry.is_cut = rows == SERVER_PAGE;
+                loader.has_empty_list |= rows == 0;
+            } else {
+                loader.add(value);
+            }
+        }
+        loader.finish()
+    }
+
+    /// Returns whether the row has a name by which it can be found.
+    fn insert(&mut self, row: Row) -> bool {
+        let (ids, version, is_deleted) =
+            ([row.id.map(SchemaId::Number), row.guid.map(SchemaId::Guid)], row.version, row.is_deleted);
+        let qualified = row.subject.clone();
+        let subject = Subject::parse(qualified.as_deref().unwrap_or_default());
+        let mut schema = Arc::new(row.into_schema());
+        for id in ids.into_iter().flatten() {
+            let entry = self.ids.entry(id).or_default().entry(subject.context.to_owned()).or_insert_with(|| Entry {
+                schema: Arc::clone(&schema),
+                subjects: Vec::new(),
+                has_conflict: false,
+            });
+            entry.subjects.push(subject.name.to_owned());
+            if entry.schema == schema {
+                schema = Arc::clone(&entry.schema);
+            } else if entry.schema.is_err() {
+                entry.schema = Arc::clone(&schema);
+            } else {
+                entry.has_conflict |= schema.is_ok();
+            }
+        }
+        let version = version.filter(|_| qualified.is_some());
+        if let Some(version) = version {
+            // In the `_schemas` topic, a later row replaces an earlier one.
+            self.subjects.entry(subject.to_string()).or_default().insert(version, Version { schema, is_deleted });
+        }
+        version.is_some() || ids.iter().any(Option::is_some)
+    }
+
+    /// Of several schemas with a message, takes the one that was registered last.
+    fn index_messages(&self) -> HashMap<String, Lookup> {
+        let mut entries: Vec<_> = self
+            .ids
+            .iter()
+            .flat_map(|(id, contexts)| contexts.iter().map(move |(context, entry)| (id, context, entry)))
+            .collect();
+        entries.small_code_sort_by_key(|(id, context, _)| match id {
+            SchemaId::Guid(guid) => (context.is_empty(), None, *context, *guid),
+            SchemaId::Number(number) => (context.is_empty(), Some(*number), *context, [0; 16]),
+        });
+        let mut messages = HashMap::new();
+        for (_, _, entry) in entries {
+            if let Ok(Registered { ty: SchemaType::Protobuf, text, .. }) = &*entry.schema {
+                messages.extend(message_names(text).into_iter().map(|name| (name, Arc::clone(&entry.schema))));
+            }
+        }
+        messages
+    }
+
+    fn missing(&self) -> LookupError {
+        if self.damaged_rows > 0 {
+            let rows = counted(self.damaged_rows as u64, "row", "rows");
+            return LookupError::Unusable(format!(
+                "not in the registry file, which has {rows} without a valid `id` or `schema`"
+            ));
+        }
+        if !self.is_cut {
+            return LookupError::Missing;
+        }
+        LookupError::Unusable(format!(
+            "not in the registry file, which the server probably cut at {SERVER_PAGE} rows; save all of them with \
+             `kafkascope schema fetch`"
+        ))
+    }
+}
+
+impl Registry for SavedRegistry {
+    fn schema(&self, id: SchemaId, subject: Option<&str>) -> Result<Registered, LookupError> {
+        // Ids are only unique within a context. The one with the topic's subject is preferred, then the default one.
+        // Other contexts only count if they agree on the schema.
+        let mut candidates: Vec<(&String, &Entry)> = self.ids.get(&id).into_iter().flatten().collect();
+        let mut prefer = |is_better: &dyn Fn(&str, &Entry) -> bool| {
+            if candidates.iter().any(|(context, entry)| is_better(context, entry)) {
+                candidates.retain(|(context, entry)| is_better(context, entry));
+            }
+        };
+        if let Some(subject) = subject.map(Subject::parse) {
+            prefer(&|context, _| !context.is_empty() && context == subject.context);
+            prefer(&|_, entry| entry.subjects.iter().any(|name| name == subject.name));
+        }
+        prefer(&|context, _| context.is_empty());
+        let Some(((first, entry), others)) = candidates.split_first() else { return Err(self.missing()) };
+        // A GUID is a hash of the schema, so any context will do.
+        if matches!(id, SchemaId::Number(_))
+            && let Some((second, _)) = others.iter().find(|(_, other)| other.schema != entry.schema)
+        {
+            let (first, second) = (escaped(first), escaped(second));
+            return Err(LookupError::Unusable(format!(
+                "ambiguous: the contexts .{first} and .{second} have different schemas with this id"
+            )));
+        }
+        if entry.has_conflict {
+            return Err(LookupError::Unusable(
+                "ambiguous: the registry file has different schemas with this id".into(),
+            ));
+        }
+        Result::clone(&entry.schema)
+    }
+
+    fn reference(&self, reference: &Reference) -> Result<Registered, LookupError> {
+        let versions = self.subjects.get(&Subject::parse(&reference.subject).to_string());
+        let found = versions.and_then(|versions| match reference.version {
+            -1 => versions.values().rfind(|version| !version.is_deleted).or_else(|| versions.values().next_back()),
+            version => versions.get(&version),
+        });
+        found.map_or_else(|| Err(self.missing()), |version| Result::clone(&version.schema))
+    }
+
+    fn latest(&self, subject: &str) -> Result<Registered, LookupError> {
+        let versions = self.subjects.get(&Subject::parse(subject).to_string()).ok_or_else(|| self.missing())?;
+        let found = versions.values().rfind(|version| !version.is_deleted).ok_or(LookupError::Missing)?;
+        Result::clone(&found.schema)
+    }
+
+    fn message(&self, name: &str) -> Result<Registered, LookupError> {
+        let own = self.reference(&Reference { name: String::new(), subject: name.to_owned(), version: -1 });
+        own.ok().filter(|schema| schema.ty == SchemaType::Protobuf).map_or_else(
+            || {
+                self.messages
+                    .get_or_init(|| self.index_messages())
+                    .get(name)
+                    .map_or(Err(LookupError::Missing), |found| Result::clone(found))
+            },
+            Ok,
+        )
+    }
+
+    fn is_remote(&self) -> bool {
+        false
+    }
+}
+
+impl fmt::Debug for SavedRegistry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SavedRegistry").field("subjects", &self.subjects.len()).finish_non_exhaustive()
+    }
+}
+
+const EXPECTED: &str = "expected the answer of GET /schemas, or the output of `kafkascope schema fetch`";
+
+/// Collects rows, and what is needed to explain a file without any.
+#[derive(Default)]
+struct Loader {
+    registry: SavedRegistry,
+    has_rows: bool,
+    has_nameless_row: bool,
+    has_empty_list: bool,
+    error: Option<ServerError>,
+}
+
+impl Loader {
+    fn add(&mut self, value: &RawValue) {
+        if !value.get().starts_with('{') {
+            return;
+        }
+        let Ok(json) = serde_json::from_str::<Value>(value.get()) else { return self.registry.damaged_rows += 1 };
+        let row = Row::from_json(&json);
+        // The `_schemas` topic also has rows without either, such as settings.
+        let is_damaged = row.as_ref().map_or(json.get("id").is_some(), |row| row.id.is_none() && row.guid.is_none());
+        self.registry.damaged_rows += usize::from(is_damaged);
+        match row.map(|row| self.registry.insert(row)) {
+            Some(true) => self.has_rows = true,
+            Some(false) => self.has_nameless_row = true,
+            None => self.error = self.error.take().or_else(|| ServerError::from_json(&json)),
+        }
+    }
+
+    fn finish(self) -> Result<SavedRegistry, String> {
+        // Also among valid pages, because the rows of one page are missing.
+        if let Some(ServerError { code, message }) = self.error {
+            return Err(format!("the file has an error of the registry instead of schemas: {message} (code {code})"));
+        }
+        if self.has_rows || self.has_empty_list {
+            return Ok(self.registry);
+        }
+        let problem = if self.has_nameless_row { "the schema has no `id`" } else { "no registered schemas" };
+        Err(format!("{problem}; {EXPECTED}"))
+    }
+}
+
+/// Adds the rows of an array one at a time, and counts them.
+impl<'de> Visitor<'de> for &mut Loader {
+    type Value = usize;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an array")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut rows: A) -> Result<usize, A::Error> {
+        let mut count = 0;
+        while let Some(row) = rows.next_element()? {
+            self.add(row);
+            count += 1;
+        }
+        Ok(count)
+    }
+}

@@ -1,0 +1,59 @@
+use kafkascope_protocol::select::FieldPath;
+
+use super::paths::{is_in_contents, is_known};
+use super::*;
+use crate::filter::Filter;
+use crate::zone::Zone;
+
+const DOCS: &str = include_str!("../../../../../../docs/filter.md");
+
+/// Rows of a table with this header, without backticks.
+fn table(header: &str) -> Vec<Vec<&'static str>> {
+    let (_, rows) = DOCS.split_once(header).unwrap();
+    let rows = rows.lines().skip(2).take_while(|line| line.starts_with('|'));
+    rows.map(|row| row.trim_matches('|').split(" | ").map(|cell| cell.trim().trim_matches('`')).collect()).collect()
+}
+
+#[test]
+fn documented_fields_have_their_descriptions_and_valid_examples() {
+    let catalog = Catalog::builtin();
+    let rows = table("| field | matches | example |");
+    assert!(!rows.is_empty());
+    for row in rows {
+        assert_eq!(find(row[0]).unwrap().about, row[1]);
+        let filter = Filter::parse(row[2], &catalog, &Zone::utc()).unwrap_or_else(|error| panic!("{error}"));
+        let field = &find(row[0]).unwrap().field;
+        assert!(filter.conditions.iter().any(|condition| condition.field == *field), "{}", row[2]);
+    }
+    for row in table("| condition | meaning |") {
+        let example = row[0].split("`, `").next().unwrap().replace("\\|", "|");
+        Filter::parse(&example, &catalog, &Zone::utc()).unwrap_or_else(|error| panic!("{error}"));
+    }
+}
+
+#[test]
+fn aliases_refer_to_fields() {
+    for (alias, name) in aliases() {
+        assert!(FIELDS.iter().any(|info| info.name == name), "{alias}");
+    }
+}
+
+#[test]
+fn finds_paths_in_schemas() {
+    let catalog = Catalog::builtin();
+    let find = |text| {
+        let (path, _) = FieldPath::parse(text).unwrap();
+        is_known(&path, &catalog).then(|| is_in_contents(&path, &catalog))
+    };
+    // In requests and responses only.
+    for path in ["topics.name", "minBytes", "topicData.partitionData.index", "throttleTimeMs"] {
+        assert_eq!(find(path), Some(false), "{path}");
+    }
+    // In record batches and other data, too.
+    for path in ["records.key", "records.headers.key", "records.offset", "baseOffset", "partitionData.records.key"] {
+        assert_eq!(find(path), Some(true), "{path}");
+    }
+    for path in ["records.keey", "name.topics", "requestApiKey", "records.x", &["name"; 1000].join(".")] {
+        assert_eq!(find(path), None, "{path}");
+    }
+}

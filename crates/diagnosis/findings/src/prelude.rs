@@ -1,0 +1,19 @@
+//! What most rules use.
+
+pub(crate) use foldhash::{HashMap, HashSet};
+pub(crate) use kafkascope_base::duration::Duration;
+pub(crate) use kafkascope_base::sort::SmallCodeSort;
+pub(crate) use kafkascope_base::time::Time;
+pub(crate) use kafkascope_models::figure::ErrorCode;
+pub(crate) use kafkascope_models::figures;
+pub(crate) use kafkascope_models::model::{Connection, Offset, Progress, Subject, Tally, Watched};
+pub(crate) use kafkascope_models::observation::{Client, Instance};
+pub(crate) use kafkascope_protocol::protocol::ApiKey;
+pub(crate) use kafkascope_query::codes::*;
+
+pub(crate) use crate::case::{Case, Cases, Rank, numbers, unless_zero};
+pub(crate) use crate::context::Context;
+pub(crate) use crate::info::Severity;
+
+/// A map in the order of its first insertions, so that findings don't depend on hashes.
+pub(crate) type Ordered<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;

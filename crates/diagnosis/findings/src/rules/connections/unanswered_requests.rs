@@ -1,0 +1,259 @@
+//! `unanswered-requests`: `count` requests of a client get no response, or one gets none in five seconds.
+//!
+//! A request counts if the broker has skipped it, or if its response was due when the connection or the capture ended. The
+//! capture must have everything that the broker sent during the wait. It is a note if brokers have only cut off the
+//! requests that were under way, as any restart does.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use kafkascope_models::model::{Requests, Trouble};
+use kafkascope_protocol::protocol::Side;
+
+use crate::prelude::*;
+
+/// One request is enough if it has waited this long. It is a margin below the default timeouts of clients, such as 10 s
+/// in franz-go and 30 s in Java.
+const LONG_WAIT: Duration = Duration::from_seconds(5);
+/// A client that closes its connection sooner hasn't run into a timeout, but has abandoned its requests.
+const MIN_WAIT: Duration = Duration::from_milliseconds(500);
+
+figures! {
+    #[fills("Summary")]
+    struct NoResponse { longest: Option<Duration>, reasons: String }
+}
+
+/// What has ended the wait for a response.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason {
+    ClosedByClient,
+    ClosedByBroker,
+    Skipped,
+    EndOfCapture,
+}
+
+impl Reason {
+    fn text(self) -> &'static str {
+        match self {
+            Self::ClosedByClient => "the client closed the connection",
+            Self::ClosedByBroker => "the broker closed the connection",
+            Self::Skipped => "the broker only answered later ones",
+            Self::EndOfCapture => "it was still waiting when the capture ended",
+        }
+    }
+}
+
+/// The wait for the overdue responses on one connection.
+struct Wait {
+    reason: Reason,
+    end: Time,
+    watched: Watched,
+}
+
+/// The unanswered requests of one client.
+#[derive(Default)]
+struct Unanswered {
+    requests: Requests,
+    reasons: BTreeSet<Reason>,
+    /// The number of requests on connections that the broker has closed.
+    closed_by_broker: u64,
+    longest_wait: Duration,
+    /// The latest of the waits.
+    watched: Option<Watched>,
+    closings: HashMap<SocketAddr, Closings>,
+}
+
+/// How often one broker has cut off requests of a client. Connections that were open together count once.
+#[derive(Default)]
+struct Closings {
+    count: u64,
+    last: Option<Time>,
+}
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    let last_stops = last_stops(cx);
+    let mut clients = Ordered::<Instance, Unanswered>::default();
+    for (connection, trouble) in troubled_connections(cx) {
+        let unanswered = clients.entry(connection.instance()).or_default();
+        unanswered.add_skipped(cx, connection, trouble);
+        // A broker that stops closes its connections, so the capture has missed the end of one that seems to stay open.
+        let has_missed_end = connection.closed.is_none()
+            && last_stops.get(&connection.broker).is_some_and(|stop| *stop > connection.last);
+        if !has_missed_end {
+            unanswered.add_overdue(cx, connection, trouble);
+        }
+    }
+
+    let min_count = cx.threshold("count").max(1);
+    let crashed: HashSet<_> =
+        cx.connectivity.outages.iter().filter(|outage| outage.is_abrupt()).map(|outage| outage.broker).collect();
+    for (client, unanswered) in clients {
+        let Some(watched) = unanswered.watched else { continue };
+        if unanswered.requests.tally.count >= min_count || unanswered.has_long_wait() {
+            let case = report(cx, cases, client, &unanswered, watched);
+            if unanswered.may_be_due_to_restarts(min_count, &crashed) {
+                case.severity(Severity::Note);
+            }
+        }
+    }
+}
+
+/// The connections with trouble in the order in which they were closed, and then the open ones. Servers that speak another
+/// protocol are left to `not-kafka`.
+fn troubled_connections<'a>(cx: &Context<'a>) -> Vec<(&'a Connection, &'a Trouble)> {
+    let of_kafka = cx.connectivity.connections().filter(|connection| connection.other_server.is_none());
+    let mut troubled: Vec<_> = of_kafka.filter_map(|connection| Some((connection, connection.trouble()?))).collect();
+    troubled.small_code_sort_by_key(|(connection, _)| {
+        (connection.closed.is_none(), connection.closed.map(|(time, _)| time))
+    });
+    troubled
+}
+
+/// When each broker last stopped and began to refuse connections.
+fn last_stops(cx: &Context<'_>) -> HashMap<SocketAddr, Time> {
+    let mut stops = HashMap::default();
+    // A broker that fell silent first couldn't close anything.
+    for outage in cx.connectivity.outages.iter().filter(|outage| outage.is_refused && !outage.fell_silent) {
+        let last = stops.entry(outage.broker).or_insert(outage.lost);
+        *last = outage.lost.max(*last);
+    }
+    stops
+}
+
+impl Wait {
+    fn on(cx: &Context<'_>, connection: &Connection, trouble: &Trouble) -> Option<Self> {
+        let start = trouble.overdue().tally.first()?;
+        let (reason, end) = match connection.closed {
+            None => (Reason::EndOfCapture, trouble.cut_off()?.end),
+            Some((closed, Some(Side::Request))) => (Reason::ClosedByClient, closed),
+            // Requests that cross the broker's FIN were never processed.
+            Some((closed, Some(Side::Response))) if closed >= start => (Reason::ClosedByBroker, closed),
+            Some(_) => return None,
+        };
+        Some(Self { reason, end, watched: cx.coverage.sent_by(Side::Response, connection, (start, end))? })
+    }
+
+    /// How long the wait must have lasted to count.
+    fn minimum(&self, cx: &Context<'_>, client: Instance, trouble: &Trouble) -> Duration {
+        let usual = trouble.cut_off().map_or(MIN_WAIT, |cut_off| cut_off.max_wait + LONG_WAIT);
+        match self.reason {
+            Reason::ClosedByBroker => Duration::ZERO,
+            Reason::ClosedByClient if may_have_abandoned(cx, client, trouble.overdue(), self.end) => {
+                usual.max(LONG_WAIT)
+            }
+            _ => usual,
+        }
+    }
+}
+
+/// A client drops its lookups when another broker has answered, and all of its requests when it stops.
+fn may_have_abandoned(cx: &Context<'_>, client: Instance, requests: &Requests, closed: Time) -> bool {
+    let are_lookups = requests.apis.iter().all(|api| Progress::of(Some(*api)) < Progress::Working);
+    let goes_on = cx.clients.instances.get(&client).is_some_and(|activity| activity.last_time() > Some(closed));
+    are_lookups || !goes_on
+}
+
+impl Unanswered {
+    fn add_skipped(&mut self, cx: &Context<'_>, connection: &Connection, trouble: &Trouble) {
+        // This needs both directions, because missing requests would also make responses seem to be out of turn.
+        if let Some(first) = trouble.skipped().tally.first()
+            && let Some(watched) = cx.coverage.exchanged(connection, (first, connection.last))
+        {
+            self.add(trouble.skipped(), Reason::Skipped, watched);
+        }
+    }
+
+    fn add_overdue(&mut self, cx: &Context<'_>, connection: &Connection, trouble: &Trouble) {
+        let Some(wait) = Wait::on(cx, connection, trouble) else { return };
+        if wait.reason == Reason::ClosedByBroker {
+            let closings = self.closings.entry(connection.broker).or_default();
+            if closings.last.is_none_or(|last| last < connection.opened()) {
+                closings.count += 1;
+            }
+            closings.last = Some(wait.end);
+        }
+        if wait.watched.duration() >= wait.minimum(cx, connection.instance(), trouble) {
+            self.add(trouble.overdue(), wait.reason, wait.watched);
+            self.longest_wait = self.longest_wait.max(wait.watched.duration());
+        }
+    }
+
+    fn add(&mut self, requests: &Requests, reason: Reason, watched: Watched) {
+        self.requests.append(requests);
+        self.reasons.insert(reason);
+        self.watched = Some(watched);
+        if reason == Reason::ClosedByBroker {
+            self.closed_by_broker += requests.tally.count;
+        }
+    }
+
+    fn has_long_wait(&self) -> bool {
+        self.longest_wait >= LONG_WAIT
+    }
+
+    fn not_closed_by_broker(&self) -> u64 {
+        self.requests.tally.count - self.closed_by_broker
+    }
+
+    /// Any orderly restart of a broker cuts off the requests that are under way, and clients send them again.
+    fn may_be_due_to_restarts(&self, min_count: u64, crashed: &HashSet<SocketAddr>) -> bool {
+        !self.has_long_wait()
+            && self.not_closed_by_broker() < min_count
+            && self.closings.iter().all(|(broker, closings)| closings.count < min_count && !crashed.contains(broker))
+    }
+}
+
+fn report<'c>(
+    cx: &Context<'_>,
+    cases: &'c mut Cases,
+    client: Instance,
+    unanswered: &Unanswered,
+    watched: Watched,
+) -> &'c mut Case {
+    let reasons: Vec<_> = unanswered.reasons.iter().map(|reason| reason.text()).collect();
+    let figures = NoResponse {
+        longest: unanswered.has_long_wait().then_some(unanswered.longest_wait),
+        reasons: reasons.join(", or "),
+    };
+    let case = cases.add_absence(Subject::of(client), &unanswered.requests.tally, watched, figures);
+    case.filter_list(["type=request api in {", ", ", "}"], unanswered.requests.apis.iter().map(|api| cx.api(*api)));
+    if unanswered.closed_by_broker > unanswered.not_closed_by_broker() {
+        case.variant("closed");
+    }
+    case
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::{ApiKey, Side};
+
+    use crate::tests::{Link, Scenario, check_file, summaries};
+
+    #[test]
+    fn recognizes_timeouts() {
+        let findings = check_file("resent-batches.pcap");
+        let expected = "orders got no response to 4 requests: the client closed the connection";
+        assert_eq!(summaries(&findings, "unanswered-requests"), [expected]);
+    }
+
+    /// Sends three requests without responses, and closes the connection.
+    fn close(api: ApiKey, version: i16, by: Side) -> Vec<String> {
+        let mut scenario = Scenario::new();
+        let link = Link("shop", 1, 1);
+        scenario.exchange(link, ApiKey::METADATA, 7, &[], &[]);
+        for _ in 0..3 {
+            scenario.request(link, api, version, &[]);
+        }
+        scenario.wait(100);
+        scenario.close(link, by);
+        summaries(&scenario.findings(), "unanswered-requests")
+    }
+
+    #[test]
+    fn ignores_clients_that_stop() {
+        let expected = "shop got no response to 3 requests: the broker closed the connection";
+        assert_eq!(close(ApiKey::METADATA, 7, Side::Response), [expected]);
+        assert!(close(ApiKey::METADATA, 7, Side::Request).is_empty());
+        assert!(close(ApiKey::FETCH, 11, Side::Response).is_empty());
+    }
+}

@@ -1,0 +1,133 @@
+//! `malformed-request`: a client sends requests that don't match Kafka's message definitions.
+
+use kafkascope_models::figure::{Figures, Filled};
+use kafkascope_models::model::Harm;
+use kafkascope_models::observation::Misfit;
+use kafkascope_protocol::repair::{Kind, Reception, Region};
+
+use super::violation::{self, Broken};
+use crate::prelude::*;
+
+figures! {
+    /// A flaw in what the broker reads.
+    #[fills("Summary")]
+    struct Malformed {
+        mistake: String,
+        /// How Apache Kafka's parser reads the message.
+        reception: Option<String>,
+    }
+
+    /// A flaw in a subscription or assignment, which only other members read.
+    #[fills("Summary: member data")]
+    struct MemberData {
+        mistake: String,
+        /// A member left the group right after it got the data.
+        is_abandoned: bool,
+    }
+}
+
+pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    for (broken, misfit) in misfits(cx, cx.rule) {
+        let violation = broken.violation;
+        let mistake = misfit.diagnosis.text();
+        if misfit.diagnosis.region == Region::MemberData && violation.rejected == 0 {
+            let is_abandoned = violation.group.is_some_and(|group| cx.conformance.was_abandoned(group));
+            let case = add(cx, cases, broken, misfit, MemberData { mistake, is_abandoned });
+            case.variant("member data").severity(if is_abandoned { Severity::Error } else { Severity::Note });
+            continue;
+        }
+        let reception = misfit.diagnosis.reception.as_ref().map(Reception::text);
+        let case = add(cx, cases, broken, misfit, Malformed { mistake, reception });
+        if let Some(severity) = severity_by_reaction(broken) {
+            case.severity(severity);
+        }
+    }
+}
+
+/// The severity where the broker's reaction overrules the usual harm of the flaw.
+fn severity_by_reaction(Broken { rule, violation, .. }: Broken<'_>) -> Option<Severity> {
+    // If the broker takes the same flaw in other requests, its errors are about something else.
+    if violation.accepted + violation.failed_otherwise > 0 {
+        return None;
+    }
+    match rule.harm {
+        Harm::None if violation.rejected > 0 => Some(Severity::Error),
+        // The capture shows no reaction at all.
+        Harm::IfRefused if violation.rejected + violation.closed == 0 => Some(Severity::Warning),
+        _ => None,
+    }
+}
+
+/// The violations of a finding about malformed messages, each with the diagnosis of its first message.
+pub(super) fn misfits<'c>(cx: &'c Context<'_>, finding: &'c str) -> impl Iterator<Item = (Broken<'c>, &'c Misfit)> {
+    violation::of_finding(cx, finding).filter_map(|broken| Some((broken, broken.violation.misfit.as_deref()?)))
+}
+
+pub(super) fn add<'c>(
+    cx: &Context<'_>,
+    cases: &'c mut Cases,
+    broken: Broken<'_>,
+    misfit: &Misfit,
+    figures: impl Figures,
+) -> &'c mut Case {
+    let violation = broken.violation;
+    let case = violation::add(cx, cases, broken, Filled::new(figures));
+    let reception = misfit.diagnosis.reception.as_ref();
+    if reception.is_some_and(Reception::seems_harmless) {
+        // A stricter peer than Apache Kafka may have closed the connection because of it, but so may any other for other reasons.
+        case.is_prominent = violation.closed > 0 && !violation.is_unopposed();
+        case.is_tolerated |= violation.rejected == 0;
+    } else {
+        case.is_prominent = reception.is_some();
+        case.is_tolerated &= misfit.diagnosis.first().kind != Kind::Size;
+    }
+    if misfit.diagnosis.verdict.is_malformed() {
+        case.conditions.push_str(" fault");
+    }
+    case.misfit = Some(misfit.clone());
+    case
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::encode::Datum;
+    use kafkascope_protocol::protocol::ApiKey;
+    use kafkascope_query::codes::MEMBER_ID_REQUIRED;
+
+    use crate::tests::{Link, Scenario, int, summaries, text};
+    use crate::{Finding, Severity};
+
+    /// Joins a group with this subscription.
+    fn join(subscription: &[u8], error: i64) -> Vec<Finding> {
+        let mut scenario = Scenario::new();
+        let request = [
+            ("groupId", text("audit")),
+            ("protocolType", text("consumer")),
+            ("protocols[0].name", text("range")),
+            ("protocols[0].metadata", Datum::Bytes(Some(subscription.to_vec()))),
+        ];
+        scenario.exchange(Link("audit-1", 1, 1), ApiKey::JOIN_GROUP, 5, &request, &[("errorCode", int(error))]);
+        scenario.findings()
+    }
+
+    #[test]
+    fn describes_missing_fields() {
+        // Version 0, one topic, no user data.
+        let findings = join(b"\0\0\0\0\0\x01\0\x01t", MEMBER_ID_REQUIRED);
+        let expected = "client audit-1 sent 1 JoinGroup v5 request with malformed data for the other members of its \
+                        group: protocols[0].metadata.userData is missing";
+        assert_eq!(summaries(&findings, "malformed-request"), [expected]);
+        assert_eq!(findings[0].severity, Severity::Note);
+    }
+
+    #[test]
+    fn errors_are_serious() {
+        let findings = join(b"\0\0\0\0\0\x09\0\x01t", 42);
+        assert_eq!(findings.iter().map(|finding| finding.severity).max(), Some(Severity::Error));
+    }
+
+    #[test]
+    fn ignores_complete_subscriptions() {
+        assert!(join(b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff", MEMBER_ID_REQUIRED).is_empty());
+    }
+}

@@ -1,0 +1,358 @@
+//! Groups of all four protocols: who their members are, why they rebalance, and who owns which partition.
+//!
+//! The model follows the messages between members and their coordinator. `coordination` applies each of them to the
+//! current state of a [`Group`] and of a [`Member`], and `history` records what has changed: in a [`GroupHistory`] for
+//! each group, and a [`MemberHistory`] for each client in it. The history is only kept with [`Needs::findings`].
+//!
+//! Members outside the capture are only known from the list that the leader of a classic group gets. The model keeps
+//! 65,536 each of groups, members, rebalances and events of members (4,096 for one client), and the histories of 16,384
+//! groups. It reports when there were more.
+
+mod admissions;
+mod assignments;
+mod coordination;
+mod group;
+mod group_history;
+mod history;
+mod member_history;
+mod members;
+mod memberships;
+mod owners;
+mod protocol;
+mod rebalance;
+mod rejected_commits;
+
+use foldhash::HashMap;
+use kafkascope_base::bounded::Table;
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_base::time::Time;
+use kafkascope_protocol::protocol::ApiKey;
+use kafkascope_traffic::conversation::ConnectionEvent;
+
+pub use self::admissions::Admission;
+use self::admissions::Admissions;
+pub use self::assignments::{Assignments, ForeignTopic};
+use self::coordination::{LastFetch, Step};
+pub use self::group::Group;
+use self::group::Roster;
+pub use self::group_history::{GroupHistory, JoinWait, RebalanceSeries, Returner};
+use self::history::History;
+pub use self::history::StaticId;
+pub use self::member_history::{
+    GroupClient, HeartbeatPause, MemberDeparture, MemberEvent, MemberHistory, MemberRemoval,
+};
+pub use self::members::Member;
+use self::members::Members;
+pub use self::memberships::{MemberJoin, MemberLeave, Membership};
+pub use self::owners::{Owners, Tenure};
+pub use self::protocol::{GroupProtocol, is_heartbeat};
+pub use self::rebalance::{Cause, Rebalance};
+pub use self::rejected_commits::{REBALANCE_ERRORS, RejectedCommits};
+use super::coverage::Coverage;
+use crate::observation::{Field, Instance, Needs, Observation, Place, Row, Symbol, Symbols};
+
+const MAX_REBALANCES: usize = 1 << 16;
+const MAX_MEMBER_IDS: usize = 1 << 18;
+/// Maximum number of member ids in the rosters of all groups together.
+const MAX_ROSTER_ENTRIES: usize = 1 << 20;
+
+#[derive(Debug, Default)]
+pub struct Groups {
+    by_name: Table<Symbol, Group>,
+    members: Members,
+    rebalances: Vec<Rebalance>,
+    history: History,
+    admissions: Admissions,
+    /// The pairs of group and member id that [`Group::members`] has counted.
+    counted_ids: Table<(Symbol, Symbol), (), MAX_MEMBER_IDS>,
+    roster_entries: usize,
+    /// A member or a rebalance didn't fit.
+    has_overflowed: bool,
+}
+
+/// What other models need to know about a response of a coordinator.
+#[derive(Debug, Default)]
+pub struct GroupNews {
+    pub rebalance: Option<NewRebalance>,
+    /// The client that got an assignment.
+    pub assigned: Option<Instance>,
+}
+
+/// A rebalance that a response is the first to show.
+#[derive(Debug, Clone, Copy)]
+pub struct NewRebalance {
+    pub group: Symbol,
+    /// Its position in [`Groups::rebalances`], where later responses complete it.
+    pub position: usize,
+}
+
+/// Queries.
+impl Groups {
+    /// Whether requests of an API are sent by members to their coordinator.
+    pub fn is_coordinator_api(key: ApiKey) -> bool {
+        protocol::is_for_coordinator(Some(key))
+    }
+
+    pub fn get(&self, name: Symbol) -> Option<&Group> {
+        self.by_name.get(&name)
+    }
+
+    /// The groups with their names, in the order in which they appeared.
+    pub fn all(&self) -> impl ExactSizeIterator<Item = (&Symbol, &Group)> {
+        self.by_name.rows()
+    }
+
+    /// The entry that stands for all groups beyond the limit.
+    pub fn others(&self) -> Option<&Group> {
+        self.by_name.others()
+    }
+
+    /// The rebalances of all groups, in the order of their first responses.
+    pub fn rebalances(&self) -> &[Rebalance] {
+        &self.rebalances
+    }
+
+    /// A number for the [`Member`] that sent a request. It stays the same when the member id changes.
+    pub fn sender(&self, group: Symbol, request: &Observation<'_>) -> Option<usize> {
+        self.members.find(group, request.single(Field::Member), request.connection)
+    }
+
+    /// Whether a client was ever a member of a group.
+    pub fn admission(&self, group: Symbol, client: Instance) -> Admission {
+        self.admissions.get(group, client)
+    }
+
+    /// The history of each group with captured members, by the group's name.
+    pub fn histories(&self) -> impl Iterator<Item = (Symbol, &GroupHistory)> {
+        self.history.groups.rows().map(|(name, history)| (*name, history))
+    }
+
+    /// The history of each client that has paused, left, been removed or had a commit rejected.
+    pub fn member_histories(&self) -> impl Iterator<Item = (GroupClient, &MemberHistory)> {
+        self.history.members.all()
+    }
+
+    /// When each client last left any group.
+    pub fn last_departures(&self) -> HashMap<Instance, Time> {
+        let mut times = HashMap::<Instance, Time>::default();
+        for (client, history) in self.member_histories() {
+            if let Some(left) = history.last_departure {
+                let latest = times.entry(client.instance).or_insert(left);
+                *latest = left.max(*latest);
+            }
+        }
+        times
+    }
+
+    /// What each member was assigned, in the order in which the members became active.
+    pub fn assignments(&self) -> Vec<(&Member, &Assignments)> {
+        let members = self.members.all().iter();
+        let mut all: Vec<_> = members.filter_map(|member| Some((member, member.assignments.as_deref()?))).collect();
+        all.small_code_sort_by_key(|(_, assignments)| assignments.first_message());
+        all
+    }
+
+    /// How each member id began and ended.
+    pub fn memberships(&self) -> impl Iterator<Item = &Membership> {
+        self.history.memberships.all()
+    }
+
+    /// Each `group.instance.id` that was in use.
+    pub fn static_ids(&self) -> impl Iterator<Item = &StaticId> {
+        self.history.static_ids.rows().filter_map(|(_, id)| id.as_ref())
+    }
+
+    /// Which member owned a partition when.
+    pub fn owners(&self) -> &Owners {
+        &self.history.owners
+    }
+
+    /// Each partition with the member id that had it last in a group, unless a later assignment took it away.
+    ///
+    /// The partitions of members that got them before the capture are only known with [`Needs::details`].
+    pub fn last_owners(&self, names: &Symbols) -> impl Iterator<Item = (&Membership, Place)> {
+        self.owners().latest(names).filter_map(|(place, tenure)| {
+            let membership = self.history.memberships.get(tenure.group, tenure.member?)?;
+            let is_in_last_assignment = membership.assigned.is_none_or(|message| message == tenure.confirmed);
+            is_in_last_assignment.then_some((membership, place))
+        })
+    }
+
+    pub(super) fn limits(&self) -> [(bool, &'static str); 2] {
+        let has_overflowed = self.has_overflowed
+            || self.by_name.has_overflowed()
+            || self.counted_ids.has_overflowed()
+            || self.admissions.has_overflowed()
+            || self.history.has_overflowed();
+        [(has_overflowed, "groups, members or rebalances"), (self.owners().has_overflowed(), "assignments")]
+    }
+}
+
+/// Updates.
+impl Groups {
+    pub(super) fn connection(&mut self, event: &ConnectionEvent) {
+        if let Some(connection) = event.connection {
+            self.members.disconnect(connection.0);
+        }
+    }
+
+    pub(super) fn request(
+        &mut self,
+        request: &Observation<'_>,
+        needs: Needs,
+        coverage: &Coverage,
+        last_fetch: LastFetch<'_>,
+    ) {
+        // Requests such as OffsetFetch can name several groups.
+        for name in request.rows_with(Field::Group).filter_map(|(_, name)| name.name()) {
+            let (_, group) = self.by_name.row(name);
+            group.mention(request);
+        }
+        let Some(name) = request.top().name(Field::Group) else { return };
+        self.count_generation_and_ids(name, request);
+        if needs.findings {
+            self.admissions.request(name, request);
+        }
+        if request.key == Some(ApiKey::LEAVE_GROUP) {
+            // Since version 3, one request can remove several members.
+            for (row, id) in request.rows_with(Field::Member) {
+                if let Some(mut step) = self.step(name, row, request, request, needs) {
+                    step.leave(id, row.get(Field::Reason), last_fetch);
+                }
+            }
+        } else if let Some(mut step) = self.step(name, request.top(), request, request, needs) {
+            step.apply_request(coverage, last_fetch);
+        }
+    }
+
+    #[inline]
+    pub(super) fn response<'p>(
+        &mut self,
+        request: &Observation<'p>,
+        response: &Observation<'p>,
+        needs: Needs,
+    ) -> GroupNews {
+        let Some(name) = request.top().name(Field::Group) else { return GroupNews::default() };
+        let news = self.follow_response(name, request, response, needs).unwrap_or_default();
+        if needs.findings {
+            self.admissions.response(name, request, response);
+            self.history.record_response(name, request, response);
+        }
+        if needs.details {
+            self.history.record_accepted_commit(name, request, response);
+        }
+        news
+    }
+
+    fn count_generation_and_ids(&mut self, name: Symbol, request: &Observation<'_>) {
+        let Some(group) = self.by_name.entry(name) else { return };
+        if let Some(generation @ 1..) = request.top().int(Field::Generation) {
+            group.count_generation(generation);
+        }
+        for id in request.rows_with(Field::Member).filter_map(|(_, id)| id.name()) {
+            let is_new = self.counted_ids.get(&(name, id)).is_none();
+            if is_new && self.counted_ids.entry((name, id)).is_some() {
+                group.members += 1;
+            }
+        }
+    }
+
+    /// Finds the group and the member that a message is about. `row` is the part of the request that names the member.
+    fn step<'s, 'p>(
+        &'s mut self,
+        name: Symbol,
+        row: Row<'_, 'p>,
+        request: &'s Observation<'p>,
+        message: &'s Observation<'p>,
+        needs: Needs,
+    ) -> Option<Step<'s, 'p>> {
+        let group = self.by_name.entry(name)?;
+        let member = if protocol::is_about_membership(request.key) {
+            let member = self.members.identify(name, group.generation, row, request);
+            self.has_overflowed |= member.is_none();
+            member?
+        } else if request.key == Some(ApiKey::OFFSET_COMMIT) {
+            self.members.with_id(name, row.name(Field::Member)?)?
+        } else {
+            return None;
+        };
+        let history = needs.findings.then_some(&mut self.history);
+        Some(Step { group, member, request, message, history })
+    }
+
+    fn follow_response<'p>(
+        &mut self,
+        name: Symbol,
+        request: &Observation<'p>,
+        response: &Observation<'p>,
+        needs: Needs,
+    ) -> Option<GroupNews> {
+        // A member has left as soon as it says so, because it may not wait for the response.
+        if request.key == Some(ApiKey::LEAVE_GROUP) {
+            return None;
+        }
+        let mut step = self.step(name, request.top(), request, response, needs)?;
+        let outcome = step.apply_response();
+        let assigned = outcome.has_assignment.then(|| step.member.instance());
+        if let Some(id) = step.member.id {
+            self.members.learn_id(name, id, request.connection);
+        }
+        self.read_roster(name, response);
+        if outcome.has_new_generation {
+            return Some(GroupNews { rebalance: self.list_rebalance(name), assigned });
+        }
+        self.update_listed_rebalance(name);
+        Some(GroupNews { rebalance: None, assigned })
+    }
+
+    /// Completes the last rebalance from the leader's list of members, which also has those outside the capture.
+    fn read_roster(&mut self, name: Symbol, response: &Observation<'_>) {
+        let ids: Vec<Symbol> = response.rows_with(Field::Peer).filter_map(|(_, id)| id.name()).collect();
+        if ids.is_empty() {
+            return;
+        }
+        let Some(group) = self.by_name.find(&name) else { return };
+        let Some(rebalance) = &mut group.last_rebalance else { return };
+        let roster = Roster::new(ids, group.generation);
+        let previous = std::mem::take(&mut group.roster);
+        rebalance.size = Some(roster.len() as u64);
+        if rebalance.cause == Cause::Unknown && roster.follows(&previous) {
+            if let Some(missing) = previous.first_missing_from(&roster) {
+                rebalance.client = self.members.with_id(name, missing).map(|member| member.client);
+                // A member that wasn't captured may have left properly.
+                rebalance.cause = if rebalance.client.is_some() { Cause::TimedOut } else { Cause::Gone };
+            } else if roster.len() > previous.len() {
+                rebalance.cause = Cause::Joined;
+            }
+        }
+        self.roster_entries -= previous.len();
+        if self.roster_entries + roster.len() <= MAX_ROSTER_ENTRIES {
+            self.roster_entries += roster.len();
+            group.roster = roster;
+        }
+    }
+
+    /// Adds the last rebalance of a group to the list of all, if there is room.
+    fn list_rebalance(&mut self, name: Symbol) -> Option<NewRebalance> {
+        let group = self.by_name.find(&name)?;
+        let position = self.rebalances.len();
+        if position >= MAX_REBALANCES {
+            group.listed_rebalance = None;
+            self.has_overflowed = true;
+            return None;
+        }
+        self.rebalances.push(group.last_rebalance?);
+        group.listed_rebalance = Some(position);
+        Some(NewRebalance { group: name, position })
+    }
+
+    fn update_listed_rebalance(&mut self, name: Symbol) {
+        if let Some(group) = self.by_name.get(&name)
+            && let Some(rebalance) = group.last_rebalance
+            && let Some(position) = group.listed_rebalance
+            && let Some(listed) = self.rebalances.get_mut(position)
+        {
+            *listed = rebalance;
+        }
+    }
+}

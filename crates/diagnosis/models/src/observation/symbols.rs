@@ -1,0 +1,306 @@
+//! Names from the capture, by number.
+
+mod inferred;
+
+use std::fmt::Write;
+use std::hash::{Hash, Hasher};
+use std::net::IpAddr;
+
+use foldhash::HashMap;
+use kafkascope_base::bounded::Names;
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_base::text::display_text;
+use kafkascope_protocol::dissect::{ClusterKey, Topic, TopicId, TopicNames, uuid_of, uuid_text};
+use kafkascope_query::filter::{literal, pattern_of};
+use kafkascope_traffic::conversation::Message;
+
+/// A name: a topic, a group, a client id. Equal names have the same number, unless they are of different topics,
+/// or of groups or transactional ids in different clusters. So any table that has them as keys keeps clusters apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct Symbol(pub(crate) u32);
+
+/// The client that sent a request: its client id or, without one, its address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Client {
+    Id(Symbol),
+    Address(IpAddr),
+}
+
+/// A client on one host. The replicas of a service often have the same client id.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Instance {
+    pub id: Option<Symbol>,
+    pub host: IpAddr,
+}
+
+/// Instances are in the keys of most tables, and the derived hash would take six steps.
+impl Hash for Instance {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        match self.host {
+            IpAddr::V4(host) => state.write_u32(host.to_bits()),
+            IpAddr::V6(host) => state.write_u128(host.to_bits()),
+        }
+        state.write_u32(self.id.map_or(0, |id| id.0));
+    }
+}
+
+impl Instance {
+    pub fn client(self) -> Client {
+        self.id.map_or(Client::Address(self.host), Client::Id)
+    }
+}
+
+/// A topic that has no symbol yet.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TopicName {
+    pub(super) name: Box<[u8]>,
+    pub(super) tag: u32,
+}
+
+impl TopicName {
+    pub(super) fn named(message: &Message<'_, '_>, cluster: ClusterKey, name: &[u8]) -> Self {
+        Self { name: name.into(), tag: Tag::of_name(message, cluster, name).pack() }
+    }
+
+    pub(super) fn with_id(message: &Message<'_, '_>, cluster: ClusterKey, id: TopicId) -> Self {
+        let (name, generation) = match message.topics.topic(id) {
+            Some(topic) => (topic.name.as_bytes().into(), topic.generation),
+            None => (uuid_text(id).as_bytes().into(), UNNAMED),
+        };
+        Self { name, tag: Tag { cluster, generation }.pack() }
+    }
+}
+
+/// What tells equal names apart.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Tag {
+    pub cluster: ClusterKey,
+    /// That of a topic, or [`UNNAMED`]; 0 for other names.
+    pub generation: u32,
+}
+
+impl Tag {
+    pub(super) fn of_name(message: &Message<'_, '_>, cluster: ClusterKey, topic: &[u8]) -> Self {
+        Self { cluster, generation: message.topics.generation_in(cluster, topic, message.time) }
+    }
+
+    pub(super) fn pack(self) -> u32 {
+        u32::from(self.cluster.0) << 24 | self.generation
+    }
+
+    pub(crate) fn unpack(tag: u32) -> Self {
+        Self { cluster: ClusterKey((tag >> 24) as u8), generation: tag & UNNAMED }
+    }
+}
+
+/// Escaped, with room for the name of a host.
+pub(crate) fn shown(name: &[u8]) -> String {
+    shortened(name, 253)
+}
+
+fn shortened(name: &[u8], limit: usize) -> String {
+    let quoted = display_text(name.get(..4 * limit).unwrap_or(name));
+    let text = quoted.get(1..quoted.len() - 1).unwrap_or_default();
+    match text.char_indices().nth(limit) {
+        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
+        None => text.to_owned(),
+    }
+}
+
+/// All names that don't fit.
+const OTHERS: Symbol = Symbol(u32::MAX);
+/// The generation of a topic id without a name.
+pub(super) const UNNAMED: u32 = (1 << 24) - 1;
+/// Maximum memory for names, in bytes.
+const MAX_SIZE: usize = 32 << 20;
+/// Maximum length of names in messages to the user, in characters. Kafka Streams and Spark generate names of about 100.
+const MAX_SHOWN: usize = 128;
+
+/// All names that occurred so far.
+#[derive(Debug, Default)]
+pub struct Symbols {
+    names: Names,
+    topics: TopicNames,
+    /// Topics that occurred by id before their name was known, which happens with pipes and live traffic.
+    late: HashMap<Symbol, Topic>,
+    /// Those with messages.
+    clusters: Vec<ClusterKey>,
+    /// The id and the name of each topic for which they were joined without proof, under both symbols.
+    inferred: HashMap<Symbol, (Symbol, Symbol)>,
+    pub(crate) has_overflowed: bool,
+}
+
+impl Symbols {
+    /// Adds the names of a part, and returns their new numbers.
+    pub fn add_all(&mut self, names: &Names) -> Vec<Symbol> {
+        names.iter().map(|(name, tag)| self.add(name, tag)).collect()
+    }
+
+    pub(crate) fn add_topic(&mut self, topic: &TopicName) -> Symbol {
+        self.add(Some(&topic.name), topic.tag)
+    }
+
+    /// Adds a name from another table.
+    pub(crate) fn adopt(&mut self, other: &Self, symbol: Symbol) -> Symbol {
+        if symbol == OTHERS { OTHERS } else { self.add(other.names.get(symbol.0).0, other.names.tag(symbol.0)) }
+    }
+
+    /// The names of topics that are known so far.
+    pub fn topics(&self) -> &TopicNames {
+        &self.topics
+    }
+
+    fn add(&mut self, name: Option<&[u8]>, tag: u32) -> Symbol {
+        let known = self.names.find(name, tag);
+        if known.is_none() && tag != 0 {
+            self.add_cluster(Tag::unpack(tag).cluster);
+        }
+        let is_full = known.is_none() && self.names.size() >= MAX_SIZE;
+        self.has_overflowed |= is_full;
+        if is_full { OTHERS } else { Symbol(known.unwrap_or_else(|| self.names.add_tagged(name, tag))) }
+    }
+
+    /// Gives names to the topic ids that occurred so far.
+    pub(crate) fn learn(&mut self, topics: TopicNames) {
+        for id in topics.changed_since(self.topics.version()) {
+            let tags = self.clusters.iter().map(|&cluster| Tag { cluster, generation: UNNAMED }.pack());
+            let symbols = tags.filter_map(|tag| self.names.find(Some(uuid_text(id).as_bytes()), tag));
+            self.late.extend(symbols.filter_map(|symbol| Some((Symbol(symbol), topics.known(id)?))));
+        }
+        self.topics = topics;
+    }
+
+    /// For each topic id that got its name late: the symbol that the topic has since.
+    pub(crate) fn successors(&self) -> HashMap<Symbol, Symbol> {
+        let all = self.late.keys().chain(self.inferred.keys()).map(|topic| (*topic, self.united(*topic)));
+        all.filter(|(topic, successor)| topic != successor).collect()
+    }
+
+    /// The successor of a topic, or the topic itself.
+    pub fn united(&self, topic: Symbol) -> Symbol {
+        let Some(late) = self.late.get(&topic) else { return self.inferred_name(topic) };
+        let tag = Tag { generation: late.generation, ..self.tag(topic) };
+        self.names.find(Some(late.name.as_bytes()), tag.pack()).map_or(topic, Symbol)
+    }
+
+    fn tag(&self, symbol: Symbol) -> Tag {
+        Tag::unpack(self.names.tag(symbol.0))
+    }
+
+    pub(crate) fn add_cluster(&mut self, cluster: ClusterKey) {
+        if !self.clusters.contains(&cluster) {
+            self.clusters.push(cluster);
+        }
+    }
+
+    pub fn has_several_clusters(&self) -> bool {
+        self.clusters.len() > 1
+    }
+
+    /// The cluster of a topic, a group or a transactional id.
+    pub fn cluster(&self, symbol: Symbol) -> ClusterKey {
+        self.tag(symbol).cluster
+    }
+
+    /// Escaped.
+    pub fn cluster_id(&self, cluster: ClusterKey) -> Option<String> {
+        self.topics.cluster_id(cluster).map(|id| shown(&id))
+    }
+
+    /// ` in cluster ID`, escaped. Empty unless the capture has several clusters.
+    pub fn in_cluster(&self, cluster: impl Into<Option<ClusterKey>>) -> String {
+        match cluster.into().filter(|_| self.has_several_clusters()).map(|it| self.cluster_id(it)) {
+            Some(Some(id)) => format!(" in cluster {id}"),
+            Some(None) => " in an unknown cluster".to_owned(),
+            None => String::new(),
+        }
+    }
+
+    pub fn bytes(&self, symbol: Symbol) -> &[u8] {
+        match self.late.get(&symbol) {
+            Some(topic) => topic.name.as_bytes(),
+            None if symbol == OTHERS => b"(other)",
+            None => self.names.get(self.inferred_name(symbol).0).0.unwrap_or_default(),
+        }
+    }
+
+    /// Tells topics with the same name apart. `None` if only its id is known.
+    pub fn generation(&self, topic: Symbol) -> Option<u32> {
+        Some(
+            self.late
+                .get(&topic)
+                .map_or_else(|| self.tag(self.inferred_name(topic)).generation, |late| late.generation),
+        )
+        .filter(|tag| *tag != UNNAMED)
+    }
+
+    /// The id of a topic, if the capture has shown it.
+    pub fn topic_id(&self, topic: Symbol) -> Option<TopicId> {
+        let name = self.names.get(topic.0).0?;
+        match self.tag(topic) {
+            Tag { generation: UNNAMED, .. } => uuid_of(name),
+            Tag { cluster, generation } => self.topics.known_id_in(cluster, str::from_utf8(name).ok()?, generation),
+        }
+    }
+
+    /// The name for display: escaped, and shortened if it is long. A checksum then keeps it apart from others.
+    pub fn text(&self, symbol: Symbol) -> String {
+        let name = self.bytes(symbol);
+        let text = shortened(name, MAX_SHOWN);
+        if text.chars().count() <= MAX_SHOWN && name.len() <= 4 * MAX_SHOWN {
+            return text;
+        }
+        // FNV-1a, which is the same in every run.
+        let sum = name.iter().fold(0x811c_9dc5_u32, |sum, byte| (sum ^ u32::from(*byte)).wrapping_mul(0x0100_0193));
+        format!("{text}#{sum:08x}")
+    }
+
+    /// The name for a sentence, in quotation marks.
+    pub fn quoted(&self, symbol: Symbol) -> String {
+        format!("\"{}\"", self.text(symbol))
+    }
+
+    /// The same for a client. An address needs no marks.
+    pub fn quoted_client(&self, client: Client) -> String {
+        if let Client::Id(id) = client { self.quoted(id) } else { self.client(client) }
+    }
+
+    /// The first of some partitions, escaped: `orders[0,1], payments[4] and 12 more`.
+    pub fn places(&self, mut places: Vec<super::Place>) -> String {
+        const SHOWN: usize = 8;
+        places.small_code_sort_by_key(|(topic, number)| (self.bytes(*topic), *number));
+        places.dedup();
+        let more = places.split_off(places.len().min(SHOWN)).len();
+        let topics = places.chunk_by(|one, other| one.0 == other.0).filter_map(|places| {
+            let numbers: Vec<String> = places.iter().map(|(_, number)| number.to_string()).collect();
+            Some(format!("{}[{}]", self.text(places.first()?.0), numbers.join(",")))
+        });
+        let list = topics.collect::<Vec<_>>().join(", ");
+        if more == 0 { list } else { format!("{list} and {more} more") }
+    }
+
+    pub fn client(&self, client: Client) -> String {
+        match client {
+            Client::Id(id) => self.text(id),
+            Client::Address(address) => address.to_string(),
+        }
+    }
+
+    /// Adds a condition to a filter: `topic=orders`.
+    pub fn condition(&self, filter: &mut String, field: &str, name: Symbol) {
+        if let Some([both, ..]) = self.inferred_conditions(name).filter(|_| field == "topic") {
+            return filter.extend([&both, " "]);
+        }
+        // Writing to a string can't fail.
+        let _ = write!(filter, "{field}={} ", literal(&pattern_of(self.bytes(name))));
+    }
+
+    /// Adds a condition for a client to a filter.
+    pub fn client_condition(&self, filter: &mut String, client: Client) {
+        match client {
+            Client::Id(id) => self.condition(filter, "client_id", id),
+            Client::Address(address) => drop(write!(filter, "client={address} ")),
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! How the errors of clients ended: whether their libraries retry, and whether anything shows that an error is over.
+
+use foldhash::HashMap;
+use kafkascope_base::duration::Duration;
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_protocol::dissect::ClusterKey;
+use kafkascope_protocol::protocol::{ApiKey, Catalog};
+use kafkascope_query::codes::{
+    self, OUT_OF_ORDER_SEQUENCE_NUMBER, SECURITY_DISABLED, TOPIC_ALREADY_EXISTS, UNKNOWN_PRODUCER_ID,
+    UNKNOWN_TOPIC_OR_PARTITION,
+};
+
+use crate::model::{ErrorCount, EventKind, Models, REBALANCE_ERRORS, Subject, carries_records};
+use crate::observation::{EventType, Instance, Reference, Symbol, Symbols};
+use crate::scene::replicated;
+
+/// The default of `max.block.ms` and `default.api.timeout.ms`, after which a starting client gives up.
+const MAX_STARTUP: Duration = Duration::from_seconds(60);
+/// These errors only tell a tool that there is nothing to do.
+const HARMLESS_ERRORS: [i64; 2] = [TOPIC_ALREADY_EXISTS, SECURITY_DISABLED];
+/// After these errors, idempotent producers send the batch again, if need be with a new epoch (KIP-360).
+const SEQUENCE_ERRORS: [i64; 2] = [OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID];
+
+/// One error code that a client has got for a topic, group or transactional id.
+#[derive(Debug, Clone, Copy)]
+pub struct Failure<'m> {
+    pub subject: Subject,
+    pub code: i64,
+    pub errors: &'m ErrorCount,
+    /// A message after the last error that shows that it is over.
+    pub resolution: Option<Reference>,
+    /// Libraries try again by themselves after this code.
+    pub is_retried: bool,
+    /// It began before the client's first Produce or Fetch, and was over before a library gives up.
+    pub is_of_startup: bool,
+}
+
+/// The failures of all clients, in the order of their first errors.
+pub fn failures<'m>(models: &'m Models, catalog: &Catalog) -> Vec<Failure<'m>> {
+    let creations = TopicCreations::new(models);
+    let counts = models.clients.errors.counts.rows();
+    let mut failures = Vec::with_capacity(counts.len());
+    for (&(subject, code), errors) in counts {
+        let is_retried =
+            codes::is_retriable(catalog, code) || REBALANCE_ERRORS.contains(&code) || SEQUENCE_ERRORS.contains(&code);
+        let mut failure = Failure { subject, code, errors, resolution: None, is_retried, is_of_startup: false };
+        failure.resolution = failure.find_resolution(&creations);
+        let was_soon_over = failure.resolution.is_some() && errors.responses.duration() < MAX_STARTUP;
+        failure.is_of_startup = was_soon_over && failure.began_before_records(models);
+        failures.push(failure);
+    }
+    failures
+}
+
+impl Failure<'_> {
+    /// A margin for a planned move of a leader or coordinator. A crash can hold clients up for longer.
+    pub const NOTABLE: Duration = Duration::from_seconds(5);
+
+    /// Whether the client's library gives up at this error, and nothing shows that it has succeeded since.
+    pub fn is_final(&self) -> bool {
+        !self.is_retried && self.resolution.is_none() && !HARMLESS_ERRORS.contains(&self.code)
+    }
+
+    /// Whether it held the client up for long, or was final.
+    pub fn stands_out(&self) -> bool {
+        let burst = self.errors.bursts.longest();
+        self.is_final() || (!self.is_of_startup && burst.longest >= Self::NOTABLE)
+    }
+
+    fn find_resolution(&self, creations: &TopicCreations<'_>) -> Option<Reference> {
+        let apis = &self.errors.apis;
+        if !self.is_retried && (apis.contains(&ApiKey::PRODUCE) || apis.contains(&ApiKey::END_TXN)) {
+            // The next batch or transaction may succeed, but the refused one is gone.
+            return None;
+        }
+        if let Some(success) = self.errors.resolution() {
+            return Some(success);
+        }
+        // A client that finds a topic missing and then creates it needn't ask for it again.
+        if self.code == UNKNOWN_TOPIC_OR_PARTITION && !apis.iter().any(|api| carries_records(*api)) {
+            return creations.first_after(self.subject.topic?, self.errors.last.message);
+        }
+        None
+    }
+
+    /// Whether the client hadn't sent or asked for any records when it got the first error.
+    fn began_before_records(&self, models: &Models) -> bool {
+        let instance = self.subject.host.map(|host| Instance { id: self.subject.client_id(), host });
+        let Some(activity) = instance.and_then(|instance| models.clients.instances.get(&instance)) else { return true };
+        let Some(first_error) = self.errors.responses.first() else { return true };
+        activity.calls.iter().filter(|calls| carries_records(calls.api)).all(|calls| calls.first.time > first_error)
+    }
+}
+
+/// The messages that create a topic, or show the replicas of one of its partitions.
+struct TopicCreations<'m> {
+    names: &'m Symbols,
+    /// The sorted messages by cluster and name, because a topic that is created again has a new symbol.
+    messages: HashMap<(ClusterKey, &'m [u8]), Vec<Reference>>,
+}
+
+impl<'m> TopicCreations<'m> {
+    fn new(models: &'m Models) -> Self {
+        let mut creations = Self { names: &models.names, messages: HashMap::default() };
+        for event in models.timeline.events() {
+            if let EventKind::Command { kind: EventType::TopicCreated, topics, .. } = &event.kind {
+                for topic in topics {
+                    creations.add(*topic, event.message);
+                }
+            }
+        }
+        for ((topic, _), leadership) in replicated(models) {
+            creations.add(topic, leadership.since());
+        }
+        for messages in creations.messages.values_mut() {
+            messages.small_code_sort_by_key(|reference| reference.message);
+        }
+        creations
+    }
+
+    fn key(&self, topic: Symbol) -> (ClusterKey, &'m [u8]) {
+        (self.names.cluster(topic), self.names.bytes(topic))
+    }
+
+    fn add(&mut self, topic: Symbol, message: Reference) {
+        self.messages.entry(self.key(topic)).or_default().push(message);
+    }
+
+    fn first_after(&self, topic: Symbol, message: u64) -> Option<Reference> {
+        let messages = self.messages.get(&self.key(topic))?;
+        messages.get(messages.partition_point(|reference| reference.message <= message)).copied()
+    }
+}

@@ -1,0 +1,290 @@
+//! How far a reader has got in a partition, compared with what was written to it.
+
+use kafkascope_base::duration::Duration;
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_base::time::Time;
+
+use super::inflow::Inflow;
+use super::periods::EDGE;
+use crate::model::{Committed, Landmark, Models, Offset, Partition, Point, SessionReading, Tally, Tenure, length};
+use crate::observation::{Instance, Place, Shape, Symbol};
+use crate::scene::{Behind, Count, Description, Gap, Offsets, Reader};
+
+/// A lag in a Fetch response says little once the log has grown for this long.
+const OUTDATED: Duration = Duration::from_seconds(10);
+
+#[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
+pub struct Progress<'a> {
+    pub place: Place,
+    pub reader: &'a Reader<'a>,
+    /// The client that had the partition last.
+    pub holder: Option<Instance>,
+    /// The end of the log.
+    pub end: Option<Offset>,
+    /// The offset that the reader needs next.
+    pub position: Option<Offset>,
+    /// Offsets that it got, each once. `None` if no fetch is known to be its own.
+    pub fetched: Option<u64>,
+    /// The lag at the end of the capture: after its committed offset or, without one, after its position.
+    pub lag: Option<u64>,
+    pub stall: Option<Stall>,
+    /// When the end of the log was last seen to move.
+    pub grown: Option<Time>,
+    /// Only its commits name the topic, and its consumers fetch a topic that is only known by id, which may be this one.
+    pub may_be_fetched_by_id: bool,
+    /// The log may be longer than the capture shows: its end was last seen some time ago, or is the high watermark of a
+    /// follower.
+    may_have_later_end: bool,
+    /// Some of its offsets are transaction markers.
+    is_transactional: bool,
+    /// Members of its group outside of the capture may have had the partition for some of the time.
+    may_have_other_holders: bool,
+    /// Its positions and its committed offsets, in order of time.
+    fetches: Vec<Point>,
+    commits: Vec<Point>,
+}
+
+/// What a reader does with the offsets that were written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Stage {
+    Fetched,
+    Committed,
+}
+
+/// A stage stands still until the end of what the capture can show, although the stage before it has moved on.
+#[derive(Debug, Clone, Copy)]
+pub struct Stall {
+    pub stage: Stage,
+    pub since: Time,
+    pub until: Time,
+    /// Where the stage stands, if the capture shows it.
+    pub offset: Option<Offset>,
+    /// How many offsets are waiting.
+    pub offsets: Option<u64>,
+}
+
+impl Stall {
+    pub fn duration(self) -> Duration {
+        self.until - self.since
+    }
+}
+
+impl<'a> Progress<'a> {
+    /// Leaves out `stall` and `lag`, which are derived from the result.
+    pub(super) fn new(description: &Description<'_>, inflow: &Inflow<'a>, reader: &'a Reader<'a>) -> Self {
+        let mut fetches: Vec<Point> = reader.fetches.readings().flat_map(|reading| reading.track.points()).collect();
+        fetches.small_code_sort_by_key(|point| point.time);
+        let last_position = match fetches.last() {
+            Some(last) => Some(last.offset),
+            None => last_answered(reader).and_then(|session| session.reading.next_offset()),
+        };
+        Self {
+            place: inflow.place,
+            reader,
+            holder: reader.holder.or(reader.committers().first().map(|committer| committer.peers.instance)),
+            end: inflow.partition.and_then(Partition::end),
+            position: reader.stuck_at.or(last_position),
+            fetched: fetched_offsets(reader),
+            lag: None,
+            stall: None,
+            grown: inflow.partition.and_then(|partition| partition.ends.moved),
+            may_be_fetched_by_id: false,
+            may_have_later_end: !inflow.has_final_end || may_read_follower(description, inflow, reader),
+            is_transactional: inflow.partition.is_some_and(Partition::is_transactional),
+            may_have_other_holders: may_have_other_holders(description.models, reader),
+            fetches,
+            commits: reader.committed.map(|committed| commit_points(committed, inflow.partition)).unwrap_or_default(),
+        }
+    }
+
+    /// Computes [`Progress::lag`], once the stall is known.
+    pub(super) fn final_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
+        let only_fetches = self.reader.fetched.is_some() && self.reader.committers().is_empty();
+        let lag = if only_fetches {
+            self.stall.filter(|stall| stall.stage == Stage::Fetched).and_then(|stall| stall.offsets)
+        } else {
+            self.reader.lag
+        };
+        lag.or_else(|| self.fetch_lag(inflow))
+    }
+
+    fn fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
+        let Some(last_fetch) = self.fetches.last() else { return self.reader.backlog };
+        let lag_then = match last_fetch.lag() {
+            Some(lag) if self.reader.stuck_at.is_none() => lag.unsigned_abs(),
+            _ => self.reader.backlog?,
+        };
+        if self.grown.is_none_or(|grown| grown - last_fetch.time < OUTDATED) {
+            return Some(lag_then);
+        }
+        // A reader that had reached the end may have finished, or have a successor.
+        if lag_then == 0 {
+            return None;
+        }
+        inflow.partition?.lag(self.position?).map(i64::unsigned_abs)
+    }
+
+    pub fn topic(&self) -> Symbol {
+        let (topic, _) = self.place;
+        topic
+    }
+
+    /// The number of the partition in its topic.
+    pub fn number(&self) -> i64 {
+        let (_, number) = self.place;
+        number
+    }
+
+    /// The offsets that it got, without transaction markers and the aborted records that it had to drop.
+    pub fn fetched_records(&self) -> Option<u64> {
+        if self.is_transactional { self.reader.fetched } else { self.fetched }
+    }
+
+    pub(super) fn total_fetched(&self) -> Option<Count<Offsets>> {
+        let is_exact =
+            self.reader.gap.is_none() && !self.has_advanced_before_fetching() && !self.may_have_other_holders;
+        Count::new(self.fetched?, is_exact)
+    }
+
+    /// Commits that advance before the first captured fetch are of records that the capture doesn't have.
+    fn has_advanced_before_fetching(&self) -> bool {
+        let Some(start) = self.start() else { return false };
+        let mut earlier = self.commits.iter().filter(|commit| commit.time < start.time);
+        earlier.next().zip(earlier.next_back()).is_some_and(|(first, last)| last.offset > first.offset)
+    }
+
+    /// The first commit in a capture only shows where the group is. How far it moved the group is known if the capture has the
+    /// lookup of the previous offset, or the fetches that led up to it.
+    pub fn total_committed(&self) -> Option<Count<Offsets>> {
+        let committed = self.reader.committed?;
+        let has_fetches = self.reader.gap.is_none() && self.start().is_some();
+        let has_beginning = committed.initial_lookup().is_some() || has_fetches;
+        let is_exact = has_beginning && !committed.is_outdated && !self.may_have_other_holders;
+        Count::new(self.reader.committed_offsets?, is_exact)
+    }
+
+    pub fn total_lag(&self) -> Option<Count<Behind>> {
+        let lag = self.lag?;
+        // Without commits, the lag is that in its last response, and the log may have grown since.
+        let unfetched = self.position.zip(self.end).map_or(0, |(position, end)| length(&(position..end)));
+        let is_outdated = self.reader.committers().is_empty() && unfetched > lag;
+        Count::new(lag, !self.may_have_later_end && !is_outdated)
+    }
+
+    /// Whether its group's offset has moved on.
+    pub fn has_committed(&self) -> bool {
+        self.reader.committed_offsets > Some(0)
+    }
+
+    /// Whether its commits advance without a captured fetch, so that another broker must serve it.
+    pub(super) fn is_fetched_elsewhere(&self) -> bool {
+        self.fetched.is_none() && self.has_committed()
+    }
+
+    pub fn points(&self, stage: Stage) -> &[Point] {
+        match stage {
+            Stage::Fetched => &self.fetches,
+            Stage::Committed => &self.commits,
+        }
+    }
+
+    /// The first message of a stage, and the messages in which its lag had doubled.
+    pub fn messages(&self, stage: Stage) -> Tally {
+        match stage {
+            Stage::Fetched => {
+                let mut responses = Tally::default();
+                for reading in self.reader.fetches.readings() {
+                    responses.append(&reading.watermarks);
+                }
+                responses
+            }
+            Stage::Committed => self.reader.committed.map(|committed| committed.requests.clone()).unwrap_or_default(),
+        }
+    }
+
+    /// The first offset that it asked for or got, and when.
+    pub fn start(&self) -> Option<Point> {
+        self.reader.fetches.start().map(|start| Point::new(start.message.time, start.offset, None))
+    }
+
+    /// The connection on which it was last answered.
+    pub fn latest(&self) -> Option<&'a SessionReading<'a>> {
+        last_answered(self.reader)
+    }
+
+    /// The first batch from an offset on that differs from those before it.
+    pub fn landmark(&self, offset: Offset) -> Option<&'a Landmark> {
+        self.landmarks().filter(|landmark| landmark.offsets.end > offset).min_by_key(|landmark| landmark.offsets.start)
+    }
+
+    pub fn landmarks(&self) -> impl Iterator<Item = &'a Landmark> {
+        self.reader.fetches.readings().flat_map(|reading| &reading.landmarks.latest)
+    }
+
+    /// The shape of the first batch in its last response.
+    pub fn head(&self) -> Option<Shape> {
+        let shape = self.latest()?.reading.landmarks.head;
+        shape.has_traits().then_some(shape)
+    }
+}
+
+fn last_answered<'a>(reader: &'a Reader<'a>) -> Option<&'a SessionReading<'a>> {
+    reader.fetches.sessions.iter().max_by_key(|session| match session.reading.track.last() {
+        Some(last) => Some(last.time),
+        None => session.reading.start.map(|start| start.message.time),
+    })
+}
+
+fn fetched_offsets(reader: &Reader<'_>) -> Option<u64> {
+    if reader.fetches.sessions.is_empty() {
+        return None;
+    }
+    let covered = reader.fetches.covered();
+    if reader.gap == Some(Gap::Missing) {
+        // Its position has moved past the responses that are missing.
+        return Some(length(&covered.span()?));
+    }
+    Some(covered.len())
+}
+
+/// The offsets of a group over time. A topic that is fetched by id and committed by name had no known end at the time of the
+/// commits, so their lags are added here.
+fn commit_points(committed: &Committed, partition: Option<&Partition>) -> Vec<Point> {
+    let mut points: Vec<Point> = committed.track.points().collect();
+    if points.iter().all(|point| point.lag().is_none())
+        && let Some(partition) = partition
+        && let Some(first_commit) = committed.requests.first()
+    {
+        for point in points.iter_mut().filter(|point| point.time >= first_commit) {
+            *point = Point::new(point.time, point.offset, partition.ends.offset_at(point.time));
+        }
+    }
+    points
+}
+
+/// Consumers with a rack can fetch from a follower (KIP-392). Producers and followers always show the leader's log.
+fn may_read_follower(description: &Description<'_>, inflow: &Inflow<'_>, reader: &Reader<'_>) -> bool {
+    let is_leader_seen =
+        inflow.partition.is_some_and(|partition| partition.volume.produced > 0 || partition.volume.replicated > 0);
+    let mut clients = reader.shares.keys().filter_map(|instance| description.clients.get(instance));
+    !is_leader_seen && clients.any(|client| client.setting("client.rack").is_some())
+}
+
+/// Whether the reader took over the partition from someone, or handed it on, in the middle of the capture.
+fn may_have_other_holders(models: &Models, reader: &Reader<'_>) -> bool {
+    let Some((start, end)) = models.coverage.selected.times else { return false };
+    let lookup = reader.committed.and_then(Committed::initial_lookup);
+    let is_taken_over = lookup.is_some_and(|lookup| lookup.offset > Offset::ZERO && lookup.message.time - start > EDGE);
+    is_taken_over || reader.tenure.is_some_and(|tenure| is_handed_on(models, tenure, end))
+}
+
+/// Whether the last holder gave up the partition while its group went on.
+fn is_handed_on(models: &Models, tenure: &Tenure, capture_end: Time) -> bool {
+    let Some(until) = tenure.until.filter(|until| capture_end - until.time > EDGE) else { return false };
+    let holder = models.clients.instances.get(&tenure.instance);
+    let has_new_assignment = holder.is_some_and(|holder| holder.last_assignment >= Some(until.time));
+    let rebalance = models.groups.get(tenure.group).and_then(|group| group.last_rebalance);
+    let has_unseen_members = rebalance.is_some_and(|rebalance| rebalance.size > Some(rebalance.joined));
+    has_new_assignment || has_unseen_members
+}

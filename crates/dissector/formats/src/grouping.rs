@@ -1,0 +1,84 @@
+//! Counts messages and records by the values of any fields of filters, like `GROUP BY` in SQL.
+//!
+//! Worker threads reduce each message to entries: the values that occur together, and the records that have them. One
+//! thread adds these up in capture order, so the result is the same for any number of threads. [`FieldColumns`] list the
+//! same values for each message, without counting them. [`fold`] groups the exchanges that repeat.
+#![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
+
+mod cells;
+mod columns;
+mod dimension;
+pub mod fold;
+mod key;
+mod measure;
+mod nest;
+mod part;
+mod reader;
+mod table;
+
+use std::io;
+
+use kafkascope_document as document;
+use kafkascope_pipeline::{Report, Unit};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::{Filter, RowBits};
+
+pub use self::columns::{FieldColumns, FieldReader};
+pub use self::dimension::Grouping;
+use self::dimension::Level;
+use self::part::GroupingPart;
+use self::reader::GroupingRenderer;
+use self::table::Table;
+
+/// The rows of a [`Grouping`].
+#[derive(Debug)]
+pub struct Grouped<'g, 'p> {
+    grouping: &'g Grouping,
+    decoding: DecodeOptions<'p>,
+    needs_history: bool,
+    counts_forwarded: bool,
+    table: Table<'g>,
+}
+
+impl<'g, 'p> Grouped<'g, 'p> {
+    pub fn new(grouping: &'g Grouping, decoding: DecodeOptions<'p>, filter: Option<&Filter>) -> Self {
+        // Only its response has the offset and the error of a produced record.
+        let needs_history =
+            grouping.level == Level::Records || filter.is_some_and(|filter| RowBits::new(filter).needs_offsets());
+        let counts_forwarded =
+            grouping.has(|dimension| dimension.field.tells_legs_apart()) || filter.is_some_and(Filter::names_legs);
+        Self { grouping, decoding, needs_history, counts_forwarded, table: Table::new(grouping) }
+    }
+
+    /// The first `top` rows, and the number of all.
+    pub fn sheet(&self, top: usize) -> (document::Table, usize) {
+        self.table.sheet(top)
+    }
+
+    /// Says which counts are approximate, if there were too many values to keep them all.
+    pub fn approximation(&self) -> Option<String> {
+        self.table.approximation()
+    }
+
+    /// What there was too much of to keep track.
+    pub fn limits(&self) -> impl Iterator<Item = &'static str> {
+        self.table.limits()
+    }
+}
+
+impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
+    type Renderer = GroupingRenderer<'g, 'p>;
+
+    fn unit(&self) -> Unit {
+        Unit::Partitions { needs_history: self.needs_history }
+    }
+
+    fn renderer(&self) -> Self::Renderer {
+        GroupingRenderer::new(self.grouping, self.decoding, self.counts_forwarded)
+    }
+
+    fn merge(&mut self, part: &mut GroupingPart) -> io::Result<()> {
+        part.drain(|item, key| self.table.add(item, key));
+        Ok(())
+    }
+}

@@ -1,0 +1,219 @@
+//! What is grouped by, and which columns follow from it.
+
+use kafkascope_document::Heading;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_protocol::select::FieldPath;
+use kafkascope_protocol::values::framing::RecordPart;
+use kafkascope_query::filter::datum::Target;
+use kafkascope_query::filter::{Extent, Field, FieldType, Getter, Source, lookup, record};
+
+use super::measure::Measure;
+
+/// The number of fields that can be grouped by, including the interval.
+pub(super) const MAX_DIMENSIONS: usize = 8;
+
+/// The fields to group by, and the order of the rows.
+#[derive(Debug)]
+pub struct Grouping {
+    pub(super) dimensions: Vec<Dimension>,
+    pub(super) measures: Vec<Measure>,
+    pub(super) level: Level,
+    /// The column that the user sorts by.
+    pub(super) sort: Option<usize>,
+    /// Paths into keys and values, numbered like the dimensions.
+    pub(super) targets: Vec<Target>,
+    /// Batches have to be decompressed and decoded.
+    pub(super) reads_records: bool,
+    /// All values of each message are listed, as filters see them, and nothing is counted.
+    pub(super) lists: bool,
+}
+
+/// Whose bytes are counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Level {
+    Messages,
+    Batches,
+    Records,
+}
+
+#[derive(Debug)]
+pub(super) struct Dimension {
+    pub(super) name: String,
+    pub(super) field: Field,
+    pub(super) ty: FieldType,
+    pub(super) origin: Origin,
+    /// Where a message without a value gets one from: [`Source::Subject`] or [`Source::Connection`].
+    pub(super) inherits: Option<Source>,
+}
+
+/// Where the values of a dimension are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// The interval that the message falls into, with its length in nanoseconds.
+    Interval(i64),
+    Host,
+    Envelope,
+    Body,
+    /// A whole key or value.
+    Part(RecordPart),
+    /// A path into a key or value, or to the headers of a record.
+    Inside,
+    Timestamp,
+    Offset,
+    /// The size or age of a record, or one of its headers by name.
+    Record,
+}
+
+impl Grouping {
+    /// `interval` is a length in nanoseconds.
+    pub fn new(names: &[String], interval: Option<i64>, catalog: &Catalog) -> Result<Self, String> {
+        let time = |length| Dimension::new("time", Field::Time, FieldType::Time, Origin::Interval(length));
+        let mut dimensions = Vec::from_iter(interval.map(time));
+        for name in names {
+            let dimension = Dimension::parse(name.trim(), catalog)?;
+            if dimensions.iter().any(|other| other.name == dimension.name) {
+                return Err(format!("cannot group by {} twice", dimension.name));
+            }
+            // Wireshark counts these differently. Our other commands take our own numbers.
+            let own = match &*dimension.name {
+                "tcp.stream" => Some("connection"),
+                "kafka.len" => Some("size"),
+                _ => None,
+            };
+            if let Some(own) = own.filter(|own| names.iter().all(|name| name.trim() != *own)) {
+                dimensions.push(Dimension::parse(own, catalog)?);
+            }
+            dimensions.push(dimension);
+        }
+        if dimensions.len() > MAX_DIMENSIONS {
+            return Err(format!("cannot group by more than {MAX_DIMENSIONS} fields"));
+        }
+        let mut measures = Measure::TRAFFIC.to_vec();
+        if dimensions.iter().all(Dimension::is_of_connection) {
+            measures.extend(Measure::CONNECTIONS);
+        }
+        if level_of(&dimensions) == Level::Records {
+            measures.extend(Measure::RECORDS);
+        }
+        Ok(Self { measures, ..Self::of(dimensions, catalog) })
+    }
+
+    /// A grouping without measures.
+    pub(super) fn of(dimensions: Vec<Dimension>, catalog: &Catalog) -> Self {
+        let level = level_of(&dimensions);
+        let targets = (0..).zip(&dimensions).filter_map(|(number, dimension)| Target::new(number, &dimension.field));
+        let targets = targets.filter(Target::is_inside).collect();
+        let reads_records =
+            level == Level::Records || dimensions.iter().any(|dimension| dimension.field.is_in_contents(catalog));
+        Self { dimensions, measures: Vec::new(), level, sort: None, targets, reads_records, lists: false }
+    }
+
+    /// What its rows consist of.
+    pub fn unit(&self) -> &'static str {
+        if self.level == Level::Records { "records" } else { "messages" }
+    }
+
+    pub(super) fn columns(&self) -> Vec<Heading> {
+        let column =
+            |it: &Dimension| Heading { key: it.name.clone().into(), title: it.name.clone().into(), priority: 0 };
+        self.dimensions.iter().map(column).chain(self.measures.iter().map(|measure| measure.column())).collect()
+    }
+
+    /// Returns the position of the column, or else all that could be named. The sizes and ages of records take longer
+    /// to read, so they are only added when one of them is asked for.
+    pub fn sort_by(&mut self, name: &str) -> Result<usize, Vec<Heading>> {
+        let mut columns = self.columns();
+        let shown = columns.len();
+        columns.extend(
+            Measure::RECORDS.into_iter().filter(|measure| !self.measures.contains(measure)).map(Measure::column),
+        );
+        let column = Heading::position(&columns, name).ok_or(columns)?;
+        if column >= shown {
+            self.measures.extend(Measure::RECORDS);
+            self.reads_records = true;
+        }
+        Ok(*self.sort.insert(column))
+    }
+
+    pub(super) fn has(&self, is_wanted: impl Fn(&Dimension) -> bool) -> bool {
+        self.dimensions.iter().any(is_wanted)
+    }
+}
+
+fn level_of(dimensions: &[Dimension]) -> Level {
+    dimensions.iter().map(Dimension::level).max().unwrap_or(Level::Messages)
+}
+
+impl Dimension {
+    fn new(name: &str, field: Field, ty: FieldType, origin: Origin) -> Self {
+        // Responses name the topics that they are about, which may be fewer than those of the request.
+        let is_in_responses = field.extent().is_place() || field.extent() == Extent::Record;
+        let inherits = match field.source() {
+            Source::Subject if is_in_responses => None,
+            source @ (Source::Subject | Source::Connection) => Some(source),
+            Source::Envelope | Source::Exchange | Source::Body => None,
+        };
+        Self { name: name.to_owned(), field, ty, origin, inherits }
+    }
+
+    fn parse(name: &str, catalog: &Catalog) -> Result<Self, String> {
+        let (field, ty) = match name.to_ascii_lowercase().as_str() {
+            "host" => return Ok(Self::new("host", Field::Client, FieldType::Address, Origin::Host)),
+            // As in the table of clients.
+            "client" => (Field::ClientId, FieldType::Text),
+            "key" => return Err("key is ambiguous: group by api, or by records.key".to_owned()),
+            _ => lookup::field(name, catalog)?,
+        };
+        Self::of(field, ty)
+    }
+
+    pub(super) fn of(field: Field, ty: FieldType) -> Result<Self, String> {
+        let origin = match field.getter() {
+            Getter::Exchange(_) => {
+                return Err(format!("{field} is a property of exchanges; filter `kafkascope list --exchanges` by it"));
+            }
+            Getter::Envelope(_) => Origin::Envelope,
+            Getter::Wireshark(_) if field.source() == Source::Envelope => Origin::Envelope,
+            Getter::Record(_) => Origin::Record,
+            Getter::Path(path) => Origin::of_path(path),
+            Getter::Body(..) if field == Field::Offset => Origin::Offset,
+            Getter::Body(..)
+            | Getter::ErrorCodes
+            | Getter::Faults
+            | Getter::SaslUser
+            | Getter::Wireshark(_)
+            | Getter::Line => Origin::Body,
+        };
+        // Rows have a column `records` of their own.
+        let name = if field.to_string() == "records" { "records_per_message".to_owned() } else { field.to_string() };
+        Ok(Self::new(&name, field, ty, origin))
+    }
+
+    fn level(&self) -> Level {
+        match self.field.extent() {
+            Extent::Client | Extent::Connection | Extent::Message => Level::Messages,
+            Extent::Topic | Extent::Partition | Extent::Batch(_) => Level::Batches,
+            Extent::AnyElement if self.origin == Origin::Body => Level::Messages,
+            Extent::AnyElement | Extent::Record => Level::Records,
+        }
+    }
+
+    fn is_of_connection(&self) -> bool {
+        matches!(self.field.extent(), Extent::Client | Extent::Connection)
+    }
+}
+
+impl Origin {
+    fn of_path(path: &FieldPath) -> Self {
+        if let Some((part, inner)) = record::split_path(path) {
+            return if inner.is_empty() { Self::Part(part) } else { Self::Inside };
+        }
+        let keys: Vec<&str> = path.keys.iter().map(|key| &**key).collect();
+        match keys.as_slice() {
+            [.., "headers"] | [.., "headers", _] => Self::Inside,
+            [.., "records", "timestamp"] => Self::Timestamp,
+            [.., "records", "offset"] => Self::Offset,
+            _ => Self::Body,
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! What a row counts.
+
+use kafkascope_base::spread::Spread;
+use kafkascope_document::{Cell, Heading};
+
+#[derive(Debug, Default)]
+pub(super) struct Totals {
+    pub(super) messages: u64,
+    pub(super) errors: u64,
+    pub(super) bytes_in: u64,
+    pub(super) bytes_out: u64,
+    pub(super) records: u64,
+    pub(super) delays: Spread,
+    pub(super) connections: u32,
+    pub(super) open: u32,
+    pub(super) largest: Option<u32>,
+    pub(super) ages: Ages,
+}
+
+/// In nanoseconds.
+#[derive(Debug, Default)]
+pub(super) struct Ages {
+    count: u64,
+    sum: i128,
+    min: i64,
+    max: i64,
+}
+
+impl Ages {
+    #[inline]
+    pub(super) fn add(&mut self, age: i64) {
+        (self.min, self.max) = if self.count == 0 { (age, age) } else { (self.min.min(age), self.max.max(age)) };
+        self.count += 1;
+        self.sum += i128::from(age);
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Measure {
+    Messages,
+    Errors,
+    BytesIn,
+    BytesOut,
+    Bytes,
+    Records,
+    /// A percentile.
+    Delay(u8),
+    Connections,
+    Open,
+    Largest,
+    MinAge,
+    MeanAge,
+    MaxAge,
+}
+
+impl Measure {
+    pub(super) const TRAFFIC: [Self; 10] = {
+        use Measure::{Bytes, BytesIn, BytesOut, Delay, Errors, Messages, Records};
+        [Messages, Errors, BytesIn, BytesOut, Bytes, Records, Delay(50), Delay(95), Delay(99), Delay(100)]
+    };
+    pub(super) const CONNECTIONS: [Self; 2] = [Self::Connections, Self::Open];
+    pub(super) const RECORDS: [Self; 4] = [Self::Largest, Self::MinAge, Self::MeanAge, Self::MaxAge];
+
+    pub(super) fn column(self) -> Heading {
+        let (key, title, priority) = match self {
+            Self::Messages => ("messages", "Messages", 2),
+            Self::Errors => ("errors", "Errors", 4),
+            Self::BytesIn => ("bytes_in", "Bytes in", 3),
+            Self::BytesOut => ("bytes_out", "Bytes out", 3),
+            Self::Bytes => ("bytes", "Bytes", 10),
+            Self::Records => ("records", "Records", 1),
+            Self::Delay(50) => ("p50_ms", "Delay p50", 7),
+            Self::Delay(95) => ("p95_ms", "Delay p95", 9),
+            Self::Delay(99) => ("p99_ms", "Delay p99", 5),
+            Self::Delay(_) => ("max_ms", "Max delay", 8),
+            Self::Connections => ("connections", "Connections", 6),
+            Self::Open => ("open", "Open", 6),
+            Self::Largest => ("largest_record", "Largest", 2),
+            Self::MinAge => ("age_min_ms", "Min age", 3),
+            Self::MeanAge => ("age_mean_ms", "Mean age", 2),
+            Self::MaxAge => ("age_max_ms", "Max age", 3),
+        };
+        Heading::new(key, title, priority)
+    }
+
+    /// Its value, if it is a sum.
+    pub(super) fn sum(self, totals: &Totals) -> Option<u64> {
+        Some(match self {
+            Self::Messages => totals.messages,
+            Self::Errors => totals.errors,
+            Self::BytesIn => totals.bytes_in,
+            Self::BytesOut => totals.bytes_out,
+            Self::Bytes => totals.bytes_in + totals.bytes_out,
+            Self::Records => totals.records,
+            Self::Connections => totals.connections.into(),
+            Self::Open => totals.open.into(),
+            _ => return None,
+        })
+    }
+
+    pub(super) fn cell(self, totals: &Totals) -> Cell {
+        let ages = Some(&totals.ages).filter(|ages| ages.count > 0);
+        let cell = match self {
+            Self::BytesIn | Self::BytesOut | Self::Bytes => self.sum(totals).map(Cell::Size),
+            Self::Delay(percent) => totals.delays.percentile(percent).map(Cell::Duration),
+            Self::Largest => totals.largest.map(|size| Cell::Size(size.into())),
+            Self::MinAge => ages.map(|ages| Cell::Duration(ages.min)),
+            Self::MeanAge => ages.map(|ages| Cell::Duration((ages.sum / i128::from(ages.count)) as i64)),
+            Self::MaxAge => ages.map(|ages| Cell::Duration(ages.max)),
+            _ => self.sum(totals).map(Cell::count),
+        };
+        cell.unwrap_or(Cell::Null)
+    }
+}

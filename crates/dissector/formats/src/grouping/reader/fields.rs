@@ -1,0 +1,172 @@
+//! The values in the fields of a message's body.
+
+use kafkascope_protocol::dissect::{Member, Value, Withheld, uuid_text};
+use kafkascope_protocol::protocol::{self, ApiKey, Meaning, Side};
+use kafkascope_query::filter::{Candidate, Field, FieldType, Getter, Reading, Topic, sasl_user, topic_in};
+use kafkascope_query::records::topic_name;
+
+use super::{OpenPartition, OpenTopic, Reader};
+use crate::grouping::dimension::Origin;
+use crate::grouping::key::Atom;
+
+/// The key types of `FindCoordinator`. Version 0 has no type, and only looks up groups.
+const GROUP_KEY: i64 = 0;
+const TRANSACTION_KEY: i64 = 1;
+
+/// What a `FindCoordinator` request has said so far.
+#[derive(Default)]
+pub(super) struct CoordinatorLookup {
+    key_type: i64,
+    /// Before version 4, the key precedes its type, so it is kept until the end of the message.
+    pub(super) key: Vec<u8>,
+}
+
+impl<'p> Reader<'_, 'p> {
+    /// Gives a number the unit or name that the type of its field calls for.
+    pub(super) fn number(&self, ty: FieldType, value: i64) -> Atom<'p> {
+        match ty {
+            FieldType::Size => Atom::Size(value),
+            FieldType::Duration => Atom::Duration(value),
+            FieldType::Timestamp => Atom::timestamp(value),
+            FieldType::Code(enumeration) => {
+                let code = self.options.catalog.enumerations().by_name(enumeration).and_then(|codes| codes.code(value));
+                code.map_or(Atom::Int(value), |code| Atom::text(&code.name))
+            }
+            _ => Atom::Int(value),
+        }
+    }
+
+    /// The value of a field or array element.
+    pub(super) fn field(&mut self, member: Member<'p>, value: Value<'_>) {
+        let Some(field) = self.cursor.field_of(member).filter(|field| !field.hidden) else { return };
+        self.path(member.field().map(protocol::Field::key), member, value);
+        if self.grouping.lists {
+            self.list_field(field, member, value);
+        }
+        if self.batch.is_some() {
+            return;
+        }
+        match (field.meaning, value) {
+            (Some(Meaning::ErrorCode), Value::Int(code)) if code != 0 && self.payloads == 0 => {
+                self.error(code, field.is_routine(code));
+            }
+            (Some(Meaning::Topic | Meaning::TopicId), _) if let Some(topic) = topic_in(value) => self.topic(topic),
+            (Some(Meaning::Partition), Value::Int(number @ 0..)) => {
+                self.set(&Field::Partition, Atom::Int(number));
+                self.partition = Some(OpenPartition { depth: self.nest.depth(), number });
+                self.select_place();
+            }
+            _ if let Some(user) = sasl_user(member, value) => self.set(&Field::User, Atom::Text(&user)),
+            _ if self.message.key() == Some(ApiKey::FIND_COORDINATOR) => self.coordinator_field(field, member, value),
+            _ if self.payloads == 0 => self.ask_getters(field, member, value),
+            _ => {}
+        }
+    }
+
+    /// Reads a field of `FindCoordinator`. Unlike filters, groupings tell groups and transactions apart by the key type.
+    fn coordinator_field(&mut self, field: &protocol::Field, member: Member<'p>, value: Value<'_>) {
+        match (field.key(), value) {
+            ("keyType", Value::Int(key_type)) => self.lookup.key_type = key_type,
+            ("coordinatorKeys", Value::String(Some(key))) => self.coordinator_key(key),
+            ("key", Value::String(Some(key))) if self.message.side() == Side::Request => self.lookup.key = key.to_vec(),
+            // A response has no key type, so it inherits the keys of its request instead.
+            ("key", _) => {}
+            _ => self.ask_getters(field, member, value),
+        }
+    }
+
+    pub(super) fn coordinator_key(&mut self, key: &[u8]) {
+        if key.is_empty() {
+            return;
+        }
+        match self.lookup.key_type {
+            GROUP_KEY => self.set(&Field::Group, Atom::Text(key)),
+            TRANSACTION_KEY => self.set(&Field::Transaction, Atom::Text(key)),
+            _ => {}
+        }
+    }
+
+    pub(super) fn error(&mut self, code: i64, is_routine: bool) {
+        self.nest.change(|node| node.load.has_error |= !is_routine);
+        self.set(&Field::Error, self.number(FieldType::Code("ErrorCode"), code));
+    }
+
+    fn topic(&mut self, topic: Topic<'_>) {
+        // Looking up an id may take a pass over the capture.
+        if !self.selects && !self.grouping.has(|dimension| dimension.field == Field::Topic) {
+            return;
+        }
+        let (name, id) = match topic {
+            Topic::Name(name) => (String::from_utf8_lossy(name).into(), None),
+            Topic::Id(id) => (topic_name(self.message.topics, id), Some(id)),
+        };
+        self.set(&Field::Topic, Atom::text(&name));
+        self.topic = self.selects.then_some(OpenTopic { depth: self.nest.depth(), name, id });
+    }
+
+    /// Sets the dimensions whose getters take their values from this field of the body.
+    fn ask_getters(&mut self, field: &protocol::Field, member: Member<'p>, value: Value<'_>) {
+        let Some(plan) = self.message.layout.body else { return };
+        for (_, dimension) in self.dimensions() {
+            if dimension.origin == Origin::Body
+                && let Getter::Body(_, role_of) = dimension.field.getter()
+                && let Some(role) = role_of(&Candidate::new(plan, field, member))
+                && let Some(reading) = role.read(value)
+            {
+                self.set_reading(&dimension.field, reading);
+            }
+        }
+    }
+
+    pub(super) fn set_reading(&mut self, field: &Field, reading: Reading<'_>) {
+        match reading {
+            Reading::Text(text) => self.set(field, Atom::Text(text)),
+            Reading::Number(number) | Reading::FetchOffset(number) => self.set(field, Atom::Int(number)),
+            Reading::Duration(nanoseconds) => self.set(field, Atom::Duration(nanoseconds)),
+            Reading::SoftwareName(name) => self.software = name.to_vec(),
+            Reading::SoftwareVersion(version) => {
+                let text = [&self.software, &b" "[..], version].concat();
+                self.set(field, Atom::Text(text.trim_ascii()));
+            }
+            // These values are set by `path`, `list_foreign`, `topic` and `count_batch`.
+            Reading::Any | Reading::Plain | Reading::Topic(_) | Reading::Batches(..) => {}
+        }
+    }
+
+    /// Sets the dimensions whose paths end here.
+    pub(super) fn path(&mut self, key: Option<&'p str>, member: Member<'p>, value: Value<'_>) {
+        for (number, dimension) in
+            self.dimensions().filter(|(_, dimension)| matches!(dimension.origin, Origin::Body | Origin::Inside))
+        {
+            if !matches!(&dimension.field, Field::Path(path) if self.cursor.is_at(path, key)) {
+                continue;
+            }
+            let text;
+            let atom = match value {
+                Value::Bool(flag) => Atom::Flag(flag),
+                Value::Int(value) => {
+                    let names = member.enumeration().and_then(|id| self.options.catalog.enumerations().get(id));
+                    let code = names.and_then(|names| names.code(value));
+                    code.map_or_else(|| self.number(dimension.ty, value), |code| Atom::text(&code.name))
+                }
+                Value::Uint(value) => {
+                    text = value.to_string();
+                    Atom::digits(text.as_bytes())
+                }
+                Value::Float(value) => Atom::Float(value),
+                Value::Uuid(id) => {
+                    text = uuid_text(id);
+                    Atom::text(&text)
+                }
+                Value::Withheld(length) => {
+                    text = Withheld(length as usize).to_string();
+                    Atom::text(&text)
+                }
+                Value::String(Some(text)) | Value::Bytes(Some(text)) => Atom::Text(text),
+                // Undecoded records may contain secrets.
+                Value::String(None) | Value::Bytes(None) | Value::Records(_) | Value::NullStruct => Atom::Null,
+            };
+            self.nest.set(number, atom);
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Adds up entries in bounded memory.
+//!
+//! When the table is full, the smaller half of its rows is dropped. A row that is added later may have been dropped
+//! before, so it ranks as if it had been the largest of those. This is Lossy Counting (Manku and Motwani, 2002): a
+//! frequent value is never missed, wherever in the capture it is.
+
+use std::cmp::Ordering;
+
+use foldhash::fast::RandomState;
+use indexmap::IndexMap;
+use kafkascope_base::bounded::Recent;
+use kafkascope_document::{self as document, Cell, Columns};
+use kafkascope_query::filter::Source;
+
+use super::dimension::{Grouping, Level, Origin};
+use super::key::{self, NULL};
+use super::measure::{Measure, Totals};
+use super::part::{Head, Item, Load};
+
+const MAX_ROWS: usize = 1 << 17;
+/// Bytes of keys and histograms.
+const MAX_MEMORY: usize = 48 << 20;
+const BUCKET: usize = 40;
+/// Rows in which one connection counts.
+const MAX_ROWS_OF_CONNECTION: usize = 8;
+
+type Key = Box<[u8]>;
+
+#[derive(Debug)]
+pub(super) struct Table<'g> {
+    grouping: &'g Grouping,
+    rows: IndexMap<Key, Row, RandomState>,
+    memory: usize,
+    /// Set once rows were dropped: the largest sum that one of them can have had in the column that ranks them.
+    dropped: Option<u64>,
+    message: Head,
+    /// What the current message inherits from its request, and from its connection.
+    inherited: [Vec<u8>; 2],
+    requests: Recent<u64, Key>,
+    introductions: Recent<u64, Key>,
+    /// The rows in which each open connection counts, if there are such columns.
+    open: Option<Recent<u64, Vec<Key>>>,
+    has_uncounted_connections: bool,
+    buffer: Vec<u8>,
+}
+
+#[derive(Debug, Default)]
+struct Row {
+    totals: Totals,
+    /// [`Table::dropped`] when it was added.
+    missed: Option<u64>,
+    memory: usize,
+    /// The message and record that were counted last, and whether an error was.
+    last: (u64, u32, bool),
+}
+
+impl<'g> Table<'g> {
+    pub(super) fn new(grouping: &'g Grouping) -> Self {
+        Self {
+            grouping,
+            rows: IndexMap::default(),
+            memory: 0,
+            dropped: None,
+            message: Head::default(),
+            inherited: Default::default(),
+            requests: Recent::default(),
+            introductions: Recent::default(),
+            open: grouping.measures.contains(&Measure::Open).then(Recent::default),
+            has_uncounted_connections: false,
+            buffer: Vec::new(),
+        }
+    }
+
+    #[inline]
+    pub(super) fn add(&mut self, item: &Item, key: &[u8]) {
+        match item {
+            Item::Message(head) => {
+                self.message = *head;
+                let [request, connection] = &mut self.inherited;
+                *request = self.requests.remove(&head.request).unwrap_or_default().into();
+                self.introductions.get(&head.connection).map_or(&[][..], |key| key).clone_into(connection);
+            }
+            Item::Entry(load) if self.inherited.iter().all(Vec::is_empty) => self.count(key, load),
+            Item::Entry(load) => {
+                let completed = self.complete(key);
+                self.count(&completed, load);
+                self.buffer = completed;
+            }
+            Item::Inherited => {
+                let values = || self.grouping.dimensions.iter().zip(key::values(key));
+                let has = |source| values().any(|(it, value)| it.inherits == Some(source) && value != NULL);
+                let [for_response, for_connection] = [Source::Subject, Source::Connection].map(has);
+                if for_response {
+                    self.requests.insert(self.message.index, key.into());
+                }
+                if for_connection {
+                    let completed = self.complete(key);
+                    self.introductions.insert(self.message.connection, completed.into());
+                }
+            }
+            Item::Unanswered(request) => drop(self.requests.remove(request)),
+            Item::Closed(connection) => {
+                self.introductions.remove(connection);
+                for key in self.open.as_mut().and_then(|open| open.remove(connection)).into_iter().flatten() {
+                    if let Some(row) = self.rows.get_mut(&key) {
+                        row.totals.open = row.totals.open.saturating_sub(1);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Replaces nulls by what the message inherits.
+    fn complete(&mut self, key: &[u8]) -> Vec<u8> {
+        let mut completed = std::mem::take(&mut self.buffer);
+        completed.clear();
+        let [request, connection] = &self.inherited;
+        for (position, (dimension, own)) in self.grouping.dimensions.iter().zip(key::values(key)).enumerate() {
+            let source = dimension.inherits.filter(|_| own == NULL);
+            let other = source.map(|source| if source == Source::Subject { request } else { connection });
+            completed.extend_from_slice(other.and_then(|other| key::values(other).nth(position)).unwrap_or(own));
+        }
+        completed
+    }
+
+    fn count(&mut self, key: &[u8], load: &Load) {
+        let position = self.rows.get_index_of(key).unwrap_or_else(|| {
+            self.memory += key.len();
+            self.rows.insert_full(key.into(), Row { missed: self.dropped, memory: key.len(), ..Row::default() }).0
+        });
+        let Some((_, Row { totals, last, memory, .. })) = self.rows.get_index_mut(position) else { return };
+        let (message, level) = (&self.message, self.grouping.level);
+        let mut bytes = if level == Level::Batches { load.batch_bytes.into() } else { 0 };
+        if last.0 != message.index {
+            *last = (message.index, 0, false);
+            totals.messages += 1;
+            bytes += if level == Level::Messages { message.size } else { 0 };
+            if message.delay.is_some_and(|delay| totals.delays.add(delay, 1)) {
+                *memory += BUCKET;
+                self.memory += BUCKET;
+            }
+            if let Some(open) = &mut self.open {
+                self.has_uncounted_connections |= !count_connection(open, message.connection, key, totals);
+            }
+        }
+        totals.errors += u64::from(load.has_error && !std::mem::replace(&mut last.2, true));
+        totals.records = totals.records.saturating_add(load.records.into());
+        if let Some(record) =
+            load.record.filter(|record| std::mem::replace(&mut last.1, record.number) != record.number)
+        {
+            totals.records += 1;
+            totals.largest = totals.largest.max(Some(record.size));
+            record.age.into_iter().for_each(|age| totals.ages.add(age));
+            bytes += if level == Level::Records { record.size.into() } else { 0 };
+        }
+        *if message.is_request { &mut totals.bytes_in } else { &mut totals.bytes_out } += bytes;
+        if self.rows.len() > MAX_ROWS || self.memory > MAX_MEMORY {
+            self.drop_half();
+        }
+    }
+
+    /// The measure that ranks the rows, unless a dimension does.
+    fn ranking(&self) -> Option<Measure> {
+        let Grouping { dimensions, measures, sort, level, .. } = self.grouping;
+        let Some(column) = sort else {
+            return Some(if *level == Level::Messages { Measure::Messages } else { Measure::Records });
+        };
+        measures.get(column.checked_sub(dimensions.len())?).copied()
+    }
+
+    fn rank(&self, key: &[u8], row: &Row) -> Cell {
+        let value = || key::values(key).nth(self.grouping.sort?).map(key::cell);
+        self.ranking().map(|measure| measure.cell(&row.totals)).or_else(value).unwrap_or(Cell::Null)
+    }
+
+    #[cold]
+    fn drop_half(&mut self) {
+        let ranking = self.ranking();
+        let at_most = |row: &Row| Some(ranking?.sum(&row.totals)?.saturating_add(row.missed.unwrap_or(0)));
+        let rank = |(key, row): (&Key, &Row)| at_most(row).map_or_else(|| self.rank(key, row), Cell::count);
+        let mut ranks: Vec<(Cell, usize)> = self.rows.iter().map(rank).zip(0..).collect();
+        let mut are_kept = vec![false; ranks.len()];
+        for (_, position) in ranks.select_nth_unstable_by(are_kept.len() / 2, largest_first).0 {
+            are_kept.get_mut(*position).into_iter().for_each(|is_kept| *is_kept = true);
+        }
+        let mut are_kept = are_kept.into_iter();
+        self.rows.retain(|_, row| {
+            let is_kept = are_kept.next() == Some(true);
+            if !is_kept {
+                self.memory -= row.memory;
+                self.dropped = self.dropped.max(at_most(row).or(Some(0)));
+            }
+            is_kept
+        });
+    }
+
+    pub(super) fn sheet(&self, top: usize) -> (document::Table, usize) {
+        let mut ranks: Vec<(Cell, usize)> = self.rows.iter().map(|(key, row)| self.rank(key, row)).zip(0..).collect();
+        ranks.sort_unstable_by(largest_first);
+        let mut rows: Vec<_> = ranks.into_iter().filter_map(|(_, position)| self.rows.get_index(position)).collect();
+        if self.grouping.sort.is_none() && self.grouping.has(|it| matches!(it.origin, Origin::Interval(_))) {
+            let time = |key: &[u8]| key::values(key).next().map_or(Cell::Null, key::cell);
+            rows.sort_by(|(one, _), (other, _)| time(one).order(&time(other)));
+        }
+        rows.truncate(top);
+        (self.columns().table("Groups", &rows), self.rows.len())
+    }
+
+    fn columns(&self) -> Columns<'_, (&Key, &Row)> {
+        let mut columns = Columns::<(&Key, &Row)>::default();
+        let dimensions = self.grouping.columns().into_iter().take(self.grouping.dimensions.len());
+        for (position, heading) in dimensions.enumerate() {
+            columns.add_with_heading(heading, move |(key, _)| key::values(key).nth(position).map(key::cell).into());
+        }
+        for measure in &self.grouping.measures {
+            columns.add_with_heading(measure.column(), |(_, row)| measure.cell(&row.totals));
+        }
+        if self.dropped.is_some() {
+            columns.add("approximate", "Approximate", |(_, row)| row.missed.is_some());
+        }
+        columns
+    }
+
+    pub(super) fn approximation(&self) -> Option<String> {
+        let dropped = self.dropped?;
+        let sum = self.ranking().filter(|measure| measure.sum(&Totals::default()).is_some());
+        let bound = sum.map(|measure| format!(", {} by at most {dropped}", measure.column().key)).unwrap_or_default();
+        Some(format!("Too many values: the smallest rows are left out. Approximate counts may be too low{bound}."))
+    }
+
+    pub(super) fn limits(&self) -> impl Iterator<Item = &'static str> {
+        let has_forgotten = self.introductions.has_forgotten || self.open.as_ref().is_some_and(|it| it.has_forgotten);
+        [
+            (self.dropped.is_some(), "different values"),
+            (self.requests.has_forgotten, "requests in flight"),
+            (has_forgotten || self.has_uncounted_connections, "connections"),
+        ]
+        .into_iter()
+        .filter_map(|(is_reached, what)| is_reached.then_some(what))
+    }
+}
+
+/// Equal rows stay in the order in which they appeared.
+fn largest_first((one, position): &(Cell, usize), (other, other_position): &(Cell, usize)) -> Ordering {
+    other.order(one).then(position.cmp(other_position))
+}
+
+/// Counts a connection once for a row. Returns false if it is in too many rows.
+fn count_connection(open: &mut Recent<u64, Vec<Key>>, connection: u64, key: &[u8], totals: &mut Totals) -> bool {
+    if open.get(&connection).is_some_and(|keys| keys.iter().any(|known| **known == *key)) {
+        return true;
+    }
+    let mut keys = open.remove(&connection).unwrap_or_default();
+    let has_room = keys.len() < MAX_ROWS_OF_CONNECTION;
+    if has_room {
+        keys.push(key.into());
+        (totals.connections, totals.open) = (totals.connections.saturating_add(1), totals.open.saturating_add(1));
+    }
+    open.insert(connection, keys);
+    has_room
+}
+
+#[cfg(test)]
+mod tests {
+    use kafkascope_protocol::protocol::Catalog;
+
+    use super::*;
+    use crate::grouping::key::Atom;
+
+    #[test]
+    fn finds_frequent_values_among_too_many() {
+        let grouping = Grouping::new(&["correlation_id".to_owned()], None, &Catalog::builtin()).unwrap();
+        let (mut table, mut exact) = (Table::new(&grouping), [0, 0]);
+        for index in 1..=400_000_u64 {
+            // -1 is frequent from the start. -2 occurs once, is dropped, and becomes frequent later.
+            let value = match index {
+                _ if index % 1000 == 1 => -1,
+                _ if index == 100_000 || index > 300_000 && index % 500 == 0 => -2,
+                _ => index.cast_signed(),
+            };
+            if value < 0 {
+                exact[usize::from(value == -2)] += 1;
+            }
+            let mut key = Vec::new();
+            Atom::Int(value).write(&mut key);
+            table.add(&Item::Message(Head { index, ..Head::default() }), &[]);
+            table.add(&Item::Entry(Load::default()), &key);
+            assert!(table.rows.len() <= MAX_ROWS);
+        }
+        let (top, _) = table.sheet(2);
+        let columns = ["correlation_id", "messages", "approximate"].map(|key| top.column(key).unwrap());
+        let rows = [0, 1].map(|row| columns.map(|column| column.cell(row).clone()));
+        assert_eq!(rows[0], [Cell::Id(-1), Cell::Int(exact[0]), Cell::Flag(false)]);
+        assert_eq!(rows[1], [Cell::Id(-2), Cell::Int(exact[1] - 1), Cell::Flag(true)]);
+        assert!((1..=2 * 400_000 / MAX_ROWS as u64).contains(&table.dropped.unwrap()));
+    }
+}

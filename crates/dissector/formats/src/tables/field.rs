@@ -1,0 +1,100 @@
+//! Columns that the user adds with `--columns`.
+
+use std::sync::Arc;
+
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_document::Cell;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::select::FieldPath;
+use kafkascope_query::filter::is_known_path;
+
+use super::json_path;
+use super::schema::Table;
+
+/// A field of the message, by its path in the JSON of `export`.
+#[derive(Debug, Clone)]
+pub struct FieldColumn {
+    /// The path with underscores, since dots would have to be quoted in SQL.
+    pub name: String,
+    path: Vec<String>,
+    /// In the table of exchanges: which message has the field.
+    pub(super) side: Option<Side>,
+}
+
+/// Members of a message in the JSON output.
+static MEMBERS: &[&str] = &[
+    "index",
+    "time",
+    "connection",
+    "client",
+    "broker",
+    "clientName",
+    "brokerName",
+    "type",
+    "api",
+    "apiKey",
+    "apiVersion",
+    "correlationId",
+    "clientId",
+    "mechanism",
+    "size",
+    "packets",
+    "interfaces",
+    "streamOffset",
+    "request",
+    "latencyMs",
+    "outOfOrder",
+    "expectedCorrelationId",
+    "assumedVersion",
+    "guessed",
+    "gap",
+    "_tls",
+    "header",
+    "body",
+    "faults",
+    "leftOut",
+];
+
+impl FieldColumn {
+    /// Parses a path such as `body.topics[].name`. `[]` and a leading dot are optional. In the table of exchanges, it
+    /// starts with `request` or `response`.
+    pub fn parse(text: &str, table: Table, catalog: &Catalog) -> Result<Self, String> {
+        let keys = text.strip_prefix('.').unwrap_or(text).split('.');
+        let keys: Vec<String> = keys.map(|key| key.strip_suffix("[]").unwrap_or(key).to_owned()).collect();
+        let is_name = |key: &String| !key.is_empty() && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        if !keys.iter().all(is_name) {
+            return Err("expected a path as in the JSON output, such as body.timeoutMs".to_owned());
+        }
+        let name = keys.join("_");
+        if table.columns().iter().any(|column| column.name == name) {
+            return Err("the table already has this column".to_owned());
+        }
+        let (side, path) = match (table, keys.split_first()) {
+            (Table::Exchanges, Some((side, path))) if side == "request" => (Some(Side::Request), path.to_vec()),
+            (Table::Exchanges, Some((side, path))) if side == "response" => (Some(Side::Response), path.to_vec()),
+            (Table::Exchanges, _) => return Err("start the path with request. or response.".to_owned()),
+            _ => (None, keys),
+        };
+        let Some((first, rest)) = path.split_first() else { return Err("add a field".to_owned()) };
+        if !MEMBERS.contains(&first.as_str()) {
+            let hint = did_you_mean(first, MEMBERS.iter().copied());
+            return Err(format!("messages have no member {first}{hint}; their fields are in body"));
+        }
+        // Members that start with an underscore aren't in any schema.
+        let is_schema_path = first == "body" && !rest.is_empty() && !rest.iter().any(|key| key.starts_with('_'));
+        let keys = rest.iter().map(|key| key.as_str().into()).collect();
+        if is_schema_path && !is_known_path(&FieldPath { keys, ..FieldPath::default() }, catalog) {
+            return Err("no message has this field".to_owned());
+        }
+        Ok(Self { name, path, side })
+    }
+
+    /// Reads the field from a message in JSON. Text is returned as it is, everything else as JSON.
+    pub(super) fn read(&self, json: &[u8]) -> Cell {
+        match json_path::find(json, &self.path) {
+            None => Cell::Null,
+            Some(json) if json == "null" => Cell::Null,
+            Some(json) => Cell::Text(serde_json::from_str::<String>(&json).map_or_else(|_| json.into(), Arc::from)),
+        }
+    }
+}

@@ -1,0 +1,248 @@
+//! Rows as Parquet. Workers fill columns, and row groups are encoded on further threads.
+
+mod chunk;
+mod columns;
+mod file;
+mod page;
+mod strings;
+
+use std::collections::VecDeque;
+use std::fmt::Write as _;
+use std::io::{self, Write};
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::{mem, panic};
+
+use bytes::Bytes;
+use kafkascope_document::ColumnType;
+use parquet::column::writer::ColumnCloseResult;
+use parquet::errors::ParquetError;
+use parquet::file::writer::TrackedWrite;
+use parquet::schema::parser::parse_message_type;
+use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
+
+pub(super) use self::columns::Columns;
+use self::file::ParquetFile;
+use self::page::PageBuffer;
+use super::Table;
+
+/// [Size](Columns::size) from which rows are written as a row group.
+const ROW_GROUP: usize = 16 << 20;
+/// Smaller parts are joined, because each has dozens of allocations.
+const MIN_PART: usize = 64 << 10;
+/// The memory of larger parts isn't kept for later ones.
+const MAX_SPARE: usize = 4 << 20;
+/// Row groups that are encoded at the same time, at most.
+const MAX_ENCODERS: usize = 8;
+
+/// Collects rows and writes them in row groups.
+pub(super) struct ParquetWriter {
+    file: ParquetFile,
+    schema: SchemaDescPtr,
+    /// The latest rows, if they came in small parts.
+    joined: Columns,
+    /// The rows of the next row group, and their size.
+    segments: Vec<Segment>,
+    size: usize,
+    row_group_size: usize,
+    /// Size and encoding thread of each pending row group, in order.
+    encoders: VecDeque<(usize, JoinHandle<Encoded>)>,
+    max_encoders: usize,
+    /// What was written, to use its memory again. Columns have their former size.
+    spare_columns: Vec<(usize, Columns)>,
+    spare_groups: Vec<RowGroup>,
+}
+
+/// Rows that were rendered together, and those of them that belong to a row group.
+type Segment = (Arc<Columns>, Range<usize>);
+
+#[derive(Default)]
+struct RowGroup {
+    segments: Vec<Segment>,
+    page: PageBuffer,
+    /// The encoded chunks.
+    bytes: Vec<u8>,
+}
+
+/// A row group, and what the footer says about its chunks.
+type Encoded = (Result<Vec<ColumnCloseResult>, ParquetError>, RowGroup);
+
+impl RowGroup {
+    fn encode(&mut self, schema: &SchemaDescriptor) -> Result<Vec<ColumnCloseResult>, ParquetError> {
+        let (mut out, mut runs) = (TrackedWrite::new(&mut self.bytes), Vec::new());
+        let encode = |(leaf, column)| {
+            runs.clear();
+            for (columns, rows) in &self.segments {
+                columns.runs(leaf, rows, &mut runs);
+            }
+            chunk::encode(&mut self.page, column, &runs, &mut out)
+        };
+        let chunks = schema.columns().iter().enumerate().map(encode).collect();
+        out.flush()?;
+        chunks
+    }
+}
+
+/// The number of threads that encode row groups while further rows arrive.
+pub(super) fn encoders(table: Table, jobs: NonZeroUsize) -> usize {
+    match (table, jobs.get()) {
+        (_, 1) => 0,
+        // Rows with whole messages leave less memory for row groups, and encoding is under two thirds of their work.
+        (Table::Messages | Table::Exchanges, jobs) => jobs.saturating_mul(2) / 3,
+        (_, jobs) => jobs,
+    }
+}
+
+impl ParquetWriter {
+    pub(super) fn new<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>, encoders: usize) -> io::Result<Self> {
+        let root = Arc::new(parse_message_type(&schema(columns)).map_err(failed)?);
+        let schema = Arc::new(SchemaDescriptor::new(Arc::clone(&root)));
+        Ok(Self {
+            file: ParquetFile::new(root)?,
+            schema,
+            joined: Columns::default(),
+            segments: Vec::new(),
+            size: 0,
+            row_group_size: ROW_GROUP,
+            encoders: VecDeque::new(),
+            max_encoders: encoders.min(MAX_ENCODERS),
+            spare_columns: Vec::new(),
+            spare_groups: Vec::new(),
+        })
+    }
+
+    /// Takes all rows.
+    pub(super) fn add(&mut self, columns: &mut Columns, out: &mut dyn Write) -> io::Result<()> {
+        let is_small = columns.size() < MIN_PART;
+        if is_small && !columns.ends.is_empty() {
+            self.joined.append(columns);
+        }
+        if !is_small || self.joined.size() >= MIN_PART {
+            self.keep_joined(out)?;
+        }
+        self.keep(columns, out)
+    }
+
+    fn keep_joined(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        let mut joined = mem::take(&mut self.joined);
+        self.keep(&mut joined, out)?;
+        self.joined = joined;
+        Ok(())
+    }
+
+    /// Adds rows to row groups, and replaces them with spare columns.
+    fn keep(&mut self, columns: &mut Columns, out: &mut dyn Write) -> io::Result<()> {
+        if columns.ends.is_empty() {
+            return Ok(());
+        }
+        while self.encoders.front().is_some_and(|(_, encoder)| encoder.is_finished()) {
+            self.write_next(out)?;
+        }
+        // Much larger columns are left for larger parts, or all would become as large in time.
+        let similar =
+            self.spare_columns.iter().rposition(|(size, _)| size / 2 <= columns.size() && columns.size() / 2 <= *size);
+        let spare = similar.map(|similar| self.spare_columns.swap_remove(similar).1);
+        let columns = Arc::new(mem::replace(columns, spare.unwrap_or_default()));
+        // Row groups end after the same rows, however these arrive.
+        let (mut first, mut start) = (0, 0);
+        while first < columns.ends.len() {
+            let full = start + self.row_group_size - self.size;
+            let last = columns.ends.partition_point(|end| *end < full).min(columns.ends.len() - 1);
+            let end = columns.ends.get(last).copied().unwrap_or(start);
+            self.segments.push((Arc::clone(&columns), first..last + 1));
+            self.size += end - start;
+            (first, start) = (last + 1, end);
+            if self.size >= self.row_group_size {
+                self.end_row_group(out)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn finish(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        self.keep_joined(out)?;
+        if !self.segments.is_empty() {
+            self.end_row_group(out)?;
+        }
+        while !self.encoders.is_empty() {
+            self.write_next(out)?;
+        }
+        self.file.finish(out)
+    }
+
+    fn end_row_group(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        let size = mem::take(&mut self.size);
+        // The last row takes a group over its size, usually by less than an eighth.
+        let room = self.max_encoders * (self.row_group_size + self.row_group_size / 8);
+        while self.encoders.iter().map(|(size, _)| size).sum::<usize>() > room.saturating_sub(size) {
+            self.write_next(out)?;
+        }
+        let mut group = self.spare_groups.pop().unwrap_or_default();
+        mem::swap(&mut group.segments, &mut self.segments);
+        let schema = Arc::clone(&self.schema);
+        let encode = move || (group.encode(&schema), group);
+        // A group that doesn't fit is written before any more rows are taken.
+        if size > room {
+            return self.write(encode(), out);
+        }
+        self.encoders.push_back((size, thread::Builder::new().spawn(encode)?));
+        Ok(())
+    }
+
+    /// Waits for the oldest encoder.
+    fn write_next(&mut self, out: &mut dyn Write) -> io::Result<()> {
+        let Some((_, encoder)) = self.encoders.pop_front() else { return Ok(()) };
+        self.write(encoder.join().unwrap_or_else(|cause| panic::resume_unwind(cause)), out)
+    }
+
+    fn write(&mut self, (chunks, mut group): Encoded, out: &mut dyn Write) -> io::Result<()> {
+        let bytes = Bytes::from(group.bytes);
+        self.file.write_row_group(&bytes, chunks.map_err(failed)?, out)?;
+        group.bytes = bytes.into();
+        group.bytes.clear();
+        self.spare_columns.clear();
+        for mut columns in group.segments.drain(..).filter_map(|(columns, _)| Arc::into_inner(columns)) {
+            let size = columns.size();
+            columns.clear();
+            self.spare_columns.extend((size < MAX_SPARE).then_some((size, columns)));
+        }
+        self.spare_groups.push(group);
+        Ok(())
+    }
+}
+
+fn failed(error: ParquetError) -> io::Error {
+    io::Error::other(error)
+}
+
+/// The schema in Parquet's own notation.
+fn schema<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>) -> String {
+    let mut schema = "message kafkascope {\n".to_owned();
+    for (name, ty) in columns {
+        // Writing to a string cannot fail.
+        let _ = match ty {
+            ColumnType::Flag => writeln!(schema, "optional boolean {name};"),
+            ColumnType::Int => writeln!(schema, "optional int64 {name};"),
+            ColumnType::Float => writeln!(schema, "optional double {name};"),
+            ColumnType::Time => writeln!(schema, "optional int64 {name} (TIMESTAMP(MICROS,true));"),
+            ColumnType::Text => writeln!(schema, "optional binary {name} (STRING);"),
+            ColumnType::Bytes => writeln!(schema, "optional binary {name};"),
+            ColumnType::Texts => writeln!(
+                schema,
+                "optional group {name} (LIST) {{ repeated group list {{ required binary element (STRING); }} }}"
+            ),
+            ColumnType::Headers => writeln!(
+                schema,
+                "optional group {name} (LIST) {{ repeated group list {{ required group element {{ \
+                 required binary key (STRING); optional binary value (STRING); optional binary value_bytes; }} }} }}"
+            ),
+        };
+    }
+    schema.push('}');
+    schema
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,168 @@
+//! Turns messages into rows.
+
+use std::borrow::Cow;
+use std::sync::{Arc, LazyLock};
+
+use foldhash::{HashMap, HashMapExt};
+use kafkascope_document::Cell;
+use kafkascope_pipeline::Rows;
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::repair::Repairer;
+use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
+use kafkascope_render::fields::{FieldReader, FieldRow};
+use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::stream::ConnectionId;
+use memchr::memmem::Finder;
+
+use super::message::{ReferenceReader, References};
+use super::schema::{Addresses, Row, Table};
+use super::{StoredRow, TableLayout, json_path};
+use crate::ndjson::NdjsonWriter;
+
+/// Connections whose names are cached.
+const MAX_CONNECTIONS: usize = 4096;
+
+/// Reads rows from messages, on one thread.
+pub(crate) struct RowReader<'p> {
+    layout: Arc<TableLayout>,
+    decoding: DecodeOptions<'p>,
+    references: ReferenceReader<'p>,
+    json: NdjsonWriter<'p>,
+    leaves: FieldReader,
+    repairer: Repairer,
+    /// The message as a line of JSON.
+    line: Vec<u8>,
+    connections: HashMap<ConnectionId, Addresses>,
+}
+
+impl<'p> RowReader<'p> {
+    pub(crate) fn new(layout: Arc<TableLayout>, decoding: DecodeOptions<'p>) -> Self {
+        // Exchanges have no keys or values unless a column asks for them, so nothing there counts as undecoded.
+        let has_no_values = layout.table == Table::Exchanges && layout.fields.is_empty();
+        let decoding = if has_no_values { DecodeOptions { decoders: None, ..decoding } } else { decoding };
+        Self {
+            layout,
+            decoding,
+            references: ReferenceReader::new(decoding.catalog),
+            json: NdjsonWriter::new(decoding).without_repairs(),
+            leaves: FieldReader::default(),
+            repairer: Repairer::default(),
+            line: Vec::new(),
+            connections: HashMap::new(),
+        }
+    }
+
+    /// The values of a message in the table of exchanges.
+    pub(crate) fn stored(&mut self, message: &Message<'_, 'p>) -> (StoredRow, FaultSummary) {
+        let mut stored = StoredRow::default();
+        let faults = self.read(message, Rows::default(), &mut |row| stored = StoredRow::new(row));
+        stored.take_json(&mut self.line);
+        (stored, faults)
+    }
+
+    /// Passes the rows of a message to a function. In the table of exchanges, a message has one row, with the values
+    /// that come from it.
+    pub(crate) fn read(
+        &mut self,
+        message: &Message<'_, 'p>,
+        rows: Rows<'_>,
+        add: &mut dyn FnMut(&Row<'_, 'p>),
+    ) -> FaultSummary {
+        let Self { layout, decoding, references, json, leaves, repairer, line, connections } = self;
+        let mut faults = FaultSummary::default();
+        line.clear();
+        if !layout.fields.is_empty() {
+            faults = json.message(line, message);
+        } else if !layout.table.splits_messages() {
+            line.push(b'{');
+            faults = json.rest(line, message, None, &mut |_| ());
+        }
+        if connections.len() >= MAX_CONNECTIONS {
+            connections.clear();
+        }
+        let connection = connections.entry(message.connection).or_insert_with(|| Addresses::of(message));
+        let source = message.chunks.last().map_or(0, |chunk| chunk.place.capture);
+        let client_id = message.client_id().map(|id| id.text(decoding.show_secrets));
+        let fields: Vec<Cell> = layout
+            .fields
+            .iter()
+            .map(|field| if layout.table.takes(field.side, message) { field.read(line) } else { Cell::Null })
+            .collect();
+        let mut row = Row {
+            message,
+            catalog: decoding.catalog,
+            client_id: client_id.as_deref(),
+            source: layout.sources.get(usize::from(source)).map(|name| &**name),
+            connection,
+            references: &References::default(),
+            json: line,
+            body: None,
+            faults: 0,
+            history: rows.history,
+            batch: &Batch::default(),
+            record: &Record::default(),
+            leaf: &FieldRow::default(),
+            tallies: &[],
+            continues_last: false,
+            is_plain: false,
+            table: layout.table,
+            fields: &fields,
+        };
+        if layout.table == Table::Fields {
+            let decoding = decoding.with_topics(message.topics);
+            let mut find_unreadable = || repairer.diagnose(decoding, &message.layout, message.frame)?.unreadable_from();
+            return leaves.read(decoding, &message.layout, message.frame, &mut find_unreadable, &mut |leaf| {
+                add(&Row { leaf, ..row });
+                row.continues_last = true;
+            });
+        }
+        if layout.table.has_records() {
+            let wanted = if layout.table == Table::Records { Decoding::Wanted } else { Decoding::Unwanted };
+            let mut last = None;
+            return records::read(message, (*decoding, wanted), (rows.filter, rows.history), &mut |found| match (
+                found,
+                layout.table,
+            ) {
+                (Found::Batch(batch), Table::Batches) => add(&Row { batch, ..row }),
+                (Found::Record(batch, record, tallies), Table::Records) => {
+                    let is_plain = record.is_plain();
+                    let continues_last = last.replace((batch.start, is_plain)) == Some((batch.start, is_plain));
+                    add(&Row { batch, record, tallies, continues_last, is_plain, ..row });
+                }
+                _ => {}
+            });
+        }
+        let body = body(line);
+        row.references = references.read(message);
+        row.body = body.as_deref();
+        row.faults = count_faults(line);
+        add(&row);
+        faults
+    }
+}
+
+/// The end of the JSON of most messages.
+const NO_FAULTS: &[u8] = b",\"faults\":[]}\n";
+
+/// The body in the JSON of a message.
+fn body(line: &[u8]) -> Option<Cow<'_, str>> {
+    static KEY: LazyLock<Finder<'_>> = LazyLock::new(|| Finder::new("\"body\":"));
+    let parse = || json_path::find(line, &["body".to_owned()]);
+    // Parsing takes longer than writing did. Only strings can come between the body and the faults.
+    let before = line.strip_suffix(NO_FAULTS).filter(|before| before.ends_with(b"}"));
+    let body = before.and_then(|before| before.get(KEY.find(before)? + KEY.needle().len()..));
+    let Some(body) = body.and_then(|body| simdutf8::basic::from_utf8(body).ok()) else {
+        return parse().map(Cow::Owned);
+    };
+    debug_assert_eq!(Some(body), parse().as_deref());
+    Some(body.into())
+}
+
+/// Number of faults in the JSON of a message.
+fn count_faults(line: &[u8]) -> u64 {
+    if line.ends_with(NO_FAULTS) {
+        return 0;
+    }
+    let offsets = json_path::find(line, &["faults".to_owned(), "offset".to_owned()]).unwrap_or_default();
+    if offsets == "[]" { 0 } else { offsets.split(',').count() as u64 }
+}

@@ -1,0 +1,651 @@
+//! Identifies pasted bytes, with or without a hint from the user.
+//!
+//! `readings` lists what the bytes may be, `score` decodes them once for each reading and weighs what it finds, and
+//! the best reading wins. If others are close, or if nothing but the structure supports it, the answer is a guess.
+
+mod frames;
+mod payload_hint;
+mod readings;
+mod remarks;
+mod score;
+mod secrets;
+
+use std::cmp::Reverse;
+use std::collections::HashSet;
+
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_protocol::dissect::{
+    DecodeOptions, LayoutMatch, MIN_RESPONSE_WITH_SECRET, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts,
+    payload_version,
+};
+use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
+use kafkascope_protocol::repair::{Kind, Mistake, Repairer};
+use kafkascope_traffic::other_protocols;
+use kafkascope_traffic::other_protocols::OtherProtocol;
+
+use self::frames::request_head;
+pub use self::frames::{CutFrame, Frames};
+use self::payload_hint::hinted_plan;
+use self::readings::{
+    Form, Framing, Reading, framings, is_anonymous, is_named, older_payloads, payloads, payloads_as, requests,
+    responses, responses_of,
+};
+pub use self::remarks::Candidate;
+use self::score::{Score, score};
+use crate::notation::frame_length;
+
+/// The user's hint about the bytes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Hint {
+    /// No hint.
+    None,
+    /// A request.
+    Request,
+    /// A response of an API, optionally with its version.
+    ResponseOf(ApiKey, Option<i16>),
+    /// A payload: the name of its schema, optionally with its version.
+    Payload(String, Option<i16>),
+}
+
+/// What a message was identified as.
+#[derive(Debug, Clone, Copy)]
+pub enum Finding<'p> {
+    /// A request or response.
+    Message {
+        /// API key.
+        key: ApiKey,
+        /// API version on the wire.
+        version: i16,
+        /// Layout used for decoding.
+        fit: LayoutMatch<'p>,
+    },
+    /// A payload with a schema.
+    Payload(&'p Plan),
+    /// Consecutive record batches or legacy messages.
+    Records,
+    /// A response that matches many APIs, so only its header is decoded.
+    Response(MessageLayout<'p>),
+    /// Unknown data.
+    Unknown,
+}
+
+/// One message of the input.
+#[derive(Debug, Clone)]
+pub struct Explained<'p> {
+    /// Offset of the first byte.
+    pub start: usize,
+    /// Offset after the last byte.
+    pub end: usize,
+    /// What the message is.
+    pub finding: Finding<'p>,
+    /// The bytes may be something else.
+    pub guessed: bool,
+    /// If guessed: the most likely readings, at most five, the best one first.
+    pub candidates: Vec<Candidate>,
+    /// Further remarks, each a complete sentence.
+    pub remarks: Vec<String>,
+    /// The layout that the message or the hint states, if the bytes don't fit it.
+    pub stated: Option<MessageLayout<'p>>,
+}
+
+impl<'p> Explained<'p> {
+    fn whole(bytes: &[u8], finding: Finding<'p>, remarks: Vec<String>) -> Self {
+        Self { start: 0, end: bytes.len(), finding, guessed: false, candidates: Vec::new(), remarks, stated: None }
+    }
+
+    fn is_unknown(&self) -> bool {
+        matches!(self.finding, Finding::Unknown)
+    }
+}
+
+/// Reasons why a hint can't be applied.
+#[derive(Debug, thiserror::Error, PartialEq, Eq)]
+pub enum HintError {
+    /// Unknown schema.
+    #[error("unknown schema {0:?}; see `kafkascope schema list`")]
+    UnknownSchema(String),
+    /// Unknown record type.
+    #[error("unknown record type {record_type} for {kind}")]
+    UnknownRecordType {
+        /// Name of the payload kind, as in `kraft-record`.
+        kind: String,
+        /// Record type at the start of the payload.
+        record_type: i64,
+    },
+    /// Unknown version.
+    #[error("{name} has no version {version}; known versions: {known}")]
+    UnknownVersion {
+        /// Schema name.
+        name: String,
+        /// The version given by the user or stated in the payload.
+        version: i64,
+        /// Known versions.
+        known: String,
+    },
+    /// The data is not a token of this mechanism.
+    #[error("not a {0} token")]
+    InvalidToken(&'static str),
+    /// A version was given for data that states its own.
+    #[error("{0} takes no version: it is read from the data")]
+    UnexpectedVersion(&'static str),
+    /// The payload ends before its version does.
+    #[error("the payload ends before its version")]
+    MissingVersion,
+}
+
+/// Each guess compares the bytes with several hundred layouts.
+const MAX_SEARCHES: u32 = 1000;
+
+/// Name for record batches.
+const RECORD_BATCH: &str = "record-batch";
+
+/// Identifies the messages in the input. Each one is processed when the iterator reaches it.
+pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) -> Result<Messages<'p, 'b>, HintError> {
+    let responses = ResponseLayouts::new(catalog);
+    let frames = Frames::find(&responses, bytes, hint);
+    let mut messages =
+        Messages { responses, bytes, hint, at: 0, frames, payload: None, searches: MAX_SEARCHES, show_secrets: false };
+    if let Hint::Payload(name, version) = hint {
+        messages.payload = Some(match (name.as_str(), version) {
+            (RECORD_BATCH, Some(_)) => return Err(HintError::UnexpectedVersion(RECORD_BATCH)),
+            (RECORD_BATCH, None) => Explained::whole(bytes, Finding::Records, Vec::new()),
+            _ => match hinted_plan(catalog, bytes, name, *version)? {
+                token if token.kind == SchemaKind::Token => {
+                    Explained::whole(bytes, Finding::Payload(token), Vec::new())
+                }
+                plan => {
+                    let mut ranked = rank(catalog, bytes, payloads_as(catalog, bytes, plan));
+                    prefer_asked_version(catalog, bytes, hint, &mut ranked);
+                    conclude(catalog, bytes, hint, &ranked)
+                }
+            },
+        });
+        messages.at = bytes.len();
+    }
+    Ok(messages)
+}
+
+/// Explains one response to a known request. Its correlation id has shown whether it starts with its size.
+pub fn explain_response<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    (key, version): (ApiKey, i16),
+    has_size: bool,
+) -> Explained<'p> {
+    let mut framings = framings(bytes);
+    framings.retain(|framing| framing.starts_with_size() == has_size);
+    identify(&ResponseLayouts::new(catalog), bytes, &Hint::ResponseOf(key, Some(version)), &framings, false)
+}
+
+/// Iterator over the messages of the input.
+#[derive(Debug)]
+pub struct Messages<'p, 'b> {
+    responses: ResponseLayouts<'p>,
+    bytes: &'b [u8],
+    hint: &'b Hint,
+    /// Offset of the next message.
+    at: usize,
+    frames: Frames,
+    /// The complete input, if the hint identifies it as a payload.
+    payload: Option<Explained<'p>>,
+    /// Number of further messages that may be compared with all schemas.
+    searches: u32,
+    show_secrets: bool,
+}
+
+impl<'p> Iterator for Messages<'p, '_> {
+    type Item = Explained<'p>;
+
+    fn next(&mut self) -> Option<Explained<'p>> {
+        if self.payload.is_some() {
+            return self.payload.take();
+        }
+        let start = self.at;
+        let rest = self.bytes.get(start..).filter(|rest| !rest.is_empty())?;
+        if self.searches == 0 {
+            self.at = self.bytes.len();
+            let remark = format!("stopped after {MAX_SEARCHES} messages that had to be guessed; use --response-of");
+            return Some(Explained { start, end: self.at, ..Explained::whole(rest, Finding::Unknown, vec![remark]) });
+        }
+        let mut explained = match self.frames.cut {
+            Some(cut) if start == self.frames.end => self.identify_cut(rest, cut),
+            _ => {
+                let message = self.leading_frame(rest).unwrap_or(rest);
+                identify(&self.responses, message, self.hint, &framings(message), self.show_secrets)
+            }
+        };
+        self.searches -= u32::from(*self.hint == Hint::None && (explained.guessed || explained.is_unknown()));
+        explained.start += start;
+        explained.end += start;
+        self.at = explained.end;
+        Some(explained)
+    }
+}
+
+impl<'p> Messages<'p, '_> {
+    /// With `true`, requests that may hold a secret are compared with other versions and layouts, like all others.
+    #[must_use]
+    pub fn showing_secrets(self, show_secrets: bool) -> Self {
+        Self { show_secrets, ..self }
+    }
+
+    /// Says that the bytes are the cut frame that [`Frames::find`] has found after others, if it is one.
+    #[must_use]
+    pub fn of_cut_frame(self, cut: Option<CutFrame>) -> Self {
+        if cut.is_some() { Self { frames: Frames { end: 0, cut }, ..self } } else { self }
+    }
+
+    /// Returns the next frame if its size can be trusted. Otherwise, the rest is a single message.
+    fn leading_frame<'b>(&self, rest: &'b [u8]) -> Option<&'b [u8]> {
+        let frame = rest.get(..frame_length(rest)?)?;
+        let has_content = frame.len() > 8 || request_head(self.responses.catalog(), rest).is_some();
+        (self.at < self.frames.end && has_content).then_some(frame)
+    }
+
+    /// Identifies the last frame. Those before it have shown that it starts with its size.
+    fn identify_cut(&self, bytes: &[u8], cut: CutFrame) -> Explained<'p> {
+        let unknown = || Explained::whole(bytes, Finding::Unknown, vec!["the last frame is truncated".to_owned()]);
+        let hint = match (cut, self.hint) {
+            (CutFrame::Stub, _) => return unknown(),
+            (CutFrame::Request, Hint::None) => &Hint::Request,
+            (_, hint) => hint,
+        };
+        let mut framings = framings(bytes);
+        framings.retain(|framing| matches!(framing.form, Form::Truncated(_)));
+        let explained = identify(&self.responses, bytes, hint, &framings, self.show_secrets);
+        match explained.finding {
+            Finding::Payload(plan) if !plan.has_secrets() => unknown(),
+            Finding::Unknown => unknown(),
+            _ => explained,
+        }
+    }
+}
+
+/// A reading with its score.
+type Ranked<'p> = (Reading<'p>, Score);
+
+/// At most this many readings are listed.
+const MAX_CANDIDATES: usize = 5;
+/// Readings whose evidence differs by less than this many bits are equally plausible.
+const CLOSE: i32 = 12;
+/// Another version with about as much evidence makes the version in the header or hint doubtful.
+const CONTEST: i32 = 4;
+/// Evidence that is never accidental, such as several names and matching counts.
+const CONVINCING: i32 = 40;
+/// Less evidence than this is accidental.
+const MIN_EVIDENCE: i32 = 14;
+/// This many known codes are as good as a name. An ApiVersions response has nothing else.
+const MIN_CODES: u32 = 6;
+
+/// Scores all readings and sorts them, the best one first. Of readings with the same values, only the first is kept.
+fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item = Reading<'p>>) -> Vec<Ranked<'p>> {
+    let scored = readings.into_iter().map(|reading| (reading, score(catalog, &reading, bytes)));
+    let mut ranked: Vec<_> = scored.collect();
+    // To say that the sender is wrong, a reading must explain every byte.
+    ranked.retain(|(reading, score)| {
+        let blames_sender = reading.overrules_version(catalog) || reading.has_wrong_header(catalog);
+        !blames_sender || score.is_exact && !score.has_unknown_tags
+    });
+    ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
+    let mut seen = HashSet::new();
+    ranked.retain(|(_, score)| seen.insert(score.fields));
+    ranked
+}
+
+/// Lets the version that the user has asked for win if it fits exactly, however unusual its values are.
+fn prefer_asked_version(catalog: &Catalog, bytes: &[u8], hint: &Hint, ranked: &mut Vec<Ranked<'_>>) {
+    let (Hint::ResponseOf(_, Some(_)) | Hint::Payload(_, Some(_)), Some((best, best_score))) = (hint, ranked.first())
+    else {
+        return;
+    };
+    // A version mustn't fit only because it takes a size or a header for its first fields.
+    let is_start_known = best_score.is_exact
+        || best.form == Form::Complete
+        || best_score.is_sound && remarks::other_version(hint, best).is_none();
+    let asked = ranked.iter().position(|(reading, score)| {
+        let has_same_start = reading.form == best.form && (reading.has_header() || !best.has_header());
+        let is_whole = reading.form == Form::Unsized || reading.form == Form::Complete && reading.has_header();
+        let is_as_asked = remarks::other_version(hint, reading).is_none() && !reading.has_wrong_header(catalog);
+        is_as_asked
+            && is_whole
+            && (has_same_start || !is_start_known)
+            && score.is_exact
+            && remarks::takes_all_bytes(reading, bytes)
+    });
+    if let Some(position @ 1..) = asked {
+        ranked.swap(0, position);
+        ranked.truncate(1);
+    }
+}
+
+fn identify<'p>(
+    layouts: &ResponseLayouts<'p>,
+    bytes: &[u8],
+    hint: &Hint,
+    framings: &[Framing],
+    show_secrets: bool,
+) -> Explained<'p> {
+    let is_token = |explained: &Explained<'_>| matches!(explained.finding, Finding::Payload(_));
+    let request = secrets::explain_secret(layouts.catalog(), bytes, hint, framings);
+    if let Some(explained) = request.filter(|explained| !show_secrets || is_token(explained)) {
+        return explained;
+    }
+    if let Some(explained) = secrets::explain_response_with_secret(layouts, bytes, hint, framings) {
+        return explained;
+    }
+    let explained = identify_among(layouts, bytes, hint, framings);
+    if show_secrets {
+        return explained;
+    }
+    secrets::withhold_misread_response(layouts, bytes, hint, framings, &explained).unwrap_or(explained)
+}
+
+/// The ways to read bytes as a request.
+fn request_readings<'p>(catalog: &'p Catalog, bytes: &[u8], framings: &[Framing]) -> Vec<Reading<'p>> {
+    let mut readings: Vec<_> = framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect();
+    let is_known_frame = |reading: &Reading<'_>| {
+        let Finding::Message { fit, .. } = reading.finding else { return false };
+        reading.form == Form::Complete && fit.layout.body.is_some() && fit.assumed_version.is_none()
+    };
+    // Otherwise the size would pass for Produce in an unknown version, whose body can't have a fault.
+    if readings.iter().any(is_known_frame) {
+        readings.retain(|reading| reading.form != Form::Unsized);
+    }
+    readings
+}
+
+fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Explained<'p> {
+    let catalog = layouts.catalog();
+    let known: Vec<Reading<'_>> = match hint {
+        Hint::ResponseOf(key, version) => {
+            framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, *key, *version)).collect()
+        }
+        _ => request_readings(catalog, bytes, framings),
+    };
+    let mut ranked = rank(catalog, bytes, known.iter().copied());
+    prefer_asked_version(catalog, bytes, hint, &mut ranked);
+    let stated = stated(catalog, bytes, hint, &known, &ranked);
+    let diagnosis = stated.and_then(|(reading, layout)| {
+        Repairer::default().diagnose(DecodeOptions::new(catalog), &layout, bytes.get(reading.start..)?)
+    });
+    let mistakes = diagnosis.as_ref().and_then(|it| it.repairs.first()).map(|repair| repair.mistakes.as_slice());
+    let is_sure = diagnosis.as_ref().is_some_and(|diagnosis| diagnosis.sure_repair().is_some());
+    let is_request = stated.is_some_and(|(reading, _)| reading.form == Form::Complete)
+        && bytes.get(4..).and_then(RequestHead::read).is_some_and(|head| is_named(&head) || is_anonymous(&head));
+    if *hint == Hint::None && !(is_request && is_sure) && !ranked.first().is_some_and(|best| is_certain(catalog, best))
+    {
+        if let Some(explained) = other_data(layouts, bytes) {
+            return explained;
+        }
+        let guesses = search(layouts, bytes, framings, known);
+        // A size and a header say more than a guess, unless that explains every byte, and has a name.
+        if !is_request || guesses.first().is_some_and(|(_, score)| score.is_exact && score.names > 0) {
+            ranked = guesses;
+        }
+    }
+    let is_same = |one: &Reading<'_>, other: &Reading<'_>| match (one.finding, other.finding) {
+        (Finding::Message { key, .. }, Finding::Message { key: other_key, .. }) => {
+            (key, one.is_request(), one.form, one.start) == (other_key, other.is_request(), other.form, other.start)
+        }
+        _ => false,
+    };
+    let Some((stated, layout)) = stated.filter(|(it, _)| ranked.first().is_some_and(|(best, _)| is_same(best, it)))
+    else {
+        return conclude(catalog, bytes, hint, &ranked);
+    };
+    if stated.is_request() && stated.form == Form::Complete && !is_sure {
+        // The broker reads the version in the header, so that tree shows where it fails.
+        ranked = rank(catalog, bytes, [stated]);
+        return Explained { stated: Some(layout), ..conclude(catalog, bytes, hint, &ranked) };
+    }
+    // Another version or header is only one of the possible mistakes.
+    let frame = bytes.get(stated.start..).unwrap_or_default();
+    let repaired =
+        diagnosis.iter().flat_map(|it| &it.repairs).filter_map(|repair| repair.apply(catalog, &layout, frame));
+    let mut bodies = repaired.filter_map(|(layout, _)| layout.body);
+    let is_kept = match (mistakes, ranked.first()) {
+        (_, Some((Reading { finding: Finding::Message { fit, .. }, .. }, best))) if best.is_exact => {
+            let agrees = bodies.any(|body| fit.layout.body.is_some_and(|best| best.decodes_like(body)));
+            // Versions differ in their fields, so one that fits explains those better than a repair does.
+            let is_of_fields = |it: &Mistake| matches!(it.kind, Kind::MissingField | Kind::SurplusField);
+            if fit.layout.header.is_none() || !agrees && mistakes.is_some_and(|all| all.iter().any(is_of_fields)) {
+                return conclude(catalog, bytes, hint, &ranked);
+            }
+            mistakes.is_none() || agrees
+        }
+        _ => mistakes.is_none() && stated.form != Form::Complete,
+    };
+    let is_other_layout = matches!(mistakes, Some([Mistake { kind: Kind::Version | Kind::Header, .. }]));
+    if !is_kept && !is_other_layout {
+        ranked = rank(catalog, bytes, [stated]);
+    }
+    Explained { stated: Some(layout), ..conclude(catalog, bytes, hint, &ranked) }
+}
+
+/// The reading that the header or the hint calls for, if the bytes contradict it. One that just ends early doesn't.
+fn stated<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    hint: &Hint,
+    known: &[Reading<'p>],
+    ranked: &[Ranked<'p>],
+) -> Option<(Reading<'p>, MessageLayout<'p>)> {
+    let (best, _) = ranked.first().filter(|_| !matches!(hint, Hint::ResponseOf(_, None)))?;
+    if matches!(best.finding, Finding::Message { fit, .. } if fit.layout.header.is_none()) && best.form == Form::Unsized
+    {
+        // Only the body was pasted, which is no mistake of its sender.
+        return None;
+    }
+    // For each framing, the stated layout comes first.
+    let reading = known.iter().find(|it| (it.form, it.start) == (best.form, best.start))?;
+    let Finding::Message { fit: LayoutMatch { layout, assumed_version: None }, .. } = reading.finding else {
+        return None;
+    };
+    let score = score(catalog, reading, bytes);
+    let is_contradicted = match reading.form {
+        Form::Complete => !score.is_exact,
+        Form::Unsized => !score.is_sound,
+        Form::Truncated(_) | Form::WrongSize => true,
+        Form::DoubledSize | Form::Misread(_) => false,
+    };
+    (is_contradicted && layout.body.is_some()).then_some((*reading, layout))
+}
+
+/// Compares the bytes with all schemas, and ranks the readings that there is evidence for.
+fn search<'p>(
+    layouts: &ResponseLayouts<'p>,
+    bytes: &[u8],
+    framings: &[Framing],
+    requests: Vec<Reading<'p>>,
+) -> Vec<Ranked<'p>> {
+    let catalog = layouts.catalog();
+    let responses: Vec<_> = framings.iter().flat_map(|framing| responses(layouts, bytes, *framing)).collect();
+    let payloads = payloads(catalog, bytes);
+    let mut ranked = rank(catalog, bytes, requests.into_iter().chain(responses.iter().chain(&payloads).copied()));
+    let is_whole = |(reading, score): &Ranked<'_>| score.is_exact && reading.form == Form::Complete;
+    if !ranked.iter().any(is_whole) {
+        // Common mistakes of senders count only if they explain every byte.
+        let complete = responses.iter().filter(|reading| reading.form == Form::Complete);
+        let headers = complete.map(|reading| reading.with_other_header(catalog));
+        let cut = ranked.iter().filter(|(_, score)| !score.is_exact && score.names > 0);
+        let mistakes = rank(catalog, bytes, headers.chain(cut.flat_map(|(cut, _)| older_payloads(catalog, cut))));
+        ranked.extend(mistakes.into_iter().filter(|(_, score)| score.is_exact && !score.is_odd));
+        ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
+    }
+    ranked.retain(|best| has_evidence(bytes, best));
+    if ranked.iter().any(is_whole) {
+        // The size and the end of a message match, so nothing is missing.
+        ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
+    } else if ranked.iter().any(is_cut_request) {
+        // A part of the bytes fits many schemas, but only a request says what it is.
+        ranked.retain(|(reading, score)| score.is_exact || reading.is_request());
+    }
+    ranked
+}
+
+/// Whether something speaks for a reading. That nothing contradicts it isn't enough: any bytes are valid numbers.
+fn has_evidence(bytes: &[u8], best @ (reading, score): &Ranked<'_>) -> bool {
+    let has_size = matches!(reading.form, Form::Complete | Form::DoubledSize | Form::Misread(_));
+    let has_names = (score.names > 0 || score.codes >= MIN_CODES) && (score.is_exact || !score.is_odd);
+    let is_evident = match reading.finding {
+        _ if is_cut_request(best) => return true,
+        _ if reading.is_request() => score.is_exact || score.names > 0 || reading.form == Form::Complete,
+        Finding::Payload(plan) => {
+            // The zeros before the id of a schema are no version.
+            let has_version = plan.kind != SchemaKind::CoordinatorKey
+                && matches!(payload_version(plan, bytes), PayloadVersion::Version(_))
+                && !matches!(bytes, [0, 0, 0, 0, 1..=255, ..]);
+            // Payloads have no size, so nearly anything could be a truncated one.
+            let is_cut = score.is_sound && has_names && score.bits >= CONVINCING;
+            is_cut || score.is_exact && (has_names || has_version && !score.is_odd)
+        }
+        _ if score.is_exact && has_size => true,
+        // Neither sizes nor correlation ids are negative.
+        _ if bytes.first().is_some_and(|byte| *byte >= 0x80) => false,
+        _ => has_names && (score.is_exact || score.is_sound && reading.form != Form::WrongSize),
+    };
+    is_evident && score.bits >= MIN_EVIDENCE
+}
+
+/// Whether the bytes are the start of a request: a size, a known API and version, and nothing that contradicts them.
+fn is_cut_request(best @ (reading, score): &Ranked<'_>) -> bool {
+    let (Finding::Message { fit, .. }, Form::Truncated(missing)) = (reading.finding, reading.form) else {
+        return false;
+    };
+    let is_known = reading.is_request() && reading.has_schema() && fit.assumed_version.is_none();
+    // Many payloads start with a version, which may look like a large size.
+    let has_size = missing < 1 << 12 || score.names > 0;
+    is_known && has_size && score.is_sound && !score.is_exact && !is_doubtful_produce(best)
+}
+
+/// Whether a reading is a Produce request with too few names. A response with a small correlation id starts like one,
+/// with its topic in place of the client id.
+fn is_doubtful_produce((reading, score): &Ranked<'_>) -> bool {
+    let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
+    let is_whole = score.is_exact || reading.form == Form::Complete;
+    is_produce && score.names < if is_whole { 1 } else { 2 }
+}
+
+/// Whether a request identifies itself: its header is valid and its body matches all bytes.
+fn is_certain(catalog: &Catalog, (reading, score): &Ranked<'_>) -> bool {
+    let Finding::Message { key, version, fit } = reading.finding else { return false };
+    let is_known = catalog.api_plan(key, Side::Request, version).is_some();
+    let is_newer = !is_known && fit.assumed_version.is_some() && reading.form == Form::Complete;
+    // The correlation id of a response reads as API key 0 and a version.
+    let may_be_response = key == ApiKey::PRODUCE && (is_newer || score.names == 0);
+    score.is_exact
+        && !may_be_response
+        && fit.layout.body.is_some()
+        && (is_newer || is_known && fit.assumed_version.is_none())
+}
+
+/// Recognizes data that isn't a Kafka message by itself: other protocols and captured packets.
+fn other_data<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8]) -> Option<Explained<'p>> {
+    match other_protocols::identify_protocol(bytes)? {
+        OtherProtocol::Packet(start) => {
+            let is_packet = |bytes| matches!(other_protocols::identify_protocol(bytes), Some(OtherProtocol::Packet(_)));
+            // Packets in packets could exhaust the stack.
+            let payload = bytes.get(start..).filter(|payload| !payload.is_empty() && !is_packet(payload))?;
+            let mut explained = identify(layouts, payload, &Hint::None, &framings(payload), false);
+            explained.remarks.insert(0, format!("skipped {start} bytes of packet headers, as printed by tcpdump -X"));
+            explained.start += start;
+            explained.end += start;
+            Some(explained)
+        }
+        OtherProtocol::ExtraBytes { .. }
+        | OtherProtocol::MissingBytes { .. }
+        | OtherProtocol::LittleEndianSize(_)
+        | OtherProtocol::MissingSize { .. } => None,
+        protocol => Some(Explained::whole(bytes, Finding::Unknown, vec![format!("this looks like {protocol}")])),
+    }
+}
+
+/// Whether a reading is as the message or the user says: the bytes match, or only their end is missing.
+fn is_supported(catalog: &Catalog, hint: &Hint, best @ (reading, score): &Ranked<'_>) -> bool {
+    let is_expected = match reading.finding {
+        Finding::Message { fit, .. } => fit.layout.body.is_none_or(|body| {
+            let version = |header: Option<&Plan>| header.map(|header| header.version);
+            let expected = catalog.header_for(body, fit.layout.side);
+            fit.assumed_version.is_none() && version(fit.layout.header) == version(expected)
+        }),
+        _ => true,
+    };
+    let is_identified = *hint != Hint::None || reading.form == Form::Complete || is_cut_request(best);
+    let is_truncated = score.is_sound && is_identified && remarks::other_version(hint, reading).is_none();
+    is_expected && (is_truncated || score.is_exact)
+}
+
+/// Chooses the best reading and decides whether it is a guess.
+fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranked<'p>]) -> Explained<'p> {
+    let Some(best @ (reading, score)) = ranked.first() else {
+        return Explained::whole(bytes, Finding::Unknown, remarks::unknown(bytes).into_iter().collect());
+    };
+    let close = ranked.iter().take_while(|(_, other)| other.bits > score.bits - CLOSE).count();
+    // Only requests state what they are.
+    let is_inferred = *hint == Hint::None && !reading.is_request();
+    // Without the end, nothing proves whether the first four bytes are a size.
+    let is_size_unclear = !score.is_exact
+        && ranked.iter().filter(|(_, others)| others.is_sound).any(|(other, others)| {
+            match (reading.form, other.form) {
+                (Form::Unsized, Form::Truncated(_)) => true,
+                (Form::Truncated(_), Form::Unsized) => {
+                    !reading.is_request()
+                        && remarks::other_version(hint, other).is_none()
+                        && others.bits - other.prior + CONTEST > score.bits - reading.prior
+                }
+                _ => false,
+            }
+        });
+    let may_be_response = *hint == Hint::None && is_doubtful_produce(best);
+    let is_doubtful = is_size_unclear || may_be_response;
+    // Without the header or hint, another version would be preferred.
+    let is_contested = ranked.iter().any(|(other, others)| {
+        others.is_exact
+            && other.form == reading.form
+            && others.bits - other.prior + CONTEST > score.bits - reading.prior
+            && others.fields != score.fields
+    });
+    let guessed = is_inferred || is_doubtful || close > 1 || is_contested || !is_supported(catalog, hint, best);
+    let mut finding = reading.finding;
+    if let Finding::Message { fit, .. } = &mut finding
+        && guessed
+    {
+        // Any of the candidates may be the right one. But a response with a secret isn't tiny, and if it matched exactly,
+        // it would have been recognized before.
+        let is_cleared = !reading.is_request() && (score.is_exact || bytes.len() < MIN_RESPONSE_WITH_SECRET);
+        fit.layout.context.may_hold_secrets |=
+            !is_cleared && ranked.iter().any(|(reading, _)| reading.may_hold_secrets());
+        if is_inferred && close > MAX_CANDIDATES {
+            let header = catalog.header(Side::Response, 0);
+            finding = Finding::Response(MessageLayout { header, body: None, ..fit.layout });
+        }
+    }
+    let likely = ranked.get(..close).filter(|_| guessed).unwrap_or_default();
+    let mut candidates: Vec<Candidate> = Vec::new();
+    for (reading, _) in likely {
+        let candidate = Candidate::new(catalog, reading);
+        if candidates.len() < MAX_CANDIDATES && !candidates.contains(&candidate) {
+            candidates.push(candidate);
+        }
+    }
+    let mut remarks = remarks::remarks(catalog, bytes, hint, best);
+    if is_size_unclear && *hint != Hint::None {
+        remarks.push("without the end, it is uncertain whether the first four bytes are a size".to_owned());
+    }
+    // If the user identified the message, the other remarks explain what doesn't match.
+    if guessed && (*hint == Hint::None || candidates.len() > 1 || remarks.is_empty()) {
+        // Many messages start with a name.
+        let is_probable = !(is_inferred || may_be_response) || score.is_exact || score.names > 1;
+        remarks.push(remarks::guess(&candidates, hint, matches!(finding, Finding::Response(_)), is_probable));
+    }
+    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated: None }
+}
+
+/// Parses `API` or `API:VERSION`.
+pub fn api_and_version<'c>(catalog: &'c Catalog, text: &str) -> Option<(&'c Api, Option<i16>)> {
+    let (name, version) = match text.split_once(':') {
+        Some((name, version)) => (name, Some(version.trim_start_matches('v').parse().ok()?)),
+        None => (text, None),
+    };
+    catalog.api_by_name(name).map(|api| (api, version))
+}
