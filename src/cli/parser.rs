@@ -50,7 +50,7 @@ fn parse_normalized(
         // `explain` and `encode` define their own `--read`, and `schema fetch` its own `--registry-ca`.
         let is_fetch = matches.subcommand().is_some_and(|(_, inner)| inner.subcommand_name() == Some("fetch"));
         let is_own = |id: &str| id == "read" || (is_fetch && id == "registry_ca");
-        let misplaced = foreign_options(name).into_iter().find(|id| !is_own(id) && is_given(id));
+        let misplaced = rejected_options(name).into_iter().find(|id| !is_own(id) && is_given(id));
         if let Some(id) = misplaced {
             let text = format!("'--{}' is not an option of '{name}'", id.replace('_', "-"));
             return Err(parser.error(ErrorKind::UnknownArgument, text));
@@ -139,7 +139,7 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
         "completions" | "man" => &["show_secrets", "max_inflate", "config", "quiet", "verbose", "schemas", "color"],
         _ => &[],
     };
-    unused.iter().map(|id| (*id).to_owned()).chain(foreign_options(command)).collect()
+    unused.iter().map(|id| (*id).to_owned()).chain(rejected_options(command)).collect()
 }
 
 fn reads_captures(command: &str) -> bool {
@@ -147,7 +147,7 @@ fn reads_captures(command: &str) -> bool {
 }
 
 /// The ids of the [`CaptureOptions`] and [`ValueOptions`] that a command rejects.
-fn foreign_options(command: &str) -> Vec<String> {
+fn rejected_options(command: &str) -> Vec<String> {
     if reads_captures(command) {
         return Vec::new();
     }

@@ -37,10 +37,13 @@ fn evidence_can_be_looked_up() {
     for file in files {
         let file = file.to_str().unwrap();
         let findings = json(&["check", "-q", "--format", "json", file]);
-        if findings.is_empty() {
+        let all_evidence = findings.iter().flat_map(|finding| finding.at("evidence").elements());
+        let numbers: Vec<String> =
+            all_evidence.filter_map(|cited| Some(cited.at("message").int()?.to_string())).collect();
+        if numbers.is_empty() {
             continue;
         }
-        let trees = stdout(&["export", "-q", "--format", "tree", file]);
+        let trees = stdout(&["export", "-q", "--format", "tree", "-m", &numbers.join(","), file]);
         let trees: Vec<Json> = trees.lines().map(|line| Json::read(line.as_bytes()).unwrap()).collect();
         for finding in findings {
             let filter = finding.at("filter").text().unwrap().to_owned();

@@ -429,7 +429,7 @@ fn counts_all_members_of_a_large_request() {
 
 #[test]
 fn tables_have_a_maximum_size() {
-    const TOPICS: usize = 100_000;
+    const TOPICS: usize = 66_000;
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("topics.pcapng");
     let topics: Vec<Vec<u8>> = (0..TOPICS).map(|number| format!("{number:06}").into_bytes()).collect();

@@ -27,6 +27,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use flate2::read::GzDecoder;
+use kafkascope_protocol::protocol::Catalog;
 use serde::de::DeserializeOwned;
 
 pub use self::export::{export, is_header_only, key_log, key_log_option, port};
@@ -37,6 +38,12 @@ pub use self::trials::{random_trials, thoroughness};
 /// A path in the repository.
 pub fn project_path(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().join(path)
+}
+
+/// The embedded schemas. Tests share them, because a catalog parses each schema on first use.
+pub fn catalog() -> &'static Catalog {
+    static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
+    &CATALOG
 }
 
 /// A text in all encodings and with all line ends.

@@ -6,21 +6,17 @@
 pub mod requests;
 pub mod responses;
 
-use std::sync::LazyLock;
-
 use fastrand::Rng;
 use kafkascope_protocol::encode::frame_from_json;
-use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::protocol::Side;
 use serde_json::Value;
 
 use crate::capture::Capture;
-use crate::thoroughness;
+use crate::{catalog, thoroughness};
 
 /// They have the same length, and differ in every character.
 pub const SECRETS: [&str; 2] = ["Zq7wXk9vRt2mYp4sLh6n", "b3Ke0TfA8uNc5GdW1yJr"];
 const SECRET_NAME: &str = "ssl.key.password";
-
-static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
 
 /// Two captures with a connection for each request, and then for each response.
 pub fn captures(requests: &[requests::Twins], responses: &[responses::Twins]) -> [Vec<u8>; 2] {
@@ -40,7 +36,7 @@ fn trials(usual_cases: u32) -> (Rng, u32) {
 }
 
 fn encode(side: Side, api: &str, version: i16, message: &Value) -> Vec<u8> {
-    frame_from_json(&CATALOG, CATALOG.api_by_name(api).unwrap().key, side, version, message).unwrap()
+    frame_from_json(catalog(), catalog().api_by_name(api).unwrap().key, side, version, message).unwrap()
 }
 
 fn frame(parts: &[&[u8]]) -> Vec<u8> {

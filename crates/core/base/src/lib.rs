@@ -7,6 +7,7 @@
 pub mod bits;
 #[allow(missing_docs, clippy::len_without_is_empty, reason = "it has no users outside of the workspace")]
 pub mod bounded;
+pub mod checks;
 pub mod cpu_priority;
 pub mod duration;
 pub mod json_syntax;

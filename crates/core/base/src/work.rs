@@ -1,4 +1,4 @@
-//! Counts work, so that tests can check that it is linear without looking at a clock. Needs debug assertions.
+//! Counts work, so that tests can check that it is linear without looking at a clock. Only development builds count.
 
 use std::cell::Cell;
 
@@ -9,7 +9,7 @@ thread_local! {
 /// Adds bytes or values that were looked at or moved.
 #[inline]
 pub fn add(count: usize) {
-    if cfg!(debug_assertions) {
+    if crate::checks::ARE_ON {
         WORK.set(WORK.get().saturating_add(count));
     }
 }

@@ -49,6 +49,7 @@ pub use rows::{RowBits, RowFilter, RowValues};
 pub use time::TimeRange;
 pub use value::{Pattern, Value};
 
+use kafkascope_base::dev_assert;
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Catalog;
 
@@ -168,7 +169,7 @@ impl Filter {
             if is_or { format!("({}) {}", self.text, other.text) } else { format!("{} {}", self.text, other.text) }
                 .into();
         let first = self.conditions.len();
-        debug_assert!(first + other.conditions.len() <= 64);
+        dev_assert!(first + other.conditions.len() <= 64);
         self.conditions.extend(other.conditions);
         for mut key in other.keys {
             if let KeyMeaning::ApiOfMessages { number, .. } = &mut key {

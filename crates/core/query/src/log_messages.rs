@@ -15,6 +15,25 @@ const DEFAULT_LIMIT: i64 = 104_857_600;
 
 type Explain = fn(&Catalog, &Captures<'_>) -> Option<String>;
 
+/// Each match of [`MESSAGES`] has one of these. Compiling the patterns takes longer than all else that a paste of bytes needs.
+const KEYWORDS: [&str; 15] = [
+    "java.nio.",
+    "[object ",
+    "size",
+    "length",
+    "too ",
+    "api",
+    "support",
+    "correlation id",
+    "underflow",
+    "error reading",
+    "remaining bytes",
+    "data to",
+    "deserializ",
+    "magic byte",
+    "registry",
+];
+
 /// Messages by kind, matched without regard to case. Of each kind, the first one that is found is explained.
 const MESSAGES: [&[(&str, Explain)]; 7] = [
     &[(r"java\.nio\.\w+\[pos=\d+ lim=\d+ cap=\d+\]|\[object (?:arraybuffer|uint8array)\]", |_, found| {
@@ -197,6 +216,10 @@ pub fn explain_messages(catalog: &Catalog, input: &[u8]) -> Vec<String> {
     let text = String::from_utf8_lossy(start);
     if let Some(number) = bare_number(&text) {
         return vec![explain_size(number, None)];
+    }
+    let lowercase = text.to_ascii_lowercase();
+    if !KEYWORDS.iter().any(|keyword| lowercase.contains(keyword)) {
+        return Vec::new();
     }
     let explain = |(pattern, explain): &(&str, Explain)| {
         let pattern = RegexBuilder::new(pattern).case_insensitive(true).unicode(false).build().ok()?;

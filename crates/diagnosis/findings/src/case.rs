@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::net::SocketAddr;
 
+use kafkascope_base::dev_assert;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_models::figure::{Figures, Filled};
@@ -142,7 +143,7 @@ impl Cases {
     /// The cases that may be reported: an absence never is without a [`Watched`].
     pub(crate) fn into_proven(self) -> impl Iterator<Item = Case> {
         self.all.into_iter().filter(|case| {
-            debug_assert!(case.is_proven(), "{} claims an absence without coverage: {}", case.info.name, case.variant);
+            dev_assert!(case.is_proven(), "{} claims an absence without coverage: {}", case.info.name, case.variant);
             case.is_proven()
         })
     }
@@ -208,7 +209,7 @@ impl Case {
     /// Only the first inference of a case counts.
     pub(crate) fn infer(&mut self, name: &str) -> &mut Self {
         let inference = self.info.inferences.iter().find(|inference| inference.name == name);
-        debug_assert!(inference.is_some(), "the page of {} has no inference {name}", self.info.name);
+        dev_assert!(inference.is_some(), "the page of {} has no inference {name}", self.info.name);
         self.inference = self.inference.or(inference);
         self
     }

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::ops::Deref;
 
+use kafkascope_base::dev_assert;
 use kafkascope_base::duration::Duration;
 use kafkascope_models::model::{Aspect, Library, Models, Moment, Tally, Watched};
 use kafkascope_models::observation::Symbol;
@@ -43,7 +44,7 @@ impl Context<'_> {
 
     /// A threshold whose name on the rule's page ends in its unit: `seconds` or `milliseconds`.
     pub(crate) fn duration_threshold(&self, name: &str) -> Duration {
-        debug_assert!(name.ends_with("seconds"), "{name} is no duration");
+        dev_assert!(name.ends_with("seconds"), "{name} is no duration");
         let unit = if name.ends_with("milliseconds") { Duration::MILLISECOND } else { Duration::SECOND };
         unit * self.threshold(name).cast_signed()
     }

@@ -1,5 +1,6 @@
 //! The thresholds in use.
 
+use kafkascope_base::dev_assert;
 use kafkascope_base::suggest::did_you_mean;
 
 use crate::rules::infos;
@@ -15,7 +16,7 @@ impl Thresholds {
             let info = infos().iter().find(|info| info.name == rule)?;
             Some(info.thresholds.iter().find(|threshold| threshold.name == name)?.default)
         });
-        debug_assert!(value.is_some(), "the page of {rule} has no threshold {name}");
+        dev_assert!(value.is_some(), "the page of {rule} has no threshold {name}");
         value.unwrap_or(0)
     }
 

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use kafkascope_base::dev_assert;
 use kafkascope_base::units;
 use kafkascope_models::figure::{Figure, Filled};
 use kafkascope_models::model::Library;
@@ -96,9 +97,9 @@ impl<'a> Wording<'a> {
     /// Fills in the template under a heading of the page. If a rule has a bug, users get the page's title instead.
     fn fill(&self, heading: &str, template: &str) -> String {
         let Case { info, figures, .. } = self.case;
-        debug_assert!(figures.headings.contains(&heading), "{}: {:?} lack {heading:?}", info.name, figures.headings);
+        dev_assert!(figures.headings.contains(&heading), "{}: {:?} lack {heading:?}", info.name, figures.headings);
         let text = template::fill(template, &|name| self.figure(name));
-        debug_assert!(text.is_some(), "{}: missing figure in {template}", info.name);
+        dev_assert!(text.is_some(), "{}: missing figure in {template}", info.name);
         text.unwrap_or_else(|| info.title.to_owned())
     }
 

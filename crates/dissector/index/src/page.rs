@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use std::num::{NonZeroI64, NonZeroU64};
 
 use foldhash::{HashMap, HashMapExt};
+use kafkascope_base::dev_assert;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::encode::varlong;
 use kafkascope_protocol::protocol::{ApiKey, Side};
@@ -132,7 +133,7 @@ impl Packer {
         page.code(&mut self.encoder, &[]);
         // Writing to memory can't fail.
         let compressed = self.compressor.compress(&self.encoder.0);
-        debug_assert!(compressed.is_ok(), "{compressed:?}");
+        dev_assert!(compressed.is_ok(), "{compressed:?}");
         // Copied, because shrinking the buffer in place would leave a hole in the heap.
         let (compressed, size) = (compressed.unwrap_or_default().as_slice().into(), self.encoder.0.len());
         let mut contents = PageContents::default();
@@ -168,7 +169,7 @@ impl PackedPage {
             static DECOMPRESSOR: RefCell<Decompressor<'static>> = RefCell::default();
         }
         let bytes = DECOMPRESSOR.with_borrow_mut(|decompressor| decompressor.decompress(&self.compressed, self.size));
-        debug_assert!(bytes.is_ok(), "{bytes:?}");
+        dev_assert!(bytes.is_ok(), "{bytes:?}");
         let bytes = bytes.unwrap_or_default();
         let (records, chunks) = (vec![EMPTY_RECORD; self.messages], vec![EMPTY_PIECE; self.chunks]);
         let mut page = Page { first: self.first, records, chunks };

@@ -9,7 +9,7 @@ use kafkascope_protocol::dissect::{NullVisitor, dissect, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use serde_json::{Value, json};
 
-use super::{CATALOG, SECRET_NAME, SECRETS, encode, frame, trials};
+use super::{SECRET_NAME, SECRETS, encode, frame, trials};
 use crate::capture::Capture;
 
 /// A request with each of the secrets.

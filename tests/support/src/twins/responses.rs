@@ -9,8 +9,9 @@ use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, Tree, dissect, 
 use kafkascope_protocol::protocol::{Plan, Side};
 use serde_json::{Value, json};
 
-use super::{CATALOG, SECRET_NAME, SECRETS, encode, frame, trials};
+use super::{SECRET_NAME, SECRETS, encode, frame, trials};
 use crate::capture::Capture;
+use crate::catalog;
 use crate::hex;
 
 const CORRELATION: i32 = 3;
@@ -55,9 +56,9 @@ fn bodies(api: &str, secret: &str) -> Vec<Value> {
 /// All versions of all responses that `keep` selects.
 fn apis(keep: fn(&Plan) -> bool) -> Vec<Api> {
     let mut all = Vec::new();
-    for api in CATALOG.apis() {
-        let known = CATALOG.api_versions(api.key, Side::Response);
-        let is_kept = |version: &i16| CATALOG.api_plan(api.key, Side::Response, *version).is_some_and(keep);
+    for api in catalog().apis() {
+        let known = catalog().api_versions(api.key, Side::Response);
+        let is_kept = |version: &i16| catalog().api_plan(api.key, Side::Response, *version).is_some_and(keep);
         all.extend((known.first..=known.last).filter(is_kept).map(|version| (api.name.as_str(), version)));
     }
     all
@@ -136,8 +137,8 @@ fn value_in_place_of_a_name() -> Twins {
 impl Twins {
     /// The layout of the response to the paired request.
     pub fn layout(&self) -> MessageLayout<'static> {
-        let key = CATALOG.api_by_name(self.paired.0).unwrap().key;
-        fit_response(&CATALOG, key, self.paired.1, &self.frames[0], true, 0).layout
+        let key = catalog().api_by_name(self.paired.0).unwrap().key;
+        fit_response(catalog(), key, self.paired.1, &self.frames[0], true, 0).layout
     }
 
     /// The most consecutive bytes of the first twin's secret that a tree shows.
@@ -155,7 +156,7 @@ impl Twins {
     /// The places of all nodes, the bytes that are shown, and the faults.
     fn tree_outline(&self, twin: usize) -> String {
         let frame = &self.frames[twin];
-        let mut tree = Tree::with_options(DecodeOptions::new(&CATALOG));
+        let mut tree = Tree::with_options(DecodeOptions::new(catalog()));
         dissect(&self.layout(), frame, &mut tree);
         let leaves = tree.nodes().iter().filter(|node| node.is_leaf());
         let shown: Vec<_> =

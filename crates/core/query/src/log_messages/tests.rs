@@ -134,3 +134,11 @@ fn ignores_other_text() {
         assert_eq!(explain_messages(&catalog, input.as_bytes()), [""; 0], "{input}");
     }
 }
+
+#[test]
+fn each_pattern_has_a_keyword() {
+    for (pattern, _) in MESSAGES.iter().copied().flatten() {
+        let literal = pattern.replace('\\', "");
+        assert!(KEYWORDS.iter().any(|keyword| literal.contains(keyword)), "{pattern}");
+    }
+}

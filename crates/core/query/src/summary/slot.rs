@@ -7,6 +7,7 @@ use super::outline::Sense;
 use super::rule::{Condition, Format};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use kafkascope_base::dev_assert;
 use kafkascope_base::text::{display_text, is_unsafe};
 use kafkascope_base::units;
 use kafkascope_protocol::dissect::{Codec, RecordsOverview, TopicNames, Value};
@@ -356,7 +357,7 @@ pub fn write_text(out: &mut String, text: &[u8], limit: usize) {
     let inner = escaped.get(1..escaped.len() - 1).unwrap_or_default();
     let is_cut = end < text.len() || inner.chars().nth(limit).is_some();
     // Control characters are already escaped.
-    debug_assert!(!inner.chars().any(is_unsafe));
+    dev_assert!(!inner.chars().any(is_unsafe));
     let shown = if is_cut { limit - 1 } else { limit };
     out.extend(inner.chars().take(shown));
     if is_cut {

@@ -11,6 +11,7 @@ use kafkascope_protocol::encode::{Datum, Header, Instance, frame, minimal};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::zone::Zone;
+use kafkascope_testing::catalog;
 use kafkascope_traffic::capture::{Captures, Reread};
 
 use crate::{Checked, Finding, Thresholds, Unexamined};
@@ -54,11 +55,10 @@ pub(crate) fn analyze_files<T>(
     filter: Option<&str>,
     read: impl FnOnce(&Analysis<'_>) -> T,
 ) -> T {
-    let catalog = Catalog::builtin();
-    let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(&catalog) };
-    let filter = filter.map(|text| Filter::parse(text, &catalog, &Zone::utc()).unwrap());
+    let decoding = DecodeOptions { decoders: Some(decoders), ..DecodeOptions::new(catalog()) };
+    let filter = filter.map(|text| Filter::parse(text, catalog(), &Zone::utc()).unwrap());
     let mut analysis = Analysis::new(decoding, Needs::FINDINGS, filter.as_ref());
-    run(files, &catalog, filter.map(|filter| Matcher::new(filter.into(), decoding)), &mut analysis);
+    run(files, catalog(), filter.map(|filter| Matcher::new(filter.into(), decoding)), &mut analysis);
     read(&analysis)
 }
 
@@ -103,7 +103,6 @@ pub(crate) fn text(value: &str) -> Datum {
 
 /// Builds a capture message by message. Messages have minimal values except for those that are set.
 pub(crate) struct Scenario {
-    catalog: Catalog,
     pub(crate) capture: Vec<u8>,
     /// The last byte of the client's address in the next messages.
     pub(crate) host: u8,
@@ -122,14 +121,7 @@ impl Scenario {
     pub(crate) fn new() -> Self {
         let header = [0xa1b2_c3d4_u32, 0x0004_0002, 0, 0, 1 << 18, 101].map(u32::to_be_bytes).concat();
         let capture = [&header[..4], &[0, 2, 0, 4], &header[8..]].concat();
-        Self {
-            catalog: Catalog::builtin(),
-            capture,
-            host: 200,
-            time: 1_700_000_000_000_000,
-            connections: HashMap::new(),
-            correlation_id: 0,
-        }
+        Self { capture, host: 200, time: 1_700_000_000_000_000, connections: HashMap::new(), correlation_id: 0 }
     }
 
     /// Lets time pass.
@@ -210,12 +202,12 @@ impl Scenario {
     }
 
     fn message(&mut self, link: Link, api: ApiKey, side: Side, version: i16, header: &Header, values: &[Set<'_>]) {
-        let plan = self.catalog.api_plan(api, side, version).unwrap();
+        let plan = catalog().api_plan(api, side, version).unwrap();
         let mut body = minimal(plan);
         for (path, value) in values {
             set(&mut body, plan, path, value.clone());
         }
-        let frame = frame(&self.catalog, api, side, version, header, &body).unwrap();
+        let frame = frame(catalog(), api, side, version, header, &body).unwrap();
         if !self.connections.contains_key(&link) {
             self.segment(link, Side::Request, 0x02, &[]);
             self.segment(link, Side::Response, 0x12, &[]);

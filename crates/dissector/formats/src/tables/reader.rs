@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::sync::{Arc, LazyLock};
 
 use foldhash::{HashMap, HashMapExt};
+use kafkascope_base::dev_assert;
 use kafkascope_document::Cell;
 use kafkascope_pipeline::Rows;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
@@ -154,7 +155,7 @@ fn body(line: &[u8]) -> Option<Cow<'_, str>> {
     let Some(body) = body.and_then(|body| simdutf8::basic::from_utf8(body).ok()) else {
         return parse().map(Cow::Owned);
     };
-    debug_assert_eq!(Some(body), parse().as_deref());
+    dev_assert!(Some(body) == parse().as_deref(), "{body} is not what the frame has");
     Some(body.into())
 }
 

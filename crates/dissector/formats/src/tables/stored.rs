@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use kafkascope_base::dev_assert;
 use kafkascope_document::CellRef;
 use kafkascope_pipeline::LARGE;
 
@@ -93,7 +94,7 @@ impl StoredRow {
                 Stored::Topics
             }
             other => {
-                debug_assert_eq!(other, CellRef::Null, "exchanges have no such column");
+                dev_assert!(other == CellRef::Null, "exchanges have no such column");
                 Stored::Null
             }
         };

@@ -11,6 +11,7 @@ use foldhash::{HashMap, HashSet};
 use super::{Coverage, Recorded, Silence, Watched};
 use crate::model::connections::Connection;
 use crate::observation::{Instance, Place, Symbol, Symbols};
+use kafkascope_base::dev_assert;
 
 /// Why fetches of a partition may not have been recognized, the most specific reason first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -163,7 +164,7 @@ impl Coverage {
     }
 
     fn index(&self) -> Option<&ClientIndex> {
-        debug_assert!(self.clients.get().is_some(), "clients are only indexed for a scene");
+        dev_assert!(self.clients.get().is_some(), "clients are only indexed for a scene");
         self.clients.get()
     }
 
