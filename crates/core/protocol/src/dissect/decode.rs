@@ -4,7 +4,6 @@
 //! the whole decoder for the same visitor.
 
 use super::context::DecodeContext;
-use super::metadata_log::{METADATA_LOG, has_secret_records};
 use super::primitive::integer;
 use super::state::SecretPolicy;
 use super::walk::{DecodeOutcome, MessageLayout, Walker};
@@ -46,8 +45,7 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
     let mut input = Bytes::new(records);
     walker.visitor.enter(Scope::Message, 0);
     if let Some(options) = walker.visitor.options() {
-        let is_metadata_log = walker.withholds_secrets() && has_secret_records(records, options);
-        walker.enter_topic(is_metadata_log.then_some(METADATA_LOG), options);
+        walker.enter_unknown_topic(records, options);
         walker.batches(&mut input, options);
     }
     walker.emit_rest(&mut input, Part::Undecoded);

@@ -2,18 +2,30 @@
 //! values of ordinary records.
 
 use super::payload::metadata_type;
+use super::walk::Walker;
 use super::{
     DecodeOptions, Member, NullVisitor, SecretAccess, Span, Value, Visitor, dissect_payload, dissect_records,
     payload_plan,
 };
 use crate::protocol::{Catalog, Plan, SchemaKind};
 
-pub(super) const METADATA_LOG: &[u8] = b"__cluster_metadata";
+const METADATA_LOG: &[u8] = b"__cluster_metadata";
 /// The first byte of each value in the metadata log.
 const FRAME_VERSION: u8 = 1;
 
+impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
+    /// Sets the topic for batches that come without its name.
+    pub(super) fn enter_unknown_topic(&mut self, records: &[u8], options: DecodeOptions<'p>) {
+        if self.withholds_secrets() && has_secret_records(records, options) {
+            self.enter_topic(Some(METADATA_LOG), options);
+        } else {
+            self.enter_topic(None, options);
+        }
+    }
+}
+
 /// Whether any value is exactly a metadata record of a type that can hold a secret.
-pub(super) fn has_secret_records(records: &[u8], options: DecodeOptions<'_>) -> bool {
+fn has_secret_records(records: &[u8], options: DecodeOptions<'_>) -> bool {
     let options = DecodeOptions { decoders: None, ..options };
     let mut finder = Finder { options, has_found: false };
     dissect_records::<dyn Visitor>(records, &mut finder);

@@ -9,7 +9,7 @@ mod plain;
 use std::cell::RefCell;
 
 use super::inflate::{Codec, InflateError, inflate};
-use super::reporting::Alignment;
+use super::state::Alignment;
 use super::walk::{Halt, Walker};
 use super::{DecodeOptions, FaultKind, Inflated, Member, Part, Scope, Value, Visitor};
 use crate::protocol::{Element, Field, Plan, Struct, Type};

@@ -7,21 +7,11 @@ use std::fmt::Write;
 
 use nom::Err;
 
+use super::state::Alignment;
 use super::walk::{Halt, MAX_DEPTH, Walker};
 use super::{Fault, FaultKind, Member, Span, ValueFault, Visitor, surplus};
 use crate::protocol::Plan;
 use crate::wire::{Bytes, WireError, WireErrorKind};
-
-/// Whether the decoder can trust its position in the current part.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Alignment {
-    /// No fault has occurred.
-    InStep,
-    /// An inner part had a fault, so its length may have been wrong.
-    Doubtful,
-    /// This part had a fault.
-    Lost,
-}
 
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Starts a part that has a length of its own. Returns what [`Self::leave_sized`] needs.
@@ -67,6 +57,25 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             FaultKind::Wire(error.kind)
         };
         self.fault(name, ty, at, kind);
+    }
+
+    /// Reports that a field or element can't be parsed.
+    #[cold]
+    pub(super) fn member_wire_fault(&mut self, member: Member<'p>, input: Bytes<'_>, error: &Err<WireError>) {
+        let (name, ty) = describe(member);
+        let is_pushed = self.path.try_push(member).is_ok();
+        self.wire_fault(&name, &ty, input, error);
+        if is_pushed {
+            self.path.pop();
+        }
+    }
+
+    /// Reports that the path has no room for another field or element.
+    #[cold]
+    pub(super) fn too_deep(&mut self, member: Member<'p>, at: u32) -> Halt {
+        let (name, ty) = describe(member);
+        self.fault(&name, &ty, Span { buffer: self.buffer, start: at, len: 0 }, FaultKind::TooDeep);
+        Halt
     }
 
     /// Reports that the visitor doesn't accept further items.

@@ -84,3 +84,14 @@ pub(super) enum ValueSchema<'p> {
     /// The value starts with its record type. Holds the module that defines the record types.
     Metadata(&'static str),
 }
+
+/// Whether the decoder can trust its position in the current part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Alignment {
+    /// No fault has occurred.
+    InStep,
+    /// An inner part had a fault, so its length may have been wrong.
+    Doubtful,
+    /// This part had a fault.
+    Lost,
+}

@@ -5,9 +5,8 @@ use arrayvec::ArrayVec;
 
 use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
-use super::reporting::{Alignment, describe};
 use super::skip::Skipper;
-use super::state::{DecodeState, SecretPolicy};
+use super::state::{Alignment, DecodeState, SecretPolicy};
 use super::topic_schemas::TopicSchemas;
 use super::{FaultKind, Interest, Marks, Member, Part, Scope, Span, Value, Visitor};
 use crate::protocol::{Catalog, Element, FieldRole, Plan, Prefix, SchemaKind, Side, Struct, Type};
@@ -491,13 +490,6 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         if self.path.try_push(member).is_ok() { Ok(()) } else { Err(self.too_deep(member, at)) }
     }
 
-    #[cold]
-    fn too_deep(&mut self, member: Member<'p>, at: u32) -> Halt {
-        let (name, ty) = describe(member);
-        self.fault(&name, &ty, Span { buffer: self.buffer, start: at, len: 0 }, FaultKind::TooDeep);
-        Halt
-    }
-
     #[inline(always)]
     pub(super) fn read<'b, T>(
         &mut self,
@@ -515,12 +507,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
                 Err(Halt)
             }
             Err(error) => {
-                let (name, ty) = describe(member);
-                let is_pushed = self.path.try_push(member).is_ok();
-                self.wire_fault(&name, &ty, *input, &error);
-                if is_pushed {
-                    self.path.pop();
-                }
+                self.member_wire_fault(member, *input, &error);
                 Err(Halt)
             }
         }

@@ -6,8 +6,7 @@ use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
 use crate::dissect::decoders::Formats;
 use crate::dissect::header_formats::known_format;
-use crate::dissect::reporting::Alignment;
-use crate::dissect::state::{SecretPolicy, ValueSchema};
+use crate::dissect::state::{Alignment, SecretPolicy, ValueSchema};
 use crate::dissect::topic_schemas::schema_headers;
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{

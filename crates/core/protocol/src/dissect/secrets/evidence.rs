@@ -2,13 +2,12 @@
 
 use super::Probe;
 use super::client_id::is_client_id;
-use super::lookalike::{find_broker_token, find_token, is_token};
+use super::lookalike::{find_broker_token, find_token, is_one_value, is_token};
 use super::responses::{fits_response_with_secret, has_token_in_place};
 use super::shapes::{
     MAX_STRAY_BYTES, after_client_id, contains_request_with_secrets, cuts_request_with_secrets, fits_exactly,
-    has_token_in_header, is_bare_token, is_body_with_secret, is_headless_body_with_secret, is_one_value,
-    may_have_secret, names_mechanism, possible_bodies, starts_with_header, starts_with_next_response, starts_with_text,
-    without_size,
+    has_token_in_header, is_bare_token, is_body_with_secret, is_headless_body_with_secret, may_have_secret,
+    names_mechanism, possible_bodies, starts_with_header, starts_with_next_response, starts_with_text, without_size,
 };
 use crate::dissect::{DecodeContext, DecodeOptions, Marks, MessageLayout, RequestHead, Visitor, dissect};
 use crate::protocol::{ApiKey, Catalog, Side};

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use memchr::memmem;
 
-use super::shapes::is_one_value;
+use crate::wire::{self, Bytes};
 
 /// A token is looked for after this many bytes at most: enough for a header's tagged fields and a length in any form.
 const MAX_PREFIX: usize = 6;
@@ -56,6 +56,21 @@ pub(super) fn starts_with_broker_token(bytes: &[u8]) -> bool {
         [b'v', b'=', rest @ ..] => rest.iter().take_while(is_base64).count() >= MIN_SIGNATURE,
         _ => false,
     }
+}
+
+/// Whether a body is one string or byte array with a length in any form, like that of `SaslAuthenticate`.
+pub(super) fn is_one_value(body: &[u8], missing: u32) -> bool {
+    let is_filled = |value: &[u8]| {
+        let input = Bytes::new(value);
+        let lengths = [wire::length16(input), wire::length32(input), wire::length_compact(input)];
+        lengths.into_iter().flatten().any(|(rest, length)| {
+            let available = rest.len() as u64 + u64::from(missing);
+            let surplus = length.filter(|length| *length > 0).and_then(|length| available.checked_sub(length.into()));
+            // The one byte is the count of tagged fields.
+            matches!(surplus, Some(0 | 1))
+        })
+    };
+    is_filled(body) || body.strip_prefix(&[0]).is_some_and(is_filled)
 }
 
 /// Whether the bytes in the place of a password are rather a number, an id, or a string with its length.

@@ -116,21 +116,6 @@ pub(super) fn may_have_secret(plan: &Plan, message: &[u8]) -> bool {
     !needs_name || Sensitivity::of_configuration(message) == Sensitivity::Sensitive
 }
 
-/// Whether a body is one string or byte array with a length in any form, like that of `SaslAuthenticate`.
-pub(super) fn is_one_value(body: &[u8], missing: u32) -> bool {
-    let is_filled = |value: &[u8]| {
-        let input = Bytes::new(value);
-        let lengths = [wire::length16(input), wire::length32(input), wire::length_compact(input)];
-        lengths.into_iter().flatten().any(|(rest, length)| {
-            let available = rest.len() as u64 + u64::from(missing);
-            let surplus = length.filter(|length| *length > 0).and_then(|length| available.checked_sub(length.into()));
-            // The one byte is the count of tagged fields.
-            matches!(surplus, Some(0 | 1))
-        })
-    };
-    is_filled(body) || body.strip_prefix(&[0]).is_some_and(is_filled)
-}
-
 /// Whether the body of a SaslHandshake has a valid name of a mechanism (RFC 4422, section 3.1).
 pub(super) fn names_mechanism(body: &[u8]) -> bool {
     let name = body.get(2..).unwrap_or_default();

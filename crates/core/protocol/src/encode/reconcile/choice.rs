@@ -2,16 +2,13 @@
 
 use super::Reconciler;
 use super::fields::{fields, find_spelled, outline_struct};
-use super::payloads::{SCHEMA, Source, is_encodable};
+use super::payloads::{SCHEMA, Source, VERSION, is_encodable};
 use crate::encode::json::members::{Converted, number};
 use crate::encode::keys::shortened;
 use crate::encode::value::{Json, Object};
 use crate::encode::write::invalid;
 use crate::protocol::{Catalog, FieldRole, PayloadCondition, Plan, Struct};
 use crate::wire;
-
-/// The key with the version of a payload.
-pub(super) const VERSION: &str = "version";
 
 /// What the structs around a payload say about its group.
 #[derive(Debug, Clone, Default)]

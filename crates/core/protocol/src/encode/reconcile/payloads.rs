@@ -8,7 +8,6 @@ use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::suggest::did_you_mean;
 
 use super::Reconciler;
-use super::choice::VERSION;
 use super::decoded::{explains, has_keys_of, side_of};
 use super::fields::{fields, find_field};
 use crate::dissect::{Codec, DecodeOptions, RequestHead, fit_request, inflate, metadata_type, payload_plan};
@@ -24,6 +23,8 @@ use crate::wire;
 
 /// The key with the name and version of a decoded form's schema.
 pub(super) const SCHEMA: &str = "_schema";
+/// The key with the version of a payload.
+pub(super) const VERSION: &str = "version";
 
 /// Each level copies the bytes of the inner ones. Kafka has three: group metadata, subscription and user data.
 const MAX_DEPTH: u32 = 8;
