@@ -2,7 +2,7 @@
 //!
 //! [`CaptureReader`] reads pcap, pcapng and snoop as a stream, without copying or allocating for each packet.
 //! [`Captures`] merges several captures by time and decompresses them. [`Segments`] strips link layer, tunnels, IP
-//! and TCP headers, and reassembles IP fragments. This module doesn't depend on Kafka.
+//! and TCP headers, and reassembles IP fragments. This module doesn't look at Kafka's messages.
 //!
 //! References: draft-ietf-opsawg-pcap (pcap), draft-ietf-opsawg-pcapng (pcapng), the link-layer header types of
 //! tcpdump.org, RFC 791, RFC 8200, RFC 9293.
@@ -31,10 +31,12 @@ mod multipath;
 mod names;
 mod notice;
 mod outline;
+pub(crate) mod own_comments;
 mod packet;
 mod pcap;
 mod pcapng;
 mod pipe;
+mod positioned;
 mod preview;
 mod quotes;
 mod reader;
@@ -48,6 +50,7 @@ mod stamps;
 mod stream_numbers;
 mod tcp_options;
 mod trace;
+mod tracer;
 mod udp_ports;
 mod waiting;
 mod window;
@@ -80,7 +83,8 @@ pub(crate) use signals::Signals;
 pub use source::{Source, Spool};
 pub use stamps::is_process_stamp;
 pub use stream_numbers::StreamNumbers;
-pub(crate) use trace::{Header, Step, trace};
+pub(crate) use trace::{Step, trace};
+pub(crate) use tracer::Header;
 pub use udp_ports::UdpPort;
 pub(crate) use udp_ports::UdpPorts;
 pub use waiting::Poll;

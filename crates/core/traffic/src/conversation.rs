@@ -65,7 +65,7 @@ pub use message::{AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage,
 pub use proxy::ProxyCounters;
 pub use session::MessageReader;
 pub use shared::{Counters, MessageSink, Options};
-pub use stream::Chunk;
+pub use stream::{Chunk, is_placeholder};
 pub use timing::{MIN_WAIT, Timing, Wait};
 
 #[cfg(test)]

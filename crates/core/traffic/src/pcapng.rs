@@ -8,21 +8,14 @@ use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
 
-use crate::capture::{ByteOrder, HELLOS, InterfaceId, LinkType};
-use crate::conversation::Chunk;
+use crate::capture::{ByteOrder, HELLOS, LinkType};
 
 pub use captured::CapturedPackets;
 pub use generated_tcp::GeneratedTcp;
 pub use packet_builder::PacketBuilder;
 
-/// The comment on the packet of a request that `encode` has made up.
-pub const PLACEHOLDER_COMMENT: &str = "Placeholder request that gives the next response its API and version.";
-
-/// Whether these are the chunks of a request that `encode` has made up. Only its header says anything about the real one.
-#[inline]
-pub fn is_placeholder(chunks: &[Chunk]) -> bool {
-    chunks.first().is_some_and(|chunk| chunk.place.interface == InterfaceId::PLACEHOLDER)
-}
+pub use crate::capture::own_comments::PLACEHOLDER_COMMENT;
+pub use crate::conversation::is_placeholder;
 
 /// The resolution of timestamps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -19,7 +19,6 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{Evidence, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 
-pub(crate) use self::comments::is_list_of_topics;
 pub use self::comments::{comments, stored};
 pub use self::described::{described, description};
 pub use self::look_ahead::{MAX_AHEAD, MAX_AHEAD_ON_TERMINAL, looking_ahead};

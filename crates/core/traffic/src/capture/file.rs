@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::SystemTime;
 
-use super::source::read_up_to;
+use super::positioned::read_up_to;
 
 /// The first files stay open, so they can be read even after their removal. A ring removes its first files first.
 const KEPT: usize = 64;

@@ -5,8 +5,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::own_comments::SYNTHETIC_COMMENT;
 use super::{Captures, OpenError, Reread};
-use crate::pcapng::PacketBuilder;
 
 /// Replaces each folder by its captures, in the order of their names. Subfolders are left out: those of the flight
 /// recorder repeat its packets.
@@ -49,7 +49,7 @@ fn captures_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 fn is_slice(path: &Path) -> bool {
-    Captures::open([path], Reread::No).is_ok_and(|it| it.comments().any(|comment| comment == PacketBuilder::COMMENT))
+    Captures::open([path], Reread::No).is_ok_and(|it| it.comments().any(|comment| comment == SYNTHETIC_COMMENT))
 }
 
 /// A file with the name of a capture counts even if it can't be read, so that it isn't silently missing. An empty one

@@ -11,7 +11,7 @@ use etherparse::{
 };
 
 use super::SkipReason;
-use super::trace::{Header, Tracer};
+use super::tracer::{Header, Tracer};
 
 /// Maximum length of a packet without a length in its header. Segmentation offload makes packets of some hundred
 /// kilobytes.

@@ -11,7 +11,7 @@ use etherparse::{TcpSlice, ip_number};
 use kafkascope_base::time::Time;
 
 use super::ip::{Fragment, Ip};
-use super::trace::{Header, Tracer};
+use super::tracer::{Header, Tracer};
 use super::{LinkType, Location, Packet, Segment, SkipReason, links};
 
 const ETHER_IPV4: u16 = 0x0800;

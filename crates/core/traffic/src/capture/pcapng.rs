@@ -13,11 +13,10 @@ use kafkascope_base::time::Time;
 
 use super::bytes::{ByteOrder, padded};
 use super::extras::{Extra, Extras};
+use super::own_comments::{PLACEHOLDER_COMMENT, SYNTHETIC_COMMENT, parse_topics};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
 use super::{CaptureError, Comments, InterfaceId, LinkType, Names};
-use crate::pcapng::{PLACEHOLDER_COMMENT, PacketBuilder};
-use crate::topic_sources::is_list_of_topics;
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;
@@ -230,7 +229,7 @@ impl PcapNg {
     fn note_section(&mut self, options: &[u8]) {
         const APPLICATION: u16 = 4;
 
-        let is_of_slice = |comment: &str| comment == PacketBuilder::COMMENT || is_list_of_topics(comment);
+        let is_of_slice = |comment: &str| comment == SYNTHETIC_COMMENT || parse_topics(comment).is_some();
         for (code, value) in (Options { options, order: self.order }) {
             match code {
                 // A slice writes these anew.

@@ -12,7 +12,8 @@ use etherparse::{IpNumber, ip_number};
 use super::ip::Ip;
 use super::layers::{Content, LayerParser};
 use super::tcp_options::TcpOptions;
-use super::trace::{Header, Step, trace};
+use super::trace::{Step, trace};
+use super::tracer::Header;
 use super::{LinkType, Packet};
 
 const TCP_HEADER: usize = 20;

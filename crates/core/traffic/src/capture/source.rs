@@ -13,6 +13,7 @@ use self::extent::Extent;
 use super::Location;
 use super::copies::FileCopy;
 use super::file::{CaptureFile, FileState};
+use super::positioned::{read_some_at, read_up_to, write_some_at};
 
 /// An input that several threads can read at any position.
 #[derive(Clone, Debug)]
@@ -162,20 +163,6 @@ impl Source {
     fn extent(&self) -> Option<&Extent> {
         if let Storage::Spool(_, extent) = &self.storage { Some(extent) } else { None }
     }
-}
-
-/// Fills the buffer with the bytes at `offset`, up to the end of the file. Returns their number.
-pub(super) fn read_up_to(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-    let mut length = 0;
-    while let Some(rest @ [_, ..]) = buffer.get_mut(length..) {
-        match read_some_at(file, rest, offset + length as u64) {
-            Ok(0) => break,
-            Ok(count) => length += count,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(length)
 }
 
 /// Reads a file from the start without moving the shared file cursor.
@@ -362,26 +349,6 @@ fn free_space(file: &File) -> u64 {
 #[cfg(not(unix))]
 fn free_space(_: &File) -> u64 {
     u64::MAX
-}
-
-#[cfg(unix)]
-fn read_some_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-    std::os::unix::fs::FileExt::read_at(file, buffer, offset)
-}
-
-#[cfg(unix)]
-fn write_some_at(file: &File, buffer: &[u8], offset: u64) -> io::Result<usize> {
-    std::os::unix::fs::FileExt::write_at(file, buffer, offset)
-}
-
-#[cfg(windows)]
-fn read_some_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-    std::os::windows::fs::FileExt::seek_read(file, buffer, offset)
-}
-
-#[cfg(windows)]
-fn write_some_at(file: &File, buffer: &[u8], offset: u64) -> io::Result<usize> {
-    std::os::windows::fs::FileExt::seek_write(file, buffer, offset)
 }
 
 #[cfg(test)]

@@ -3,35 +3,9 @@
 use std::cell::RefCell;
 use std::ops::Range;
 
-use etherparse::IpNumber;
-
 use super::layers::LayerParser;
+use super::tracer::{Header, Tracer};
 use super::{LinkType, SkipReason};
-
-/// What the parser expects at a place in a packet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Header {
-    /// Ethernet or a Linux cooked header.
-    Link(LinkType),
-    Loopback,
-    Nflog,
-    Pktap,
-    Vlan,
-    Mpls,
-    Pppoe,
-    Ppp,
-    Ip,
-    Extension(IpNumber),
-    /// The payload of a fragment.
-    Fragment,
-    /// The payload of a whole datagram.
-    Protocol(IpNumber),
-    Vxlan,
-    Geneve,
-    Erspan2,
-    Erspan3,
-    Dns,
-}
 
 /// A header, and its bytes together with those of its payload.
 #[derive(Clone, Debug)]
@@ -46,15 +20,6 @@ pub(crate) fn trace(link: LinkType, data: &[u8], truncated: u32) -> (Vec<Step>, 
     let recorder = Recorder { start: data.as_ptr().addr(), steps: RefCell::default() };
     let reason = LayerParser::traced(link, data, truncated, &recorder).err();
     (recorder.steps.into_inner(), reason)
-}
-
-/// Observes each header before it is validated. The implementation for `()` compiles to nothing.
-pub(super) trait Tracer: Copy {
-    fn enter(self, header: Header, bytes: &[u8]);
-}
-
-impl Tracer for () {
-    fn enter(self, _: Header, _: &[u8]) {}
 }
 
 struct Recorder {

@@ -7,7 +7,7 @@ use foldhash::HashMap;
 
 use super::Packet;
 use super::layers::LayerParser;
-use super::trace::{Header, Tracer};
+use super::tracer::{Header, Tracer};
 
 /// The number of packets to a UDP port whose payload isn't understood.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::DecodeBudget;
 
 use super::pool::Pool;
-use crate::capture::Location;
+use crate::capture::{InterfaceId, Location};
 use crate::stream::Origin;
 
 /// Bytes of a stream that were not decoded yet.
@@ -36,6 +36,12 @@ pub struct Chunk {
     pub tls_record: u32,
     /// They start a message, and others before it may be missing from the capture.
     pub follows_gap: bool,
+}
+
+/// Whether these are the chunks of a request that `encode` has made up. Only its header says anything about the real one.
+#[inline]
+pub fn is_placeholder(chunks: &[Chunk]) -> bool {
+    chunks.first().is_some_and(|chunk| chunk.place.interface == InterfaceId::PLACEHOLDER)
 }
 
 impl Chunk {

@@ -4,7 +4,7 @@ use etherparse::ip_number;
 use kafkascope_base::units::byte_count;
 
 use super::builder::Builder;
-use super::{Kind, Layer, TCP_PAYLOAD, dns, icmp, ip, links, transport, tunnels};
+use super::{Kind, Layer, QUOTED, TCP_PAYLOAD, dns, icmp, ip, links, transport, tunnels};
 use crate::capture::{ByteOrder, Header, LinkType, SkipReason, Step, trace};
 
 type Read = fn(&mut Builder<'_>) -> Option<()>;
@@ -93,8 +93,12 @@ fn read_header(b: &mut Builder<'_>, header: Header, is_followed: bool) -> Option
         Header::Erspan3 => ("ERSPAN III", "erspan", Network, tunnels::erspan_3),
         Header::Protocol(ip_number::TCP) => ("TCP", "tcp", Transport, transport::tcp),
         Header::Protocol(ip_number::UDP) => ("UDP", "udp", Transport, transport::udp),
-        Header::Protocol(ip_number::ICMP) => ("ICMP", "icmp", Transport, icmp::version_4),
-        Header::Protocol(ip_number::IPV6_ICMP) => ("ICMPv6", "icmpv6", Transport, icmp::version_6),
+        Header::Protocol(ip_number::ICMP) => {
+            ("ICMP", "icmp", Transport, |b| icmp::version_4(b).map(|body| read_icmp_body(b, body)))
+        }
+        Header::Protocol(ip_number::IPV6_ICMP) => {
+            ("ICMPv6", "icmpv6", Transport, |b| icmp::version_6(b).map(|body| read_icmp_body(b, body)))
+        }
         // Other protocols use its port too. Messages of DNS have one question or none (RFC 9619).
         Header::Dns if !b.is_excerpt && matches!(b.rest(), [_, _, _, _, 0, 0 | 1, ..]) => {
             ("DNS", "dns", Application, dns::message)
@@ -109,4 +113,21 @@ fn read_header(b: &mut Builder<'_>, header: Header, is_followed: bool) -> Option
         }
         result
     })
+}
+
+/// Reads what follows an ICMP header, with the headers of the packet that an error is about.
+fn read_icmp_body(b: &mut Builder<'_>, body: icmp::Body) {
+    // There are no errors about errors, which also ends the recursion.
+    if body == icmp::Body::QuotedPacket && !b.is_excerpt {
+        let claimed = std::mem::replace(&mut b.claimed, usize::MAX);
+        b.is_excerpt = true;
+        b.group(QUOTED, "", |b| {
+            b.summary = &[("", "ip"), (", ", "ipv6")];
+            read(b, LinkType::RAW);
+            Some(())
+        });
+        b.is_excerpt = false;
+        b.claimed = claimed;
+    }
+    b.payload("Data", "");
 }

@@ -1,12 +1,18 @@
-//! ICMP and `ICMPv6`, with the headers of the packet that an error is about.
+//! The headers of ICMP and `ICMPv6`.
 //!
 //! References: RFC 792, 1191 and 1812 (ICMP), RFC 4443 (`ICMPv6`).
 
 use super::builder::Builder;
 use super::spec::Format::{Address, Decimal, Hex};
 use super::spec::{Spec, field};
-use super::{QUOTED, headers};
-use crate::capture::LinkType;
+
+/// What follows the header.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Body {
+    /// The message is an error, and has the start of the packet that caused it.
+    QuotedPacket,
+    Data,
+}
 
 type Names = &'static [(u16, &'static str)];
 
@@ -54,7 +60,7 @@ const UNREACHABLE_6: Names = &[
 ];
 const EXCEEDED: Names = &[(0, "in transit"), (1, "in reassembly")];
 
-pub(super) fn version_4(b: &mut Builder<'_>) -> Option<()> {
+pub(super) fn version_4(b: &mut Builder<'_>) -> Option<Body> {
     const UNUSED: Spec = field("Unused", "icmp.unused", 4, Hex);
     const ECHO: &[Spec] =
         &[field("Identifier", "icmp.ident", 2, Decimal), field("Sequence number", "icmp.seq", 2, Decimal)];
@@ -83,10 +89,11 @@ pub(super) fn version_4(b: &mut Builder<'_>) -> Option<()> {
         ]
     };
     b.fields(&[field("Code", "icmp.code", 1, Decimal).named(codes), field("Checksum", "icmp.checksum", 2, Hex)])?;
-    body(b, fields, matches!(kind, 3 | 5 | 11 | 12))
+    b.fields(fields)?;
+    Some(if matches!(kind, 3 | 5 | 11 | 12) { Body::QuotedPacket } else { Body::Data })
 }
 
-pub(super) fn version_6(b: &mut Builder<'_>) -> Option<()> {
+pub(super) fn version_6(b: &mut Builder<'_>) -> Option<Body> {
     const UNUSED: Spec = field("Unused", "icmpv6.reserved", 4, Hex);
     const ECHO: &[Spec] = &[
         field("Identifier", "icmpv6.echo.identifier", 2, Decimal),
@@ -107,22 +114,6 @@ pub(super) fn version_6(b: &mut Builder<'_>) -> Option<()> {
         &[("", "icmpv6.type"), (": ", "icmpv6.code"), (", for ", "ipv6"), (", TCP ", "tcp"), (", UDP ", "udp")]
     };
     b.fields(&[field("Code", "icmpv6.code", 1, Decimal).named(codes), field("Checksum", "icmpv6.checksum", 2, Hex)])?;
-    body(b, fields, matches!(kind, 1..=4))
-}
-
-fn body(b: &mut Builder<'_>, fields: &[Spec], is_error: bool) -> Option<()> {
     b.fields(fields)?;
-    // There are no errors about errors, which also ends the recursion.
-    if is_error && !b.is_excerpt {
-        let claimed = b.claimed;
-        (b.is_excerpt, b.claimed) = (true, usize::MAX);
-        b.group(QUOTED, "", |b| {
-            b.summary = &[("", "ip"), (", ", "ipv6")];
-            headers::read(b, LinkType::RAW);
-            Some(())
-        });
-        (b.is_excerpt, b.claimed) = (false, claimed);
-    }
-    b.payload("Data", "");
-    Some(())
+    Some(if matches!(kind, 1..=4) { Body::QuotedPacket } else { Body::Data })
 }

@@ -7,6 +7,7 @@ use kafkascope_protocol::protocol::Side;
 use super::generated_tcp::opposite;
 use super::{GeneratedTcp, Resolution, commented_section_header, interface};
 use crate::capture::LinkType;
+use crate::capture::own_comments::SYNTHETIC_COMMENT;
 use crate::conversation::{ConnectionEvent, ConnectionEventKind, Message};
 use crate::stream::ConnectionId;
 
@@ -31,8 +32,7 @@ pub struct PacketBuilder {
 
 impl PacketBuilder {
     /// The comment on each such file.
-    pub const COMMENT: &str = "Synthetic packets generated from Kafka messages. Addresses, ports, timestamps and payloads \
-                               are from the original capture, other header fields aren't.";
+    pub const COMMENT: &str = SYNTHETIC_COMMENT;
 
     /// Creates a writer and writes the file header.
     pub fn new(out: &mut Vec<u8>) -> Self {

@@ -14,12 +14,12 @@ use crate::conversation::context::{has_replica_id, leading_int};
 use crate::conversation::detect::Detection;
 use crate::conversation::fetch_sessions::{Fetch, FetchedTopics};
 use crate::conversation::in_flight::{Call, InFlightRequest};
+use crate::conversation::is_placeholder;
 use crate::conversation::message::MessageKind;
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::timing::Wait;
 use crate::conversation::topics::names_metadata_log;
 use crate::conversation::unawaited::UnawaitedRequest;
-use crate::pcapng::is_placeholder;
 
 impl KafkaConnection {
     pub(super) fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {

@@ -12,18 +12,13 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha1::Sha1;
 use sha2::{Sha256, Sha384};
 
-use super::keylog::Secret;
+use super::key_material::Secret;
 use super::numbers::{Gcm, KeyStream, Sealed};
+use super::record_format::{HEADER, Header, TAG};
 use super::suite::{Cipher, Hash};
 
-/// Length of a record header: content type, version, length.
-pub(super) const HEADER: usize = 5;
-/// Length of a tag of AES-GCM and ChaCha20-Poly1305.
-pub(super) const TAG: usize = 16;
 /// Length of an AES block.
 const BLOCK: usize = 16;
-
-pub(super) type Header = [u8; HEADER];
 
 /// Decrypts the records of one side with one key.
 pub(super) struct RecordCipher {

@@ -3,26 +3,21 @@
 use kafkascope_base::time::Time;
 
 use super::context::{Context, Failure};
+use super::event::Event;
 use super::handshake::{Hello, HelloReader, ServerHello};
 use super::hellos::Hellos;
-use super::keylog::Random;
+use super::key_material::Random;
 use super::keys::Decryptor;
 use super::outline::Alert;
 use super::recognition::{self, Specimen};
 use super::records::{Plaintext, RecordReader};
-use super::search::Found;
+use super::searches::Found;
 use super::suite::{Tls, TlsVersion};
 use crate::capture::Spool;
 use crate::stream::{Close, Connection, ConnectionId, Direction, End, Gap, GapCause, Origin, StreamSink, TlsTrace};
 
 /// Maximum length of the queue of one connection.
 const MAX_QUEUE: usize = 8 << 20;
-
-/// Data or a gap in an encrypted stream.
-pub(super) enum Event {
-    Data(Origin, Vec<u8>),
-    Gap(Gap),
-}
 
 pub(super) struct TlsConnection {
     connection: Connection,

@@ -7,8 +7,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
 
-use super::connection::{Event, TlsConnection, first_data};
+use super::connection::{TlsConnection, first_data};
 use super::context::{Context, Counters};
+use super::event::Event;
 use super::hellos::OpenHellos;
 use super::keylog::KeyLog;
 use super::keys::Budget;

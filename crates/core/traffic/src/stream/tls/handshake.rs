@@ -1,13 +1,8 @@
 //! Reads the hello messages of a handshake, which determine how records are encrypted.
 
-use super::cipher::{HEADER as RECORD_HEADER, Header};
-use super::keylog::Random;
+use super::key_material::Random;
+use super::record_format::{ALERT, APPLICATION_DATA, HANDSHAKE, HEADER as RECORD_HEADER, Header};
 use super::suite::{Suite, Tls, TlsVersion};
-
-pub(super) const CHANGE_CIPHER_SPEC: u8 = 20;
-pub(super) const ALERT: u8 = 21;
-pub(super) const HANDSHAKE: u8 = 22;
-pub(super) const APPLICATION_DATA: u8 = 23;
 
 pub(super) const CLIENT_HELLO: u8 = 1;
 pub(super) const SERVER_HELLO: u8 = 2;

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::handshake::{ServerHello, SessionId};
-use super::keylog::{Random, hex};
+use super::key_material::{Random, hex};
 use super::suite::{Suite, TlsVersion};
 
 const LABEL: &str = "TLS_1_2_HELLOS";

@@ -13,12 +13,8 @@ use kafkascope_base::saved_text::Encoding;
 
 use super::handshake::SessionId;
 use super::hellos::Hellos;
+use super::key_material::{Random, Secret, hex};
 use super::searches::Searches;
-
-/// The random of a `ClientHello`, which identifies a connection in a key log.
-pub(super) type Random = [u8; 32];
-/// A secret: as long as the hash of the cipher suite, or 48 bytes for a master secret.
-pub(super) type Secret = ArrayVec<u8, 48>;
 
 /// The kind of a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -351,13 +347,4 @@ fn is_needed(line: &[u8]) -> bool {
     // A session without an id can't be found, but its line is valid.
     line.strip_prefix(SESSION).is_some_and(|rest| !rest.starts_with(b" "))
         || LABELS.iter().any(|(name, _)| line.strip_prefix(name.as_bytes()).is_some_and(|rest| rest.starts_with(b" ")))
-}
-
-pub(super) fn hex<const MAX: usize>(text: &[u8]) -> Option<ArrayVec<u8, MAX>> {
-    let (pairs, []) = text.as_chunks::<2>() else { return None };
-    if pairs.len() > MAX {
-        return None;
-    }
-    let digit = |digit: u8| char::from(digit).to_digit(16).map(|digit| digit as u8);
-    pairs.iter().map(|&[high, low]| Some(digit(high)? << 4 | digit(low)?)).collect()
 }

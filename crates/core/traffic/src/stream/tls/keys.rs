@@ -8,9 +8,11 @@ use std::iter::successors;
 use hkdf::Hkdf;
 use sha2::{Sha256, Sha384};
 
-use super::cipher::{Decrypted, Header, RecordCipher, mac};
+use super::cipher::{Decrypted, RecordCipher, mac};
 use super::handshake::ServerHello;
-use super::keylog::{KeyLog, Label, Random, Secret};
+use super::key_material::{Random, Secret};
+use super::keylog::{KeyLog, Label};
+use super::record_format::Header;
 use super::suite::{Cipher, Hash, Protection, Suite, TlsVersion};
 
 /// Limits the work of guessing sequence numbers after packet loss, in bytes decrypted without success.

@@ -11,7 +11,8 @@ use std::time::Duration;
 use kafkascope_base::time::Time;
 
 use super::keylog::KeyLog;
-use super::search::{Outcome, Searcher, Wanted};
+use super::search::{Searcher, Wanted};
+use super::searches::Outcome;
 use crate::stream::ConnectionId;
 
 /// A search starts after this time, or after this many bytes of any connections.
@@ -168,7 +169,7 @@ impl Matching {
         searcher.learn(keys);
         searcher.is_live = self.is_live;
         if !self.is_live {
-            let found = keys.searches().run(&mut searcher, &wanted);
+            let found = searcher.search_once(&wanted, keys.searches());
             self.searcher = Some(searcher);
             return Some(results(found).collect());
         }

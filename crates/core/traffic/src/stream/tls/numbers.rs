@@ -10,8 +10,7 @@ use chacha20::cipher::{KeyIvInit, StreamCipher, StreamCipherSeek};
 use ghash::universal_hash::UniversalHash;
 use ghash::{Block, GHash};
 
-use super::cipher::TAG;
-use super::handshake::{ALERT, APPLICATION_DATA, HANDSHAKE};
+use super::record_format::{ALERT, APPLICATION_DATA, HANDSHAKE, TAG};
 
 /// A record as GHASH reads it. That doesn't depend on the key.
 pub(super) struct Sealed {

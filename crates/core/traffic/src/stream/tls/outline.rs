@@ -3,12 +3,9 @@
 use arrayvec::ArrayVec;
 
 use super::certificate::Certificate;
-use super::cipher::HEADER;
-use super::handshake::{
-    ALERT, APPLICATION_DATA, CHANGE_CIPHER_SPEC, CLIENT_HELLO, Fields, HANDSHAKE, SERVER_HELLO, ServerHello,
-    body_length,
-};
+use super::handshake::{CLIENT_HELLO, Fields, SERVER_HELLO, ServerHello, body_length};
 use super::recognition::starts_record;
+use super::record_format::{ALERT, APPLICATION_DATA, CHANGE_CIPHER_SPEC, HANDSHAKE, HEADER};
 use super::suite::TlsVersion;
 use crate::stream::{Direction, Mark, Origin};
 

@@ -2,9 +2,9 @@
 
 use memchr::memmem;
 
-use super::cipher::{HEADER, TAG};
-use super::connection::Event;
-use super::handshake::{APPLICATION_DATA, CHANGE_CIPHER_SPEC, HANDSHAKE, MAX_BODY, body_length, tls_record_length};
+use super::event::Event;
+use super::handshake::{MAX_BODY, body_length, tls_record_length};
+use super::record_format::{APPLICATION_DATA, CHANGE_CIPHER_SPEC, HANDSHAKE, HEADER, TAG};
 use crate::stream::Direction;
 
 /// The start of each record with data, in TLS 1.2 and 1.3.

@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
-use super::cipher::HEADER;
-use super::handshake::{ALERT, APPLICATION_DATA, CHANGE_CIPHER_SPEC, body_length};
+use super::handshake::body_length;
 use super::keys::{Budget, Decryptor, Lost};
 use super::outline::Alert;
+use super::record_format::{ALERT, APPLICATION_DATA, CHANGE_CIPHER_SPEC, HEADER};
 use crate::stream::{Extent, Gap, GapCause, Mark, Origin};
 
 /// After a gap, the stream is given up when this many records in a row don't authenticate.

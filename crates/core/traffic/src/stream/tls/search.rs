@@ -18,11 +18,13 @@ use foldhash::HashSet;
 use kafkascope_base::sort::SmallCodeSort;
 
 use super::allowance::Allowance;
-use super::cipher::{HEADER, Header, RecordCipher};
-use super::keylog::{KeyLog, Label, MAX_TRAFFIC_SECRETS, Random, Secret};
+use super::cipher::RecordCipher;
+use super::key_material::{Random, Secret};
+use super::keylog::{KeyLog, Label, MAX_TRAFFIC_SECRETS};
 use super::keys::{FIRST_NUMBERS, MAX_UPDATES, TRIED_UPDATES, cipher_1_3, key_1_3, updated};
 use super::numbers::{Gcm, KeyStream, Sealed};
-use super::searches::Searches;
+use super::record_format::{HEADER, Header};
+use super::searches::{Answer, Found, Outcome, Searches};
 use super::suite::{Protection, Suite};
 use crate::stream::Direction;
 
@@ -47,24 +49,6 @@ pub(super) struct Wanted {
     pub(super) client: Direction,
     /// The number of the first secret that wasn't tried before.
     pub(super) from: u64,
-}
-
-/// The result of a search for one connection.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Outcome {
-    Found(Found),
-    /// No secret fits.
-    Missed,
-    /// Not all keys were tried, because the allowance was used up.
-    Skipped,
-}
-
-/// The connection of the key log that has encrypted a record.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Found {
-    pub(super) random: Random,
-    pub(super) suite: Suite,
-    pub(super) client: Direction,
 }
 
 /// A traffic secret, and the keys of AES-GCM that were derived from it so far.
@@ -143,6 +127,18 @@ impl Searcher {
         }));
         self.chains.drain(..self.chains.len().saturating_sub(MAX_TRAFFIC_SECRETS));
         (self.secrets, self.progress) = (keys.traffic_secrets(), keys.searches().clone());
+    }
+
+    /// Returns the outcome for each connection, and searches only if no other reader of the key log has.
+    pub(super) fn search_once(&mut self, wanted: &[Wanted], searches: &Searches) -> Vec<Outcome> {
+        let question = (wanted, self.secrets, self.effort, self.allowance);
+        let answer = searches.answer(question, || {
+            let outcomes = self.search(wanted);
+            Answer { outcomes, effort: self.effort, allowance: self.allowance }
+        });
+        self.effort = answer.effort;
+        self.allowance = answer.allowance;
+        answer.outcomes
     }
 
     /// Returns the outcome for each connection.

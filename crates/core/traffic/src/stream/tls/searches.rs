@@ -1,14 +1,16 @@
 //! The searches of all readers of a key log. Captures are read a second time for the names of topics, and for pages.
 
 use std::fmt;
-use std::hash::BuildHasher;
+use std::hash::{BuildHasher, Hash};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use foldhash::HashMap;
 
 use super::allowance::Allowance;
-use super::search::{Outcome, Searcher, Wanted};
+use super::key_material::Random;
+use super::suite::Suite;
+use crate::stream::Direction;
 
 /// Further results aren't kept.
 const MAX_RESULTS: usize = 1 << 10;
@@ -27,10 +29,29 @@ struct Shared {
 }
 
 /// What was found, and what was left for the next search.
-struct Answer {
-    outcomes: Vec<Outcome>,
-    effort: u64,
-    allowance: Allowance,
+#[derive(Clone)]
+pub(super) struct Answer {
+    pub(super) outcomes: Vec<Outcome>,
+    pub(super) effort: u64,
+    pub(super) allowance: Allowance,
+}
+
+/// The result of a search for one connection.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Outcome {
+    Found(Found),
+    /// No secret fits.
+    Missed,
+    /// Not all keys were tried, because the allowance was used up.
+    Skipped,
+}
+
+/// The connection of the key log that has encrypted a record.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Found {
+    pub(super) random: Random,
+    pub(super) suite: Suite,
+    pub(super) client: Direction,
 }
 
 impl Searches {
@@ -51,21 +72,18 @@ impl Searches {
         self.0.connections.store(connections as u64, Ordering::Relaxed);
     }
 
-    /// Searches, unless another reader has done the same. If one is at it, waiting is faster than starting anew.
-    pub(super) fn run(&self, searcher: &mut Searcher, wanted: &[Wanted]) -> Vec<Outcome> {
+    /// Calls `search`, unless another reader has asked the same. If one is at it, waiting is faster than starting anew.
+    pub(super) fn answer(&self, question: impl Hash, search: impl FnOnce() -> Answer) -> Answer {
         let mut results = self.0.results.lock().unwrap_or_else(PoisonError::into_inner);
-        let question = results.hasher().hash_one((wanted, searcher.secrets, searcher.effort, searcher.allowance));
+        let question = results.hasher().hash_one(question);
         if let Some(answer) = results.get(&question) {
-            searcher.effort = answer.effort;
-            searcher.allowance = answer.allowance;
-            return answer.outcomes.clone();
+            return answer.clone();
         }
-        let outcomes = searcher.search(wanted);
+        let answer = search();
         if results.len() < MAX_RESULTS {
-            let Searcher { effort, allowance, .. } = *searcher;
-            results.insert(question, Answer { outcomes: outcomes.clone(), effort, allowance });
+            results.insert(question, answer.clone());
         }
-        outcomes
+        answer
     }
 }
 

@@ -10,7 +10,8 @@ use crate::stream::StreamSink;
 use crate::stream::tls::connection::TlsConnection;
 use crate::stream::tls::context::Context;
 use crate::stream::tls::matching::{Matching, Results};
-use crate::stream::tls::search::{Outcome, Wanted};
+use crate::stream::tls::search::Wanted;
+use crate::stream::tls::searches::Outcome;
 
 /// While no packets arrive, a live capture waits this long for a search.
 const PATIENCE: Duration = Duration::from_millis(50);

@@ -8,7 +8,8 @@ use rustls::SupportedCipherSuite;
 use rustls::crypto::ring;
 
 use super::super::cipher::RecordCipher;
-use super::super::search::{Outcome, Searcher, Wanted};
+use super::super::search::{Searcher, Wanted};
+use super::super::searches::Outcome;
 use super::super::suite::Cipher;
 use super::*;
 
