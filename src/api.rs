@@ -8,6 +8,8 @@ mod error;
 mod field;
 mod message;
 mod schemas;
+#[cfg(feature = "analysis")]
+mod stream;
 
 use std::sync::LazyLock;
 

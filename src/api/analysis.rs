@@ -13,8 +13,8 @@
 
 mod exchange;
 mod findings;
+mod items;
 mod records;
-mod stream;
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -32,9 +32,8 @@ use kafkascope_traffic::stream::KeyLog;
 
 pub use self::exchange::{Violations, check_exchange};
 pub use self::findings::{Finding, Report, Severity};
+use self::items::{Item, Items};
 pub use self::records::{Record, Records, Role};
-pub(super) use self::stream::Stream;
-use self::stream::{Item, Items};
 use super::capture::topic_names;
 use super::{Capture, CapturedMessage, Error, RecordSchemas, SCHEMAS};
 
@@ -115,7 +114,7 @@ impl Capture {
     /// The next message that matches the filter.
     pub(super) fn next_match(&mut self) -> Option<Result<CapturedMessage, Error>> {
         if !self.has_started {
-            match Stream::start(self.take_question()) {
+            match items::start(self.take_question()) {
                 Ok(stream) => self.matches = Some(stream),
                 Err(error) => return Some(Err(error)),
             }

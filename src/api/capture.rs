@@ -41,7 +41,7 @@ pub struct Capture {
     pub(super) filter: Option<kafkascope_query::filter::Filter>,
     /// With a filter, this has taken over the packets of `reading`.
     #[cfg(feature = "analysis")]
-    pub(super) matches: Option<super::analysis::Stream<CapturedMessage>>,
+    pub(super) matches: Option<super::stream::Stream<CapturedMessage>>,
 }
 
 /// A message and where it was seen.

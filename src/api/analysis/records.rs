@@ -13,8 +13,9 @@ use kafkascope_query::names::code_name;
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_traffic::conversation::Message;
 
-use super::stream::{Item, Items, Stream};
+use super::items::{self, Item, Items};
 use super::{Error, Question};
+use crate::api::stream::Stream;
 
 /// An iterator over records, in the order of their messages. [`Capture::records`](crate::Capture::records) returns it.
 ///
@@ -80,7 +81,7 @@ pub enum Role {
 
 impl Records {
     pub(super) fn start(question: Question) -> Result<Self, Error> {
-        Stream::start(question).map(Self)
+        items::start(question).map(Self)
     }
 
     /// Why records may be missing, such as `2 truncated messages`; empty if none can be. It is `None` until the iterator

@@ -9,6 +9,7 @@ mod log;
 mod parts;
 mod read;
 mod row;
+mod segment;
 mod select;
 mod store;
 mod stream;

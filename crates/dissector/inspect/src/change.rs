@@ -3,20 +3,18 @@
 //! Only the changed field is encoded, and put in the place of the old one. Encoding the whole message would also
 //! change what its sender wrote in an unusual way, and isn't possible for a malformed one.
 
-mod differences;
 mod enclosing;
 mod field;
 mod typed;
 
-use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Span};
 
-pub use self::differences::Differences;
 use self::enclosing::Edit;
-use super::decoded::{DecodedMessage, Variant};
+use crate::decoded::differences::{Differences, Splice, part};
+use crate::decoded::{DecodedMessage, Variant};
 use crate::pasted::Item;
 
 /// What the typed text is for.
@@ -28,13 +26,6 @@ pub enum Target {
     BytesAt { buffer: u32, start: u32 },
     /// A range of bytes, which may get another length.
     Selection(Span),
-}
-
-/// Bytes that take the place of others in a buffer.
-#[derive(Debug, Clone)]
-struct Splice {
-    old: Span,
-    new: Vec<u8>,
 }
 
 /// Returns a copy of a message with a change. If the message is such a copy itself, the changes add up.
@@ -90,8 +81,4 @@ fn spliced(message: &DecodedMessage<'_>, range: Span, splices: &[Splice]) -> Vec
     }
     bytes.extend_from_slice(part(buffer, &(copied..range.end())));
     bytes
-}
-
-fn part<'b>(bytes: &'b [u8], range: &Range<u32>) -> &'b [u8] {
-    bytes.get(range.start as usize..range.end as usize).unwrap_or_default()
 }

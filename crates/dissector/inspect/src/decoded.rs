@@ -1,5 +1,6 @@
 //! A decoded message that owns its bytes.
 
+pub mod differences;
 pub mod mistake;
 
 use std::sync::Arc;
@@ -17,8 +18,8 @@ use kafkascope_render::tree_formatter::{TreeFormatter, layout_title, member_name
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
 
+use self::differences::Differences;
 use self::mistake::Mistake;
-use super::change::Differences;
 use crate::pasted::{Content, Item};
 
 /// A message with its tree, and the mapping between nodes and bytes.

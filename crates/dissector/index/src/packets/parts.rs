@@ -9,7 +9,8 @@ use kafkascope_traffic::stream::{Direction, Notes};
 
 use super::finder::MessageFinder;
 use super::read::{PacketBuffer, Tcp};
-use super::store::{Header, LAP_BITS, Stored};
+use super::segment::{Header, LAP_BITS};
+use super::store::Stored;
 use super::{RST, SYN};
 use crate::MessageIndex;
 

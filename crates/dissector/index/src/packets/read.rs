@@ -2,7 +2,8 @@
 
 use kafkascope_traffic::capture::{Packet, TcpOutline};
 
-use super::store::{Header, Stored};
+use super::segment::Header;
+use super::store::Stored;
 use crate::window::Window;
 use crate::{IndexError, MessageIndex};
 

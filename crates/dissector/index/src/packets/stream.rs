@@ -6,7 +6,7 @@ use std::ops::Range;
 use kafkascope_traffic::capture::{Packet, Segment, TcpOutline};
 use kafkascope_traffic::stream::{Anchor, ConnectionId, Notes, Trace, tls_record_length};
 
-use super::store::{Header, LAP_BITS, Placed};
+use super::segment::{Header, LAP_BITS, Placed};
 
 /// Larger shifts count as this one (RFC 7323, section 2.3).
 const MAX_SCALE: u8 = 14;

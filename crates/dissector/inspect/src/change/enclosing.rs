@@ -6,8 +6,9 @@ use kafkascope_protocol::protocol::Type;
 use kafkascope_protocol::values::framing::Marker;
 
 use super::field::{NewValue, integer, type_of, with_length};
-use super::{Splice, spliced};
+use super::spliced;
 use crate::decoded::DecodedMessage;
+use crate::decoded::differences::Splice;
 
 /// The fields that count the bytes after them, up to the end of their struct.
 const LENGTHS_OF_REST: [&str; 3] =

@@ -6,8 +6,7 @@ use std::sync::Arc;
 
 use kafkascope_protocol::dissect::Span;
 
-use super::{Splice, part};
-use crate::decoded::DecodedMessage;
+use super::DecodedMessage;
 
 /// The sum of all changes to a message.
 #[derive(Debug)]
@@ -17,6 +16,13 @@ pub struct Differences<'p> {
     kept: BTreeMap<u32, Vec<Run>>,
     /// The bytes of the copy that differ, by buffer and offset.
     spans: Vec<Span>,
+}
+
+/// Bytes that take the place of others in a buffer.
+#[derive(Debug, Clone)]
+pub(crate) struct Splice {
+    pub(crate) old: Span,
+    pub(crate) new: Vec<u8>,
 }
 
 /// Bytes that the original and the copy share.
@@ -29,7 +35,7 @@ struct Run {
 
 impl<'p> Differences<'p> {
     /// `copy` is what the splices have made of `before`.
-    pub(super) fn new(before: &Arc<DecodedMessage<'p>>, splices: &[Splice], copy: &DecodedMessage<'p>) -> Self {
+    pub(crate) fn new(before: &Arc<DecodedMessage<'p>>, splices: &[Splice], copy: &DecodedMessage<'p>) -> Self {
         let (original, mut kept) = match before.differences() {
             Some(earlier) => (Arc::clone(&earlier.original), earlier.kept.clone()),
             None => (Arc::clone(before), BTreeMap::new()),
@@ -116,4 +122,9 @@ fn differing(original: &[u8], copy: &[u8], runs: &[Run]) -> Vec<Range<u32>> {
         previous = run;
     }
     ranges
+}
+
+/// The bytes in a range, or none if it is out of bounds.
+pub(crate) fn part<'b>(bytes: &'b [u8], range: &Range<u32>) -> &'b [u8] {
+    bytes.get(range.start as usize..range.end as usize).unwrap_or_default()
 }
