@@ -48,6 +48,7 @@ pub use decode::{dissect, dissect_payload, dissect_records, dissect_value};
 pub use decoders::{DecoderError, Decoders};
 pub use fault::{Fault, FaultKind, FaultSummary, ValueFault};
 pub use fit::UNSUPPORTED_VERSION;
+pub(crate) use fit::has_unsupported_version;
 pub use fit::{
     DecodeBudget, LayoutMatch, ResponseLayouts, VALUES_PER_BYTE, check_frame, fit_request, fit_response, is_convincing,
 };

@@ -32,6 +32,7 @@ use crate::dissect::{
     DecodeOptions, Fault, FaultKind, Marks, MessageLayout, NullVisitor, Span, Tree, Verdict, Visitor, dissect,
 };
 use crate::protocol::{Catalog, Field, Plan, SchemaKind, Side};
+use crate::wire::frame::{API_AND_VERSION_LENGTH, CORRELATION_ID_LENGTH, SIZE_LENGTH, header_offset};
 use foldhash::HashMap;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::work;
@@ -39,7 +40,7 @@ use kafkascope_base::work;
 pub use self::budget::RepairBudget;
 use self::choice::{Candidates, Choice};
 pub use self::diagnosis::Diagnosis;
-use self::framing::{missing_size, size, wrong_size};
+use self::framing::{has_right_size, missing_size, wrong_size};
 use self::inspection::{Inspection, Payload, Problem};
 use self::naming::Naming;
 use self::reception::Received;
@@ -77,11 +78,19 @@ pub struct Repair {
     pub mistakes: Vec<Mistake>,
     /// In the order of their bytes.
     edits: Vec<(Range<usize>, Vec<u8>)>,
-    /// Of the header and the body, if these are others than the message's.
-    versions: Option<(Option<i16>, i16)>,
+    /// Set if the repaired message has other versions.
+    versions: Option<Versions>,
     /// How unlikely the repaired message is, and how much of that is due to the mistakes themselves, in bits.
     cost: u32,
     prior: u32,
+}
+
+/// The versions of a header and a body.
+#[derive(Debug, Clone, Copy)]
+struct Versions {
+    /// Payloads have no header.
+    header: Option<i16>,
+    body: i16,
 }
 
 /// A mistake, at the first place where it was made.
@@ -154,11 +163,29 @@ pub fn is_suspect(fault: &Fault) -> bool {
 /// Diagnoses messages, with work that is proportional to their size.
 #[derive(Debug, Default)]
 pub struct Repairer {
-    /// Results of searches, by the address of the body's plan, the bytes without the correlation id, and those withheld.
-    known: HashMap<Key, Option<Arc<Searched>>>,
+    known: HashMap<SearchKey, Option<Arc<Searched>>>,
 }
 
-type Key = (usize, Vec<u8>, Vec<Range<u32>>);
+/// All that the result of a search depends on.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct SearchKey {
+    /// The address of the body's plan.
+    plan: usize,
+    /// The frame, without its correlation id.
+    bytes: Vec<u8>,
+    withheld: Vec<Range<u32>>,
+}
+
+impl SearchKey {
+    /// `None` if the result isn't worth remembering.
+    fn new(target: Target<'_, '_>, withheld: &[Range<u32>]) -> Option<Self> {
+        if target.bytes.len() > MAX_KNOWN_SIZE || target.header.is_none() {
+            return None;
+        }
+        let bytes = without_correlation_id(target.bytes, target.start, target.is_request);
+        Some(Self { plan: ptr::from_ref(target.body).addr(), bytes, withheld: withheld.to_vec() })
+    }
+}
 
 /// What a search has found out about a message.
 #[derive(Debug, Default)]
@@ -190,11 +217,11 @@ impl Repairer {
         let is_sealed = has_sealed_fault || layout.marks.has(Marks::SEALED) && !options.show_secrets;
         let layout = &sealed::unsealed(layout);
         let body = layout.body.filter(|body| body.kind != SchemaKind::Token);
-        let is_complete = layout.truncated == 0
-            && (!layout.has_size || size(frame).is_some_and(|size| i64::try_from(frame.len()) == Ok(size + 4)));
+        let is_complete = layout.truncated == 0 && (!layout.has_size || has_right_size(frame));
         let is_misfit = body.is_some() && (is_sealed || !fits(layout, frame));
         let is_over_budget = layout.marks.has(Marks::UNSEARCHED);
-        let found = match (body, problem.payload.as_ref().filter(|_| !is_misfit && !problem.in_records)) {
+        let faulty_payload = if is_misfit || problem.in_records { None } else { problem.payload.as_ref() };
+        let found = match (body, faulty_payload) {
             (Some(_), _) if is_misfit && !is_complete => {
                 let repair = wrong_size(layout, frame).or_else(|| missing_size(layout, frame));
                 Some(Searched::without_reception(Candidates::certain(repair)))
@@ -222,7 +249,7 @@ impl Repairer {
             Some(payload) if payload.plan.kind == SchemaKind::Data => Region::MemberData,
             _ => Region::Message,
         };
-        let body_size = (frame.len() as u32).checked_sub(body_start).filter(|_| is_complete && body_start > 0);
+        let body_size = if is_complete && body_start > 0 { (frame.len() as u32).checked_sub(body_start) } else { None };
         let mut symptom = symptom(&problem, body_size.zip(body));
         if has_sealed_fault {
             sealed::symptom(layout, frame).clone_into(&mut symptom.text);
@@ -230,14 +257,17 @@ impl Repairer {
         let Choice { mut repairs, is_sure } = found.candidates.choose(&symptom, frame);
         let more = repairs.len().saturating_sub(MAX_REPAIRS);
         repairs.truncate(MAX_REPAIRS);
-        (!matches!(kind, Some(FaultKind::Truncated { .. })) || !repairs.is_empty()).then(|| Diagnosis {
+        if matches!(kind, Some(FaultKind::Truncated { .. })) && repairs.is_empty() {
+            return None;
+        }
+        Some(Diagnosis {
             verdict,
             symptom,
             fault: problem.fault,
             repairs,
             more,
             // Nothing is read from a sealed body.
-            misread_from: misread_from.filter(|_| is_misfit && !is_sealed),
+            misread_from: if is_misfit && !is_sealed { misread_from } else { None },
             region,
             has_withheld: !withheld.is_empty(),
             reception: found.reception.clone(),
@@ -271,7 +301,8 @@ impl Repairer {
         payload: Option<&Payload<'p>>,
         withheld: &[Range<u32>],
     ) -> Option<Arc<Searched>> {
-        let (start, is_request) = (if layout.has_size { 4 } else { 0 }, layout.side == Side::Request);
+        let start = header_offset(layout.has_size);
+        let is_request = layout.side == Side::Request;
         let target = Target { bytes: frame, start, header: layout.header, body: layout.body?, is_request };
         let naming = Naming { target, steps: &[], path: "", withheld, reason: "" };
         self.remembered(naming, |fuel| {
@@ -308,10 +339,7 @@ impl Repairer {
         Naming { target, withheld, .. }: Naming<'_, '_, '_>,
         search: impl FnOnce(&mut u64) -> Option<Arc<Searched>>,
     ) -> Option<Arc<Searched>> {
-        let key = (target.bytes.len() <= MAX_KNOWN_SIZE && target.header.is_some()).then(|| {
-            let bytes = without_correlation_id(target.bytes, target.start, target.is_request);
-            (ptr::from_ref(target.body).addr(), bytes, withheld.to_vec())
-        });
+        let key = SearchKey::new(target, withheld);
         if let Some(known) = key.as_ref().and_then(|key| self.known.get(key)) {
             return known.clone();
         }
@@ -322,7 +350,9 @@ impl Repairer {
         if self.known.len() == MAX_KNOWN {
             self.known.clear();
         }
-        self.known.extend(key.map(|key| (key, found.clone())));
+        if let Some(key) = key {
+            self.known.insert(key, found.clone());
+        }
         found
     }
 }
@@ -335,7 +365,10 @@ fn allowed_steps(size: usize) -> u64 {
 /// A copy of a frame whose header is at `start`, with 0 as its correlation id.
 fn without_correlation_id(frame: &[u8], start: usize, is_request: bool) -> Vec<u8> {
     let mut bytes = frame.to_vec();
-    bytes.iter_mut().skip(start + if is_request { 4 } else { 0 }).take(4).for_each(|byte| *byte = 0);
+    let offset = if is_request { start + API_AND_VERSION_LENGTH } else { start };
+    for byte in bytes.iter_mut().skip(offset).take(CORRELATION_ID_LENGTH) {
+        *byte = 0;
+    }
     bytes
 }
 
@@ -360,7 +393,10 @@ fn symptom(problem: &Problem<'_>, body: Option<(u32, &Plan)>) -> Mistake {
         let text = format!("{left} left after the last field of {}", payload.as_deref().unwrap_or("the body"));
         (payload.unwrap_or_default(), text)
     };
-    if let Some((size, shortest)) = body.map(|(size, plan)| (size, plan.top().min_size)).filter(|it| it.0 < it.1) {
+    if let Some((size, plan)) = body
+        && size < plan.top().min_size
+    {
+        let shortest = plan.top().min_size;
         text = format!("the body has only {}, but the shortest one has {shortest}; {text}", byte_count(size));
     }
     Mistake { kind: Kind::Unexplained, path, span: problem.span, expected: None, text, label: String::new() }
@@ -375,12 +411,12 @@ impl Repair {
         frame: &[u8],
     ) -> Option<(MessageLayout<'p>, Vec<u8>)> {
         let (mut layout, mut frame) = (MessageLayout { truncated: 0, ..*layout }, self.edited(frame));
-        if let Some((header, body)) = self.versions {
+        if let Some(Versions { header, body }) = self.versions {
             layout.header = header.and_then(|version| catalog.header(layout.side, version));
             layout.body = catalog.plan(&layout.body?.name, body);
         }
         if layout.has_size {
-            let size = u32::try_from(frame.len().checked_sub(4)?).ok()?;
+            let size = u32::try_from(frame.len().checked_sub(SIZE_LENGTH)?).ok()?;
             *frame.first_chunk_mut()? = size.to_be_bytes();
         }
         Some((layout, frame))

@@ -5,7 +5,9 @@ use super::BatchInfo;
 use crate::protocol::{Field, Type};
 
 /// Longer contents are only examined this far.
-const SAMPLE: usize = 256;
+pub(crate) const SAMPLE: usize = 256;
+/// The cost of records that end within a batch, besides that of its bytes.
+const CUT_BATCH: u32 = 12;
 
 /// The cost of a number in a field.
 pub fn number(field: Option<&Field>, ty: Type, value: i64) -> Option<u32> {
@@ -88,8 +90,11 @@ pub fn batches(records: &[u8]) -> (usize, usize) {
 /// Records whose first `complete` bytes are batches. Responses may end within one.
 pub fn records(size: usize, complete: usize, is_request: bool) -> Option<u32> {
     let partial = size - complete;
-    (partial == 0 || !is_request)
-        .then(|| times(complete, 1).saturating_add(times(partial, 9)) + 12 * u32::from(partial > 0))
+    if partial > 0 && is_request {
+        return None;
+    }
+    let of_cut = if partial > 0 { CUT_BATCH } else { 0 };
+    Some(times(complete, 1).saturating_add(times(partial, 9)) + of_cut)
 }
 
 fn times(count: usize, bits: u32) -> u32 {

@@ -11,6 +11,7 @@ use super::{Interest, Marks, Member, Part, Scope, SecretAccess, Span, Visitor};
 use crate::protocol::{Field, Plan};
 use crate::values::framing::RecordPart;
 use crate::wire::Bytes;
+use crate::wire::frame::header_offset;
 
 /// Decodes a frame.
 #[inline(never)]
@@ -65,7 +66,9 @@ pub fn dissect_value<'p, V: Visitor<'p> + ?Sized>(topic: &[u8], part: RecordPart
         let is_part = |field: &&Field| field.is_record_part() && field.key() == part.name();
         if let Some(field) = fields.iter().find(is_part) {
             walker.enter_topic(Some(topic), options);
-            walker.schemas.iter_mut().for_each(|schemas| schemas.is_pasted = topic.is_empty());
+            if let Some(schemas) = &mut walker.schemas {
+                schemas.is_pasted = topic.is_empty();
+            }
             walker.opaque(field, (part, None), bytes, at, options);
         }
     }
@@ -80,9 +83,11 @@ pub fn leading_ints<const N: usize>(layout: &MessageLayout<'_>, frame: &[u8], na
     }
     let mut visitor = Skipping;
     let mut walker = Walker::<dyn Visitor>::new(&mut visitor, layout.truncated, DecodeContext::default());
-    let (_, mut input) = Bytes::new(frame).split(if layout.has_size { 4 } else { 0 });
-    let has_header = layout.header.is_some_and(|header| walker.header(&mut input, layout.side, header).is_ok());
-    let Some(plan) = layout.body.filter(|_| has_header) else { return [None; N] };
+    let (_, mut input) = Bytes::new(frame).split(header_offset(layout.has_size));
+    let Some((header, plan)) = layout.header.zip(layout.body) else { return [None; N] };
+    if walker.header(&mut input, layout.side, header).is_err() {
+        return [None; N];
+    }
     let values = plan.untagged(plan.top()).iter().map_while(|field| {
         if let Some((rest, number)) = integer(field.ty, input) {
             input = rest;
@@ -91,7 +96,7 @@ pub fn leading_ints<const N: usize>(layout: &MessageLayout<'_>, frame: &[u8], na
         walker.value(&mut input, plan, Member::Field(field), field.nullable).ok().map(|()| (field, None))
     });
     let mut values = values.fuse();
-    names.map(|name| values.find(|(field, _)| *field.name == *name)?.1)
+    names.map(|name| values.find(|(field, _)| *field.name == *name).and_then(|(_, number)| number))
 }
 
 /// Passes over values.

@@ -229,7 +229,8 @@ impl Decoders {
                 }
                 Ok(_) => {}
                 Err(Failure { kind, reason, tally }) => {
-                    add(("not decoded", &**reason), name.filter(|_| *kind != FailureKind::Unavailable), tally);
+                    let name = if *kind == FailureKind::Unavailable { None } else { name };
+                    add(("not decoded", &**reason), name, tally);
                 }
             }
         }
@@ -289,7 +290,8 @@ impl Decoders {
     pub(super) fn schema_of_message(&self, outer: &Plan, name: &[u8]) -> Option<&RecordSchema> {
         let beside = self.rules.iter().find_map(|rule| {
             let Decoder::Schema(schema, _, Some(folder)) = &rule.decoder else { return None };
-            (std::ptr::eq(&raw const schema.plan, outer) || folder.has(outer)).then(|| folder.schema_of(name))?
+            let is_of_outer = std::ptr::eq(&raw const schema.plan, outer) || folder.has(outer);
+            if is_of_outer { folder.schema_of(name) } else { None }
         });
         beside.or_else(|| self.lookups.as_ref()?.message(name, self.patience))
     }

@@ -7,6 +7,7 @@ use kafkascope_base::work;
 use super::decode::dissect;
 use super::{DecodeOutcome, Member, MessageLayout, Part, SecretAccess, Span, Value, Visitor};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
+use crate::wire::frame::response_body_offset;
 
 /// `UNSUPPORTED_VERSION`: brokers respond with this error, encoded as version 0, to ApiVersions requests of an
 /// unsupported version (KIP-511).
@@ -62,10 +63,8 @@ fn fit<'p>(
     budget: &mut DecodeBudget,
 ) -> LayoutMatch<'p> {
     let side = frame.side;
-    let is_fallback = side == Side::Response && key == ApiKey::API_VERSIONS && {
-        let body = if frame.has_size { 8 } else { 4 };
-        bytes.get(body..).is_some_and(|body| body.starts_with(&UNSUPPORTED_VERSION.to_be_bytes()))
-    };
+    let is_fallback =
+        side == Side::Response && key == ApiKey::API_VERSIONS && has_unsupported_version(bytes, frame.has_size);
     let version = if is_fallback { 0 } else { version };
     let with = |plan| MessageLayout { header: catalog.header_for(plan, side), body: Some(plan), ..frame };
     if let Some(plan) = catalog.api_plan(key, side, version) {
@@ -81,8 +80,22 @@ fn fit<'p>(
         }
     }
     // For an unknown API or version, only the common prefix of all header versions can be decoded.
-    let header = catalog.header(side, i16::from(side == Side::Request));
+    let header_version = match side {
+        // Version 0 is only for ControlledShutdown, and lacks the client id.
+        Side::Request => 1,
+        Side::Response => 0,
+    };
+    let header = catalog.header(side, header_version);
     LayoutMatch { layout: MessageLayout { header, ..frame }, assumed_version: None }
+}
+
+/// Whether an ApiVersions response has the error [`UNSUPPORTED_VERSION`].
+///
+/// In all its versions, the header has no tagged fields, and the body starts with the error code.
+#[inline]
+pub(crate) fn has_unsupported_version(frame: &[u8], has_size: bool) -> bool {
+    let body = frame.get(response_body_offset(has_size)..).unwrap_or_default();
+    body.starts_with(&UNSUPPORTED_VERSION.to_be_bytes())
 }
 
 /// Decodes a frame as a message of this API and version. Returns `None` if there is no layout or the budget is
@@ -95,7 +108,7 @@ pub fn check_frame(
     budget: &mut DecodeBudget,
 ) -> Option<DecodeOutcome> {
     let fit = fit(catalog, unknown_layout(side, true, missing), key, version, frame, budget);
-    fit.layout.body.and_then(|_| budget.check(&fit.layout, frame))
+    if fit.layout.body.is_some() { budget.check(&fit.layout, frame) } else { None }
 }
 
 /// Layouts of all known responses, to identify responses without a request. Built on first use.
@@ -155,7 +168,7 @@ impl<'p> ResponseLayouts<'p> {
 
     /// Returns the responses that match the complete frame, by API key and version.
     pub fn fitting(&self, frame: &[u8], sized: bool, budget: &mut DecodeBudget) -> impl Iterator<Item = &'p Plan> {
-        let body_size = frame.len().saturating_sub(if sized { 8 } else { 4 });
+        let body_size = frame.len().saturating_sub(response_body_offset(sized));
         let mut fits = false;
         let fitting = self.all().iter().filter(move |layout| {
             let ResponseLayout { header, body, is_unchanged } = **layout;
@@ -173,48 +186,52 @@ impl<'p> ResponseLayouts<'p> {
 /// Whether a frame was decoded with the right layout: no faults and nothing left over, except for the few bytes that
 /// old librdkafka clients send after ApiVersions v0.
 pub fn is_convincing(key: ApiKey, outcome: DecodeOutcome) -> bool {
-    let spare = if key == ApiKey::API_VERSIONS { 4 } else { 0 };
+    /// These clients send the count of an empty array.
+    const LIBRDKAFKA_SURPLUS: u32 = 4;
+    let spare = if key == ApiKey::API_VERSIONS { LIBRDKAFKA_SURPLUS } else { 0 };
     outcome.faults == 0 && outcome.undecoded == 0 && outcome.trailing <= spare
 }
 
 /// Number of values that may be decoded to identify messages. Detection tries many layouts at many offsets; this keeps
 /// the total work linear in the input.
 #[derive(Debug, Clone, Copy)]
-pub struct DecodeBudget(u64);
+pub struct DecodeBudget {
+    values_left: u64,
+}
 
 /// Budget per received byte. Captures that contain only responses need about half of it.
 pub const VALUES_PER_BYTE: u64 = 64;
 /// Initial budget of a stream, so that its first few bytes can be identified.
 const FIRST_VALUES: u64 = 4096;
 /// Fixed cost per frame.
-const START: u64 = 4;
+const VALUES_PER_FRAME: u64 = 4;
 
 impl Default for DecodeBudget {
     fn default() -> Self {
-        Self(FIRST_VALUES)
+        Self { values_left: FIRST_VALUES }
     }
 }
 
 impl DecodeBudget {
     pub(crate) fn unlimited() -> Self {
-        Self(u64::MAX)
+        Self { values_left: u64::MAX }
     }
 
     /// Adds the budget for received bytes.
     pub fn earn(&mut self, bytes: usize) {
-        self.0 = self.0.saturating_add(bytes as u64 * VALUES_PER_BYTE);
+        self.values_left = self.values_left.saturating_add(bytes as u64 * VALUES_PER_BYTE);
     }
 
     /// Charges for decoding a number of values, or for similar work.
     #[inline]
     pub fn spend(&mut self, values: u64) {
-        self.0 = self.0.saturating_sub(values);
+        self.values_left = self.values_left.saturating_sub(values);
         work::add(values as usize);
     }
 
     /// Whether nothing can be decoded until more bytes are received.
     pub fn is_spent(&self) -> bool {
-        self.0 <= START
+        self.values_left <= VALUES_PER_FRAME
     }
 
     /// Decodes a frame up to its first fault. Returns `None` if the budget is exhausted.
@@ -222,9 +239,9 @@ impl DecodeBudget {
         if self.is_spent() {
             return None;
         }
-        self.spend(START);
+        self.spend(VALUES_PER_FRAME);
         let outcome = dissect(layout, frame, self);
-        (self.0 > 0).then_some(outcome)
+        (self.values_left > 0).then_some(outcome)
     }
 }
 
@@ -251,6 +268,6 @@ impl Visitor<'_> for DecodeBudget {
 
     #[inline]
     fn is_full(&self) -> bool {
-        self.0 == 0
+        self.values_left == 0
     }
 }

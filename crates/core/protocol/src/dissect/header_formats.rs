@@ -30,5 +30,8 @@ pub(super) fn known_format(name: &[u8], value: &[u8]) -> Option<Format> {
         [0 | 0xff, _, _, _, _, _, _, _] => Format::Long,
         _ => return None,
     };
-    KNOWN.iter().any(|known| (known.0.as_bytes(), known.1) == (name, format)).then_some(format)
+    KNOWN
+        .iter()
+        .any(|(known_name, known_format)| known_name.as_bytes() == name && *known_format == format)
+        .then_some(format)
 }

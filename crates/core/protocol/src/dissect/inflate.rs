@@ -16,28 +16,33 @@ pub struct Codec(pub u8);
 impl Codec {
     /// Not compressed.
     pub const NONE: Self = Self(0);
+    pub(super) const GZIP: Self = Self(1);
+    pub(super) const SNAPPY: Self = Self(2);
+    pub(super) const LZ4: Self = Self(3);
+    pub(super) const ZSTD: Self = Self(4);
     /// Used by AWS Glue within values. No field of Kafka can have this number.
     pub(super) const ZLIB: Self = Self(0x85);
 
     /// Extracts the codec from the attributes of a batch or message.
     pub(crate) fn from_attributes(attributes: i16) -> Self {
-        Self((attributes & 0x7).to_be_bytes()[1])
+        const CODEC_MASK: u16 = 0b111;
+        Self((attributes.cast_unsigned() & CODEC_MASK) as u8)
     }
 
     /// Whether any Kafka release supports the codec.
     pub(super) fn is_known(self) -> bool {
-        self.0 <= 4
+        self.0 <= Self::ZSTD.0
     }
 
     /// Name of the codec in Kafka's configuration.
     pub fn name(self) -> &'static str {
-        match self.0 {
-            0 => "none",
-            1 => "gzip",
-            2 => "snappy",
-            3 => "lz4",
-            4 => "zstd",
-            0x85 => "zlib",
+        match self {
+            Self::NONE => "none",
+            Self::GZIP => "gzip",
+            Self::SNAPPY => "snappy",
+            Self::LZ4 => "lz4",
+            Self::ZSTD => "zstd",
+            Self::ZLIB => "zlib",
             _ => "unknown",
         }
     }
@@ -58,12 +63,12 @@ pub enum InflateError {
 /// old clients wrote a variant of lz4.
 pub fn inflate(codec: Codec, magic: u8, input: &[u8], limit: u32, out: &mut Vec<u8>) -> Result<(), InflateError> {
     let max = limit as usize;
-    match codec.0 {
-        1..=4 if max == 0 => Err(InflateError::Limit(limit)),
-        1 => deflate(input, max, out, || Decompress::new_gzip(WINDOW_BITS)),
-        2 => snappy::inflate(input, max, out),
-        3 => lz4::inflate(input, magic, max, out),
-        4 => zstd(input, max, out),
+    match codec {
+        Codec::GZIP | Codec::SNAPPY | Codec::LZ4 | Codec::ZSTD if max == 0 => Err(InflateError::Limit(limit)),
+        Codec::GZIP => deflate(input, max, out, || Decompress::new_gzip(WINDOW_BITS)),
+        Codec::SNAPPY => snappy::inflate(input, max, out),
+        Codec::LZ4 => lz4::inflate(input, magic, max, out),
+        Codec::ZSTD => zstd(input, max, out),
         _ => Err(InflateError::UnknownCodec),
     }
 }
@@ -115,9 +120,9 @@ fn deflate(input: &[u8], limit: usize, out: &mut Vec<u8>, start: fn() -> Decompr
             // One byte beyond the limit shows that there is more output.
             grow(out, step.max(filled).min(limit + 1 - filled));
         }
-        let before = (stream.total_in(), stream.total_out());
+        let (taken_before, given_before) = (stream.total_in(), stream.total_out());
         let status = stream.decompress(rest, out.get_mut(filled..).unwrap_or_default(), FlushDecompress::None);
-        let (taken, given) = (stream.total_in() - before.0, stream.total_out() - before.1);
+        let (taken, given) = (stream.total_in() - taken_before, stream.total_out() - given_before);
         rest = rest.get(taken as usize..).unwrap_or_default();
         filled += given as usize;
         match status {

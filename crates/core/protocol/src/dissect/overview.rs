@@ -33,6 +33,9 @@ pub struct RecordsOverview {
 
 /// Minimum size of a record in format 2: seven fields of one byte.
 const MIN_RECORD_SIZE: u64 = 7;
+/// The types of the control records that end a transaction.
+const ABORT: i16 = 0;
+const COMMIT: i16 = 1;
 
 impl RecordsOverview {
     /// Reads the batch headers of a records field.
@@ -116,12 +119,13 @@ impl RecordsOverview {
         }
         self.extend_offsets(first, first.saturating_add(header.last_offset_delta.into()));
         if info.is_control() {
-            let kind = match wire::read(records.as_slice(), control_type).filter(|_| codec == Codec::NONE) {
-                Some(0) => 0,
-                Some(1) => 1,
-                _ => 2,
-            };
-            self.control_batches.iter_mut().skip(kind).take(1).for_each(|count| *count += 1);
+            let control = if codec == Codec::NONE { wire::read(records.as_slice(), control_type) } else { None };
+            let [aborts, commits, others] = &mut self.control_batches;
+            match control {
+                Some(ABORT) => *aborts += 1,
+                Some(COMMIT) => *commits += 1,
+                _ => *others += 1,
+            }
             return Some(());
         }
         self.is_transactional |= info.is_transactional();

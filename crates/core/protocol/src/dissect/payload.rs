@@ -44,10 +44,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             }
             (FieldRole::Codec, Value::Int(code)) => self.state.codec = Codec(u8::try_from(code).unwrap_or(u8::MAX)),
             (FieldRole::Payload, Value::Bytes(Some(bytes))) if !bytes.is_empty() => {
-                return self.find_content(field, bytes, options).is_some_and(|content| {
-                    self.payload(Member::Field(field), bytes, at, content, options);
-                    true
-                });
+                let Some(content) = self.find_content(field, bytes, options) else { return false };
+                self.payload(Member::Field(field), bytes, at, content, options);
+                return true;
             }
             _ => {}
         }
@@ -97,7 +96,10 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             schema if payload.is_compressed && self.state.codec != Codec::NONE => {
                 let plan = catalog.plan(schema, catalog.versions(schema).last)?;
                 // Data with an unknown codec can't be decoded.
-                Some(Content::Compressed(plan, self.state.codec)).filter(|_| self.state.codec.is_known())
+                if !self.state.codec.is_known() {
+                    return None;
+                }
+                Some(Content::Compressed(plan, self.state.codec))
             }
             schema => payload_plan(catalog, schema, bytes).map(Content::Payload),
         }

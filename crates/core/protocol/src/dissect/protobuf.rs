@@ -8,6 +8,9 @@ use super::{Decoders, FaultKind, Member, Part, Scope, Value, ValueFault, Visitor
 use crate::protocol::{Element, Encoding, Field, Form, Plan, Primitive, Struct, Type};
 use crate::wire::{self, Bytes, Parsed, WireError, WireErrorKind};
 
+/// The number of the field of `google.protobuf.Any` that has the packed message.
+const ANY_VALUE: u32 = 2;
+
 /// Encoding of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WireType {
@@ -185,7 +188,8 @@ fn count_elements(mut input: Bytes<'_>, element: &Element, key: Key) -> u32 {
     while let Some((_, value)) = Key::peek(input).filter(|(next, _)| *next == key) {
         if own == key.wire {
             let Ok((rest, ())) = skip(value, key) else { break };
-            (input, count) = (rest, count + 1);
+            input = rest;
+            count += 1;
             continue;
         }
         let Ok((rest, packed)) = wire::sized(value, wire::length_varint) else { break };
@@ -237,8 +241,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 }
                 Some((field, ty)) if !matches!(ty, Type::Array(_)) && WireType::of_type(ty) == key.wire => {
                     self.visitor.part(key.part(), self.span(before.offset(), *input));
-                    if let Some((own, packed)) =
-                        packed.filter(|_| key.number == 2 && key.wire == WireType::LengthDelimited)
+                    if let Some((own, packed)) = packed
+                        && key.number == ANY_VALUE
+                        && key.wire == WireType::LengthDelimited
                     {
                         self.visitor.switch_plan(own.plan);
                         let result = self.message_field(input, own, packed, Member::Field(field));

@@ -7,6 +7,7 @@ mod message;
 mod plain;
 
 use std::cell::RefCell;
+use std::mem;
 
 use super::inflate::{Codec, InflateError, inflate};
 use super::state::Alignment;
@@ -136,12 +137,14 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                     return;
                 }
                 NextBatch::UnknownMagic(found) => {
-                    let at = self.span(input.offset() + MAGIC_OFFSET as u32, input.split(MAGIC_OFFSET + 1).1);
+                    let (_, rest) = input.split(MAGIC_OFFSET + 1);
+                    let at = self.span(input.offset() + MAGIC_OFFSET as u32, rest);
                     self.fault("magic", "int8", at, FaultKind::Magic { found });
                     return;
                 }
                 NextBatch::InvalidLength { length, min } => {
-                    let at = self.span(input.offset() + LENGTH_OFFSET as u32, input.split(LOG_OVERHEAD).1);
+                    let (_, rest) = input.split(LOG_OVERHEAD);
+                    let at = self.span(input.offset() + LENGTH_OFFSET as u32, rest);
                     self.fault("batch_length", "int32", at, FaultKind::BatchLength { length, min });
                     return;
                 }
@@ -149,22 +152,30 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             let Some(layout) = BatchLayout::for_magic(magic, options) else { return };
             let (mut batch, rest) = input.split(total);
             *input = rest;
-            let complete = std::mem::replace(&mut self.complete, true);
-            // Finding a whole batch shows that the decoder is in step, whatever came before.
-            let alignment = std::mem::replace(&mut self.alignment, Alignment::InStep);
             let member = Member::Element(layout.batch, index);
-            if self.push_path(member, batch.offset()).is_ok() {
+            self.in_whole_batch(member, batch.offset(), |walker| {
                 if magic == 2 {
-                    self.batch(&mut batch, member, layout, options);
+                    walker.batch(&mut batch, member, layout, options);
                 } else {
-                    self.message(&mut batch, member, layout, None, options);
+                    walker.message(&mut batch, member, layout, None, options);
                 }
-                self.path.pop();
-            }
-            self.leave_sized(alignment);
-            self.complete = complete;
+            });
             self.emit_rest(&mut batch, Part::Undecoded);
         }
+    }
+
+    /// Calls `read` within a batch whose bytes are all there, even if the end of the message is missing.
+    #[inline]
+    fn in_whole_batch(&mut self, member: Member<'p>, start: u32, read: impl FnOnce(&mut Self)) {
+        let was_complete = mem::replace(&mut self.complete, true);
+        // Finding a whole batch shows that the decoder is in step, whatever came before.
+        let outer_alignment = mem::replace(&mut self.alignment, Alignment::InStep);
+        if self.push_path(member, start).is_ok() {
+            read(self);
+            self.path.pop();
+        }
+        self.leave_sized(outer_alignment);
+        self.complete = was_complete;
     }
 
     /// Reports a batch truncated by the response's size limit. In a request, that is a fault.
@@ -196,7 +207,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         *input = rest;
         let Compression { codec, magic } = compression;
         // In legacy formats, the compressed value has a length prefix.
-        let skip = if magic < 2 { 4 } else { 0 };
+        let skip = if magic < 2 { size_of::<i32>() } else { 0 };
         let bytes = compressed.as_slice().get(skip..).unwrap_or_default();
         self.emit_undecoded(Part::Compressed(codec), at);
         let mut buffer = take_buffer();
@@ -218,19 +229,27 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
                 compressed: bytes.len() as u32,
                 size: buffer.len() as u32,
             });
-            let outer = std::mem::replace(&mut self.buffer, self.buffers);
-            let complete = std::mem::replace(&mut self.complete, result.is_ok());
-            self.visitor.inflated(&buffer);
-            self.visitor.enter(scope, 0);
-            let mut inside = Bytes::new(&buffer);
-            read(self, &mut inside);
-            self.emit_rest(&mut inside, Part::Undecoded);
-            self.visitor.leave(scope, inside.offset());
-            self.buffer = outer;
-            self.complete = complete;
+            self.in_newest_buffer(result.is_ok(), |walker| {
+                walker.visitor.inflated(&buffer);
+                walker.visitor.enter(scope, 0);
+                let mut inside = Bytes::new(&buffer);
+                read(walker, &mut inside);
+                walker.emit_rest(&mut inside, Part::Undecoded);
+                walker.visitor.leave(scope, inside.offset());
+            });
         }
         return_buffer(buffer);
         if matches!(result, Err(InflateError::UnknownCodec)) { Err(Halt) } else { Ok(()) }
+    }
+
+    /// Calls `read` with spans that refer to the buffer that was decompressed last.
+    #[inline]
+    fn in_newest_buffer(&mut self, is_complete: bool, read: impl FnOnce(&mut Self)) {
+        let outer_buffer = mem::replace(&mut self.buffer, self.buffers);
+        let was_complete = mem::replace(&mut self.complete, is_complete);
+        read(self);
+        self.buffer = outer_buffer;
+        self.complete = was_complete;
     }
 }
 

@@ -212,7 +212,10 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
             return first.0;
         }
         let selection = self.reading.select(schema, self.data());
-        let forced = selection.applied(schema).filter(|_| !self.is_packed())?;
+        let forced = selection.applied(schema)?;
+        if self.is_packed() {
+            return None;
+        }
         match (selection.root, selection.marker) {
             _ if selected.is_some() && matches!(framing, Framing::Id(_) | Framing::Guid(_)) => {
                 Some(Remark::NoIndexes(forced))
@@ -268,7 +271,8 @@ impl<'b, 'p> SchemaValue<'b, 'p> {
         }
         let mut walker = Walker::new(visitor, 0, DecodeContext::default());
         let limit = BASE_VALUES.saturating_add((self.data().len() as u32).saturating_mul(VALUES_PER_BYTE));
-        (walker.buffer, walker.values) = (self.span.buffer, Some(ValueBudget { limit, used: 0 }));
+        walker.buffer = self.span.buffer;
+        walker.values = Some(ValueBudget { limit, used: 0 });
         let mut input = Bytes::at(self.bytes, self.start());
         if walker.framing(&mut input, self.reading.framing, schema).is_ok() {
             match (self.inflated, self.reading.shape) {

@@ -119,7 +119,11 @@ fn read_count(input: &[u8], length: LengthType, nullable: Nullable) -> Option<(&
         LengthType::Int32 => wire::length32(input).ok()?,
         LengthType::Compact => wire::length_compact(input).ok()?,
     };
-    Some((rest.as_slice(), count.or(nullable.0.then_some(0))?))
+    match (count, nullable) {
+        (Some(count), _) => Some((rest.as_slice(), count)),
+        (None, Nullable(true)) => Some((rest.as_slice(), 0)),
+        (None, Nullable(false)) => None,
+    }
 }
 
 /// Skips `count` values of `size` bytes each.

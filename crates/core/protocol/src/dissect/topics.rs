@@ -88,6 +88,14 @@ pub struct Contradiction {
     pub found: (TopicId, Arc<str>),
 }
 
+impl Contradiction {
+    /// Whether the capture has another name for the id. Otherwise it has another id for the name.
+    pub fn has_same_id(&self) -> bool {
+        let Self { given: (given_id, _), found: (found_id, _) } = self;
+        given_id == found_id
+    }
+}
+
 /// Problems to report to the user.
 #[derive(Debug, Default)]
 struct Report {
@@ -180,8 +188,11 @@ impl TopicNames {
     /// Like [`TopicNames::generation`], in any cluster.
     #[inline]
     pub fn generation_in(&self, cluster: ClusterKey, name: &[u8], time: Time) -> u32 {
-        let name = self.has_generations.then(|| str::from_utf8(name).ok()).flatten();
-        name.map_or(0, |name| self.table().generation((cluster, name), time, self.version))
+        if !self.has_generations {
+            return 0;
+        }
+        let Ok(name) = str::from_utf8(name) else { return 0 };
+        self.table().generation((cluster, name), time, self.version)
     }
 
     /// The id of a topic, without looking ahead.
@@ -258,7 +269,10 @@ impl TopicNames {
 
     /// Like [`TopicNames::insert`]. The evidence decides which topic later messages mean by the name.
     pub fn learn(&mut self, id: TopicId, name: &[u8], evidence: Evidence) {
-        let Some(name) = topic_name(name).filter(|_| id != NO_TOPIC && id != CLUSTER_METADATA) else { return };
+        if id == NO_TOPIC || id == CLUSTER_METADATA {
+            return;
+        }
+        let Some(name) = topic_name(name) else { return };
         let name = (self.cluster, name);
         self.change(|table, report| table.learn(id, name, evidence, report));
     }
@@ -280,7 +294,8 @@ impl TopicNames {
     fn change(&mut self, change: impl FnOnce(&mut Table, &mut Report)) {
         let mut table = write(&self.shared.table);
         change(&mut table, &mut self.shared.report.lock().unwrap_or_else(PoisonError::into_inner));
-        (self.version, self.has_generations) = (table.version(), table.has_generations);
+        self.version = table.version();
+        self.has_generations = table.has_generations;
     }
 
     /// Notes that records of a topic are written or asked for, so its id isn't one of a deleted topic.
@@ -371,7 +386,7 @@ fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
 pub fn topic_name(bytes: &[u8]) -> Option<&str> {
     let is_legal = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     let fits = (1..=MAX_NAME).contains(&bytes.len()) && bytes.iter().all(is_legal);
-    std::str::from_utf8(bytes).ok().filter(|_| fits)
+    if fits { str::from_utf8(bytes).ok() } else { None }
 }
 
 /// Formats a UUID like Kafka: 22 characters of base64url.

@@ -275,7 +275,8 @@ impl<'p> Tree<'p> {
         let layout = value.layout.and_then(|position| self.readings.get(position as usize));
         let is_around = |node: &&SchemaNode<'p>| index < node.index as usize + self.subtree(node.index as usize).len();
         let around = [value].into_iter().chain(layout).find(is_around)?;
-        let switch = self.switches.split_at(self.switches.partition_point(|(first, _)| *first <= index)).0.last();
+        let (switches_before, _) = self.switches.split_at(self.switches.partition_point(|(first, _)| *first <= index));
+        let switch = switches_before.last();
         let switched = switch.filter(|(first, _)| *first > value.index as usize && around.index == value.index);
         switched.map(|(_, plan)| *plan).or(around.reading.schema.ok().map(|schema| &schema.plan))
     }
@@ -323,7 +324,7 @@ impl<'p> Tree<'p> {
     /// A node, its parent and so on up to the root.
     pub fn ancestors(&self, index: usize) -> impl Iterator<Item = &Node<'p>> {
         std::iter::successors(self.nodes.get(index), |node| {
-            self.nodes.get(node.parent as usize).filter(|_| node.depth > 0)
+            if node.depth > 0 { self.nodes.get(node.parent as usize) } else { None }
         })
     }
 

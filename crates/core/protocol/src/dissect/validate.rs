@@ -99,7 +99,8 @@ pub fn validate(records: &[u8], carrier: Carrier, inside: usize) -> Validation {
     let mut check = Check { found: Validation::default(), carrier, index: 0, start: 0, previous: None };
     while let Some(rest) = records.get(check.start..).filter(|rest| !rest.is_empty()) {
         let Some(size) = check.batch(rest, check.start < inside) else { break };
-        (check.index, check.start) = (check.index + 1, check.start + size);
+        check.index += 1;
+        check.start += size;
     }
     if records.is_empty() && matches!(carrier, Carrier::Produce { version: 3.., .. }) {
         let text = "there is no batch, but Produce v3 and later need exactly one for each partition".to_owned();

@@ -285,7 +285,9 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         nullable: bool,
     ) -> Result<(), Halt> {
         let has_role = member.field().is_some_and(|field| field.role != FieldRole::None);
-        if let Some((rest, number)) = integer(member.ty(), *input).filter(|_| !has_role) {
+        if let Some((rest, number)) = integer(member.ty(), *input)
+            && !has_role
+        {
             let at = self.span(input.offset(), rest);
             *input = rest;
             self.emit(member, Value::Int(number), at);

@@ -84,7 +84,8 @@ impl Outline {
         if let Some(branches) = schema.get("oneOf").and_then(Value::as_array) {
             let mut others = branches.iter().filter(|branch| branch.get("type").is_none_or(|ty| ty != "null"));
             // Of several types, the data doesn't say which it has.
-            return others.next().filter(|_| others.next().is_none()).and_then(Self::of_json_schema);
+            let (Some(only), None) = (others.next(), others.next()) else { return None };
+            return Self::of_json_schema(only);
         }
         if let Some(fields) = schema.get("properties").and_then(Value::as_object) {
             return Self::of_struct(

@@ -111,7 +111,7 @@ impl SavedRegistry {
                 entry.has_conflict |= schema.is_ok();
             }
         }
-        let version = version.filter(|_| qualified.is_some());
+        let version = if qualified.is_some() { version } else { None };
         if let Some(version) = version {
             // In the `_schemas` topic, a later row replaces an earlier one.
             self.subjects.entry(subject.to_string()).or_default().insert(version, Version { schema, is_deleted });

@@ -10,6 +10,7 @@ use crate::dissect::{
     ClientId, DecodeOptions, DecodeOutcome, Interest, Marks, MessageLayout, SecretAccess, Verdict, Visitor, dissect,
 };
 use crate::protocol::{Catalog, Side};
+use crate::wire::frame::header_offset;
 use foldhash::quality::FixedState;
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
@@ -104,7 +105,10 @@ impl<'p> RepairBudget<'p> {
 
     /// Returns what the decoder makes of a message, if a diagnosis would search it.
     fn misfit(&self, layout: &MessageLayout<'p>, frame: &[u8]) -> Option<DecodeOutcome> {
-        let body = layout.body.filter(|_| layout.truncated == 0 && !layout.marks.has(Marks::MISFRAMED))?;
+        if layout.truncated > 0 || layout.marks.has(Marks::MISFRAMED) {
+            return None;
+        }
+        let body = layout.body?;
         // Batches aren't searched, but the data that members of a group exchange is.
         let options = DecodeOptions::new(self.catalog);
         let mut checker = Checker { options: (!body.has_records() && !body.has_secrets()).then_some(options) };
@@ -124,7 +128,7 @@ impl<'p> RepairBudget<'p> {
         let is_sealed = layout.marks.has(Marks::SEALED);
         // Whether a sealed request is searched mustn't show that it has the same secret as another one.
         let hash = (frame.len() <= MAX_KNOWN_SIZE && !is_sealed).then(|| {
-            let start = if layout.has_size { 4 } else { 0 };
+            let start = header_offset(layout.has_size);
             FixedState::default().hash_one((plan, without_correlation_id(frame, start, layout.side == Side::Request)))
         });
         let Spent { steps, searched, series } = &mut self.spent;

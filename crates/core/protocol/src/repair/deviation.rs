@@ -210,10 +210,13 @@ impl Place {
             Content::Text => add(Deviation::Characters, 4),
             Content::Bytes => {}
             Content::Records => {
-                [Deviation::Batches, Deviation::NoLength].into_iter().for_each(|deviation| add(deviation, 12))
+                add(Deviation::Batches, 12);
+                add(Deviation::NoLength, 12);
             }
             Content::Elements => {
-                (0..=4).for_each(|count| add(Deviation::Count(count), 15));
+                for count in 0..=4 {
+                    add(Deviation::Count(count), 15);
+                }
                 add(Deviation::NoLength, 12);
             }
         }

@@ -70,7 +70,9 @@ impl<'p> Inspection<'p> {
     }
 
     fn withhold(&mut self, span: Span) {
-        self.withheld.extend((span.buffer == 0).then_some(span.start..span.end()));
+        if span.buffer == 0 {
+            self.withheld.push(span.start..span.end());
+        }
     }
 }
 
@@ -119,7 +121,9 @@ impl<'p> Visitor<'p> for Inspection<'p> {
         match (part, self.payloads.last_mut()) {
             (Part::Trailing(_), _) => self.note(None, span),
             (Part::ByteLength { length, compact }, Some(payload)) if payload.prefix.start == span.start => {
-                (payload.prefix, payload.length, payload.is_compact) = (span, length, compact);
+                payload.prefix = span;
+                payload.length = length;
+                payload.is_compact = compact;
             }
             _ => {}
         }

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use crate::dissect::{MessageLayout, Value, primitive};
 use crate::protocol::{Field, Plan, Struct, Type};
 use crate::wire;
+use crate::wire::frame::header_offset;
 use crate::wire::{Bytes, Parsed};
 
 use crate::repair::deviation::{Content, Shape};
@@ -68,7 +69,7 @@ pub(super) struct Read<'b, 'p> {
 /// Reads the header and the body of a complete frame.
 pub(super) fn parse<'b, 'p>(layout: &MessageLayout<'p>, frame: &'b [u8]) -> Result<Read<'b, 'p>, Stop> {
     let body = layout.body.ok_or(Stop::NotExamined)?;
-    let (_, input) = Bytes::new(frame).split(if layout.has_size { 4 } else { 0 });
+    let (_, input) = Bytes::new(frame).split(header_offset(layout.has_size));
     let mut parser = Parser { plan: body, input, columns: Columns::new(), values: 0 };
     for plan in layout.header.into_iter().chain([body]) {
         parser.plan = plan;

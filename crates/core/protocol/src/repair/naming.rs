@@ -11,7 +11,7 @@ use crate::repair::deviation::{Deviation, Reach, Shape};
 use crate::repair::excerpt::hex;
 use crate::repair::search::Attempt;
 use crate::repair::walk::{Edit, Step, Target, Trace};
-use crate::repair::{Kind, Mistake, Repair, wording};
+use crate::repair::{Kind, Mistake, Repair, Versions, wording};
 
 /// What the wording depends on, besides the attempt.
 #[derive(Clone, Copy)]
@@ -31,12 +31,19 @@ struct Named<'p> {
     repair: Repair,
     /// Versions with the same layout for these bytes.
     versions: Vec<i16>,
-    /// For another version: its steps, and the offset and name at which they differ from the right ones.
-    other: Option<(Steps<'p>, usize, &'p str)>,
+    /// Set if the repair reads the bytes as another version.
+    other: Option<OtherVersion<'p>>,
 }
 
-/// The names and offsets of the values that are read.
-type Steps<'p> = Vec<(&'p str, usize)>;
+/// How another version reads the bytes.
+#[derive(PartialEq)]
+struct OtherVersion<'p> {
+    /// The names and offsets of the values that it reads.
+    values: Vec<(&'p str, usize)>,
+    /// Where it first differs from the message's own version, and the name of the field there.
+    offset: usize,
+    name: &'p str,
+}
 
 pub(super) fn span(range: &Range<usize>) -> Span {
     Span { buffer: 0, start: range.start as u32, len: range.len() as u32 }
@@ -63,7 +70,7 @@ impl<'p> Naming<'_, '_, 'p> {
         // That a field of the version is missing or surplus is no other explanation than the version.
         let versions = all.iter().filter(|named| named.repair.edits.is_empty());
         let versions: Vec<(usize, u32)> =
-            versions.filter_map(|named| Some((named.other.as_ref()?.1, named.repair.cost))).collect();
+            versions.filter_map(|named| Some((named.other.as_ref()?.offset, named.repair.cost))).collect();
         all.retain(|named| match named.repair.mistakes.as_slice() {
             [Mistake { kind: Kind::MissingField | Kind::SurplusField, span, .. }] if named.other.is_none() => {
                 let limit = named.repair.cost.saturating_add(CLOSE);
@@ -81,27 +88,37 @@ impl<'p> Naming<'_, '_, 'p> {
             Some(self.mistake(habit.deviation, habit.reach, first, own.count() as u32))
         });
         let is_other = fit.target.body.version != self.target.body.version;
-        let other = is_other.then(|| {
-            let mut pairs = self.steps.iter().zip(&steps);
-            let key = |step: &Step<'p>| (step.name, step.offset, step.place.shape);
-            let own = pairs.find(|(own, other)| key(own) != key(other));
-            let own =
-                own.map(|(own, other)| (own.offset.min(other.offset), if own.name.is_empty() { other } else { own }));
-            // If all steps agree up to the tagged fields of a struct, only the other version has the next one.
-            let at_tags = self.steps.last().filter(|last| last.place.shape == Shape::End { has_tags: true });
-            let tagged = at_tags.zip(steps.get(self.steps.len())).map(|(last, field)| (last.offset, field));
-            let (offset, step) = own.or(tagged).or(self.steps.last().map(|last| (last.offset, last))).unzip();
-            let steps = steps.iter().map(|step| (step.name, step.offset)).collect();
-            (steps, offset.unwrap_or(self.target.start), step.map_or("", |step| step.name))
-        });
+        let versions =
+            Versions { header: fit.target.header.map(|header| header.version), body: fit.target.body.version };
         let repair = Repair {
             mistakes: mistakes.collect(),
             edits: edits.iter().map(|edit| (edit.range.clone(), edit.expected.clone())).collect(),
-            versions: is_other.then(|| (fit.target.header.map(|header| header.version), fit.target.body.version)),
+            versions: is_other.then_some(versions),
             cost: fit.cost,
             prior: fit.prior,
         };
-        Named { repair, versions: vec![fit.target.body.version], other }
+        Named { repair, versions: vec![versions.body], other: is_other.then(|| self.other_version(&steps)) }
+    }
+
+    fn other_version(&self, steps: &[Step<'p>]) -> OtherVersion<'p> {
+        let (offset, name) = self.first_difference(steps);
+        OtherVersion { values: steps.iter().map(|step| (step.name, step.offset)).collect(), offset, name }
+    }
+
+    /// The offset at which the steps of another version first differ, and the name of the field there.
+    fn first_difference(&self, other_steps: &[Step<'p>]) -> (usize, &'p str) {
+        let key = |step: &Step<'p>| (step.name, step.offset, step.place.shape);
+        if let Some((own, other)) = self.steps.iter().zip(other_steps).find(|(own, other)| key(own) != key(other)) {
+            let name = if own.name.is_empty() { other.name } else { own.name };
+            return (own.offset.min(other.offset), name);
+        }
+        let Some(last) = self.steps.last() else { return (self.target.start, "") };
+        // If all steps agree up to the tagged fields of a struct, only the other version has the next one.
+        let is_at_tags = last.place.shape == Shape::End { has_tags: true };
+        match other_steps.get(self.steps.len()) {
+            Some(tagged) if is_at_tags => (last.offset, tagged.name),
+            _ => (last.offset, last.name),
+        }
     }
 
     fn mistake(&self, deviation: Deviation, reach: Reach, edit: &Edit, more: u32) -> Mistake {
@@ -111,12 +128,11 @@ impl<'p> Naming<'_, '_, 'p> {
         let is_shown = !self.withheld.iter().any(|it| it.start < span.end() && span.start < it.end);
         let (kind, mut text) = wording::deviation(deviation, edit, &path, is_shown);
         if more > 0 && deviation != Deviation::Rest {
-            let what = if matches!(reach, Reach::Site(_)) { ["element", "elements"] } else { ["place", "places"] };
-            text.extend([
-                " (and likewise in ",
-                &counted(more.into(), &format!("more {}", what[0]), &format!("more {}", what[1])),
-                ")",
-            ]);
+            let count = match reach {
+                Reach::Site(_) => counted(more.into(), "more element", "more elements"),
+                _ => counted(more.into(), "more place", "more places"),
+            };
+            text.extend([" (and likewise in ", &count, ")"]);
         }
         let is_known =
             !matches!(deviation, Deviation::Missing | Deviation::Rest) && (is_shown || edit.range.is_empty());
@@ -135,7 +151,7 @@ impl<'p> Naming<'_, '_, 'p> {
 
     /// Adds the mistake of having another version.
     fn with_version(&self, Named { mut repair, mut versions, other }: Named<'p>) -> Repair {
-        let Some((_, offset, name)) = other else { return repair };
+        let Some(OtherVersion { offset, name, .. }) = other else { return repair };
         versions.sort_unstable();
         versions.dedup();
         let (found, own, name) = (wording::versions(&versions), self.target.body.version, json_name(name));

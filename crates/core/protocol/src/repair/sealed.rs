@@ -2,6 +2,7 @@
 
 use crate::dissect::{Marks, MessageLayout, after_client_id, find_broker_token, find_token};
 use crate::protocol::{ApiKey, Side};
+use crate::wire::frame::header_offset;
 
 /// The layout with which the message is read if secrets are shown.
 pub(super) fn unsealed<'p>(layout: &MessageLayout<'p>) -> MessageLayout<'p> {
@@ -43,7 +44,7 @@ fn is_login(layout: &MessageLayout<'_>) -> bool {
 }
 
 fn token_offset(layout: &MessageLayout<'_>, frame: &[u8]) -> Option<usize> {
-    let message = frame.get(if layout.has_size { 4 } else { 0 }..)?;
+    let message = frame.get(header_offset(layout.has_size)..)?;
     if layout.side == Side::Response {
         return Some(frame.len() - message.len() + find_broker_token(message)?);
     }

@@ -1,6 +1,8 @@
 //! What is searched: a message or a payload in it, with its other versions. The decoder confirms each repair.
 
-use crate::dissect::{MessageLayout, NullVisitor, Visitor, cost, dissect_payload, payload_plan};
+use crate::dissect::{
+    MessageLayout, NullVisitor, Visitor, cost, dissect_payload, has_unsupported_version, payload_plan,
+};
 use crate::protocol::{ApiKey, Catalog, Plan, Prefix, SchemaKind, Side};
 use arrayvec::ArrayVec;
 use kafkascope_base::sort::SmallCodeSort;
@@ -13,6 +15,9 @@ use crate::repair::search::{Attempt, search};
 use crate::repair::walk::{Step, Target, walk, write_length};
 use crate::repair::{Kind, Mistake, Repair, excerpt, fits};
 
+/// Length of the version that a payload starts with.
+const VERSION_LENGTH: usize = 2;
+
 /// The repairs of the message itself.
 pub(super) fn in_message<'p>(
     catalog: &'p Catalog,
@@ -22,7 +27,7 @@ pub(super) fn in_message<'p>(
 ) -> Option<Candidates> {
     let (target, frame) = (naming.target, naming.target.bytes);
     let others = other_versions(catalog, target.body).flat_map(|body| {
-        let own = catalog.header_for(body, layout.side).filter(|_| target.header.is_some());
+        let own = if target.header.is_some() { catalog.header_for(body, layout.side) } else { None };
         let differs = own.map(|header| header.version) != target.header.map(|header| header.version);
         [Some(Target { header: own, body, ..target }), differs.then_some(Target { body, ..target })]
     });
@@ -35,10 +40,9 @@ pub(super) fn in_message<'p>(
 
 /// Whether a message is an ApiVersions response with the error `UNSUPPORTED_VERSION`.
 pub(super) fn is_version_refusal(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
-    let body = frame.get(if layout.has_size { 8 } else { 4 }..).unwrap_or_default();
     layout.side == Side::Response
         && layout.body.is_some_and(|plan| plan.api_key == Some(ApiKey::API_VERSIONS.0))
-        && body.starts_with(&[0, 35])
+        && has_unsupported_version(frame, layout.has_size)
 }
 
 /// The repairs of data with a schema of its own.
@@ -51,20 +55,25 @@ pub(super) fn in_payload<'p>(
     let Payload { plan, prefix, length, is_compact, .. } = *payload;
     let (start, end) = (prefix.end() as usize, (prefix.end() + length) as usize);
     let has_version = matches!(plan.prefix(), Prefix::Int16(_));
-    if plan.kind != SchemaKind::Data || prefix.len == 0 || has_version && length < 2 {
+    if plan.kind != SchemaKind::Data || prefix.len == 0 || has_version && (length as usize) < VERSION_LENGTH {
         return Some(Candidates::default());
     }
-    let (bytes, first) = (naming.target.bytes.get(..end)?, if has_version { start + 2 } else { start });
+    let bytes = naming.target.bytes.get(..end)?;
+    let first = if has_version { start + VERSION_LENGTH } else { start };
     let target = Target { bytes, start: first, header: None, body: plan, is_request: true };
-    let others = other_versions(catalog, plan).filter(|_| has_version).map(|body| Target { body, ..target });
-    let mut found = repairs(Naming { target, path: &payload.path, ..naming }, &others.collect::<Vec<_>>(), fuel)?;
+    let mut others = Vec::new();
+    if has_version {
+        others.extend(other_versions(catalog, plan).map(|body| Target { body, ..target }));
+    }
+    let mut found = repairs(Naming { target, path: &payload.path, ..naming }, &others, fuel)?;
     if has_version {
         found.repairs.extend(missing_version(catalog, payload, Target { start, ..target }, fuel));
         found.repairs.small_code_sort_by_key(|repair| repair.cost);
     }
     found.repairs.retain_mut(|repair| {
-        let version = repair.versions.take().map(|(_, version)| version);
-        repair.edits.splice(..0, version.map(|version| (start..first, version.to_be_bytes().to_vec())));
+        if let Some(versions) = repair.versions.take() {
+            repair.edits.insert(0, (start..first, versions.body.to_be_bytes().to_vec()));
+        }
         let repaired = repair.edited(bytes).split_off(start);
         let mut own = Vec::new();
         write_length(&mut own, Content::Bytes.form(is_compact), Some(repaired.len()));

@@ -16,6 +16,10 @@ use crate::repair::deviation::{Content, Deviation, Form, Habit, Notation, Place,
 
 /// More bytes after the end of a message are no small mistake, unless they are zeros.
 const MAX_SURPLUS: usize = 16;
+/// The cost of a tagged field in bits, besides that of its value.
+const TAGGED_FIELD_COST: u32 = 6;
+/// Examining this many bytes counts as one step.
+const BYTES_PER_STEP: usize = 16;
 
 /// Bytes, and the layout that they should have.
 #[derive(Debug, Clone, Copy)]
@@ -127,13 +131,17 @@ struct Here {
 
 impl<'w, 'p> Walker<'w, 'p> {
     fn section(&mut self, plan: &'p Plan, in_header: bool) -> Option<()> {
-        (self.plan, self.state.in_header) = (plan, in_header);
+        self.plan = plan;
+        self.state.in_header = in_header;
         self.members(plan.top())
     }
 
     fn members(&mut self, of: &'p Struct) -> Option<()> {
         let site = ptr::from_ref(of).addr();
-        let start = self.step(site, Shape::Start, None).filter(|_| !of.too_deep && !of.unordered)?;
+        let start = self.step(site, Shape::Start, None)?;
+        if of.too_deep || of.unordered {
+            return None;
+        }
         self.surplus(start)?;
         for field in self.plan.untagged(of) {
             self.value(Member::Field(field))?;
@@ -146,10 +154,14 @@ impl<'w, 'p> Walker<'w, 'p> {
     }
 
     fn step(&mut self, site: usize, shape: Shape, member: Option<Member<'p>>) -> Option<Here> {
-        *self.fuel = self.fuel.checked_sub(1).filter(|_| self.state.cost <= self.limit)?;
+        if self.state.cost > self.limit {
+            return None;
+        }
+        *self.fuel = self.fuel.checked_sub(1)?;
         let State { cost, steps, depth, arrays, in_header, ended, .. } = self.state;
         let field = member.and_then(Member::field);
-        let (is_nullable, is_element) = (field.is_some_and(|it| it.nullable), member.is_some() && field.is_none());
+        let is_nullable = field.is_some_and(|field| field.nullable);
+        let is_element = matches!(member, Some(Member::Element(..)));
         let place = Place { shape, is_nullable, is_element, is_top: depth == 0, in_header };
         self.state.steps += 1;
         if let Some(trace) = &mut self.trace {
@@ -170,7 +182,7 @@ impl<'w, 'p> Walker<'w, 'p> {
             Member::Element(element, _) => ptr::from_ref(element).addr(),
         };
         let here = self.step(site, Shape::of(member.ty())?, Some(member))?;
-        self.trace.iter_mut().for_each(|trace| trace.path.push(member));
+        self.push_path(member);
         let (plan, ty, start) = (self.plan, member.ty(), self.at);
         match (here.deviation, here.place.shape) {
             (Some(Deviation::Rest), _) if start < self.bytes.len() => return None,
@@ -187,7 +199,7 @@ impl<'w, 'p> Walker<'w, 'p> {
             _ => self.structure(member, here)?,
         }
         self.surplus(here)?;
-        self.trace.iter_mut().for_each(|trace| trace.path.truncate(trace.path.len().saturating_sub(1)));
+        self.pop_path();
         Some(())
     }
 
@@ -230,23 +242,27 @@ impl<'w, 'p> Walker<'w, 'p> {
 
     fn sized(&mut self, member: Member<'p>, (content, is_compact): (Content, bool), here: Here) -> Option<()> {
         let (start, own) = (self.at, content.form(is_compact));
-        let length =
-            self.length(content, is_compact, here).filter(|it| *it != Length::Null || here.place.is_nullable)?;
-        let length = if let Length::Of(length) = length { Some(length) } else { None };
+        let length = match self.length(content, is_compact, here)? {
+            Length::Of(length) => Some(length),
+            Length::Null if here.place.is_nullable => None,
+            Length::Null => return None,
+        };
         if here.deviation.is_some() {
             self.edit(here, start, length, |out| write_length(out, own, length));
         }
         self.add(cost::length(length));
         let length = length.unwrap_or(0);
         if let Type::Array(id) | Type::CompactArray(id) = member.ty() {
-            (self.state.depth, self.state.arrays) = (self.state.depth + 1, self.state.arrays + 1);
+            self.state.depth += 1;
+            self.state.arrays += 1;
             let element = self.plan.element(id);
             (0..length as u32).try_for_each(|index| self.value(Member::Element(element, index)))?;
-            (self.state.depth, self.state.arrays) = (self.state.depth - 1, self.state.arrays - 1);
+            self.state.depth -= 1;
+            self.state.arrays -= 1;
             return Some(());
         }
         let bytes = self.take(length)?;
-        self.spend(length.min(256) / 16);
+        self.spend(length.min(cost::SAMPLE) / BYTES_PER_STEP);
         let cost = match content {
             Content::Text => cost::text(bytes)?,
             Content::Records if member.field().is_none_or(|field| &*field.name != "UnalignedRecords") => {
@@ -287,11 +303,12 @@ impl<'w, 'p> Walker<'w, 'p> {
             (_, None) => Length::Null,
             (Some(Deviation::Batches), _) => Length::Of(self.batches(self.rest())),
             (Some(Deviation::Characters), Some(count)) => {
-                self.spend(count.min(self.rest().len()) / 16);
-                let starts = self.rest().iter().enumerate().filter(|(_, byte)| *byte & 0xc0 != 0x80);
+                self.spend(count.min(self.rest().len()) / BYTES_PER_STEP);
+                let starts = self.rest().iter().enumerate().filter(|(_, byte)| !is_utf8_continuation(**byte));
                 Length::Of(starts.map(|(at, _)| at).chain([self.rest().len()]).nth(count)?)
             }
-            (_, Some(length)) => Length::Of(Some(length).filter(|length| *length <= self.rest().len())?),
+            (_, Some(length)) if length > self.rest().len() => return None,
+            (_, Some(length)) => Length::Of(length),
         })
     }
 
@@ -333,7 +350,7 @@ impl<'w, 'p> Walker<'w, 'p> {
                 self.tagged(field, start, size as usize, here)?;
             } else {
                 let bytes = self.take(size as usize)?;
-                self.add(cost::bytes(bytes).saturating_add(6));
+                self.add(cost::bytes(bytes).saturating_add(TAGGED_FIELD_COST));
             }
         }
         Some(())
@@ -343,7 +360,7 @@ impl<'w, 'p> Walker<'w, 'p> {
         let start = self.at;
         let edits = self.trace.as_ref().map(|trace| trace.edits.len());
         self.state.depth += 1;
-        self.add(6);
+        self.add(TAGGED_FIELD_COST);
         self.value(Member::Field(field))?;
         self.state.depth -= 1;
         // A further change within the value would need another size.
@@ -352,9 +369,9 @@ impl<'w, 'p> Walker<'w, 'p> {
         }
         // The size belongs before the value, but is only known after it.
         let end = std::mem::replace(&mut self.at, start);
-        self.trace.iter_mut().for_each(|trace| trace.path.push(Member::Field(field)));
+        self.push_path(Member::Field(field));
         self.edit(here, start, None, |out| uvarint(out, (end - start) as u32));
-        self.trace.iter_mut().for_each(|trace| trace.path.truncate(trace.path.len().saturating_sub(1)));
+        self.pop_path();
         self.at = end;
         Some(())
     }
@@ -365,10 +382,16 @@ impl<'w, 'p> Walker<'w, 'p> {
         let before = self.trace.as_ref().map_or(0, |trace| trace.edits.len());
         self.bytes = all.get(..self.at + size)?;
         self.state.depth += 1;
-        self.add(6);
+        self.add(TAGGED_FIELD_COST);
         let is_read = self.value(Member::Field(field)).is_some() && self.rest().is_empty();
-        (self.bytes, self.state.depth) = (all, self.state.depth - 1);
-        if let Some(trace) = self.trace.as_mut().filter(|trace| is_read && trace.edits.len() > before) {
+        self.bytes = all;
+        self.state.depth -= 1;
+        if !is_read {
+            return None;
+        }
+        if let Some(trace) = &mut self.trace
+            && trace.edits.len() > before
+        {
             let inner = trace.edits.iter().skip(before);
             let size = inner.fold(size, |size, edit| size + edit.expected.len() - edit.range.len());
             let (mut expected, path) = (Vec::new(), String::new());
@@ -377,7 +400,7 @@ impl<'w, 'p> Walker<'w, 'p> {
                 .edits
                 .insert(before, Edit { range, expected, habit: usize::MAX, place: here.place, path, length: None });
         }
-        is_read.then_some(())
+        Some(())
     }
 
     #[inline]
@@ -394,7 +417,7 @@ impl<'w, 'p> Walker<'w, 'p> {
             }
             Some(Deviation::SurplusRest) => {
                 let rest = self.take(self.rest().len())?;
-                self.spend(rest.len() / 16);
+                self.spend(rest.len() / BYTES_PER_STEP);
                 if rest.len() > MAX_SURPLUS && !cost::is_padding(rest) {
                     return None;
                 }
@@ -438,6 +461,18 @@ impl<'w, 'p> Walker<'w, 'p> {
         Some(value)
     }
 
+    fn push_path(&mut self, member: Member<'p>) {
+        if let Some(trace) = &mut self.trace {
+            trace.path.push(member);
+        }
+    }
+
+    fn pop_path(&mut self) {
+        if let Some(trace) = &mut self.trace {
+            trace.path.pop();
+        }
+    }
+
     fn rest(&self) -> &'w [u8] {
         self.bytes.get(self.at..).unwrap_or_default()
     }
@@ -461,6 +496,10 @@ impl<'w, 'p> Walker<'w, 'p> {
 enum Length {
     Null,
     Of(usize),
+}
+
+fn is_utf8_continuation(byte: u8) -> bool {
+    byte & 0xc0 == 0x80
 }
 
 fn is_all_ones(bytes: &[u8]) -> bool {
@@ -494,8 +533,12 @@ fn write_empty(out: &mut Vec<u8>, plan: &Plan, ty: Type, is_nullable: bool) {
         (_, Type::Struct(_)) if is_nullable => out.push(0xff),
         (_, Type::Struct(id)) => {
             let of = plan.structure(id);
-            plan.untagged(of).iter().for_each(|field| write_empty(out, plan, field.ty, field.nullable));
-            out.extend(of.flexible.then_some(0));
+            for field in plan.untagged(of) {
+                write_empty(out, plan, field.ty, field.nullable);
+            }
+            if of.flexible {
+                out.push(0);
+            }
         }
         _ => out.resize(out.len() + plan.min_size(ty) as usize, 0),
     }

@@ -51,16 +51,23 @@ pub(super) fn deviation(deviation: Deviation, edit: &Edit, path: &str, is_shown:
         ),
         (_, Shape::Sized { content, is_compact }) => {
             let (kind, text) = length(deviation, name, content, is_compact);
-            let unit = if content == Content::Elements { ["element follows", "elements follow"] } else { BYTES };
-            let follows = edit.length.filter(|_| is_shown && matches!(kind, Kind::OffByOne | Kind::Length));
-            let follows = follows.map(|length| format!(", and {}", counted(length as u64, unit[0], unit[1])));
-            (kind, text + &follows.unwrap_or_default())
+            match edit.length {
+                Some(length) if is_shown && matches!(kind, Kind::OffByOne | Kind::Length) => {
+                    (kind, format!("{text}, and {}", what_follows(content, length as u64)))
+                }
+                _ => (kind, text),
+            }
         }
         _ => (Kind::Length, format!("{name} is written in another way")),
     }
 }
 
-const BYTES: [&str; 2] = ["byte follows", "bytes follow"];
+fn what_follows(content: Content, length: u64) -> String {
+    match content {
+        Content::Elements => counted(length, "element follows", "elements follow"),
+        _ => counted(length, "byte follows", "bytes follow"),
+    }
+}
 
 fn length(deviation: Deviation, name: &str, content: Content, is_compact: bool) -> (Kind, String) {
     let own = content.form(is_compact);

@@ -13,6 +13,25 @@ use super::number::{be_i16, be_i32, be_u32};
 use super::{Bytes, Parsed, complete, int32, length16, read, sized, uint32};
 use crate::protocol::ApiKey;
 
+/// Length of the size field that a frame starts with.
+pub const SIZE_LENGTH: usize = 4;
+/// Length of the API key and version, which precede the correlation id of a request.
+pub(crate) const API_AND_VERSION_LENGTH: usize = 4;
+/// Length of a correlation id.
+pub(crate) const CORRELATION_ID_LENGTH: usize = 4;
+
+/// Offset of the header. Enclosed and pasted messages may have no size before it.
+#[inline]
+pub fn header_offset(has_size: bool) -> usize {
+    if has_size { SIZE_LENGTH } else { 0 }
+}
+
+/// Offset of the body of a response whose header has no tagged fields.
+#[inline]
+pub(crate) fn response_body_offset(has_size: bool) -> usize {
+    header_offset(has_size) + CORRELATION_ID_LENGTH
+}
+
 /// The size field of a frame. Negative sizes are too large for any limit.
 #[inline]
 pub fn frame_size(frame: &[u8]) -> Option<u32> {

@@ -283,9 +283,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             self.sized(input, value_length, value, |walker, bytes, at| {
                 let given = options.decoders.and_then(|decoders| decoders.for_header(walker.state.formats, name));
                 let format = given.or_else(|| known_format(name, bytes));
-                match format.filter(|_| walker.secret_policy == SecretPolicy::ShowAll) {
-                    Some(format) => walker.visitor.content(Member::Field(value), bytes, format, at),
-                    None => walker.emit(Member::Field(value), Value::Bytes(Some(bytes)), at),
+                match format {
+                    Some(format) if walker.secret_policy == SecretPolicy::ShowAll => {
+                        walker.visitor.content(Member::Field(value), bytes, format, at);
+                    }
+                    _ => walker.emit(Member::Field(value), Value::Bytes(Some(bytes)), at),
                 }
             })
         });

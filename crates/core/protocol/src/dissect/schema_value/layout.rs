@@ -168,7 +168,11 @@ impl<'b> Splitter<'_, 'b> {
             (_, Value::Bytes(_)) => true,
             _ => false,
         };
-        is_plausible.then(|| self.accept(input, rest, Piece::Value(field, value)))
+        if !is_plausible {
+            return None;
+        }
+        self.accept(input, rest, Piece::Value(field, value));
+        Some(())
     }
 
     fn data(&mut self, field: &'static Field, extent: Extent, later: &[Step], input: &mut Bytes<'b>) -> Option<()> {
@@ -208,8 +212,14 @@ impl<'b> Splitter<'_, 'b> {
             self.accept(input, *input, Piece::Enter(scope));
             if is_sized {
                 let length = usize::try_from(self.length(input, wire::int32)?).ok()?;
-                let (mut inside, rest) = Some(input.split(length)).filter(|(inside, _)| inside.len() == length)?;
-                self.steps(steps, &mut inside).filter(|()| inside.is_empty())?;
+                if input.len() < length {
+                    return None;
+                }
+                let (mut inside, rest) = input.split(length);
+                self.steps(steps, &mut inside)?;
+                if !inside.is_empty() {
+                    return None;
+                }
                 *input = rest;
             } else {
                 self.steps(steps, input)?;

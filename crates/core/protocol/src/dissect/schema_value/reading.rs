@@ -88,14 +88,21 @@ impl<'p> Reading<'p> {
         let read = |framing, indexes: Option<&[u8]>| {
             let reading = Self::new(framing, Ok(schema), indexes);
             let is_confluent = indexes.is_some() || matches!(framing, Framing::Id(_) | Framing::Guid(_));
-            schema.standard_root().filter(|_| !is_confluent).map_or(reading, |root| reading.with_root(Some(root)))
+            match schema.standard_root() {
+                Some(root) if !is_confluent => reading.with_root(Some(root)),
+                _ => reading,
+            }
         };
         if let Some(header) = header {
             let reading = read(Framing::Header(header.id), header.indexes);
             // Apicurio 3 also has the name before the data.
-            let is_only_here = |name: &&[u8]| wire::read(bytes, message_name) != Some(name);
-            let name = header.message.filter(|_| schema.ty == SchemaType::Protobuf).filter(is_only_here);
-            return name.map_or(reading, |name| reading.with_root(schema.message_named(name))).unpacked(bytes);
+            if let Some(name) = header.message
+                && schema.ty == SchemaType::Protobuf
+                && wire::read(bytes, message_name) != Some(name)
+            {
+                return reading.with_root(schema.message_named(name)).unpacked(bytes);
+            }
+            return reading.unpacked(bytes);
         }
         let [framed, bare] = [Framing::read(bytes), Framing::Bare].map(|framing| read(framing, None));
         let reading = match (framed.framing, schema.ty) {
@@ -201,7 +208,7 @@ impl<'p> Reading<'p> {
     pub fn compressed(self, bytes: &[u8]) -> Option<&[u8]> {
         let is_compressed =
             matches!((self.framing, self.shape), (Framing::Glue { is_compressed: true, .. }, Shape::Data));
-        bytes.get(self.framing.size()..).filter(|_| is_compressed)
+        if is_compressed { bytes.get(self.framing.size()..) } else { None }
     }
 
     #[inline]

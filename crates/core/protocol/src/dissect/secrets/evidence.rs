@@ -117,7 +117,8 @@ impl SecretEvidence {
     pub fn seal(self, layout: &mut MessageLayout<'_>) {
         layout.marks = layout.marks.with(Marks::SEALED, true);
         if !self.spares_header() {
-            (layout.header, layout.body) = (None, None);
+            layout.header = None;
+            layout.body = None;
         }
     }
 }

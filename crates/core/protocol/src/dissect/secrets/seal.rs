@@ -52,7 +52,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         let start = *input;
         // Without a size, the header isn't where the layout has it.
-        let header = layout.header.filter(|_| !layout.marks.has(Marks::UNSIZED));
+        let header = if layout.marks.has(Marks::UNSIZED) { None } else { layout.header };
         if !header.is_some_and(|header| self.sealed_header(input, layout.side, header)) {
             self.sealed_fault(*input, if self.is_request { "request" } else { "response" });
         } else if let Some(body) = layout.body {

@@ -9,7 +9,7 @@ use crate::dissect::primitive::primitive;
 use crate::dissect::skip::{after_outline, after_tagged_fields};
 use crate::dissect::{DecodeOptions, Marks, Member, MessageLayout, RequestHead, Span, Value, Visitor, dissect};
 use crate::protocol::{ApiKey, Catalog, FieldRole, Plan, Secret, Sensitivity, Side};
-use crate::wire::frame::{correlation_id, frame_size};
+use crate::wire::frame::{API_AND_VERSION_LENGTH, CORRELATION_ID_LENGTH, SIZE_LENGTH, correlation_id, frame_size};
 use crate::wire::{self, Bytes};
 
 /// The bytes of API key, version, correlation id, and the length of the client id.
@@ -24,7 +24,11 @@ pub(super) const MIN_DIGEST: u32 = 16;
 /// The header and body of a frame.
 #[inline]
 pub(super) fn without_size<'b>(layout: &MessageLayout<'_>, frame: &'b [u8]) -> &'b [u8] {
-    if layout.has_size && !layout.marks.has(Marks::UNSIZED) { frame.get(4..).unwrap_or_default() } else { frame }
+    if layout.has_size && !layout.marks.has(Marks::UNSIZED) {
+        frame.get(SIZE_LENGTH..).unwrap_or_default()
+    } else {
+        frame
+    }
 }
 
 /// Whether a message is complete, has a known layout, and ends where that does.
@@ -80,7 +84,7 @@ pub fn starts_with_header(message: &[u8]) -> bool {
 
 /// Whether a frame looks like a token without a request header, with or without a size before it.
 pub fn is_bare_token(frame: &[u8]) -> bool {
-    let message = frame.get(4..).unwrap_or_default();
+    let message = frame.get(SIZE_LENGTH..).unwrap_or_default();
     !starts_with_header(message) && (find_token(message).is_some() || find_token(frame).is_some())
 }
 
@@ -98,7 +102,11 @@ pub(super) fn has_token_in_header(message: &[u8], missing: u32) -> bool {
         let has_room = (1..=rest.len() + missing as usize).contains(&length);
         has_room && high < b' ' && is_client_id(rest.get(..length).unwrap_or(rest))
     };
-    !has_client_id() && message.get(4..).and_then(find_token).is_some_and(|offset| offset < 4)
+    !has_client_id()
+        && message
+            .get(API_AND_VERSION_LENGTH..)
+            .and_then(find_token)
+            .is_some_and(|offset| offset < CORRELATION_ID_LENGTH)
 }
 
 /// The body of a request, with the tagged fields of its header. Whether it has these depends on its API key.
@@ -118,8 +126,9 @@ pub(super) fn may_have_secret(plan: &Plan, message: &[u8]) -> bool {
 
 /// Whether the body of a SaslHandshake has a valid name of a mechanism (RFC 4422, section 3.1).
 pub(super) fn names_mechanism(body: &[u8]) -> bool {
-    let name = body.get(2..).unwrap_or_default();
-    name.len() <= 20 && name.iter().all(|byte| matches!(byte, b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_'))
+    const MAX_NAME: usize = 20;
+    let name = body.get(size_of::<i16>()..).unwrap_or_default();
+    name.len() <= MAX_NAME && name.iter().all(|byte| matches!(byte, b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_'))
 }
 
 /// What follows the client id. If that isn't a name, the header may have lost or gained a field, so this includes what
@@ -211,7 +220,7 @@ impl<'p> Visitor<'p> for SecretSearch<'p> {
 pub(super) fn contains_request_with_secrets(catalog: &Catalog, bytes: &[u8]) -> bool {
     memchr::memchr_iter(0, bytes).any(|offset| {
         let Some(frame @ [0, 0, _, _, 0, 1..=255, 0, ..]) = bytes.get(offset..) else { return false };
-        let Some(head) = frame.get(4..).and_then(RequestHead::read) else { return false };
+        let Some(head) = frame.get(SIZE_LENGTH..).and_then(RequestHead::read) else { return false };
         let header_size = FIXED_HEADER + head.client_id.map_or(0, <[u8]>::len);
         // Zeros pass for an empty client id.
         (offset == 0 && head.has_text_client_id() || head.client_id.is_none_or(is_name))
@@ -227,7 +236,7 @@ pub(super) fn cuts_request_with_secrets(catalog: &Catalog, layout: &MessageLayou
     let Some((header, body)) = layout.header.zip(layout.body) else { return false };
     let surplus = after_outline(header, message).and_then(|rest| after_outline(body, rest)).unwrap_or_default();
     let ([0, 0, _, _, 0, key] | [0, 0, _, _, 0, key, 0, ..]) = *surplus else { return false };
-    let is_cut = frame_size(surplus).is_some_and(|size| size as usize > FIXED_HEADER.max(surplus.len() - 4));
+    let is_cut = frame_size(surplus).is_some_and(|size| size as usize > FIXED_HEADER.max(surplus.len() - SIZE_LENGTH));
     is_cut && catalog.has_secrets(ApiKey(key.into()), Side::Request)
 }
 

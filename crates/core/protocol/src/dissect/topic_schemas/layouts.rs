@@ -100,16 +100,20 @@ impl<'p> TopicSchemas<'p> {
                 continue;
             };
             let Ok(schema) = first.schema else {
-                damaged = damaged.or(Some(first).filter(|_| times != Times::Early));
+                if times != Times::Early {
+                    damaged.get_or_insert(first);
+                }
                 continue;
             };
-            let second = data.second.and_then(|second| second.schema.ok()).filter(|_| !data.has_third);
+            let second = if data.has_third { None } else { data.second.and_then(|second| second.schema.ok()) };
             let wrapped =
                 Wrapped { schemas: [Some(schema), second], is_given: given.is_some(), ..Wrapped::new(layout) };
             let reading = Reading::wrapped(Some(first), wrapped);
             match SchemaValue::alone(reading, bytes).problem() {
                 Some(problem) if problem.breaks_consumers() => {
-                    damaged = damaged.or(Some(reading).filter(|_| times != Times::Early));
+                    if times != Times::Early {
+                        damaged.get_or_insert(reading);
+                    }
                 }
                 _ => return Some(reading),
             }
@@ -118,7 +122,7 @@ impl<'p> TopicSchemas<'p> {
             return self.valid_without_layout(part, format, header, bytes);
         }
         // If an id is only found inside of a layout, that is where the problem is.
-        let damaged = damaged.filter(|_| given.is_none() && header.is_none());
+        let damaged = if given.is_none() && header.is_none() { damaged } else { None };
         match self.without_layout(part, format, header, bytes) {
             Some(plain) if plain.schema.is_ok() => Some(plain),
             plain => damaged.or(plain),

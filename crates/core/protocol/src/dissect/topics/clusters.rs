@@ -102,7 +102,9 @@ impl TopicNames {
         let position = find(self).or_else(|| {
             self.change_clusters(|clusters, version| {
                 clusters.is_full |= clusters.ids.len() == MAX_CLUSTERS;
-                clusters.ids.extend((clusters.ids.len() < MAX_CLUSTERS).then(|| (version, id.into())));
+                if clusters.ids.len() < MAX_CLUSTERS {
+                    clusters.ids.push((version, id.into()));
+                }
             });
             find(self)
         });

@@ -18,8 +18,11 @@ pub struct NameHistory {
 impl NameHistory {
     /// The version after a message, unless the capture has grown since.
     pub fn version_after(&self, message: u64) -> Option<u64> {
+        if message > self.messages {
+            return None;
+        }
         let count = self.versions.partition_point(|(first, _)| *first <= message);
-        let (_, version) = self.versions.get(count.checked_sub(1)?).filter(|_| message <= self.messages)?;
+        let (_, version) = self.versions.get(count.checked_sub(1)?)?;
         Some(*version)
     }
 }

@@ -122,7 +122,10 @@ impl Table {
     pub(super) fn note_use(&mut self, id: TopicId) {
         match self.ids.get_mut(&id) {
             Some(entry) => entry.is_used = true,
-            None => self.unnamed.extend(Some(id).filter(|_| self.unnamed.len() < MAX_TOPICS)),
+            None if self.unnamed.len() < MAX_TOPICS => {
+                self.unnamed.insert(id);
+            }
+            None => {}
         }
     }
 
@@ -238,7 +241,8 @@ impl Table {
         let generation = generation.unwrap_or_else(|| topics.add(None));
         let from = topics.successors.last().map_or(time, |last| last.from.max(time));
         topics.successors.push(Successor { since: self.version() + 1, from, generation });
-        (topics.is_deleted, self.has_generations) = (false, true);
+        topics.is_deleted = false;
+        self.has_generations = true;
         generation
     }
 
@@ -317,10 +321,11 @@ impl Name {
 }
 
 impl Report {
-    fn contradict(&mut self, given: (TopicId, &Arc<str>), found: (TopicId, &str)) {
+    fn contradict(&mut self, (given_id, given_name): (TopicId, &Arc<str>), (found_id, found_name): (TopicId, &str)) {
         // A capture is read several times.
-        if self.contradicted.insert(given.0) {
-            let (given, found) = ((given.0, given.1.clone()), (found.0, found.1.into()));
+        if self.contradicted.insert(given_id) {
+            let given = (given_id, given_name.clone());
+            let found = (found_id, found_name.into());
             self.contradictions.push(Contradiction { given, found });
         }
     }

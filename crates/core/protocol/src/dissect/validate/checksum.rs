@@ -21,9 +21,14 @@ const LENGTHS: [(i64, &str); 9] = [
     (-49, ", because it only counts the records"),
 ];
 
-type Algorithm = (&'static str, fn(&[u8]) -> u32);
-const CRC_32: Algorithm = ("CRC-32", crc32fast::hash);
-const CRC_32C: Algorithm = ("CRC-32C", crc32c::crc32c);
+#[derive(Clone, Copy)]
+struct Algorithm {
+    name: &'static str,
+    hash: fn(&[u8]) -> u32,
+}
+
+const CRC_32: Algorithm = Algorithm { name: "CRC-32", hash: crc32fast::hash };
+const CRC_32C: Algorithm = Algorithm { name: "CRC-32C", hash: crc32c::crc32c };
 
 /// The fields at which a checksum can start, the right one first.
 const BATCH_STARTS: &[(usize, &str)] = &[
@@ -104,13 +109,18 @@ fn cause(batch: &[u8], magic: u8, stored: u32) -> Option<String> {
     let mut blank = batch.to_vec();
     blank.get_mut(position(magic))?.fill(0);
     let &(start, field) = starts.first()?;
-    if magic == 2 && own.1(blank.get(start..RECORD_BATCH_OVERHEAD)?) == stored {
+    if magic == 2 && (own.hash)(blank.get(start..RECORD_BATCH_OVERHEAD)?) == stored {
         return Some("it doesn't cover the records".to_owned());
     }
     let mut all = starts.iter().flat_map(|start| [(own, start), (other, start)]);
-    let ((name, _), (_, from)) =
-        all.find(|((_, hash), (start, _))| blank.get(*start..).is_some_and(|bytes| hash(bytes) == stored))?;
-    let algorithm = (name != own.0).then(|| format!("is a {name} where format {magic} needs {}", own.0));
-    let range = (*from != field).then(|| format!("starts at {from} instead of {field}"));
-    Some(format!("it {}", algorithm.into_iter().chain(range).collect::<Vec<_>>().join(" and ")))
+    let (used, (_, from)) =
+        all.find(|(algorithm, (start, _))| blank.get(*start..).is_some_and(|bytes| (algorithm.hash)(bytes) == stored))?;
+    let mut mistakes = Vec::new();
+    if used.name != own.name {
+        mistakes.push(format!("is a {} where format {magic} needs {}", used.name, own.name));
+    }
+    if *from != field {
+        mistakes.push(format!("starts at {from} instead of {field}"));
+    }
+    Some(format!("it {}", mistakes.join(" and ")))
 }

@@ -13,6 +13,8 @@ use crate::dissect::{Codec, InflateError, inflate};
 const MAX_RATIO: usize = 256;
 const MAX_INFLATED: usize = 16 << 20;
 
+const GZIP_MAGIC: &[u8] = b"\x1f\x8b";
+const ZSTD_MAGIC: &[u8] = b"\x28\xb5\x2f\xfd";
 const LZ4_MAGIC: &[u8] = b"\x04\x22\x4d\x18";
 const SNAPPY_STREAM: &[u8] = b"\xff\x06\0\0sNaPpY";
 
@@ -36,11 +38,11 @@ const FORMS: [(&str, Decoder); 5] = [
 impl Check {
     /// Checks the first bytes of compressed data at a position in its batch. Returns false if it needs a closer look.
     pub(super) fn frame(&mut self, codec: Codec, magic: u8, data: &[u8], at: usize) -> bool {
-        match (codec.0, data.strip_prefix(LZ4_MAGIC)) {
-            (1, _) => data.starts_with(b"\x1f\x8b"),
-            (2, _) => !data.starts_with(SNAPPY_STREAM),
-            (3, Some(descriptor)) => self.lz4_descriptor(descriptor, magic, at + LZ4_MAGIC.len()).is_some(),
-            (4, _) => data.starts_with(b"\x28\xb5\x2f\xfd"),
+        match (codec, data.strip_prefix(LZ4_MAGIC)) {
+            (Codec::GZIP, _) => data.starts_with(GZIP_MAGIC),
+            (Codec::SNAPPY, _) => !data.starts_with(SNAPPY_STREAM),
+            (Codec::LZ4, Some(descriptor)) => self.lz4_descriptor(descriptor, magic, at + LZ4_MAGIC.len()).is_some(),
+            (Codec::ZSTD, _) => data.starts_with(ZSTD_MAGIC),
             _ => false,
         }
     }
@@ -95,7 +97,7 @@ impl Check {
         // The header checksum of LZ4 has its own rule.
         match inflate(codec, 0, data, limit(data), &mut out) {
             Ok(()) => {
-                if codec.0 == 3 && lz4_size(data).is_some_and(|size| size < data.len()) {
+                if codec == Codec::LZ4 && lz4_size(data).is_some_and(|size| size < data.len()) {
                     let text = format_args!("its records are in several LZ4 frames, but Kafka only reads the first");
                     self.add(Invalid, "lz4-frames", place, text);
                 }
@@ -103,7 +105,7 @@ impl Check {
             }
             Err(InflateError::Limit(_)) => self.found.is_limited = true,
             // Its flags may be the reason.
-            Err(_) if codec.0 == 3 && self.found.flaws.iter().any(|it| it.rule == "lz4-flags") => {}
+            Err(_) if codec == Codec::LZ4 && self.found.flaws.iter().any(|it| it.rule == "lz4-flags") => {}
             Err(_) if self.other_codec((codec, magic), (data, place.clone()), fits) => {}
             Err(_) => {
                 let text = format_args!("its {} data is damaged or ends early, after {} B", codec.name(), out.len());

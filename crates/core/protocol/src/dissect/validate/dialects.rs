@@ -151,7 +151,9 @@ pub(super) fn explain(records: &[u8], count: i32) -> Option<Stop> {
 fn dialect(changes: Changes) -> Dialect {
     let mut dialect = STANDARD;
     for (field, number) in changes {
-        dialect.get_mut(*field).into_iter().for_each(|own| *own = *number);
+        if let Some(own) = dialect.get_mut(*field) {
+            *own = *number;
+        }
     }
     dialect
 }
@@ -216,7 +218,9 @@ impl<'a> Reader<'a> {
     fn field(&mut self, field: usize) -> Result<i64, Stop> {
         let (start, value) = (self.position(), self.number(field));
         let read = (start..self.position(), value.unwrap_or(0));
-        self.record.numbers.get_mut(field).into_iter().for_each(|own| *own = read.clone());
+        if let Some(own) = self.record.numbers.get_mut(field) {
+            *own = read;
+        }
         value.ok_or_else(|| self.stop(field, "is missing or isn't a valid number"))
     }
 

@@ -12,13 +12,11 @@ const PRODUCER_EPOCH: Place<'_> = ("producerEpoch", 51..53);
 const BASE_SEQUENCE: Place<'_> = ("baseSequence", 53..57);
 pub(super) const RECORDS_COUNT: Place<'_> = ("recordsCount", 57..61);
 
-const ZSTD: Codec = Codec(4);
-
 impl Check {
     /// What applies to all formats.
     pub(super) fn format(&mut self, info: BatchInfo) {
         let (magic, offset) = (info.magic, info.base_offset);
-        if info.codec() == ZSTD && magic < 2 {
+        if info.codec() == Codec::ZSTD && magic < 2 {
             let text = format_args!("Attributes name zstd in format {magic}, but zstd needs format 2");
             self.add(Invalid, "zstd", attributes(magic), text);
         }
@@ -63,7 +61,7 @@ impl Check {
             }
             _ => {}
         }
-        if info.codec() == ZSTD && version < 7 {
+        if info.codec() == Codec::ZSTD && version < 7 {
             let text = format_args!("Attributes name zstd, which needs Produce v7 or later");
             self.add(Tolerable, "zstd", attributes(magic), text);
         }

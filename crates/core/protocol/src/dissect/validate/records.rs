@@ -97,7 +97,7 @@ impl Check {
             if self.found.records.len() < MAX_DIGESTS {
                 self.found.records.push(RecordDigest {
                     offset: info.base_offset.saturating_add(delta),
-                    timestamp: Some(timestamp).filter(|_| !info.is_log_append_time()),
+                    timestamp: if info.is_log_append_time() { None } else { Some(timestamp) },
                     parts: [record.key, record.value, Some(record.headers)]
                         .map(|it| FixedState::default().hash_one(it)),
                 });

@@ -7,7 +7,7 @@ use kafkascope_base::small_file;
 use serde_json::Value;
 
 use super::json::parse;
-use super::names::{NamedTypes, name_of};
+use super::names::{NamedTypes, SchemaFile, name_of};
 use super::reader::Reader;
 use super::schema::Schema;
 use crate::record_schemas::registry::{SchemaType, saved_schema};
@@ -25,7 +25,7 @@ pub fn read_file(path: &Path, name: Option<&str>) -> Result<Schema, String> {
 fn read_text(path: &Path, text: &str, name: Option<&str>) -> Result<Schema, String> {
     let main = schema(text)?;
     let mut named_types = NamedTypes::default();
-    named_types.add(&main, "", (path, true));
+    named_types.add(&main, "", SchemaFile { path, is_main: true });
     let selected = name.map(|name| named_types.select(name)).transpose()?.map(|name| Value::from(format!(".{name}")));
     let root = selected.as_ref().unwrap_or(&main);
     let mut reader = Reader::new(&named_types);
@@ -36,7 +36,7 @@ fn read_text(path: &Path, text: &str, name: Option<&str>) -> Result<Schema, Stri
             let (files, unread) = siblings(path)?;
             let mut named_types = named_types.clone();
             for (path, schema) in &files {
-                named_types.add(schema, "", (path, false));
+                named_types.add(schema, "", SchemaFile { path, is_main: false });
             }
             let mut reader = Reader::new(&named_types);
             let ty = reader.read_type(root, "").map_err(|error| match (reader.has_undefined_type, unread) {

@@ -21,16 +21,23 @@ pub(super) struct Definition<'s> {
     pub(super) schema: &'s Value,
     /// The namespace around it.
     pub(super) namespace: String,
-    file: &'s Path,
-    is_in_main: bool,
+    file: SchemaFile<'s>,
+}
+
+/// A file with definitions.
+#[derive(Clone, Copy)]
+pub(super) struct SchemaFile<'s> {
+    pub(super) path: &'s Path,
+    /// It is the one that the user has named, and not one beside it.
+    pub(super) is_main: bool,
 }
 
 impl<'s> NamedTypes<'s> {
     /// The definition of a full name: in the main file, in the file that is named after it, or wherever all agree.
     pub(super) fn find(&self, name: &str) -> Result<Option<&Definition<'s>>, String> {
         let all = self.0.get(name).map_or(&[][..], Vec::as_slice);
-        let in_file = |stem: &str| all.iter().find(|one| one.file.file_stem().is_some_and(|own| own == stem));
-        let preferred = all.iter().find(|one| one.is_in_main).or_else(|| in_file(name));
+        let in_file = |stem: &str| all.iter().find(|one| one.file.path.file_stem().is_some_and(|own| own == stem));
+        let preferred = all.iter().find(|one| one.file.is_main).or_else(|| in_file(name));
         if let Some(preferred) = preferred.or_else(|| in_file(name.rsplit('.').next()?)) {
             return Ok(Some(preferred));
         }
@@ -39,22 +46,27 @@ impl<'s> NamedTypes<'s> {
             ["type", "fields", "symbols", "size"].iter().any(|key| other.schema.get(key) != first.schema.get(key))
         };
         all.iter().find(differs).map_or(Ok(Some(first)), |other| {
-            let (first, other) = (first.file.display(), other.file.display());
+            let (first, other) = (first.file.path.display(), other.file.path.display());
             Err(format!("{first} and {other} define {} in different ways", quoted(name)))
         })
     }
 
-    pub(super) fn add(&mut self, schema: &'s Value, namespace: &str, file: (&'s Path, bool)) {
+    pub(super) fn add(&mut self, schema: &'s Value, namespace: &str, file: SchemaFile<'s>) {
         let object = match schema {
-            Value::Array(types) => return types.iter().for_each(|ty| self.add(ty, namespace, file)),
+            Value::Array(types) => {
+                for ty in types {
+                    self.add(ty, namespace, file);
+                }
+                return;
+            }
             Value::Object(object) => object,
             _ => return,
         };
         let is_named =
             matches!(object.get("type").and_then(Value::as_str), Some("record" | "error" | "enum" | "fixed"));
-        let name = name_of(object, namespace).filter(|_| is_named);
+        let name = if is_named { name_of(object, namespace) } else { None };
         if let Some(name) = &name {
-            let definition = Definition { schema, namespace: namespace.to_owned(), file: file.0, is_in_main: file.1 };
+            let definition = Definition { schema, namespace: namespace.to_owned(), file };
             self.0.entry(name.clone()).or_default().push(definition);
         }
         let inner = name.as_ref().map_or(namespace, |name| name.rsplit_once('.').map_or("", |(inner, _)| inner));

@@ -23,7 +23,8 @@ pub(super) fn file(path: &str) -> Result<Option<&'static File>, String> {
         return Ok(None);
     };
     let parsed = parsed.get_or_init(|| {
-        let package = path.rsplit_once('/').unwrap_or_default().0.replace('/', ".");
+        let (folder, _) = path.rsplit_once('/').unwrap_or_default();
+        let package = folder.replace('/', ".");
         let file = text::parse(path, &format!("syntax = 'proto3'; package {package}; {body}"))?;
         Ok(File { source: None, ..file })
     });

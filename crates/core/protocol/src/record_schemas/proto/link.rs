@@ -20,7 +20,8 @@ pub(super) fn link(units: &[Unit]) -> Result<Definitions, String> {
     let mut linker = Linker { units, is_complete, out: Definitions::default(), symbols, numbers };
     let mut files = Vec::new();
     // Built-in types come last, because they give way to others of the same name.
-    let (built_in, given): (Vec<_>, Vec<_>) = units.iter().enumerate().partition(|it| it.1.origin == Origin::BuiltIn);
+    let (built_in, given): (Vec<_>, Vec<_>) =
+        units.iter().enumerate().partition(|(_, unit)| unit.origin == Origin::BuiltIn);
     for (index, unit) in given.into_iter().chain(built_in) {
         files.push(linker.declare_file(index, unit)?);
     }
@@ -149,7 +150,7 @@ impl<'a> Linker<'a> {
             let descriptor::Message { fields, messages, enums, extensions, .. } = message;
             let inner = Scope { name, path, message: is_new.then_some(index), fields, messages, enums, extensions };
             let nested = self.declare_scope(file, inner)?;
-            if let Some(added) = self.out.messages.get_mut(index).filter(|_| is_new) {
+            if is_new && let Some(added) = self.out.messages.get_mut(index) {
                 added.nested = nested;
             }
         }
@@ -293,7 +294,7 @@ impl<'a> Linker<'a> {
                 || field.oneof.is_some()
                 || matches!(ty, FieldType::Message(_) | FieldType::Group(_)));
         // Descriptors put each `optional` field of proto3 into a oneof of its own.
-        let oneof = field.oneof.filter(|_| !field.proto3_optional && !is_repeated);
+        let oneof = if field.proto3_optional || is_repeated { None } else { field.oneof };
         Ok(Field { name: field.name.clone(), number, ty, is_repeated, has_presence, oneof, comment: None })
     }
 

@@ -67,7 +67,10 @@ impl<'a> Rewriter<'a> {
                 (_, "option") if previous == "import" && first == "import" && depth == 0 => {}
                 (Kind::String, _) if first == "import" && depth == 0 => {
                     if previous.starts_with(['"', '\'']) {
-                        self.out.imports.last_mut().into_iter().for_each(|path| path.push_str(unquote(text)));
+                        // Adjacent strings are one path.
+                        if let Some(path) = self.out.imports.last_mut() {
+                            path.push_str(unquote(text));
+                        }
                     } else {
                         self.out.imports.push(unquote(text).to_owned());
                         self.write("\"_\"");
@@ -157,7 +160,8 @@ impl<'a> Rewriter<'a> {
             if token.kind != Kind::Word && !matches!(token.text, "(" | ")") {
                 return Err(token.unexpected(if parts == 0 { "the name of an option" } else { "'='" }));
             }
-            (token, parts) = (self.lexer.code()?, parts + 1);
+            token = self.lexer.code()?;
+            parts += 1;
         }
         let wanted: &[&str] = match name.text {
             "map_entry" => &["true"],

@@ -72,9 +72,9 @@ pub(crate) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<St
             return Err("this is a list of a registry's schemas; use it with --registry".to_owned());
         }
         _ if is_answer(json) => json,
+        _ if json.get("type").is_some() => return Ok(None),
         _ => {
-            let error = ServerError::from_json(json).filter(|_| json.get("type").is_none());
-            return error.map_or(Ok(None), |ServerError { code, message }| {
+            return ServerError::from_json(json).map_or(Ok(None), |ServerError { code, message }| {
                 Err(format!("the file has an error of the registry instead of a schema: {message} (code {code})"))
             });
         }
@@ -175,7 +175,10 @@ pub(crate) fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
 fn guid(text: &str) -> Option<[u8; 16]> {
     let digits = text.replace('-', "");
     let is_valid = digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    u128::from_str_radix(&digits, 16).ok().filter(|_| is_valid).map(u128::to_be_bytes)
+    if !is_valid {
+        return None;
+    }
+    u128::from_str_radix(&digits, 16).ok().map(u128::to_be_bytes)
 }
 
 fn shortened(text: &str, length: usize) -> String {

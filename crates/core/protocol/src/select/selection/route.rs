@@ -61,9 +61,11 @@ enum Kind<'p, T> {
 }
 
 /// The context of one pass over a message.
-struct Trip<'t, 'p, C> {
+struct Pass<'t, 'p, C> {
     plan: &'p Plan,
-    frame: &'t [u8],
+    /// The offset in the frame at which the input ends: the end of the frame, or of the tagged field that is being read.
+    /// Offsets follow from it, so the input can be a plain slice. That is passed in registers, and `Bytes` isn't.
+    input_end: usize,
     /// Set if the decoder would decode the records of internal topics, which the catalog knows.
     catalog: Option<&'p Catalog>,
     consumer: &'t mut C,
@@ -89,7 +91,8 @@ impl<'p, T: Clone> MessageRoute<'p, T> {
         }
         let Some(body) = complete_body(layout, frame) else { return false };
         let catalog = options.map(|options| options.catalog);
-        let rest = self.body.visit(body, None, &mut Trip { plan: self.plan, frame, catalog, consumer });
+        let rest =
+            self.body.visit(body, None, &mut Pass { plan: self.plan, input_end: frame.len(), catalog, consumer });
         let is_flawless = rest.is_some_and(<[u8]>::is_empty);
         if !is_flawless {
             consumer.reset();
@@ -120,10 +123,11 @@ fn complete_body<'b>(layout: &MessageLayout<'_>, frame: &'b [u8]) -> Option<&'b 
 
 impl<'p, T: Clone> Route<'p, T> {
     fn new(selection: &Selection<'p, T>, structure: &'p Struct, scope: Option<ScopeId>, depth: u32) -> Self {
-        let (plan, own) = (selection.plan, scope.and_then(|scope| selection.scope(scope)));
+        let plan = selection.plan;
+        let own = scope.and_then(|scope| selection.scope(scope));
         let stop = |field: &'p Field, distance| {
-            let selected = own.and_then(|own| own.fields.iter().find(|it| std::ptr::eq(it.field, field)));
-            let targets = selected.map(|it| it.targets.as_slice().into()).unwrap_or_default();
+            let selected = own.and_then(|own| own.fields.iter().find(|selected| std::ptr::eq(selected.field, field)));
+            let targets = selected.map(|selected| selected.targets.as_slice().into()).unwrap_or_default();
             Stop { distance, field, targets, kind: Kind::new(selection, field, selected, depth) }
         };
         let (mut stops, mut distance) = (Vec::new(), 0);
@@ -159,19 +163,22 @@ impl<'p, T: Clone> Kind<'p, T> {
         let plan = selection.plan;
         let route = |id| {
             let structure = plan.structure(id);
-            let is_plain = depth < MAX_DEPTH && !structure.too_deep && !structure.unordered;
-            is_plain.then(|| Box::new(Route::new(selection, structure, selected.and_then(|it| it.inner), depth + 1)))
+            if depth >= MAX_DEPTH || structure.too_deep || structure.unordered {
+                return None;
+            }
+            let scope = selected.and_then(|selected| selected.inner);
+            Some(Box::new(Route::new(selection, structure, scope, depth + 1)))
         };
-        let element_targets = selected.map(|it| it.element_targets.as_slice()).unwrap_or_default();
+        let element_targets = selected.map(|selected| selected.element_targets.as_slice()).unwrap_or_default();
         match (field.ty, field.role) {
             (Type::Struct(id), _) => route(id).map_or(Self::Refused, Self::Struct),
             (Type::Array(id) | Type::CompactArray(id), _) => match plan.element(id) {
                 Element { min_size: 0, .. } | Element { ty: Type::Array(_) | Type::CompactArray(_), .. } => {
                     Self::Refused
                 }
+                Element { ty: Type::Struct(_), .. } if !element_targets.is_empty() => Self::Refused,
                 element @ Element { ty: Type::Struct(id), .. } => {
-                    let route = route(*id).filter(|_| element_targets.is_empty());
-                    route.map_or(Self::Refused, |route| Self::Structs(element, route))
+                    route(*id).map_or(Self::Refused, |route| Self::Structs(element, route))
                 }
                 Element { ty: Type::Records | Type::CompactRecords, .. } => Self::Refused,
                 element => Self::Values(element, element_targets.into()),
@@ -189,9 +196,9 @@ impl<'p, T: Clone> Kind<'p, T> {
 impl<'p, T> Route<'p, T> {
     /// A skipper, if the consumer may not need what is in the struct.
     #[inline]
-    fn skipper<C: FieldConsumer<'p, T>>(&self, trip: &Trip<'_, 'p, C>) -> Option<Skipper<'p>> {
-        let interest = self.scope.map(|(id, interest)| trip.consumer.interest(id, interest))?;
-        (interest != Interest::All).then(|| Skipper::new(trip.plan, interest))
+    fn skipper<C: FieldConsumer<'p, T>>(&self, pass: &Pass<'_, 'p, C>) -> Option<Skipper<'p>> {
+        let interest = self.scope.map(|(id, interest)| pass.consumer.interest(id, interest))?;
+        (interest != Interest::All).then(|| Skipper::new(pass.plan, interest))
     }
 
     #[inline]
@@ -199,24 +206,24 @@ impl<'p, T> Route<'p, T> {
         &self,
         input: &'b [u8],
         element: Option<u32>,
-        trip: &mut Trip<'_, 'p, C>,
+        pass: &mut Pass<'_, 'p, C>,
     ) -> Option<&'b [u8]> {
-        let Some((id, _)) = self.scope else { return self.fields(input, trip) };
-        trip.consumer.enter(id, element);
-        let skipped = self.skipper(trip).and_then(|skipper| skipper.structure(input, self.structure));
-        let rest = skipped.or_else(|| self.fields(input, trip))?;
-        trip.consumer.leave(id);
+        let Some((id, _)) = self.scope else { return self.fields(input, pass) };
+        pass.consumer.enter(id, element);
+        let skipped = self.skipper(pass).and_then(|skipper| skipper.structure(input, self.structure));
+        let rest = skipped.or_else(|| self.fields(input, pass))?;
+        pass.consumer.leave(id);
         Some(rest)
     }
 
-    fn fields<'b, C: FieldConsumer<'p, T>>(&self, mut input: &'b [u8], trip: &mut Trip<'_, 'p, C>) -> Option<&'b [u8]> {
+    fn fields<'b, C: FieldConsumer<'p, T>>(&self, mut input: &'b [u8], pass: &mut Pass<'_, 'p, C>) -> Option<&'b [u8]> {
         for stop in &self.stops {
-            input = stop.read(input.get(stop.distance..)?, trip)?;
+            input = stop.read(input.get(stop.distance..)?, pass)?;
         }
         match input.get(self.tail..)? {
             rest if !self.structure.flexible => Some(rest),
             [0, rest @ ..] => Some(rest),
-            rest => self.tagged_fields(rest, trip),
+            rest => self.tagged_fields(rest, pass),
         }
     }
 
@@ -224,7 +231,7 @@ impl<'p, T> Route<'p, T> {
     fn tagged_fields<'b, C: FieldConsumer<'p, T>>(
         &self,
         input: &'b [u8],
-        trip: &mut Trip<'_, 'p, C>,
+        pass: &mut Pass<'_, 'p, C>,
     ) -> Option<&'b [u8]> {
         let (mut input, count) = wire::uvarint(Bytes::new(input)).ok()?;
         if !has_room(input, count, MIN_TAGGED_SIZE) {
@@ -236,7 +243,11 @@ impl<'p, T> Route<'p, T> {
             let (rest, tag) = wire::uvarint(input).ok()?;
             let (rest, size) = wire::uvarint(rest).ok()?;
             let (rest, value) = wire::take(rest, size as usize).ok()?;
-            stops.find(|stop| stop.field.tag == Some(tag))?.read(value, trip).filter(|rest| rest.is_empty())?;
+            let stop = stops.find(|stop| stop.field.tag == Some(tag))?;
+            let unread = pass.ending_before(rest.as_slice(), |pass| stop.read(value, pass))?;
+            if !unread.is_empty() {
+                return None;
+            }
             input = rest;
         }
         Some(input.as_slice())
@@ -246,7 +257,7 @@ impl<'p, T> Route<'p, T> {
 #[allow(clippy::inline_always, reason = "a call would take longer than reading a value")]
 impl<'p, T> Stop<'p, T> {
     #[inline(always)]
-    fn read<'b, C: FieldConsumer<'p, T>>(&self, input: &'b [u8], trip: &mut Trip<'_, 'p, C>) -> Option<&'b [u8]> {
+    fn read<'b, C: FieldConsumer<'p, T>>(&self, input: &'b [u8], pass: &mut Pass<'_, 'p, C>) -> Option<&'b [u8]> {
         let (field, bytes) = (self.field, Bytes::new(input));
         let (rest, value) = match &self.kind {
             Kind::Int16 => wire::int16(bytes).map(|(rest, number)| (rest, Value::Int(number.into()))).ok()?,
@@ -255,23 +266,26 @@ impl<'p, T> Stop<'p, T> {
             kind @ (Kind::Value | Kind::Topic) => {
                 let (rest, value) = primitive(field.ty, bytes).ok()?;
                 let is_refused = is_null(value) && !field.nullable
-                    || matches!(kind, Kind::Topic) && trip.catalog.is_some_and(|catalog| is_internal(value, catalog));
-                (!is_refused).then_some((rest, value))?
+                    || matches!(kind, Kind::Topic) && pass.catalog.is_some_and(|catalog| is_internal(value, catalog));
+                if is_refused {
+                    return None;
+                }
+                (rest, value)
             }
-            Kind::Struct(route) if !field.nullable => return route.visit(input, None, trip),
+            Kind::Struct(route) if !field.nullable => return route.visit(input, None, pass),
             Kind::Struct(route) => match presence(field, bytes)? {
-                (rest, true) => return route.visit(rest.as_slice(), None, trip),
+                (rest, true) => return route.visit(rest.as_slice(), None, pass),
                 (rest, false) => (rest, Value::NullStruct),
             },
             Kind::Structs(element, route) => {
-                let (input, count) = self.count(input, element, trip)?;
-                let skipped = route.skipper(trip).and_then(|skipper| skipper.elements(input, element, count));
-                return skipped.or_else(|| (0..count).try_fold(input, |input, at| route.visit(input, Some(at), trip)));
+                let (input, count) = self.count(input, element, pass)?;
+                let skipped = route.skipper(pass).and_then(|skipper| skipper.elements(input, element, count));
+                return skipped.or_else(|| (0..count).try_fold(input, |input, at| route.visit(input, Some(at), pass)));
             }
-            Kind::Values(element, targets) => return self.values(input, element, targets, trip),
+            Kind::Values(element, targets) => return self.values(input, element, targets, pass),
             Kind::Refused => return None,
         };
-        trip.emit(&self.targets, Member::Field(field), FieldValue::Value(value), (input, rest.as_slice()));
+        pass.emit(&self.targets, Member::Field(field), FieldValue::Value(value), (input, rest.as_slice()));
         Some(rest.as_slice())
     }
 
@@ -281,16 +295,20 @@ impl<'p, T> Stop<'p, T> {
         &self,
         input: &'b [u8],
         element: &Element,
-        trip: &mut Trip<'_, 'p, C>,
+        pass: &mut Pass<'_, 'p, C>,
     ) -> Option<(&'b [u8], u32)> {
         let is_compact = matches!(self.field.ty, Type::CompactArray(_));
         let bytes = Bytes::new(input);
         let (rest, count) = if is_compact { wire::length_compact(bytes) } else { wire::length32(bytes) }.ok()?;
-        let length = count.or(self.field.nullable.then_some(0))?;
+        let length = match count {
+            Some(count) => count,
+            None if self.field.nullable => 0,
+            None => return None,
+        };
         if !has_room(rest, length, element.min_size) {
             return None;
         }
-        trip.emit(&self.targets, Member::Field(self.field), FieldValue::Array(count), (input, input));
+        pass.emit(&self.targets, Member::Field(self.field), FieldValue::Array(count), (input, input));
         Some((rest.as_slice(), length))
     }
 
@@ -300,25 +318,41 @@ impl<'p, T> Stop<'p, T> {
         input: &'b [u8],
         element: &'p Element,
         targets: &[T],
-        trip: &mut Trip<'_, 'p, C>,
+        pass: &mut Pass<'_, 'p, C>,
     ) -> Option<&'b [u8]> {
-        let (input, count) = self.count(input, element, trip)?;
+        let (input, count) = self.count(input, element, pass)?;
         if targets.is_empty() {
-            return Skipper::new(trip.plan, Interest::None).elements(input, element, count);
+            return Skipper::new(pass.plan, Interest::None).elements(input, element, count);
         }
         (0..count).try_fold(input, |input, at| {
             let (rest, value) = primitive(element.ty, Bytes::new(input)).ok()?;
             if is_null(value) {
                 return None;
             }
-            trip.emit(targets, Member::Element(element, at), FieldValue::Value(value), (input, rest.as_slice()));
+            pass.emit(targets, Member::Element(element, at), FieldValue::Value(value), (input, rest.as_slice()));
             Some(rest.as_slice())
         })
     }
 }
 
-impl<'p, C> Trip<'_, 'p, C> {
-    /// Passes on a value. `from` and `to` are the rest of the frame before and after it.
+impl<'p, C> Pass<'_, 'p, C> {
+    /// The offset in the frame at which the rest of the input starts.
+    #[inline]
+    fn offset(&self, rest: &[u8]) -> usize {
+        self.input_end - rest.len()
+    }
+
+    /// Calls `read` for a part of the input that ends where `rest` starts.
+    #[inline]
+    fn ending_before<R>(&mut self, rest: &[u8], read: impl FnOnce(&mut Self) -> R) -> R {
+        let outer_end = self.input_end;
+        self.input_end = self.offset(rest);
+        let result = read(self);
+        self.input_end = outer_end;
+        result
+    }
+
+    /// Passes on a value. `from` and `to` are the rest of the input before and after it.
     #[allow(clippy::inline_always, reason = "mostly, there are no targets")]
     #[inline(always)]
     fn emit<T>(&mut self, targets: &[T], member: Member<'p>, value: FieldValue<'_>, (from, to): (&[u8], &[u8]))
@@ -326,9 +360,8 @@ impl<'p, C> Trip<'_, 'p, C> {
         C: FieldConsumer<'p, T>,
     {
         for target in targets {
-            let [start, end] =
-                [from, to].map(|part| part.as_ptr().addr().wrapping_sub(self.frame.as_ptr().addr()) as u32);
-            self.consumer.field(target, member, value, Span { buffer: 0, start, len: end - start });
+            let span = Span { buffer: 0, start: self.offset(from) as u32, len: (from.len() - to.len()) as u32 };
+            self.consumer.field(target, member, value, span);
         }
     }
 }
