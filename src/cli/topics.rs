@@ -63,7 +63,7 @@ impl TopicSources {
     /// `is_cut` if `--count` limits it.
     pub(super) fn report(&self, names: &TopicNames, knows_how: bool, is_cut: bool) {
         let (renamed, replaced): (Vec<_>, Vec<_>) =
-            names.contradictions().into_iter().partition(|both| both.given.0 == both.found.0);
+            names.contradictions().into_iter().partition(Contradiction::has_same_id);
         if let Some(Contradiction { given: (id, given), found: (_, found) }) = renamed.first() {
             let (id, more) = (uuid_text(*id), more(renamed.len()));
             let text =

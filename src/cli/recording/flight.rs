@@ -66,8 +66,10 @@ impl<'scope, 'env> Flight<'scope, 'env> {
         let severity = self.severity;
         let serious = || round.alerts.iter().filter(|alert| alert.finding.severity >= severity);
         // Some harm only shows later, such as duplicates when a slow consumer gets to them.
-        let is_covered = |alert: &Alert| self.covered.as_ref().is_some_and(|it| it.contains(&alert.times.1));
-        let first = serious().find(|alert| is_new(alert) && !is_covered(alert)).filter(|_| self.open.is_none());
+        let is_covered =
+            |alert: &Alert| self.covered.as_ref().is_some_and(|covered| covered.contains(&alert.last_sign));
+        let first =
+            if self.open.is_none() { serious().find(|alert| is_new(alert) && !is_covered(alert)) } else { None };
         if first.is_some() && self.count == self.limit {
             writeln!(out, "Not kept: --keep-max {} is reached", self.limit)?;
         } else if let Some(first) = first {

@@ -40,20 +40,24 @@ impl Incident {
     /// Adds a finding if it is new, or updates it. Returns whether it was added.
     pub(super) fn add(&mut self, alert: &Alert, now: Time) -> bool {
         if let Some(known) = self.alerts.iter_mut().find(|known| known.key == alert.key) {
-            *known = Alert { times: (known.times.0.min(alert.times.0), alert.times.1), ..alert.clone() };
+            *known = Alert { first_sign: known.first_sign.min(alert.first_sign), ..alert.clone() };
             return false;
         }
         if !is_new(alert) {
             return false;
         }
-        (self.extended, self.has_more) = (now, self.alerts.len() == MAX_FINDINGS);
-        self.alerts.extend((!self.has_more).then(|| alert.clone()));
-        !self.has_more
+        self.extended = now;
+        if self.alerts.len() == MAX_FINDINGS {
+            self.has_more = true;
+            return false;
+        }
+        self.alerts.push(alert.clone());
+        true
     }
 
     /// The first sign of any of its problems.
     pub(super) fn onset(&self) -> Time {
-        self.alerts.iter().map(|alert| alert.times.0).fold(self.opened, Time::min)
+        self.alerts.iter().map(|alert| alert.first_sign).fold(self.opened, Time::min)
     }
 
     /// From when on its traffic is wanted.
@@ -62,7 +66,7 @@ impl Incident {
     }
 
     pub(super) fn is_over(&self, now: Time) -> bool {
-        let last = self.alerts.iter().map(|alert| alert.times.1).fold(self.extended, Time::max);
+        let last = self.alerts.iter().map(|alert| alert.last_sign).fold(self.extended, Time::max);
         now.since(last) >= QUIET || now.since(self.opened) >= MAX_DURATION
     }
 }

@@ -83,10 +83,12 @@ impl<'r> Reporter<'r> {
     fn findings(&self, incident: &Incident) -> String {
         let mut lines = Vec::new();
         for alert in &incident.alerts {
-            lines.push(format!("--- {} to {} ---", self.time(alert.times.0), self.time(alert.times.1)));
+            lines.push(format!("--- {} to {} ---", self.time(alert.first_sign), self.time(alert.last_sign)));
             lines.extend(findings::uncited(&alert.finding, &self.options));
         }
-        lines.extend(incident.has_more.then(|| "There were more findings.".to_owned()));
+        if incident.has_more {
+            lines.push("There were more findings.".to_owned());
+        }
         lines.join("\n") + "\n"
     }
 

@@ -76,7 +76,9 @@ fn names(certificate: &Certificate<'_>, may_be_host: bool) -> Option<Vec<Name>> 
         names.extend(certificate.common_names().filter(is_host).map(|name| (DNS, name.into())));
     }
     names.extend(subject.iter_email().map(|email| (EMAIL, email.as_slice().to_vec())));
-    names.extend(subject.iter().next().map(|_| (DIRECTORY, certificate.canonical_subject.clone())));
+    if subject.iter().next().is_some() {
+        names.push((DIRECTORY, certificate.canonical_subject.clone()));
+    }
     Some(names)
 }
 
@@ -98,14 +100,19 @@ fn is_within(tag: u8, name: &[u8], base: &[u8]) -> Option<bool> {
     Some(match tag {
         DNS => base.is_empty() || is_host(name) || ends_with(name, &[b".", base].concat()),
         DIRECTORY => name.starts_with(base),
+        // A base has an address of IPv4 or IPv6, and a mask of the same length.
         IP if matches!((name.len(), base.len()), (4 | 16, 8 | 32)) => {
             let (network, mask) = base.split_at(base.len() / 2);
             name.len() == mask.len() && name.iter().zip(network).zip(mask).all(|((a, b), mask)| (a ^ b) & mask == 0)
         }
         EMAIL if base.contains(&b'@') => name.eq_ignore_ascii_case(base),
-        EMAIL => is_host(str::from_utf8(name).ok()?.rsplit_once('@')?.1.as_bytes()),
+        EMAIL => {
+            let (_, host) = str::from_utf8(name).ok()?.rsplit_once('@')?;
+            is_host(host.as_bytes())
+        }
         URI => {
-            let authority = str::from_utf8(name).ok()?.split_once("://")?.1.split(['/', '?', '#']).next()?;
+            let (_, after_scheme) = str::from_utf8(name).ok()?.split_once("://")?;
+            let authority = after_scheme.split(['/', '?', '#']).next()?;
             let host =
                 authority.split(':').next().filter(|host| !host.is_empty() && !authority.contains(['@', '[']))?;
             is_host(host.as_bytes())

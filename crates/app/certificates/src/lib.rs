@@ -69,7 +69,11 @@ impl Roots {
     pub fn new(certificates: &[CertificateDer<'_>], setting: &str) -> Self {
         let (mut trusted, mut rejected) = (Vec::new(), Vec::new());
         for (Certificate { der, .. }, settings) in certificates.iter().filter_map(|bytes| split_settings(bytes)) {
-            if allows_servers(settings) == Some(true) { &mut trusted } else { &mut rejected }.push(der.to_vec());
+            if allows_servers(settings) == Some(true) {
+                trusted.push(der.to_vec());
+            } else {
+                rejected.push(der.to_vec());
+            }
         }
         // Copies would use up the limit on paths.
         let mut seen = HashSet::new();
@@ -109,7 +113,7 @@ impl Roots {
         let (mut first_failure, mut has_valid_chain) = (None, false);
         for &rules in Rules::for_host(host) {
             let name = host.map_or(Ok(()), |host| host::check(&leaf, host, rules, self.is_system));
-            let context = Context { rules, host: host.filter(|_| name.is_ok()), now, is_in_order };
+            let context = Context { rules, host: if name.is_ok() { host } else { None }, now, is_in_order };
             let chain = Search { roots: self, trusted: &trusted, sent: &sent, context, algorithms }.run(&leaf);
             if name.is_ok() && chain.is_ok() {
                 return Ok(());

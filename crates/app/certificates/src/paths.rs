@@ -77,7 +77,9 @@ impl<'a> Search<'a> {
             } else {
                 fail(path.len(), self.bad_signature(last, below, issuer, is_trusted))
             };
-            best = best.filter(|best| best.progress >= failure.progress).or(Some(failure));
+            if best.as_ref().is_none_or(|best| failure.progress > best.progress) {
+                best = Some(failure);
+            }
         }
         Err(best.unwrap_or_else(|| {
             let (issuer, remedy) = (last.issuer(), &self.roots.remedy);

@@ -2,6 +2,7 @@
 
 use rustls::pki_types::UnixTime;
 use x509_parser::extensions::{ParsedExtension, X509Extension};
+use x509_parser::x509::X509Version;
 
 use super::certificate::{Certificate, shortened};
 use super::constraints;
@@ -79,7 +80,12 @@ impl Link<'_> {
         if x509.extensions_map().is_err() {
             return Err("has duplicate extensions".into());
         }
-        if x509.version().0 > 2 || (x509.version().0 < 2 && !x509.extensions().is_empty()) {
+        let is_version_valid = match x509.version() {
+            X509Version::V3 => true,
+            X509Version::V1 | X509Version::V2 => x509.extensions().is_empty(),
+            _ => false,
+        };
+        if !is_version_valid {
             return Err("has a version that is unknown or doesn't allow its extensions".into());
         }
         let has_critical_names = x509.subject_alternative_name().ok().flatten().is_some_and(|names| names.critical);
@@ -99,7 +105,10 @@ impl Link<'_> {
         let is_ca = match x509.basic_constraints().ok().flatten() {
             Some(constraints) => constraints.value.ca,
             // Old roots have no basic constraints.
-            None => self.is_anchor && (x509.version().0 == 0 || (self.rules == Rules::OpenSsl && signs == Some(true))),
+            None => {
+                self.is_anchor
+                    && (x509.version() == X509Version::V1 || (self.rules == Rules::OpenSsl && signs == Some(true)))
+            }
         };
         match (is_ca, signs) {
             (false, _) => Err("may not sign certificates: it doesn't have CA:TRUE"),

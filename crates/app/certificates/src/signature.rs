@@ -8,6 +8,8 @@ use super::der::{Der, INTEGER, SEQUENCE};
 pub type Algorithms<'a> = &'a [&'a dyn SignatureVerificationAlgorithm];
 
 pub const SUPPORTED_KEYS: &str = "RSA with 2048 to 8192 bits, ECDSA P-256 or P-384, or Ed25519";
+/// The first byte of an ECDSA key that has both coordinates (RFC 5480, section 2.2).
+const UNCOMPRESSED_POINT: u8 = 4;
 
 /// Whether the issuer's key signed a certificate.
 pub(super) fn has_issued(issuer: &Certificate<'_>, certificate: &Certificate<'_>, all: Algorithms<'_>) -> bool {
@@ -37,7 +39,7 @@ pub(super) fn check_key(certificate: &Certificate<'_>) -> Result<(), String> {
             bits => format!("RSA with {bits} bits"),
         }
     } else if is(alg_id::ECDSA_P256) || is(alg_id::ECDSA_P384) {
-        if key.starts_with(&[4]) {
+        if key.starts_with(&[UNCOMPRESSED_POINT]) {
             return Ok(());
         }
         "ECDSA with a compressed point".into()

@@ -100,7 +100,7 @@ impl<'p> Printer<'_, 'p> {
         let mut grouped = Grouped::new(grouping, self.options.decoding, input.filter().map(Matcher::filter));
         let mut summary = pipeline::run_relayed(input, &mut grouped)?;
         summary.limits.extend(grouped.limits());
-        let (mut table, total) = grouped.sheet(self.query.top);
+        let (mut table, total) = grouped.top_rows(self.query.top);
         let approximation = grouped.approximation();
         drop(grouped);
 

@@ -60,7 +60,7 @@ pub use spans::Spans;
 pub use table::Reassembler;
 pub use tls::{
     Alert, Certificate, Counters as TlsCounters, Handshake, KeyLog, OpenHellos, Searches, Stage, Suite, Tls,
-    TlsDecryptor, TlsVersion, tls_record_length, tls_records_in,
+    TlsDecryptor, TlsVersion, WithoutHellos, tls_record_length, tls_records_in,
 };
 pub(crate) use tls::{body_length, starts_record};
 pub use trace::{Anchor, Notes, TlsTrace, Trace, Traced};

@@ -51,8 +51,8 @@ impl<'g, 'p> Grouped<'g, 'p> {
     }
 
     /// The first `top` rows, and the number of all.
-    pub fn sheet(&self, top: usize) -> (document::Table, usize) {
-        self.table.sheet(top)
+    pub fn top_rows(&self, top: usize) -> (document::Table, usize) {
+        self.table.top_rows(top)
     }
 
     /// Says which counts are approximate, if there were too many values to keep them all.

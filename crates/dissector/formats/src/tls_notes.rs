@@ -14,10 +14,13 @@ pub fn searching(searches: &Searches) -> Option<String> {
 pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
     let connections = |count| counted(count, "TLS connection", "TLS connections");
     let advice = |with_keys, without| if has_keys { with_keys } else { without };
-    let [old_before, old_incomplete] = tls.needing_handshake;
+    let mut opened_before = tls.opened_before();
+    let mut incomplete = tls.incomplete();
     // Without a key log, that is what is missing first.
-    let [cut_before, cut_incomplete] = if has_keys { tls.without_records } else { [0; 2] };
-    let [skipped_before, skipped_incomplete] = tls.skipped_searches;
+    if !has_keys {
+        opened_before.without_records = 0;
+        incomplete.without_records = 0;
+    }
     let undecrypted = [
         (
             tls.without_secrets,
@@ -25,23 +28,26 @@ pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
         ),
         (tls.wrong_secrets, ": wrong secrets in the key log"),
         (
-            tls.without_handshake.saturating_sub(old_before + cut_before + skipped_before),
+            opened_before.without_fitting_secret(),
             advice(
                 ": opened before the capture, and no secret in the key log fits (log secrets from when they connect, \
                  or reconnect them while capturing)",
                 ": opened before the capture (for TLS 1.3, use --keylog)",
             ),
         ),
-        (old_before, ": opened before the capture, and TLS 1.2 needs its handshake (reconnect them while capturing)"),
         (
-            tls.incomplete_handshakes.saturating_sub(old_incomplete + cut_incomplete + skipped_incomplete),
+            opened_before.needing_handshake,
+            ": opened before the capture, and TLS 1.2 needs its handshake (reconnect them while capturing)",
+        ),
+        (
+            incomplete.without_fitting_secret(),
             advice(": incomplete handshake, and no secret in the key log fits", ": incomplete handshake"),
         ),
-        (old_incomplete, ": incomplete handshake, which TLS 1.2 needs (capture without loss)"),
-        (cut_before, ": no whole record was captured (capture longer, with whole packets)"),
-        (cut_incomplete, ": incomplete handshake"),
+        (incomplete.needing_handshake, ": incomplete handshake, which TLS 1.2 needs (capture without loss)"),
+        (opened_before.without_records, ": no whole record was captured (capture longer, with whole packets)"),
+        (incomplete.without_records, ": incomplete handshake"),
         (
-            skipped_before + skipped_incomplete,
+            opened_before.skipped_searches + incomplete.skipped_searches,
             ": search of the key log cut short after too many failures (use a shorter key log, or a capture with fewer \
              connections)",
         ),

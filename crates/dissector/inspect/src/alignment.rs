@@ -56,7 +56,8 @@ impl Alignment<'_, '_> {
         }
         let descendants = (self.pairs.len() - at - 1) as u32;
         if let Some(pair) = self.pairs.get_mut(at) {
-            (pair.descendants, pair.differs) = (descendants, differs);
+            pair.descendants = descendants;
+            pair.differs = differs;
         }
         differs
     }

@@ -119,10 +119,10 @@ impl Line<'_, '_> {
     fn fields(&mut self, node: u32, in_short: bool) {
         let message = self.message;
         let is_legacy = |info: &BatchInfo| info.magic < 2 && info.codec().name() == "none";
-        let batch = matches!(message.kind(node), Some(NodeKind::Scope(Scope::Batch(..))))
-            .then(|| BatchInfo::peek(message.bytes(node)))
-            .flatten();
-        if let Some(info) = batch.filter(|info| !is_legacy(info)) {
+        if let Some(NodeKind::Scope(Scope::Batch(..))) = message.kind(node)
+            && let Some(info) = BatchInfo::peek(message.bytes(node))
+            && !is_legacy(&info)
+        {
             self.batch(node, info);
             return;
         }
@@ -252,9 +252,15 @@ impl Line<'_, '_> {
             texts.push(format!("offset {}", info.base_offset));
         }
         let codec = info.codec().name();
-        texts.extend((codec != "none").then(|| codec.to_owned()));
-        texts.extend(info.is_transactional().then(|| "transactional".to_owned()));
-        texts.extend(info.is_control().then(|| "control".to_owned()));
+        if codec != "none" {
+            texts.push(codec.to_owned());
+        }
+        if info.is_transactional() {
+            texts.push("transactional".to_owned());
+        }
+        if info.is_control() {
+            texts.push("control".to_owned());
+        }
         self.value(&texts.join(", "));
     }
 }

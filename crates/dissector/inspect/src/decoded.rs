@@ -406,8 +406,10 @@ impl<'p> DecodedMessage<'p> {
 
     /// The bytes of a node; none if they contain a secret.
     pub fn bytes(&self, node: u32) -> &[u8] {
-        let span = self.span(node).filter(|_| !self.contains_secret(node));
-        span.map(|span| self.tree.bytes(&self.frame, span)).unwrap_or_default()
+        if self.contains_secret(node) {
+            return &[];
+        }
+        self.span(node).map(|span| self.tree.bytes(&self.frame, span)).unwrap_or_default()
     }
 
     pub fn span(&self, node: u32) -> Option<Span> {
@@ -472,9 +474,11 @@ impl<'p> DecodedMessage<'p> {
     /// The value of a response's error code, unless it is 0.
     pub fn error_code(&self, node: u32) -> Option<i64> {
         let Member::Field(field) = self.kind(node)?.member()? else { return None };
-        let is_code = self.side == Side::Response && field.is_error_code;
-        match value_of(field.ty, self.bytes(node)).filter(|_| is_code)? {
-            Value::Int(code) => Some(code).filter(|code| *code != 0),
+        if self.side != Side::Response || !field.is_error_code {
+            return None;
+        }
+        match value_of(field.ty, self.bytes(node))? {
+            Value::Int(code) if code != 0 => Some(code),
             _ => None,
         }
     }

@@ -114,8 +114,16 @@ fn value_segments(message: &DecodedMessage<'_>, node: u32, segments: &mut Vec<Se
 
 /// The innermost node of a key or value with a schema that is on a path in its JSON.
 pub fn node_in_value(message: &DecodedMessage<'_>, value: u32, path: &[Segment]) -> u32 {
-    let (mut best, mut pending) = ((0, value), vec![(0, value)]);
-    while let Some((matched, node)) = pending.pop() {
+    /// A node, and the number of the path's segments that lead to it.
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+    struct Match {
+        matched: usize,
+        node: u32,
+    }
+
+    let mut best = Match { matched: 0, node: value };
+    let mut pending = vec![best];
+    while let Some(Match { matched, node }) = pending.pop() {
         for child in message.tree.children(node as usize).map(|child| child as u32) {
             let mut steps = Vec::new();
             // Lengths, keys and markers aren't in the JSON.
@@ -125,17 +133,17 @@ pub fn node_in_value(message: &DecodedMessage<'_>, value: u32, path: &[Segment])
             {
                 continue;
             }
-            let found = (matched + steps.len(), child);
+            let found = Match { matched: matched + steps.len(), node: child };
             // Of Protobuf fields that occur twice, the last one counts.
             if !steps.is_empty() {
                 best = best.max(found);
             }
-            if found.0 < path.len() {
+            if found.matched < path.len() {
                 pending.push(found);
             }
         }
     }
-    best.1
+    best.node
 }
 
 /// The member of a record's JSON that has its decoded key and value.
@@ -180,7 +188,10 @@ pub fn field_path(message: &DecodedMessage<'_>, node: u32) -> Option<String> {
 /// Finds a node in the JSON of its message. `None` if the JSON doesn't contain it.
 pub fn find_json(message: &DecodedMessage<'_>, node: u32, json: &[u8]) -> Option<String> {
     let (segments, is_in_json) = segments(message, node);
-    let mut at: &RawValue = serde_json::from_slice(json).ok().filter(|_| is_in_json)?;
+    if !is_in_json {
+        return None;
+    }
+    let mut at: &RawValue = serde_json::from_slice(json).ok()?;
     for segment in segments {
         at = match segment {
             Segment::Key(key) => {

@@ -99,12 +99,14 @@ pub fn write<'p>(
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let mut listing = Listing::new(notation);
-    let mut withheld = None;
+    let mut first_withheld = None;
+    let mut withheld_count = 0_u64;
     let mut summary = reader::read(input, options, &mut |captured| {
         let message = captured.decode(options);
         let number = message.number;
         if message.contains_secret(0) {
-            withheld.get_or_insert((number, 0_u64)).1 += 1;
+            first_withheld.get_or_insert(number);
+            withheld_count += 1;
             return Ok(());
         }
         let mut about = format!("message {number}: {}", message.label());
@@ -115,7 +117,7 @@ pub fn write<'p>(
         out.write_all(listing.entry(number, &about, &message.frame).as_bytes())?;
         out.flush()
     })?;
-    let refusal = withheld.map(|(first, count)| match count - 1 {
+    let refusal = first_withheld.map(|first| match withheld_count - 1 {
         0 => format!("message {first} contains a secret; use --show-secrets to print its bytes"),
         more => format!("message {first} and {more} more contain secrets; use --show-secrets to print their bytes"),
     });

@@ -37,7 +37,7 @@ mod searches;
 mod suite;
 
 pub use certificate::Certificate;
-pub use context::Counters;
+pub use context::{Counters, WithoutHellos};
 pub use decrypting::TlsDecryptor;
 pub use handshake::tls_record_length;
 pub use hellos::OpenHellos;

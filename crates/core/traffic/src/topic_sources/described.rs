@@ -76,7 +76,11 @@ impl Words {
                 self.word.push(byte);
                 self.end_word();
             }
-            _ if byte.is_ascii_graphic() => self.word.extend(Some(byte).filter(|_| self.word.len() < MAX_WORD)),
+            _ if byte.is_ascii_graphic() => {
+                if self.word.len() < MAX_WORD {
+                    self.word.push(byte);
+                }
+            }
             _ if self.word.is_empty() => {}
             _ => self.end_word(),
         }

@@ -7,7 +7,7 @@
 use std::{fmt, mem};
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{Evidence, LookAhead, NameHistory, TopicNames};
+use kafkascope_protocol::dissect::{Contradiction, Evidence, LookAhead, NameHistory, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 
 use crate::capture::Captures;
@@ -39,8 +39,9 @@ pub fn looking_ahead(
         && let Some(captures) = captures.opener().and_then(|open| open())
     {
         NameReader::new(captures, settings.clone(), &known).read(VERIFIED, &|_| false);
-        for contradiction in known.contradictions().iter().filter(|it| it.given.0 == it.found.0) {
-            known.learn(contradiction.found.0, contradiction.found.1.as_bytes(), Evidence::Stored);
+        for contradiction in known.contradictions().into_iter().filter(Contradiction::has_same_id) {
+            let (id, name) = contradiction.found;
+            known.learn(id, name.as_bytes(), Evidence::Stored);
         }
     }
     let names = known.fork();
@@ -140,12 +141,13 @@ impl NameReader {
 
     /// Reads on until the names are accepted, the captures end, or `limit` bytes of them are read.
     pub(super) fn read(&mut self, limit: u64, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
-        let mut tried = None;
+        let mut tried_version = None;
         while !self.is_finished {
             let names = self.reading.messages.topics();
-            if tried.replace(names.version()) != Some(names.version()) && is_found(names) {
+            if tried_version != Some(names.version()) && is_found(names) {
                 break;
             }
+            tried_version = Some(names.version());
             // The main reader reports damage.
             let step = self.reading.step();
             self.has_lost_file |= matches!(&step, Step::Damage(damage) if damage.is_lost_file());
@@ -156,8 +158,11 @@ impl NameReader {
 
     /// `None` if it may have numbered messages differently than the main reader.
     fn history(&mut self) -> Option<NameHistory> {
+        if self.has_lost_file {
+            return None;
+        }
         let messages = &mut self.reading.messages;
-        (!self.has_lost_file).then(|| NameHistory {
+        Some(NameHistory {
             names: messages.topics().clone(),
             versions: messages.sink().versions.as_slice().into(),
             messages: messages.counters().messages,

@@ -44,7 +44,9 @@ impl Cells {
         }
         *in_node |= bit;
         // Null keeps its place, so that the values of several fields can be paired.
-        text.extend((self.filled & bit != 0).then_some(self.separator));
+        if self.filled & bit != 0 {
+            text.push(self.separator);
+        }
         self.filled |= bit;
         match atom {
             Atom::Null => {}

@@ -20,6 +20,7 @@ use super::part::{Head, Item, Load};
 const MAX_ROWS: usize = 1 << 17;
 /// Bytes of keys and histograms.
 const MAX_MEMORY: usize = 48 << 20;
+/// Bytes that a bucket of a histogram takes.
 const BUCKET: usize = 40;
 /// Rows in which one connection counts.
 const MAX_ROWS_OF_CONNECTION: usize = 8;
@@ -34,8 +35,9 @@ pub(super) struct Table<'g> {
     /// Set once rows were dropped: the largest sum that one of them can have had in the column that ranks them.
     dropped: Option<u64>,
     message: Head,
-    /// What the current message inherits from its request, and from its connection.
-    inherited: [Vec<u8>; 2],
+    /// The keys that the current message inherits values from. Each may be empty.
+    request_key: Vec<u8>,
+    connection_key: Vec<u8>,
     requests: Recent<u64, Key>,
     introductions: Recent<u64, Key>,
     /// The rows in which each open connection counts, if there are such columns.
@@ -50,8 +52,15 @@ struct Row {
     /// [`Table::dropped`] when it was added.
     missed: Option<u64>,
     memory: usize,
-    /// The message and record that were counted last, and whether an error was.
-    last: (u64, u32, bool),
+    last: LastCounted,
+}
+
+/// A message can have several entries in a row, but it and its records and errors count only once.
+#[derive(Debug, Default)]
+struct LastCounted {
+    message: u64,
+    record: u32,
+    has_error: bool,
 }
 
 impl<'g> Table<'g> {
@@ -62,7 +71,8 @@ impl<'g> Table<'g> {
             memory: 0,
             dropped: None,
             message: Head::default(),
-            inherited: Default::default(),
+            request_key: Vec::new(),
+            connection_key: Vec::new(),
             requests: Recent::default(),
             introductions: Recent::default(),
             open: grouping.measures.contains(&Measure::Open).then(Recent::default),
@@ -76,11 +86,13 @@ impl<'g> Table<'g> {
         match item {
             Item::Message(head) => {
                 self.message = *head;
-                let [request, connection] = &mut self.inherited;
-                *request = self.requests.remove(&head.request).unwrap_or_default().into();
-                self.introductions.get(&head.connection).map_or(&[][..], |key| key).clone_into(connection);
+                self.request_key = self.requests.remove(&head.request).unwrap_or_default().into();
+                self.introductions
+                    .get(&head.connection)
+                    .map_or(&[][..], |key| key)
+                    .clone_into(&mut self.connection_key);
             }
-            Item::Entry(load) if self.inherited.iter().all(Vec::is_empty) => self.count(key, load),
+            Item::Entry(load) if self.request_key.is_empty() && self.connection_key.is_empty() => self.count(key, load),
             Item::Entry(load) => {
                 let completed = self.complete(key);
                 self.count(&completed, load);
@@ -114,11 +126,13 @@ impl<'g> Table<'g> {
     fn complete(&mut self, key: &[u8]) -> Vec<u8> {
         let mut completed = std::mem::take(&mut self.buffer);
         completed.clear();
-        let [request, connection] = &self.inherited;
         for (position, (dimension, own)) in self.grouping.dimensions.iter().zip(key::values(key)).enumerate() {
-            let source = dimension.inherits.filter(|_| own == NULL);
-            let other = source.map(|source| if source == Source::Subject { request } else { connection });
-            completed.extend_from_slice(other.and_then(|other| key::values(other).nth(position)).unwrap_or(own));
+            let inherited = match dimension.inherits {
+                Some(Source::Subject) if own == NULL => key::values(&self.request_key).nth(position),
+                Some(_) if own == NULL => key::values(&self.connection_key).nth(position),
+                _ => None,
+            };
+            completed.extend_from_slice(inherited.unwrap_or(own));
         }
         completed
     }
@@ -126,13 +140,15 @@ impl<'g> Table<'g> {
     fn count(&mut self, key: &[u8], load: &Load) {
         let position = self.rows.get_index_of(key).unwrap_or_else(|| {
             self.memory += key.len();
-            self.rows.insert_full(key.into(), Row { missed: self.dropped, memory: key.len(), ..Row::default() }).0
+            let row = Row { missed: self.dropped, memory: key.len(), ..Row::default() };
+            let (position, _) = self.rows.insert_full(key.into(), row);
+            position
         });
         let Some((_, Row { totals, last, memory, .. })) = self.rows.get_index_mut(position) else { return };
         let (message, level) = (&self.message, self.grouping.level);
         let mut bytes = if level == Level::Batches { load.batch_bytes.into() } else { 0 };
-        if last.0 != message.index {
-            *last = (message.index, 0, false);
+        if last.message != message.index {
+            *last = LastCounted { message: message.index, ..LastCounted::default() };
             totals.messages += 1;
             bytes += if level == Level::Messages { message.size } else { 0 };
             if message.delay.is_some_and(|delay| totals.delays.add(delay, 1)) {
@@ -143,17 +159,27 @@ impl<'g> Table<'g> {
                 self.has_uncounted_connections |= !count_connection(open, message.connection, key, totals);
             }
         }
-        totals.errors += u64::from(load.has_error && !std::mem::replace(&mut last.2, true));
+        if load.has_error && !last.has_error {
+            last.has_error = true;
+            totals.errors += 1;
+        }
         totals.records = totals.records.saturating_add(load.records.into());
-        if let Some(record) =
-            load.record.filter(|record| std::mem::replace(&mut last.1, record.number) != record.number)
+        if let Some(record) = load.record
+            && record.number != last.record
         {
+            last.record = record.number;
             totals.records += 1;
             totals.largest = totals.largest.max(Some(record.size));
-            record.age.into_iter().for_each(|age| totals.ages.add(age));
+            if let Some(age) = record.age {
+                totals.ages.add(age);
+            }
             bytes += if level == Level::Records { record.size.into() } else { 0 };
         }
-        *if message.is_request { &mut totals.bytes_in } else { &mut totals.bytes_out } += bytes;
+        if message.is_request {
+            totals.bytes_in += bytes;
+        } else {
+            totals.bytes_out += bytes;
+        }
         if self.rows.len() > MAX_ROWS || self.memory > MAX_MEMORY {
             self.drop_half();
         }
@@ -180,8 +206,11 @@ impl<'g> Table<'g> {
         let rank = |(key, row): (&Key, &Row)| at_most(row).map_or_else(|| self.rank(key, row), Cell::count);
         let mut ranks: Vec<(Cell, usize)> = self.rows.iter().map(rank).zip(0..).collect();
         let mut are_kept = vec![false; ranks.len()];
-        for (_, position) in ranks.select_nth_unstable_by(are_kept.len() / 2, largest_first).0 {
-            are_kept.get_mut(*position).into_iter().for_each(|is_kept| *is_kept = true);
+        let (larger_half, _, _) = ranks.select_nth_unstable_by(are_kept.len() / 2, largest_first);
+        for (_, position) in larger_half {
+            if let Some(is_kept) = are_kept.get_mut(*position) {
+                *is_kept = true;
+            }
         }
         let mut are_kept = are_kept.into_iter();
         self.rows.retain(|_, row| {
@@ -194,7 +223,7 @@ impl<'g> Table<'g> {
         });
     }
 
-    pub(super) fn sheet(&self, top: usize) -> (document::Table, usize) {
+    pub(super) fn top_rows(&self, top: usize) -> (document::Table, usize) {
         let mut ranks: Vec<(Cell, usize)> = self.rows.iter().map(|(key, row)| self.rank(key, row)).zip(0..).collect();
         ranks.sort_unstable_by(largest_first);
         let mut rows: Vec<_> = ranks.into_iter().filter_map(|(_, position)| self.rows.get_index(position)).collect();
@@ -254,7 +283,8 @@ fn count_connection(open: &mut Recent<u64, Vec<Key>>, connection: u64, key: &[u8
     let has_room = keys.len() < MAX_ROWS_OF_CONNECTION;
     if has_room {
         keys.push(key.into());
-        (totals.connections, totals.open) = (totals.connections.saturating_add(1), totals.open.saturating_add(1));
+        totals.connections = totals.connections.saturating_add(1);
+        totals.open = totals.open.saturating_add(1);
     }
     open.insert(connection, keys);
     has_room
@@ -287,7 +317,7 @@ mod tests {
             table.add(&Item::Entry(Load::default()), &key);
             assert!(table.rows.len() <= MAX_ROWS);
         }
-        let (top, _) = table.sheet(2);
+        let (top, _) = table.top_rows(2);
         let columns = ["correlation_id", "messages", "approximate"].map(|key| top.column(key).unwrap());
         let rows = [0, 1].map(|row| columns.map(|column| column.cell(row).clone()));
         assert_eq!(rows[0], [Cell::Id(-1), Cell::Int(exact[0]), Cell::Flag(false)]);

@@ -143,7 +143,7 @@ impl ParquetWriter {
         // Much larger columns are left for larger parts, or all would become as large in time.
         let similar =
             self.spare_columns.iter().rposition(|(size, _)| size / 2 <= columns.size() && columns.size() / 2 <= *size);
-        let spare = similar.map(|similar| self.spare_columns.swap_remove(similar).1);
+        let spare = similar.map(|similar| self.spare_columns.swap_remove(similar)).map(|(_, spare)| spare);
         let columns = Arc::new(mem::replace(columns, spare.unwrap_or_default()));
         // Row groups end after the same rows, however these arrive.
         let (mut first, mut start) = (0, 0);
@@ -153,7 +153,8 @@ impl ParquetWriter {
             let end = columns.ends.get(last).copied().unwrap_or(start);
             self.segments.push((Arc::clone(&columns), first..last + 1));
             self.size += end - start;
-            (first, start) = (last + 1, end);
+            first = last + 1;
+            start = end;
             if self.size >= self.row_group_size {
                 self.end_row_group(out)?;
             }
@@ -206,7 +207,9 @@ impl ParquetWriter {
         for mut columns in group.segments.drain(..).filter_map(|(columns, _)| Arc::into_inner(columns)) {
             let size = columns.size();
             columns.clear();
-            self.spare_columns.extend((size < MAX_SPARE).then_some((size, columns)));
+            if size < MAX_SPARE {
+                self.spare_columns.push((size, columns));
+            }
         }
         self.spare_groups.push(group);
         Ok(())

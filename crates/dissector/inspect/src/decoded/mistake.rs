@@ -64,7 +64,10 @@ impl Mistake {
                 _ => {}
             }
         }
-        diagnosis?.is_unexplained().then_some(self.node..end_of(0)?)
+        if !diagnosis?.is_unexplained() {
+            return None;
+        }
+        Some(self.node..end_of(0)?)
     }
 }
 

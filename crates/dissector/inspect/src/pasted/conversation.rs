@@ -8,6 +8,7 @@ use kafkascope_base::time::Time;
 use kafkascope_pipeline::MessageInput;
 use kafkascope_protocol::dissect::{LayoutMatch, MessageLayout, RequestHead, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
+use kafkascope_protocol::wire::frame::SIZE_LENGTH;
 use kafkascope_protocol::wire::frame::correlation_id;
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{AnsweredRequest, Envelope, Event, Message, MessageKind, Timing, Unanswered};
@@ -43,13 +44,14 @@ impl<'p> Conversation<'p> {
         let MessageKind::Api { correlation: Some(id), .. } = envelope.kind else { return };
         let (index, is_request) = (self.messages.len() as u64 + 1, fit.layout.side == Side::Request);
         let request = if is_request { None } else { self.open.remove(&id) };
-        let expected_correlation = self.latest.take().filter(|_| !is_request && request.is_none());
+        let latest = self.latest.take();
+        let expected_correlation = if !is_request && request.is_none() { latest } else { None };
         if is_request {
             self.open.insert(id, index);
             self.latest = Some(id);
         }
         let stated = frame.first_chunk().map_or(0, |size| u32::from_be_bytes(*size));
-        let truncated = stated.saturating_sub((frame.len() as u32).saturating_sub(4));
+        let truncated = stated.saturating_sub((frame.len() as u32).saturating_sub(SIZE_LENGTH as u32));
         let (wait, timing) = (None, Timing::NONE);
         let answered = |request| AnsweredRequest { request, latency: 0, wait, is_out_of_order: false, tag: 0, timing };
         let envelope = Envelope {

@@ -4,6 +4,7 @@ use kafkascope_paste::explain::{Explained, Finding};
 use kafkascope_protocol::dissect::{DecodeOptions, LayoutMatch, MessageLayout, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::repair::Repairer;
+use kafkascope_protocol::wire::frame::header_offset;
 use kafkascope_traffic::conversation::{Envelope, MessageKind};
 
 use super::item::{Content, Diagnosed, Item};
@@ -40,7 +41,7 @@ impl<'p> Item<'p> {
 
     fn follow_header(&mut self, catalog: &'p Catalog) {
         let (Some(before), (Some(old_key), Some(old_version))) = (self.layout().copied(), self.api()) else { return };
-        let header = self.bytes.get(if before.has_size { 4 } else { 0 }..).unwrap_or_default();
+        let header = self.bytes.get(header_offset(before.has_size)..).unwrap_or_default();
         let ([key, version, ..], _) = header.as_chunks::<2>() else { return };
         let key = ApiKey(i16::from_be_bytes(*key));
         let version = i16::from_be_bytes(*version);

@@ -10,10 +10,16 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::frame::SIZE_LENGTH;
 
-/// Requests without a response, by correlation id, and the id of the latest.
+/// The requests without a response.
 #[derive(Debug, Default)]
-pub(super) struct Requests(HashMap<i32, (ApiKey, i16)>, Option<i32>);
+pub(super) struct Requests {
+    /// API and version, by correlation id.
+    open: HashMap<i32, (ApiKey, i16)>,
+    /// The correlation id of the latest one.
+    latest: Option<i32>,
+}
 
 /// The API and version of a response to an earlier request.
 #[derive(Debug, Clone, Copy)]
@@ -58,19 +64,20 @@ impl Requests {
     /// Remembers a request, or finds the request of a response.
     fn add(&mut self, catalog: &Catalog, frame: &[u8], cut: Option<CutFrame>) -> Option<Paired> {
         if cut == Some(CutFrame::Request) {
-            let head = RequestHead::read(frame.get(4..)?)?;
+            let head = RequestHead::read(frame.get(SIZE_LENGTH..)?)?;
             self.remember(&head);
             return None;
         }
         let is_sized = frame_length(frame).is_some_and(|length| length >= frame.len());
         // The size may be missing.
-        let starts: &[usize] = if is_sized { &[4, 0] } else { &[0] };
+        let starts: &[usize] = if is_sized { &[SIZE_LENGTH, 0] } else { &[0] };
         // The size of a flawless request is no correlation id, even if an earlier request has that number.
-        let is_sized_request = frame_length(frame) == Some(frame.len()) && request(catalog, frame, 4, true).is_some();
-        let response_starts: &[usize] = if is_sized_request || cut.is_some() { &[4] } else { starts };
+        let is_sized_request =
+            frame_length(frame) == Some(frame.len()) && request(catalog, frame, SIZE_LENGTH, true).is_some();
+        let response_starts: &[usize] = if is_sized_request || cut.is_some() { &[SIZE_LENGTH] } else { starts };
         let answered = response_starts.iter().find_map(|start| {
             let id = wire::read(frame.get(*start..)?, wire::int32)?;
-            Some((id, Paired { call: *self.0.get(&id)?, has_size: *start > 0 }))
+            Some((id, Paired { call: *self.open.get(&id)?, has_size: *start > 0 }))
         });
         let fits = |Paired { call: (key, version), has_size }: Paired| {
             is_exact(key, &fit_response(catalog, key, version, frame, has_size, 0).layout, frame)
@@ -83,15 +90,16 @@ impl Requests {
             return None;
         }
         // With a wrong correlation id, only the bytes show that it is the response.
-        let latest = self.1.take().and_then(|id| Some((id, Paired { call: *self.0.get(&id)?, has_size: is_sized })));
+        let latest =
+            self.latest.take().and_then(|id| Some((id, Paired { call: *self.open.get(&id)?, has_size: is_sized })));
         let (id, paired) = answered.or(latest.filter(|(_, paired)| is_sized && fits(*paired)))?;
-        self.0.remove(&id);
+        self.open.remove(&id);
         Some(paired)
     }
 
     fn remember(&mut self, head: &RequestHead<'_>) {
-        self.0.insert(head.correlation, (head.key, head.version));
-        self.1 = Some(head.correlation);
+        self.open.insert(head.correlation, (head.key, head.version));
+        self.latest = Some(head.correlation);
     }
 }
 

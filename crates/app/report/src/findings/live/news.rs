@@ -21,8 +21,9 @@ pub struct Alert {
     pub finding: Finding,
     pub key: Key,
     pub news: Option<News>,
-    /// The first sign since the problem was last over, and the latest one.
-    pub times: (Time, Time),
+    /// The first sign since the problem was last over.
+    pub first_sign: Time,
+    pub last_sign: Time,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,7 +50,8 @@ struct Known {
     /// As last reported.
     severity: Severity,
     count: u64,
-    times: (Time, Time),
+    first_sign: Time,
+    last_sign: Time,
     /// Start and count of the finding with the latest sign.
     latest: (Time, u64),
     /// Time and number of the last round in which it applied.
@@ -68,18 +70,28 @@ impl Reported {
         self.rounds += 1;
         let alert = |finding: Finding| {
             let key = (finding.info.name, finding.kind, finding.key.clone());
-            let (times, severity, count) = (finding.times.unwrap_or((now, now)), finding.severity, finding.count);
-            let fresh = Known { severity, count, times, latest: (times.0, count), seen: now, round: self.rounds };
-            let (news, times) = if let Some(known) = self.known.get_mut(&key) {
-                let news = known.update(fresh, has_turned);
-                (times.1 >= known.times.0).then_some((news, known.times))?
-            } else {
+            let (first_sign, last_sign) = finding.times.unwrap_or((now, now));
+            let fresh = Known {
+                severity: finding.severity,
+                count: finding.count,
+                first_sign,
+                last_sign,
+                latest: (first_sign, finding.count),
+                seen: now,
+                round: self.rounds,
+            };
+            let Some(known) = self.known.get_mut(&key) else {
                 self.known.insert(key.clone(), fresh);
                 // Without its beginning, a past incident can look like another one. It was judged when all was known.
-                let is_past = has_turned && now.since(times.1) >= QUIET;
-                ((!is_past).then_some(News::New), times)
+                let is_past = has_turned && now.since(last_sign) >= QUIET;
+                let news = if is_past { None } else { Some(News::New) };
+                return Some(Alert { finding, key, news, first_sign, last_sign });
             };
-            Some(Alert { finding, key, news, times })
+            let news = known.update(fresh, has_turned);
+            if last_sign < known.first_sign {
+                return None;
+            }
+            Some(Alert { finding, key, news, first_sign: known.first_sign, last_sign: known.last_sign })
         };
         let alerts = findings.into_iter().filter_map(alert).collect();
         self.known.retain(|_, known| now.since(known.seen) <= self.memory);
@@ -89,20 +101,23 @@ impl Reported {
 
 impl Known {
     fn update(&mut self, fresh: Self, has_turned: bool) -> Option<News> {
-        let ((first, last), previous) = (fresh.times, self.times.1);
+        let Self { first_sign: first, last_sign: last, .. } = fresh;
+        let previous = self.last_sign;
         // A figure that wavers around its threshold makes a finding come and go, but its evidence goes on.
         let has_wavered = self.round + 1 < fresh.round && first <= previous;
-        (self.seen, self.round) = (fresh.seen, fresh.round);
-        if last < self.times.0 {
+        self.seen = fresh.seen;
+        self.round = fresh.round;
+        if last < self.first_sign {
             return None;
         }
         // With the same start and count, only the end of one event has become known, such as that of an outage.
         if last.since(previous) >= QUIET && fresh.latest != self.latest && !has_wavered {
-            *self = Self { times: (if first > previous { first } else { last }, last), ..fresh };
+            *self = Self { first_sign: if first > previous { first } else { last }, ..fresh };
             return Some(News::Returned);
         }
         if last >= previous {
-            (self.times.1, self.latest) = (last, fresh.latest);
+            self.last_sign = last;
+            self.latest = fresh.latest;
         }
         let news = if fresh.severity > self.severity {
             News::Worse
@@ -111,7 +126,8 @@ impl Known {
         } else {
             return None;
         };
-        (self.severity, self.count) = (fresh.severity.max(self.severity), fresh.count);
+        self.severity = self.severity.max(fresh.severity);
+        self.count = fresh.count;
         (!has_turned || fresh.seen.since(last) < QUIET).then_some(news)
     }
 }

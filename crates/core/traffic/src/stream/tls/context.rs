@@ -28,10 +28,11 @@ pub struct Counters {
     /// Connections with an incomplete handshake that no secret fits.
     pub incomplete_handshakes: u64,
     /// Of each of these two: those that are known to use TLS 1.2, whose keys depend on the handshake.
+    /// [`Counters::opened_before`] and [`Counters::incomplete`] have this pair and the next two by name.
     pub needing_handshake: [u64; 2],
-    /// Likewise those without a whole record, on which secrets could be tried.
+    /// Of each: those without a whole record, on which secrets could be tried.
     pub without_records: [u64; 2],
-    /// Likewise those on which not all keys were tried, because too many searches had failed.
+    /// Of each: those on which not all keys were tried, because too many searches had failed.
     pub skipped_searches: [u64; 2],
     /// Connections with an unsupported version or cipher suite.
     pub unsupported: BTreeMap<Tls, u64>,
@@ -46,6 +47,48 @@ impl Counters {
     pub fn undecrypted(&self) -> u64 {
         let unsupported: u64 = self.unsupported.values().sum();
         self.without_secrets + self.wrong_secrets + self.without_handshake + self.incomplete_handshakes + unsupported
+    }
+
+    /// Why the connections that were opened before the capture weren't decrypted.
+    pub fn opened_before(&self) -> WithoutHellos {
+        let Self {
+            needing_handshake: [needing_handshake, _],
+            without_records: [without_records, _],
+            skipped_searches: [skipped_searches, _],
+            ..
+        } = *self;
+        WithoutHellos { total: self.without_handshake, needing_handshake, without_records, skipped_searches }
+    }
+
+    /// Why the connections with an incomplete handshake weren't decrypted.
+    pub fn incomplete(&self) -> WithoutHellos {
+        let Self {
+            needing_handshake: [_, needing_handshake],
+            without_records: [_, without_records],
+            skipped_searches: [_, skipped_searches],
+            ..
+        } = *self;
+        WithoutHellos { total: self.incomplete_handshakes, needing_handshake, without_records, skipped_searches }
+    }
+}
+
+/// Connections that weren't decrypted, and whose hello messages are missing.
+#[derive(Clone, Copy, Debug)]
+pub struct WithoutHellos {
+    /// All of them.
+    pub total: u64,
+    /// Those that are known to use TLS 1.2, whose keys depend on the handshake.
+    pub needing_handshake: u64,
+    /// Those without a whole record, on which secrets could be tried.
+    pub without_records: u64,
+    /// Those on which not all keys were tried, because too many searches had failed.
+    pub skipped_searches: u64,
+}
+
+impl WithoutHellos {
+    /// Those on which all secrets were tried in vain.
+    pub fn without_fitting_secret(self) -> u64 {
+        self.total.saturating_sub(self.needing_handshake + self.without_records + self.skipped_searches)
     }
 }
 
@@ -90,12 +133,13 @@ impl<S: ?Sized> Context<S> {
             Failure::WithoutSecrets => &mut counters.without_secrets,
             Failure::WrongSecrets => &mut counters.wrong_secrets,
             Failure::WithoutHellos { has_start, is_1_2, lacks_records, is_skipped } => {
-                for (counts, applies) in [
+                for ([opened_before, incomplete], applies) in [
                     (&mut counters.needing_handshake, is_1_2),
                     (&mut counters.without_records, lacks_records),
                     (&mut counters.skipped_searches, is_skipped),
                 ] {
-                    if let Some(counter) = counts.get_mut(usize::from(has_start)).filter(|_| applies) {
+                    if applies {
+                        let counter = if has_start { incomplete } else { opened_before };
                         *counter = counter.saturating_add_signed(change);
                     }
                 }

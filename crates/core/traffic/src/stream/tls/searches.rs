@@ -57,7 +57,8 @@ pub(super) struct Found {
 impl Searches {
     /// While a search is running: the number of its connections, and that of the keys that all searches have tried.
     pub fn progress(&self) -> Option<(u64, u64)> {
-        Some((self.0.connections.load(Ordering::Relaxed), self.tried())).filter(|(connections, _)| *connections > 0)
+        let connections = self.0.connections.load(Ordering::Relaxed);
+        if connections > 0 { Some((connections, self.tried())) } else { None }
     }
 
     pub(super) fn tried(&self) -> u64 {

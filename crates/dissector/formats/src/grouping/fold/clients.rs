@@ -68,7 +68,8 @@ impl Clients {
         }
         self.id_bytes += client.id.len();
         let owned = Client { id: client.id.into(), host: client.host, is_forwarded: client.is_forwarded };
-        ClientNumber(self.all.insert_full(owned).0 as u32)
+        let (position, _) = self.all.insert_full(owned);
+        ClientNumber(position as u32)
     }
 
     /// For a client that isn't selected. It leaves half of the room to those that are.

@@ -91,26 +91,27 @@ impl Notices {
                     (Action::Lookup, [SocketAddr::new(*host, 0); 2], reason)
                 }
                 NoticeKind::Undeliverable { reporter, ends: [source, destination], reason } => {
-                    let ends = match [source, destination].map(|end| connections.is_broker(*end)) {
+                    let [client, broker] = match [source, destination].map(|end| connections.is_broker(*end)) {
                         [_, true] => [*source, *destination],
                         [true, false] => [*destination, *source],
                         [false, false] => continue,
                     };
-                    subject.phrase().text(Sense::Plain, &ends[1].to_string()).end();
+                    subject.phrase().text(Sense::Plain, &broker.to_string()).end();
                     result
                         .phrase()
                         .words(reason)
                         .words(", reported by ")
                         .text(Sense::Plain, &reporter.to_string())
                         .end();
-                    (Action::Icmp, ends, *reason)
+                    (Action::Icmp, [client, broker], *reason)
                 }
             };
             if filter.is_some_and(|filter| !connections.selects(filter, ends, None, notice.time)) {
                 continue;
             }
             let outcome = Outcome { errors: hash_of(reason), has_failure: true, ..Outcome::default() };
-            let key = LineKey::new(clients.add_host(ends[0].ip()), action, outcome);
+            let [client, _] = ends;
+            let key = LineKey::new(clients.add_host(client.ip()), action, outcome);
             let at = Occurrence { time: notice.time, number: notice.packet };
             tallies.add_happening(&Happening {
                 key,

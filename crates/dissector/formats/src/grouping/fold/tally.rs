@@ -166,7 +166,9 @@ fn add_time(spread: &mut Spread, nanoseconds: i64, room: &mut Room) {
 impl Tally {
     fn occur(&mut self, at: Occurrence) {
         if self.count == 0 {
-            (self.first, self.last, self.end) = (at, at, at.time);
+            self.first = at;
+            self.last = at;
+            self.end = at.time;
         } else {
             // An exchange that took very long may come late.
             self.first = self.first.min(at);

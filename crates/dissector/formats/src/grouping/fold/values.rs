@@ -93,13 +93,16 @@ pub(crate) struct Texts {
     distinct: Distinct<Box<str>>,
 }
 
+/// The bytes that a text is assumed to take besides its characters.
+const TEXT_OVERHEAD: usize = 64;
+
 impl Texts {
     pub(crate) fn add(&mut self, sense: Sense, text: &str, room: &mut Room) {
         self.total += 1;
         let known = self.distinct.counts.len();
         let found = self.distinct.counts.binary_search_by(|(known, _)| (**known).cmp(text));
         self.distinct.add(found, 1, || {
-            let has_room = known < MAX_DISTINCT && room.take(text.len() + 64);
+            let has_room = known < MAX_DISTINCT && room.take(text.len() + TEXT_OVERHEAD);
             (has_room || known == 0).then(|| text.into())
         });
         // Names stay, because notes and the comparison of clients look them up.

@@ -167,7 +167,9 @@ impl<'p> Reader<'_, 'p> {
                 self.nest.set(number, Atom::Text(value));
             }
         }
-        self.record.iter_mut().for_each(|record| record.size = size as u32);
+        if let Some(record) = &mut self.record {
+            record.size = size as u32;
+        }
         self.end_record();
         self.leave_node();
     }

@@ -94,7 +94,9 @@ fn use_type_order(end: &mut [u8], columns: usize) -> io::Result<()> {
     const AFTER_ORDERS: usize = 1 + 4 + 4;
     let unexpected = || io::Error::other("the Parquet library wrote an unexpected footer");
     let start = end.len().checked_sub(columns * TYPE_ORDER.len() + AFTER_ORDERS).ok_or_else(unexpected)?;
-    for order in end.split_at_mut(start).1.as_chunks_mut().0.iter_mut().take(columns) {
+    let (_, from_orders) = end.split_at_mut(start);
+    let (orders, _) = from_orders.as_chunks_mut();
+    for order in orders.iter_mut().take(columns) {
         if ![TYPE_ORDER, TOTAL_ORDER].contains(order) {
             return Err(unexpected());
         }

@@ -11,6 +11,8 @@ use parquet::file::writer::{SerializedPageWriter, TrackedWrite};
 const BLOCK: usize = 64 << 10;
 /// Room for the length, which is only known at the end.
 const MAX_VARINT: usize = 10;
+/// The bit that is set in each byte of a varint but the last.
+const CONTINUES: u8 = 0x80;
 
 pub(super) struct PageBuffer {
     /// What isn't compressed yet.
@@ -50,7 +52,8 @@ impl PageBuffer {
         for plain in self.plain.drain(..count).as_slice().chunks(BLOCK) {
             let end = self.snappy.compress(plain, &mut self.block);
             let end = end.map_err(|error| ParquetError::External(error.into()))?;
-            let start = self.block.iter().take_while(|byte| **byte >= 0x80).count() + 1;
+            // The page gets one length for all its blocks.
+            let start = varint_length(&self.block);
             self.compressed.extend_from_slice(self.block.get(start..end).unwrap_or_default());
         }
         self.length += count;
@@ -79,9 +82,14 @@ impl PageBuffer {
 
 #[inline]
 pub(super) fn varint(out: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
+    while number >= u64::from(CONTINUES) {
+        out.push(number as u8 | CONTINUES);
         number >>= 7;
     }
     out.push(number as u8);
+}
+
+/// The number of bytes of the varint at the start.
+fn varint_length(bytes: &[u8]) -> usize {
+    bytes.iter().take_while(|byte| **byte >= CONTINUES).count() + 1
 }

@@ -127,8 +127,9 @@ impl Story {
     }
 
     fn longest_silence(&self) -> Option<&Unheard> {
-        let longest = self.transport.client.sent.waits.unheard.first();
-        longest.filter(|silence| silence.times.1.since(silence.times.0) >= MIN_STALL)
+        let longest = self.transport.client.sent.waits.unheard.first()?;
+        let (start, end) = longest.times;
+        (end.since(start) >= MIN_STALL).then_some(longest)
     }
 
     fn first_trouble(&self) -> Option<Mark> {
