@@ -25,9 +25,10 @@ use kafkascope_base::text::sanitize;
 
 use self::encryption::Budget;
 pub use self::file::{Redirect, SettingsFile};
+pub use self::key::Setting;
 pub use self::locations::Application;
 use self::properties::Properties;
-pub use self::sources::{Setting, Sources, unused_key};
+pub use self::sources::{Sources, unused_key};
 use super::address::Address;
 use super::upstream::Connector;
 

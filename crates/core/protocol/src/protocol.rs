@@ -25,18 +25,15 @@ mod spelling;
 mod traits;
 
 pub use about::Glossary;
-pub use caption::Caption;
-pub use catalog::REQUEST_LIMITS;
-pub use catalog::{Api, Catalog, OverlayError, Side, schema_files};
+pub use catalog::{Api, Catalog, OverlayError, REQUEST_LIMITS, Side, schema_files};
 pub use enumeration::{Code, Enumeration, Enumerations};
 pub use history::VersionNote;
 pub use meaning::Meaning;
 pub use parse::parse_schema;
 pub use payload::{FieldRole, PayloadCondition, PayloadSchema, TopicFormat};
-pub use plan::json_name;
 pub use plan::{
-    Element, ElementId, Encoding, Field, Form, LengthType, Logical, Nullable, Plan, Prefix, Semantic, Skip, Struct,
-    StructId, Symbols, TopicField, Type, Union, ValuePlanBuilder,
+    Caption, Element, ElementId, Encoding, Field, Form, LengthType, Logical, Nullable, Plan, Prefix, Semantic, Skip,
+    Struct, StructId, Symbols, TopicField, Type, Union, ValuePlanBuilder, json_name,
 };
 pub use release::{FirstRelease, ReleaseCell, ReleaseRow, Releases};
 pub use routine::Routine;

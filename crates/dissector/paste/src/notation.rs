@@ -45,6 +45,7 @@ mod pieces;
 mod row;
 mod skipped;
 mod strace;
+mod streams;
 mod text;
 mod traffic;
 
@@ -57,8 +58,9 @@ use std::ops::Range;
 pub use frames::{frame_length, is_chain};
 pub use log::{PastedLog, parse_log, read_log};
 pub use skipped::Skipped;
+pub use streams::{Stream, Streams, Transfer};
 pub use text::decode;
-pub use traffic::{Stream, Streams, Traffic, Transfer, parse_traffic, read_traffic};
+pub use traffic::{Traffic, parse_traffic, read_traffic};
 
 /// Parsed bytes and the format they were in.
 #[derive(Debug, Clone, PartialEq, Eq)]

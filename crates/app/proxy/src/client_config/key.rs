@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::Setting;
+/// A key or the name of a variable, and its value.
+pub type Setting = (String, String);
 
 pub(crate) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(crate) const PROTOCOL: &str = "security.protocol";

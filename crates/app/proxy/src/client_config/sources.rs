@@ -7,16 +7,13 @@ use std::path::Path;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_base::text::sanitize;
 
-use super::key::{self, ACTIVE, BOOTSTRAP, IMPORT, Key, NAMES, PARENT, PROFILE, PROTOCOL};
+use super::key::{self, ACTIVE, BOOTSTRAP, IMPORT, Key, NAMES, PARENT, PROFILE, PROTOCOL, Setting};
 use super::locations::Role;
 use super::placeholders::Placeholders;
 use super::profiles::{self, FileSetting, Standing};
 use super::properties::Properties;
 use super::{Application, SettingsFile};
 use crate::address::Address;
-
-/// A key or the name of a variable, and its value.
-pub type Setting = (String, String);
 
 /// Where a client's settings come from. It doesn't implement `Debug`, because it has passwords.
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! Record batches of format 2 (KIP-98). Sources: `DefaultRecordBatch` and `DefaultRecord` in Apache Kafka.
 
 use super::compress::{compress, gzip};
-use super::write::EncodeError;
+use super::error::EncodeError;
 use crate::dissect::Codec;
 use crate::wire::write::varlong;
 

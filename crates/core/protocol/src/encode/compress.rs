@@ -7,7 +7,7 @@ use flate2::write::GzEncoder;
 use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
 use twox_hash::XxHash32;
 
-use super::write::{EncodeError, invalid};
+use super::error::{EncodeError, invalid};
 use crate::dissect::Codec;
 
 /// Compresses the records of a batch, or the inner messages of a legacy message. `magic` is their format.

@@ -5,13 +5,14 @@
 
 use serde_json::{Map, Value};
 
+use super::encoded::EncodedMessage;
+use super::error::{EncodeError, invalid, mismatch};
 use super::identity::{in_header, stated_side};
 use super::json::members::{Converted, wrong};
 use super::keys::{Keys, is_spelling};
-use super::message::{EncodedMessage, MESSAGE, encode_reviewed, normalize};
+use super::message::{MESSAGE, encode_reviewed, normalize};
 use super::reconcile::{PayloadJson, Reconciler};
 use super::value::{Json, Object};
-use super::write::{EncodeError, invalid, mismatch};
 use crate::protocol::{Catalog, Side};
 
 /// The parts of an exchange. Its other keys are those of a message, and apply to both sides.

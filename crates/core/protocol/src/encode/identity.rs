@@ -2,10 +2,10 @@
 
 use kafkascope_base::suggest::did_you_mean;
 
+use super::error::{invalid, mismatch};
 use super::json::members::{Converted, integer, number, wrong};
 use super::keys::{Keys, is_same_name, shortened};
 use super::value::{Json, Object};
-use super::write::{invalid, mismatch};
 use crate::protocol::{Api, ApiKey, Catalog, Side};
 
 // Kafka's request log adds these two keys to the fields of a header.

@@ -16,8 +16,8 @@ use serde_json::Value;
 
 use self::batches::{Codecs, records};
 use self::members::{Converted, base64, bytes, int64, integer, number, objects, text, wrong};
+use super::error::mismatch;
 use super::value::{Json, Object};
-use super::write::mismatch;
 use super::{Datum, Instance, Tagged};
 use crate::protocol::{Field, Plan, Schema, Struct, Type};
 

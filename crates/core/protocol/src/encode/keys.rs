@@ -2,9 +2,9 @@
 
 use kafkascope_base::suggest::did_you_mean;
 
+use super::error::{EncodeError, invalid};
 use super::json::members::Converted;
 use super::value::Object;
-use super::write::{EncodeError, invalid};
 
 /// Whether two names differ at most in case and in the separators of their words, like `TimeoutMs` and `timeout_ms`.
 pub fn is_same_name(left: &str, right: &str) -> bool {

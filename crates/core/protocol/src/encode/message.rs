@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::encoded::EncodedMessage;
+use super::error::{EncodeError, invalid};
 use super::identity::{HEADER, Identity, SIDES, identify, stated_side};
 use super::json::members::{Converted, SECRET, bytes, integer, number, objects, wrong};
 use super::keys::{Keys, is_spelling};
@@ -11,7 +13,7 @@ use super::path::PathStep;
 use super::reconcile::{PayloadJson, Reconciler};
 use super::review::review;
 use super::value::{Json, Object};
-use super::write::{EncodeError, invalid, with_size};
+use super::write::with_size;
 use crate::dissect::UNSUPPORTED_VERSION;
 use crate::protocol::{Api, ApiKey, Catalog, Field, Plan, Side};
 
@@ -47,22 +49,6 @@ const OBSTACLES: [(&str, &str); 5] = [
     ("_undecoded", "this message wasn't fully decoded; `show --format hex` prints its bytes"),
     ("tree", "trees can't be encoded; export the message without --format tree"),
 ];
-
-/// A message that was encoded from JSON.
-#[derive(Debug, Clone)]
-pub struct EncodedMessage {
-    /// Size, header and body.
-    pub frame: Vec<u8>,
-    /// Request or response.
-    pub side: Side,
-    /// API and version; `None` for a SASL token without a header.
-    pub api: Option<(ApiKey, i16)>,
-    /// Type and version, such as `MetadataRequest v12`.
-    pub label: String,
-    /// Where the bytes may not be what the JSON was meant to say, or aren't valid. The texts contain no secrets,
-    /// keys or values of records.
-    pub warnings: BTreeSet<String>,
-}
 
 /// Encodes a message as `export` prints it, or one that only has `api`, `apiVersion`, `type` and some fields.
 ///

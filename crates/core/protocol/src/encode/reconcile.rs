@@ -29,13 +29,13 @@ use self::choice::Group;
 use self::codes::code_of;
 use self::fields::{fields, find_field, find_spelled, no_such_field, wrong_shape};
 use self::payloads::Source;
+use super::error::{EncodeError, invalid};
 use super::json::batches::Codecs;
 use super::json::frame::{body, header};
 use super::json::members::{Converted, base64, bytes, integer, number, objects, wrong};
 use super::keys::{check_keys, is_undecoded, respell};
 use super::precision::{has_witness, looks_rounded};
 use super::value::{Json, Object};
-use super::write::{EncodeError, invalid};
 use crate::dissect::Codec;
 use crate::protocol::{
     ApiKey, Catalog, EnumerationId, Field, FieldRole, Plan, SchemaKind, Secret, Side, Struct, TopicField, Type,

@@ -2,16 +2,7 @@
 
 use kafkascope_base::text::sanitize;
 
-use super::{Catalog, Field};
-
-/// The texts that are the same in every tree with a field. They are worked out when it is first shown.
-#[derive(Debug)]
-pub struct Caption {
-    /// See [`Field::display_name`].
-    pub name: Box<str>,
-    /// Its description, without characters that a terminal may act on. It is empty if there is none.
-    pub note: Box<str>,
-}
+use super::{Caption, Catalog, Field};
 
 impl Catalog {
     /// The name and the description of a field in trees.

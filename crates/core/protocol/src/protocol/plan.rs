@@ -8,7 +8,6 @@ use std::sync::OnceLock;
 pub use skip::{LengthType, Nullable, Skip};
 pub use value::{Encoding, Form, Logical, Semantic, Symbols, Union, ValuePlanBuilder};
 
-use super::caption::Caption;
 use super::header::header_version;
 use super::meaning::Meaning;
 use super::payload::FieldRole;
@@ -667,6 +666,15 @@ fn mark_configuration_name(fields: &mut [Field]) {
     if let Some(name) = before.iter_mut().rev().find(is_text) {
         name.role = FieldRole::Configuration;
     }
+}
+
+/// The texts that are the same in every tree with a field. They are worked out when it is first shown.
+#[derive(Debug)]
+pub struct Caption {
+    /// See [`Field::display_name`].
+    pub name: Box<str>,
+    /// Its description, without characters that a terminal may act on. It is empty if there is none.
+    pub note: Box<str>,
 }
 
 /// A field's name in JSON: the first letter in lower case.

@@ -12,8 +12,9 @@ use kafkascope_base::time::Time;
 
 use self::attempt::Attempt;
 use self::subflow::Subflow;
-use super::half::{GAP_TIMEOUT, HalfConnection, Payload, Undelivered};
+use super::half::{HalfConnection, Payload, Undelivered};
 use super::output::{ConnectionNotifier, Output};
+use super::silence::GAP_TIMEOUT;
 use super::spans::Witnesses;
 use super::transport::{MIN_TIMEOUT, Watch};
 use super::{

@@ -9,15 +9,14 @@ use kafkascope_base::time::Time;
 
 use super::captured::Captured;
 use super::output::StreamOutput;
+use super::silence::GAP_TIMEOUT;
 use super::{GapCause, Origin, Silence, StreamSink};
 use crate::capture::{Location, Segment};
 
 /// Segments further away are dropped, unless the next one continues them.
 const WINDOW: u64 = 16 << 20;
-/// Acknowledged missing bytes are given up after this many packets of the connection ...
+/// Acknowledged missing bytes are given up after this many packets of the connection, or after [`GAP_TIMEOUT`].
 const GAP_PACKETS: u64 = 256;
-/// ... or after this time.
-pub(super) const GAP_TIMEOUT: i64 = 2 * Time::SECOND;
 /// A stream without SYN starts after this many packets of the connection, this time, or this many bytes.
 const START_PACKETS: u64 = 8;
 const START_TIMEOUT: i64 = 200 * Time::MILLISECOND;

@@ -2,8 +2,8 @@
 
 use kafkascope_base::time::Time;
 
-use super::half::GAP_TIMEOUT;
-
+/// Acknowledged missing bytes are given up after this time.
+pub(super) const GAP_TIMEOUT: i64 = 2 * Time::SECOND;
 /// After this time without a segment, nothing is waited for. A sender has then tried about five times to retransmit
 /// what the network has lost.
 pub(crate) const MAX_SILENCE: i64 = 10 * Time::SECOND;

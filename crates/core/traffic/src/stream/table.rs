@@ -8,8 +8,8 @@ use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
 
 use super::flow::{Endpoint, Flow, Key};
-use super::half::GAP_TIMEOUT;
 use super::output::Output;
+use super::silence::GAP_TIMEOUT;
 use super::transport::Watcher;
 use super::{Anchor, Close, Counters, Limits, Silence, Spans, StreamSink, Transport};
 use crate::capture::{Packet, Segment, Signals, StreamNumbers};

@@ -3,8 +3,8 @@
 use super::legacy;
 use super::members::{Converted, base64, bytes, content, number, objects, wrong};
 use crate::encode::batch::{CODEC_BITS, LOG_APPEND_TIME};
+use crate::encode::error::mismatch;
 use crate::encode::value::{Json, Object};
-use crate::encode::write::mismatch;
 use crate::encode::{Record, RecordBatch};
 
 /// What to do with the codec in the attributes of a batch.

@@ -6,8 +6,9 @@ use super::Converter;
 use super::batches::Codecs;
 use super::members::Converted;
 use crate::encode::Datum;
+use crate::encode::error::{EncodeError, mismatch};
 use crate::encode::value::{Json, Object};
-use crate::encode::write::{EncodeError, Writer, encode, mismatch, with_size};
+use crate::encode::write::{Writer, encode, with_size};
 use crate::protocol::{ApiKey, Catalog, Plan, Side};
 
 /// Encodes the members `header` and `body` of an object. Unlike [`exported_message`](crate::encode::exported_message),

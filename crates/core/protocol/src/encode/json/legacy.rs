@@ -5,8 +5,8 @@ use crate::dissect::Codec;
 use crate::encode::LegacyMessage;
 use crate::encode::batch::CODEC_BITS;
 use crate::encode::compress::compress;
+use crate::encode::error::{EncodeError, invalid};
 use crate::encode::value::Object;
-use crate::encode::write::{EncodeError, invalid};
 
 /// Encodes a message for each record or, if the attributes name a codec, one that contains them all.
 pub(super) fn messages(batch: &Object, magic: u8, attributes: i16) -> Converted<Vec<u8>> {

@@ -3,9 +3,9 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
+use crate::encode::error::{EncodeError, mismatch};
 use crate::encode::precision::is_large;
 use crate::encode::value::{Json, Object};
-use crate::encode::write::{EncodeError, mismatch};
 
 pub(crate) type Converted<T> = Result<T, EncodeError>;
 

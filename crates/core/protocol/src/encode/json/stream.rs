@@ -6,8 +6,9 @@ use kafkascope_base::sort::SmallCodeSort;
 use super::members::{Converted, objects};
 use super::{Converter, NOT_NULL, unknown_tag};
 use crate::encode::Tagged;
+use crate::encode::error::mismatch;
 use crate::encode::value::{Json, Object};
-use crate::encode::write::{Writer, mismatch};
+use crate::encode::write::Writer;
 use crate::protocol::{Field, Struct, Type};
 
 impl Converter<'_> {

@@ -3,10 +3,10 @@
 use super::Reconciler;
 use super::fields::{fields, find_spelled, outline_struct};
 use super::payloads::{SCHEMA, Source, VERSION, is_encodable};
+use crate::encode::error::invalid;
 use crate::encode::json::members::{Converted, number};
 use crate::encode::keys::shortened;
 use crate::encode::value::{Json, Object};
-use crate::encode::write::invalid;
 use crate::protocol::{Catalog, FieldRole, PayloadCondition, Plan, Struct};
 use crate::wire;
 

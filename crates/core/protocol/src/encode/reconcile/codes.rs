@@ -2,9 +2,9 @@
 
 use kafkascope_base::suggest::did_you_mean;
 
+use crate::encode::error::invalid;
 use crate::encode::json::members::Converted;
 use crate::encode::keys::{is_same_name, shortened};
-use crate::encode::write::invalid;
 use crate::protocol::{Enumeration, EnumerationId, Enumerations};
 
 /// An error lists all names if there are at most this many.

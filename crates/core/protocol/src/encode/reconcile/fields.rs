@@ -2,8 +2,8 @@
 
 use std::sync::LazyLock;
 
+use crate::encode::error::{EncodeError, invalid};
 use crate::encode::keys::{is_spelling, unknown_key};
-use crate::encode::write::{EncodeError, invalid};
 use crate::protocol::{Catalog, Field, Plan, Struct, Type};
 
 /// An outline is cut off at about this many characters.

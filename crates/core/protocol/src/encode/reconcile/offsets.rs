@@ -2,9 +2,9 @@
 
 use super::contradicts;
 use crate::encode::batch::LOG_APPEND_TIME;
+use crate::encode::error::invalid;
 use crate::encode::json::members::{Converted, number, objects};
 use crate::encode::value::{Json, Object};
-use crate::encode::write::invalid;
 
 /// What the deltas of a batch's records are added to.
 #[derive(Clone, Copy)]

@@ -11,13 +11,14 @@ use super::Reconciler;
 use super::decoded::{explains, has_keys_of, side_of};
 use super::fields::{fields, find_field};
 use crate::dissect::{Codec, DecodeOptions, RequestHead, fit_request, inflate, metadata_type, payload_plan};
+use crate::encode::error::{EncodeError, invalid, mismatch};
 use crate::encode::json::batches::Codecs;
 use crate::encode::json::frame::body;
 use crate::encode::json::members::{Converted, bytes, content, integer, number, wrong};
 use crate::encode::keys::{check_keys, is_spelling, respell};
 use crate::encode::message::{encode_message, normalize};
 use crate::encode::value::{Json, Object};
-use crate::encode::write::{EncodeError, encode_prefix, invalid, mismatch, prefix};
+use crate::encode::write::{encode_prefix, prefix};
 use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, SchemaKind, Side, Struct, TopicFormat};
 use crate::wire;
 

@@ -5,11 +5,11 @@ use super::payloads::{SCHEMA, Source};
 use super::{Reconciler, contradicts};
 use crate::dissect::Codec;
 use crate::encode::batch::{CODEC_BITS, CONTROL, DELETE_HORIZON, LOG_APPEND_TIME, TRANSACTIONAL};
+use crate::encode::error::{EncodeError, invalid};
 use crate::encode::json::members::{Converted, content, number, objects, wrong};
 use crate::encode::keys::{Keys, check_keys, is_same_name};
 use crate::encode::minimal::newest_magic;
 use crate::encode::value::{Json, Object};
-use crate::encode::write::{EncodeError, invalid};
 use crate::protocol::{Plan, SchemaKind};
 use crate::wire;
 

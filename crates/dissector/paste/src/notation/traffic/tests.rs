@@ -1,6 +1,7 @@
 use std::fmt::Write;
 
 use super::*;
+use crate::notation::Transfer;
 
 fn transfers(text: &str) -> Vec<Transfer> {
     let Ok(Traffic::Streams(found)) = parse_traffic(text.as_bytes()) else { panic!("{text}") };
