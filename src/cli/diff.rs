@@ -9,8 +9,7 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_inspect::reader;
 use kafkascope_pages::diff::DiffOptions;
 use kafkascope_pipeline::Numbers;
-use kafkascope_report::diff;
-use kafkascope_report::diff::Snapshot;
+use kafkascope_report::diff::{self, Snapshot};
 use kafkascope_traffic::capture::InputDescription;
 
 use super::args::DiffArgs;

@@ -6,8 +6,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, bail};
-use kafkascope_inspect::pasted;
-use kafkascope_inspect::pasted::{FindError, Hints, MAX_INPUT, Origin};
+use kafkascope_inspect::pasted::{self, FindError, Hints, MAX_INPUT, Origin};
 use kafkascope_paste::explain::{Hint, api_and_version};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_report::pasted::violations;

@@ -1,10 +1,10 @@
 //! The definitions of columns: a key for programs, a title for people, and a getter that reads the cell from a row.
 
 use kafkascope_base::table::Align;
+use kafkascope_query::cell::Cell;
 use serde_json::Value;
 
 use super::table::{FilledColumn, Heading, Layout, Row, Style, Table};
-use kafkascope_query::cell::Cell;
 
 type Getter<'a, R, T> = Box<dyn Fn(&R) -> T + 'a>;
 type CellTest = fn(&Cell) -> bool;

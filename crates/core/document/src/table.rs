@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
+use kafkascope_query::cell::Cell;
 
 use super::link::Link;
-use kafkascope_query::cell::Cell;
 
 /// A table that is small enough to be kept in memory. It is made by [`Columns`](super::Columns).
 #[derive(Debug, Clone)]

@@ -24,8 +24,7 @@ use crate::dissect::{
     Fault, FaultKind, Format, Member, SchemaValue, Scope, Span, Value, ValueFault, ValueProblem, Visitor,
 };
 use crate::protocol::{Encoding, Field, Form, Logical, Plan, Semantic, Type};
-use crate::values::logical;
-use crate::values::logical::Text;
+use crate::values::logical::{self, Text};
 use crate::values::schemaless::is_schemaless;
 
 /// Maximum length of the JSON of one key or value. Names can make it much longer than its bytes.

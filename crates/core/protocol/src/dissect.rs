@@ -43,14 +43,13 @@ mod verdict;
 mod walk;
 
 pub use context::{DecodeContext, ShortName, short_name};
-pub use decode::leading_ints;
-pub use decode::{dissect, dissect_payload, dissect_records, dissect_value};
+pub use decode::{dissect, dissect_payload, dissect_records, dissect_value, leading_ints};
 pub use decoders::{DecoderError, Decoders};
 pub use fault::{Fault, FaultKind, FaultSummary, ValueFault};
-pub use fit::UNSUPPORTED_VERSION;
 pub(crate) use fit::has_unsupported_version;
 pub use fit::{
-    DecodeBudget, LayoutMatch, ResponseLayouts, VALUES_PER_BYTE, check_frame, fit_request, fit_response, is_convincing,
+    DecodeBudget, LayoutMatch, ResponseLayouts, UNSUPPORTED_VERSION, VALUES_PER_BYTE, check_frame, fit_request,
+    fit_response, is_convincing,
 };
 pub use format::{Decoded, DecodedValue, Format};
 pub use framed::Framed;
@@ -60,11 +59,9 @@ pub use marks::Marks;
 pub use overview::{RecordsOverview, producer_ids};
 pub(crate) use payload::metadata_type;
 pub use payload::{PayloadVersion, newest_matching_plan, payload_plan, payload_version};
-pub use primitive::primitive;
-pub use primitive::value_of;
-pub(crate) use protobuf::MessageTypes;
+pub use primitive::{primitive, value_of};
 pub use protobuf::WireType;
-pub(crate) use protobuf::raw_fields;
+pub(crate) use protobuf::{MessageTypes, raw_fields};
 pub use records::{BatchInfo, PlainRecord};
 pub use reporting::format_path;
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
@@ -76,13 +73,13 @@ pub(crate) use secrets::may_hold_secrets;
 pub use secrets::responses::{
     MIN_RESPONSE_WITH_SECRET, has_token_in_place, is_response_with_secret, resembles_response_with_secret,
 };
-pub use secrets::shapes::after_client_id;
-pub use secrets::shapes::{fits_exactly, is_bare_token, starts_with_header};
+pub use secrets::shapes::{after_client_id, fits_exactly, is_bare_token, starts_with_header};
 pub(crate) use skip::Skipper;
 pub use token::{MAX_TOKEN, jwt_json, sasl_name};
-pub use topics::NameHistory;
-pub use topics::{ClusterKey, Contradiction, Evidence, LookAhead, MAX_TOPICS, Topic, TopicId, TopicList, TopicNames};
-pub use topics::{topic_name, uuid_of, uuid_text, write_uuid};
+pub use topics::{
+    ClusterKey, Contradiction, Evidence, LookAhead, MAX_TOPICS, NameHistory, Topic, TopicId, TopicList, TopicNames,
+    topic_name, uuid_of, uuid_text, write_uuid,
+};
 pub use tree::{Children, Node, NodeKind, Tree, TreeMemory};
 pub use validate::{Carrier, Flaw, Gravity, RecordDigest, Validation, validate};
 pub use verdict::Verdict;

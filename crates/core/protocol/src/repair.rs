@@ -28,11 +28,6 @@ use std::ops::Range;
 use std::ptr;
 use std::sync::Arc;
 
-use crate::dissect::{
-    DecodeOptions, Fault, FaultKind, Marks, MessageLayout, NullVisitor, Span, Tree, Verdict, Visitor, dissect,
-};
-use crate::protocol::{Catalog, Field, Plan, SchemaKind, Side};
-use crate::wire::frame::{API_AND_VERSION_LENGTH, CORRELATION_ID_LENGTH, SIZE_LENGTH, header_offset};
 use foldhash::HashMap;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::work;
@@ -48,6 +43,11 @@ pub use self::reception::Reception;
 pub use self::sealed::misplaced_token;
 use self::targets::{in_message, in_payload};
 use self::walk::Target;
+use crate::dissect::{
+    DecodeOptions, Fault, FaultKind, Marks, MessageLayout, NullVisitor, Span, Tree, Verdict, Visitor, dissect,
+};
+use crate::protocol::{Catalog, Field, Plan, SchemaKind, Side};
+use crate::wire::frame::{API_AND_VERSION_LENGTH, CORRELATION_ID_LENGTH, SIZE_LENGTH, header_offset};
 
 /// Further repairs that fit are only counted.
 const MAX_REPAIRS: usize = 3;

@@ -1,4 +1,4 @@
-//! Plans for record keys and values, from the schemas that `kafkascope_protocol::record_schemas` reads.
+//! Plans for record keys and values, from the schemas that [`record_schemas`](crate::record_schemas) reads.
 //!
 //! Each schema becomes a [`Plan`](crate::protocol::Plan), so that its fields reach visitors like those of Kafka's own
 //! messages.

@@ -15,8 +15,7 @@ use kafkascope_traffic::capture::{
     CommentsAt, Flow, InputDescription, Names, Notice, PacketCounters, PayloadCounters, Source, is_process_stamp,
 };
 use kafkascope_traffic::conversation::{self, Event, Message, Unanswered};
-use kafkascope_traffic::stream::{self, ConnectionId};
-use kafkascope_traffic::stream::{Spans, Transport};
+use kafkascope_traffic::stream::{self, ConnectionId, Spans, Transport};
 
 use super::catch_up::CatchUps;
 use super::entry::{Endpoints, Entry, MessageType, Problems};

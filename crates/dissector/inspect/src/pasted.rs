@@ -18,9 +18,8 @@ use std::io;
 use kafkascope_base::units::plural;
 use kafkascope_paste::dumps::{Conversations, DumpedMessage, conversations};
 use kafkascope_paste::explain::{CutFrame, Explained, Finding, Frames, Hint, HintError, explain, explain_response};
-use kafkascope_paste::notation;
 use kafkascope_paste::notation::{
-    PasteError, PasteFormat, PastedBytes, PastedLog, Skipped, Traffic, read_log, read_traffic,
+    self, PasteError, PasteFormat, PastedBytes, PastedLog, Skipped, Traffic, read_log, read_traffic,
 };
 use kafkascope_pipeline::MessageInput;
 use kafkascope_protocol::dissect::{

@@ -20,8 +20,7 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_protocol::repair::{Kind, Mistake, Repairer};
-use kafkascope_traffic::other_protocols;
-use kafkascope_traffic::other_protocols::OtherProtocol;
+use kafkascope_traffic::other_protocols::{self, OtherProtocol};
 
 use self::frames::request_head;
 pub use self::frames::{CutFrame, Frames};

@@ -4,8 +4,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use kafkascope_certificates::certificate::Certificate;
-use kafkascope_certificates::der;
-use kafkascope_certificates::der::{BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
+use kafkascope_certificates::der::{self, BIT_STRING, Der, EXPLICIT, INTEGER, OCTET_STRING, SEQUENCE};
 use rustls::SignatureScheme;
 use rustls::client::ResolvesClientCert;
 use rustls::crypto::ring::sign::any_supported_type;

@@ -8,8 +8,7 @@ use std::io;
 
 use askama::Template;
 use kafkascope_document::{Document, Purpose, Section};
-use kafkascope_pages::html;
-use kafkascope_pages::html::render;
+use kafkascope_pages::html::{self, render};
 
 use self::diagram::Diagram;
 use self::plot::Plot;

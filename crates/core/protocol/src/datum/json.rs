@@ -11,8 +11,7 @@ use serde_json::value::RawValue;
 use super::{Container, Forms, Name, Scalar, Sink, convert, semantic_text};
 use crate::dissect::Value;
 use crate::protocol::Semantic;
-use crate::values::logical;
-use crate::values::logical::Text;
+use crate::values::logical::{self, Text};
 
 /// Passes valid JSON to a sink. `outline` is that of its JSON Schema.
 pub(super) fn emit<S: Sink + ?Sized>(text: &str, outline: Option<&Outline>, sink: &mut S) {

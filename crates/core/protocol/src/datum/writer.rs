@@ -3,8 +3,7 @@
 use crate::record_schemas::registry::SchemaType;
 
 use super::map_keys::MapKeys;
-use crate::datum;
-use crate::datum::{Container, Forms, MAX_LENGTH, Name, Scalar, Sink};
+use crate::datum::{self, Container, Forms, MAX_LENGTH, Name, Scalar, Sink};
 use crate::dissect::{Format, SchemaValue, Span, ValueProblem, minify};
 use crate::json_text::{base64, close_bracket, float, integer, lossy_string};
 

@@ -9,7 +9,7 @@ mod names;
 mod reader;
 mod schema;
 
-pub use self::files::read_file;
-pub use self::names::{in_field, in_reference};
-pub use self::reader::read;
-pub use self::schema::{Field, Primitive, Record, Schema, Type};
+pub(crate) use self::files::read_file;
+pub(crate) use self::names::{in_field, in_reference};
+pub(crate) use self::reader::read;
+pub(crate) use self::schema::{Primitive, Record, Schema, Type};

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
-use crate::record_schemas::logical::{Logical, Semantic};
 use serde_json::Value;
 
-use crate::record_schemas::registry::number;
+use super::logical::{Logical, Semantic};
+use super::registry::number;
 
 /// The `LOGICAL_NAME`s in `org.apache.kafka.connect.data`, and the `SCHEMA_NAME`s in `io.debezium`. Types that are text
 /// already, such as `ZonedTimestamp`, need no entry.
@@ -39,7 +39,7 @@ pub(super) fn semantic(name: Option<&Value>, parameters: Option<&Value>) -> Opti
 
 /// Where JSON has such types. Parts without any are left out.
 #[derive(Debug)]
-pub enum Outline {
+pub(crate) enum Outline {
     /// A value of such a type.
     One(Semantic),
     /// An object with these members.
@@ -54,7 +54,7 @@ pub enum Outline {
 
 impl Outline {
     /// Reads the `schema` that Connect's `JsonConverter` writes beside a `payload`.
-    pub fn of_envelope(schema: &Value) -> Option<Self> {
+    pub(crate) fn of_envelope(schema: &Value) -> Option<Self> {
         if let Some(semantic) = semantic(schema.get("name"), schema.get("parameters")) {
             return Some(Self::One(semantic));
         }
@@ -76,7 +76,7 @@ impl Outline {
 
     /// Reads a JSON Schema from the converter of AWS Glue or of Confluent, which stores names as titles.
     /// `$ref` isn't followed.
-    pub fn of_json_schema(schema: &Value) -> Option<Self> {
+    pub(crate) fn of_json_schema(schema: &Value) -> Option<Self> {
         let name = schema.get("connect.name").or_else(|| schema.get("title"));
         if let Some(semantic) = semantic(name, schema.get("connect.parameters")) {
             return Some(Self::One(semantic));

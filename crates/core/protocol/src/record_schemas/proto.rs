@@ -27,7 +27,7 @@ const MAX_COMMENT: usize = 1000;
 
 /// The messages of a file and of its imports, with all names resolved. Types refer to each other by index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Definitions {
+pub(crate) struct Definitions {
     /// All messages. Those of `google.protobuf` with a special JSON form are always included, for `Any`.
     pub messages: Vec<Message>,
     /// All enums.
@@ -38,7 +38,7 @@ pub struct Definitions {
 
 /// A message type.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Message {
+pub(crate) struct Message {
     /// Full name without a leading dot: `shop.Order.Line`.
     pub name: String,
     /// Fields and extensions, with unique numbers.
@@ -51,7 +51,7 @@ pub struct Message {
 
 /// A field of a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Field {
+pub(crate) struct Field {
     /// Name as declared. Groups have theirs in lower case, extensions their full name in brackets.
     pub name: String,
     /// Field number.
@@ -71,7 +71,7 @@ pub struct Field {
 /// The type of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[allow(missing_docs, reason = "named as in .proto files")]
-pub enum FieldType {
+pub(crate) enum FieldType {
     Double,
     Float,
     Int32,
@@ -95,7 +95,7 @@ pub enum FieldType {
 
 /// An enum type.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Enum {
+pub(crate) struct Enum {
     /// Full name without a leading dot.
     pub name: String,
     /// Numbers and names in declaration order. Aliases repeat a number.
@@ -105,7 +105,7 @@ pub struct Enum {
 impl Definitions {
     /// Reads the text of a `.proto` file. `import` returns the text of an imported file, or `None` if there is no
     /// such file. Errors are one line that names file, line and cause.
-    pub fn from_text(
+    pub(crate) fn from_text(
         name: &str,
         text: &str,
         import: &mut dyn FnMut(&str) -> Result<Option<String>, String>,
@@ -117,13 +117,13 @@ impl Definitions {
     }
 
     /// Reads a `.proto` file with its imports, or a file of descriptors.
-    pub fn from_file(path: &std::path::Path) -> Result<Self, String> {
+    pub(crate) fn from_file(path: &std::path::Path) -> Result<Self, String> {
         disk::read(path).and_then(|files| link::link(&files)).map_err(|error| one_line(&error))
     }
 }
 
 /// The full names of the messages that a text defines, without those of its imports. None if it is invalid.
-pub fn message_names(text: &str) -> Vec<String> {
+pub(crate) fn message_names(text: &str) -> Vec<String> {
     let Ok(input) = files::read_text("schema", text) else { return Vec::new() };
     let file = input.main();
     let (mut names, mut open) = (Vec::new(), vec![(file.package.clone(), &file.messages)]);

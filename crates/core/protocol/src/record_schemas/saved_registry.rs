@@ -16,10 +16,8 @@ use serde::de::{Deserializer, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::record_schemas::proto::message_names;
-use crate::record_schemas::registry::{
-    LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject,
-};
+use super::proto::message_names;
+use super::registry::{LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject};
 
 /// Number of rows after which Confluent's registry ends a list without saying so.
 const SERVER_PAGE: usize = 1000;

@@ -6,16 +6,16 @@
 use std::hash::BuildHasher;
 use std::ptr;
 
+use foldhash::quality::FixedState;
+use foldhash::{HashMap, HashSet};
+use kafkascope_base::time::Time;
+
+use super::{MAX_KNOWN, MAX_KNOWN_SIZE, Repairer, allowed_steps, without_correlation_id};
 use crate::dissect::{
     ClientId, DecodeOptions, DecodeOutcome, Interest, Marks, MessageLayout, SecretAccess, Verdict, Visitor, dissect,
 };
 use crate::protocol::{Catalog, Side};
 use crate::wire::frame::header_offset;
-use foldhash::quality::FixedState;
-use foldhash::{HashMap, HashSet};
-use kafkascope_base::time::Time;
-
-use crate::repair::{MAX_KNOWN, MAX_KNOWN_SIZE, Repairer, allowed_steps, without_correlation_id};
 
 /// A sender that makes a mistake makes it in every such message, so a few show it.
 const SEARCHES_PER_SERIES: u32 = 16;

@@ -3,10 +3,9 @@
 //!
 //! Costs are in bits, so a margin of 10 means about a thousand times as likely. `tests/rates.rs` measures the margins.
 
+use super::deviation::UNUSUAL;
+use super::{Kind, Mistake, Repair};
 use crate::dissect::cost::is_padding;
-
-use crate::repair::deviation::UNUSUAL;
-use crate::repair::{Kind, Mistake, Repair};
 
 /// Repairs whose costs differ by at most this much can't be told apart.
 pub(super) const CLOSE: u32 = 6;

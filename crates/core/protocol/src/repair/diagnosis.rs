@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use crate::dissect::{Fault, Marks, MessageLayout, Span, Verdict};
 use serde_json::{Value, json};
 
-use crate::repair::{Kind, Mistake, Reception, Region, Repair, excerpt};
+use super::{Kind, Mistake, Reception, Region, Repair, excerpt};
+use crate::dissect::{Fault, Marks, MessageLayout, Span, Verdict};
 
 /// What is wrong with the bytes of a message.
 #[derive(Debug, Clone)]

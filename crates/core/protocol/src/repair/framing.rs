@@ -1,10 +1,9 @@
 //! Mistakes in the size before a message.
 
+use super::walk::write_int;
+use super::{Kind, Mistake, Repair, excerpt, fits, naming, wording};
 use crate::dissect::MessageLayout;
 use crate::wire::frame::SIZE_LENGTH;
-
-use crate::repair::walk::write_int;
-use crate::repair::{Kind, Mistake, Repair, excerpt, fits, naming, wording};
 
 /// Whether the size at the start of a frame is that of the bytes after it.
 pub(super) fn has_right_size(frame: &[u8]) -> bool {

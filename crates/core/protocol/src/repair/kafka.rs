@@ -10,13 +10,11 @@
 
 use std::collections::BTreeMap;
 
+use super::deviation::{Content, Shape};
 use crate::dissect::{MessageLayout, Value, primitive};
 use crate::protocol::{Field, Plan, Struct, Type};
-use crate::wire;
 use crate::wire::frame::header_offset;
-use crate::wire::{Bytes, Parsed};
-
-use crate::repair::deviation::{Content, Shape};
+use crate::wire::{self, Bytes, Parsed};
 
 const MAX_STRING_LENGTH: usize = 0x7fff;
 /// From `MessageUtil` in Kafka 4.4.

@@ -2,16 +2,16 @@
 
 use std::ops::Range;
 
-use crate::dissect::Span;
-use crate::protocol::json_name;
 use kafkascope_base::units::{byte_count, counted};
 
-use crate::repair::choice::CLOSE;
-use crate::repair::deviation::{Deviation, Reach, Shape};
-use crate::repair::excerpt::hex;
-use crate::repair::search::Attempt;
-use crate::repair::walk::{Edit, Step, Target, Trace};
-use crate::repair::{Kind, Mistake, Repair, Versions, wording};
+use super::choice::CLOSE;
+use super::deviation::{Deviation, Reach, Shape};
+use super::excerpt::hex;
+use super::search::Attempt;
+use super::walk::{Edit, Step, Target, Trace};
+use super::{Kind, Mistake, Repair, Versions, wording};
+use crate::dissect::Span;
+use crate::protocol::json_name;
 
 /// What the wording depends on, besides the attempt.
 #[derive(Clone, Copy)]

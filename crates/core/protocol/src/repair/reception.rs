@@ -2,15 +2,15 @@
 
 use std::ops::Range;
 
-use crate::dissect::{MessageLayout, Value, uuid_text};
-use crate::protocol::{ApiKey, Catalog, Field, Side, Type};
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::byte_count;
 
-use crate::repair::Repair;
-use crate::repair::choice::Candidates;
-use crate::repair::kafka::{Cell, ColumnKey, Columns, Read, Stop, parse};
-use crate::repair::targets::is_version_refusal;
+use super::Repair;
+use super::choice::Candidates;
+use super::kafka::{Cell, ColumnKey, Columns, Read, Stop, parse};
+use super::targets::is_version_refusal;
+use crate::dissect::{MessageLayout, Value, uuid_text};
+use crate::protocol::{ApiKey, Catalog, Field, Side, Type};
 
 /// How much of a difference is described.
 const MAX_FIELDS: usize = 2;

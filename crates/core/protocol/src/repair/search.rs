@@ -4,9 +4,9 @@ use arrayvec::ArrayVec;
 use foldhash::HashSet;
 use kafkascope_base::sort::SmallCodeSort;
 
-use crate::repair::choice::PLAUSIBLE;
-use crate::repair::deviation::{Deviation, Habit, Reach, Shape, UNUSUAL};
-use crate::repair::walk::{Step, Target, Trace, walk};
+use super::choice::PLAUSIBLE;
+use super::deviation::{Deviation, Habit, Reach, Shape, UNUSUAL};
+use super::walk::{Step, Target, Trace, walk};
 
 const OTHER_VERSION: u32 = 5;
 /// The same code writes all elements of an array, so a deviation in only one is unusual. So is a second deviation.

@@ -1,19 +1,19 @@
 //! What is searched: a message or a payload in it, with its other versions. The decoder confirms each repair.
 
+use arrayvec::ArrayVec;
+use kafkascope_base::sort::SmallCodeSort;
+
+use super::choice::Candidates;
+use super::deviation::{Content, UNUSUAL};
+use super::inspection::Payload;
+use super::naming::{Naming, span};
+use super::search::{Attempt, search};
+use super::walk::{Step, Target, walk, write_length};
+use super::{Kind, Mistake, Repair, excerpt, fits};
 use crate::dissect::{
     MessageLayout, NullVisitor, Visitor, cost, dissect_payload, has_unsupported_version, payload_plan,
 };
 use crate::protocol::{ApiKey, Catalog, Plan, Prefix, SchemaKind, Side};
-use arrayvec::ArrayVec;
-use kafkascope_base::sort::SmallCodeSort;
-
-use crate::repair::choice::Candidates;
-use crate::repair::deviation::{Content, UNUSUAL};
-use crate::repair::inspection::Payload;
-use crate::repair::naming::{Naming, span};
-use crate::repair::search::{Attempt, search};
-use crate::repair::walk::{Step, Target, walk, write_length};
-use crate::repair::{Kind, Mistake, Repair, excerpt, fits};
 
 /// Length of the version that a payload starts with.
 const VERSION_LENGTH: usize = 2;

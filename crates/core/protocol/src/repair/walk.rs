@@ -6,13 +6,11 @@
 use std::ops::Range;
 use std::ptr;
 
+use super::deviation::{Content, Deviation, Form, Habit, Notation, Place, Shape};
 use crate::dissect::{Member, cost, format_path};
 use crate::encode::uvarint;
 use crate::protocol::{Field, Plan, Struct, Type};
-use crate::wire;
-use crate::wire::Bytes;
-
-use crate::repair::deviation::{Content, Deviation, Form, Habit, Notation, Place, Shape};
+use crate::wire::{self, Bytes};
 
 /// More bytes after the end of a message are no small mistake, unless they are zeros.
 const MAX_SURPLUS: usize = 16;

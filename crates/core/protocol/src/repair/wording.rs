@@ -2,9 +2,9 @@
 
 use kafkascope_base::units::{byte_count, counted};
 
-use crate::repair::Kind;
-use crate::repair::deviation::{Content, Deviation, Form, Notation, Shape};
-use crate::repair::walk::Edit;
+use super::Kind;
+use super::deviation::{Content, Deviation, Form, Notation, Shape};
+use super::walk::Edit;
 
 /// The kind of a deviation, and a clause about it. It only has numbers from the message if they may be `shown`.
 pub(super) fn deviation(deviation: Deviation, edit: &Edit, path: &str, is_shown: bool) -> (Kind, String) {

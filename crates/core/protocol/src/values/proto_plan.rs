@@ -1,7 +1,6 @@
 //! Turns the definitions of Protocol Buffers messages into a plan.
 
-use crate::record_schemas::proto;
-use crate::record_schemas::proto::{Definitions, FieldType};
+use crate::record_schemas::proto::{self, Definitions, FieldType};
 
 use crate::protocol::{Encoding, Field, Form, Logical, Plan, Primitive, Semantic, StructId, Type, ValuePlanBuilder};
 

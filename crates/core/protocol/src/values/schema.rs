@@ -69,7 +69,7 @@ impl RecordSchema {
     }
 
     /// Compiles Protobuf definitions. Without the name of a `message`, the data selects one, or it is the first.
-    pub fn protobuf(definitions: &Definitions, message: Option<&str>) -> Result<Self, String> {
+    pub(crate) fn protobuf(definitions: &Definitions, message: Option<&str>) -> Result<Self, String> {
         let (plan, structs) = proto_plan::compile(definitions)?;
         let root = match message {
             Some(name) => Some(find_message(definitions, name)?),

@@ -104,7 +104,7 @@ impl<'c, 'p> FieldReader<'c, 'p> {
 
     /// Separates values by tabs. Unlike commas, these are escaped in the values themselves.
     #[must_use]
-    pub fn with_tabs(mut self) -> Self {
+    pub(super) fn with_tabs(mut self) -> Self {
         if let Some(cells) = &mut self.nest.cells {
             cells.separator = '\t';
         }

@@ -40,7 +40,7 @@ use kafkascope_traffic::stream::{Spans, Transport};
 
 use self::folder::Folder;
 pub use self::reasons::{Failure, Reason};
-use crate::grouping::FieldColumns;
+use super::FieldColumns;
 
 /// How to fold.
 #[derive(Debug, Clone, Copy)]
@@ -157,7 +157,7 @@ impl Line {
 ///
 /// # Errors
 /// When the input can't be read.
-pub fn fold<'p>(mut input: Input<'_, 'p>, options: Options<'_, 'p>) -> io::Result<(Folded, Summary)> {
+pub(crate) fn fold<'p>(mut input: Input<'_, 'p>, options: Options<'_, 'p>) -> io::Result<(Folded, Summary)> {
     let count = input.take_count();
     let matcher = input.take_filter();
     let (folded, mut summary) = Folder::new(options, matcher.as_ref(), count).run(input)?;

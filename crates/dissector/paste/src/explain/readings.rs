@@ -9,8 +9,7 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_protocol::wire;
-use kafkascope_traffic::other_protocols;
-use kafkascope_traffic::other_protocols::OtherProtocol;
+use kafkascope_traffic::other_protocols::{self, OtherProtocol};
 
 use super::Finding;
 use super::payload_hint::{PAYLOAD_KINDS, hinted_plan};

@@ -17,7 +17,7 @@ const MAX_FILES: usize = 1000;
 const MAX_TEXT: usize = 16 << 20;
 
 /// Reads a file, or the type in it that has a name.
-pub fn read_file(path: &Path, name: Option<&str>) -> Result<Schema, String> {
+pub(crate) fn read_file(path: &Path, name: Option<&str>) -> Result<Schema, String> {
     let text = small_file::read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     read_text(path, &text, name).map_err(|error| format!("{}: {error}", path.display()))
 }

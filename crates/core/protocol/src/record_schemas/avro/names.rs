@@ -111,12 +111,12 @@ pub(super) fn full_name(name: &str, namespace: &str) -> String {
 }
 
 /// Names the innermost field with an error.
-pub fn in_field(name: &str, error: String) -> String {
+pub(crate) fn in_field(name: &str, error: String) -> String {
     if error.starts_with("field ") { error } else { format!("field {}: {error}", quoted(name)) }
 }
 
 /// Says that an error isn't in the main schema.
-pub fn in_reference(error: &str) -> String {
+pub(crate) fn in_reference(error: &str) -> String {
     format!("in a referenced schema: {error}")
 }
 

@@ -16,7 +16,7 @@ use crate::record_schemas::logical::{Logical, Semantic};
 const MAX_MEMBERS: usize = 100_000;
 
 /// Reads a schema. `references` define the names that it uses, each after those that it uses itself.
-pub fn read(text: &str, references: &[&str]) -> Result<Schema, String> {
+pub(crate) fn read(text: &str, references: &[&str]) -> Result<Schema, String> {
     let named_types = NamedTypes::default();
     let mut reader = Reader::new(&named_types);
     let mut earlier_types = Vec::new();

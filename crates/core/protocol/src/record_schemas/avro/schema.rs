@@ -6,7 +6,7 @@ use crate::record_schemas::logical::{Logical, Semantic};
 
 /// A schema with everything that it refers to.
 #[derive(Debug)]
-pub struct Schema {
+pub(crate) struct Schema {
     /// Other schemas, which define names for those after them and for the root.
     pub references: Vec<Type>,
     /// The type of the data.
@@ -20,7 +20,7 @@ pub struct Schema {
 /// A type, or the definition of a named one.
 #[derive(Debug)]
 #[allow(missing_docs, reason = "named as in the specification")]
-pub enum Type {
+pub(crate) enum Type {
     Primitive(Primitive, Logical),
     /// A number or bytes with a meaning that only Kafka Connect defines.
     Connect(Primitive, Semantic),
@@ -44,7 +44,7 @@ pub enum Type {
 
 impl Type {
     /// The full name of a named type, or else the name of its kind.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         match self {
             Self::Primitive(primitive, _) | Self::Connect(primitive, _) => primitive.name(),
             Self::Record(Record { name, .. })
@@ -60,7 +60,7 @@ impl Type {
 
 /// The definition of a record.
 #[derive(Debug)]
-pub struct Record {
+pub(crate) struct Record {
     /// Full name.
     pub name: Rc<str>,
     /// Fields in the order of their encoding.
@@ -71,7 +71,7 @@ pub struct Record {
 
 /// A field of a record.
 #[derive(Debug)]
-pub struct Field {
+pub(crate) struct Field {
     /// Name, unique in the record.
     pub name: String,
     /// Type of its value.
@@ -83,7 +83,7 @@ pub struct Field {
 /// A type without a definition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[allow(missing_docs, reason = "named as in the specification")]
-pub enum Primitive {
+pub(crate) enum Primitive {
     Null,
     Boolean,
     Int,

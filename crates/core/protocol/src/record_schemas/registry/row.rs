@@ -63,7 +63,7 @@ impl Row {
 
 /// The schema in a file that holds a registry's answer, or that answer's `schema` as a JSON string.
 /// `None` for other JSON.
-pub(crate) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<String>, String> {
+pub(in crate::record_schemas) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<String>, String> {
     let is_answer = |json: &Value| json.get("type").is_none() && json.get("schema").is_some();
     let answer = match json {
         // No name of a type has these.
@@ -166,7 +166,7 @@ fn reference(json: &Value) -> Option<Reference> {
 }
 
 /// Reads an integer, which may be quoted, or end in `.0` after a trip through a spreadsheet or data frame.
-pub(crate) fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
+pub(in crate::record_schemas) fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
     let value = json.get(key)?;
     let text = value.as_str().map_or_else(|| value.as_number().map(ToString::to_string), |text| Some(text.into()))?;
     text.trim().trim_end_matches(".0").parse::<i64>().ok()?.try_into().ok()

@@ -1,9 +1,9 @@
 //! Mistakes from real implementations, and the exact words for them.
 
-use crate::dissect::{DecodeOptions, MessageLayout, fit_request, fit_response};
-use crate::protocol::{ApiKey, Catalog};
 use kafkascope_testing::hex;
 
+use crate::dissect::{DecodeOptions, MessageLayout, fit_request, fit_response};
+use crate::protocol::{ApiKey, Catalog};
 use crate::repair::{Diagnosis, Reception, Region, Repairer};
 
 fn framed(message: &str) -> Vec<u8> {

@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
+use fastrand::Rng;
+
 use crate::dissect::{
     Member, MessageLayout, Node, NodeKind, NullVisitor, Part, Scope, Tree, Value, dissect, format_path,
 };
 use crate::encode::{Collector, Datum, Instance, example_frame, frame_from_instances, uvarint};
 use crate::protocol::{ApiKey, Catalog, Plan, Side, Type};
-use fastrand::Rng;
-
 use crate::repair::Kind;
 
 /// A message with a mistake.

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use crate::dissect::{DecodeOptions, MessageLayout};
-use crate::protocol::{ApiKey, Catalog, Side};
 use fastrand::Rng;
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{hex, lines, project_path, read, report};
 use serde_json::json;
 
 use super::mutations::{KINDS, mutants};
+use crate::dissect::{DecodeOptions, MessageLayout};
+use crate::protocol::{ApiKey, Catalog, Side};
 use crate::repair::kafka::{Stop, parse};
 use crate::repair::reception::differences;
 use crate::repair::{Kind, Reception, Repairer, excerpt};

@@ -1,12 +1,12 @@
 //! How often mistakes are named, in messages of all APIs.
 
-use crate::dissect::{DecodeOptions, MessageLayout};
-use crate::encode::{RandomOptions, random_frame};
-use crate::protocol::{ApiKey, Catalog, Side};
 use fastrand::Rng;
 use kafkascope_base::work;
 
 use super::mutations::{KINDS, Mutant, mutant, mutants};
+use crate::dissect::{DecodeOptions, MessageLayout};
+use crate::encode::{RandomOptions, random_frame};
+use crate::protocol::{ApiKey, Catalog, Side};
 use crate::repair::{FIRST_STEPS, Kind, MAX_STEPS, Repair, Repairer, STEPS_PER_BYTE, fits};
 
 /// Whether a repair restores the bytes that the sender meant, or names the mistake and its field.

@@ -17,23 +17,23 @@ const SILENCE_FACTOR: i64 = 3;
 const MIN_RHYTHM: u64 = 5;
 
 #[derive(Debug, Default)]
-pub(crate) struct Activities {
+pub(super) struct Activities {
     by_client: HashMap<ClientNumber, ClientActivity>,
 }
 
 #[derive(Debug)]
-pub(crate) struct ClientActivity {
-    pub(crate) all: Activity,
-    pub(crate) by_api: BTreeMap<Action, Activity>,
+pub(super) struct ClientActivity {
+    pub(super) all: Activity,
+    pub(super) by_api: BTreeMap<Action, Activity>,
 }
 
 /// A client's exchanges of one API, or of all.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Activity {
+pub(super) struct Activity {
     count: u64,
-    pub(crate) first: Time,
+    pub(super) first: Time,
     /// The last request or response.
-    pub(crate) last: Time,
+    pub(super) last: Time,
     /// The longest times in which no request was in flight.
     longest_gap: i64,
     second_longest_gap: i64,
@@ -41,7 +41,7 @@ pub(crate) struct Activity {
 
 impl Activities {
     /// Exchanges have to come in the order of their requests.
-    pub(crate) fn add(&mut self, sample: &Sample) {
+    pub(super) fn add(&mut self, sample: &Sample) {
         let none_yet = Activity::starting_at(sample.at.time);
         let client = self.by_client.entry(sample.key.client);
         let client = client.or_insert_with(|| ClientActivity { all: none_yet, by_api: BTreeMap::new() });
@@ -49,7 +49,7 @@ impl Activities {
         client.by_api.entry(sample.key.action).or_insert(none_yet).add(sample);
     }
 
-    pub(crate) fn of(&self, client: ClientNumber) -> Option<&ClientActivity> {
+    pub(super) fn of(&self, client: ClientNumber) -> Option<&ClientActivity> {
         self.by_client.get(&client)
     }
 }
@@ -70,7 +70,7 @@ impl Activity {
     }
 
     /// For how long it has stopped at a time, if that isn't just one of its gaps.
-    pub(crate) fn silence(self, until: Time) -> Option<i64> {
+    pub(super) fn silence(self, until: Time) -> Option<i64> {
         let silence = until.since(self.last);
         let shortest = self.second_longest_gap.saturating_mul(SILENCE_FACTOR).max(self.longest_gap).max(MIN_SILENCE);
         (self.count >= MIN_RHYTHM && silence >= shortest).then_some(silence)

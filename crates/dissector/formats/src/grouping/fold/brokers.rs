@@ -17,14 +17,14 @@ const MAX_LISTED: usize = 12;
 
 /// A broker as a `Metadata` or `FindCoordinator` response names it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Advertised {
+pub(super) struct Advertised {
     id: i64,
     host: String,
-    pub(crate) port: u16,
+    pub(super) port: u16,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Brokers {
+pub(super) struct Brokers {
     /// The servers that have accepted a connection.
     connected: BTreeSet<SocketAddr>,
     advertised: BTreeSet<Advertised>,
@@ -34,11 +34,11 @@ pub(crate) struct Brokers {
     has_several_hosts: bool,
     has_overflowed: bool,
     /// No server is known to be a broker, so the connections are all that may be Kafka.
-    pub(crate) are_guessed: bool,
+    pub(super) are_guessed: bool,
 }
 
 /// Removes the addresses of brokers from a response, and returns them.
-pub(crate) fn take_advertised(outline: &mut Outline, action: Action) -> Vec<Advertised> {
+pub(super) fn take_advertised(outline: &mut Outline, action: Action) -> Vec<Advertised> {
     if !action.is_one_of(&[ApiKey::METADATA, ApiKey::FIND_COORDINATOR]) {
         return Vec::new();
     }
@@ -75,7 +75,7 @@ impl Advertised {
 }
 
 impl Brokers {
-    pub(crate) fn add_connection(&mut self, client: IpAddr, server: SocketAddr, is_accepted: bool) {
+    pub(super) fn add_connection(&mut self, client: IpAddr, server: SocketAddr, is_accepted: bool) {
         let ends = [client, server.ip()];
         self.has_several_hosts |= client != server.ip();
         self.common_hosts.get_or_insert_with(|| ends.to_vec()).retain(|host| ends.contains(host));
@@ -89,7 +89,7 @@ impl Brokers {
         }
     }
 
-    pub(crate) fn add_advertised(&mut self, broker: &Advertised) {
+    pub(super) fn add_advertised(&mut self, broker: &Advertised) {
         if self.advertised.contains(broker) {
             return;
         }
@@ -114,7 +114,7 @@ impl Brokers {
     }
 
     /// `broker 1` if [`Brokers::introduction`] says which address that is, and otherwise the address.
-    pub(crate) fn name(&self, address: SocketAddr) -> String {
+    pub(super) fn name(&self, address: SocketAddr) -> String {
         match self.identify(address) {
             Some(broker) => format!("broker {}", broker.id),
             None => address.to_string(),
@@ -122,7 +122,7 @@ impl Brokers {
     }
 
     /// A sentence about the connections, and one about any further addresses that responses advertise.
-    pub(crate) fn introduction(&self, clients: &Clients) -> Vec<String> {
+    pub(super) fn introduction(&self, clients: &Clients) -> Vec<String> {
         if self.common_hosts.is_none() {
             return vec!["The capture has no connection to a broker.".to_owned()];
         }

@@ -15,20 +15,20 @@ const MAX_ID_BYTES: usize = 8 << 20;
 
 /// A position in [`Clients`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct ClientNumber(u32);
+pub(super) struct ClientNumber(u32);
 
 impl ClientNumber {
     /// All clients for which there was no room.
-    pub(crate) const OTHERS: Self = Self(u32::MAX);
+    pub(super) const OTHERS: Self = Self(u32::MAX);
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Client<Id = Box<[u8]>> {
+pub(super) struct Client<Id = Box<[u8]>> {
     /// As filters name it. Empty if it has none, or if it isn't known.
-    pub(crate) id: Id,
-    pub(crate) host: IpAddr,
+    pub(super) id: Id,
+    pub(super) host: IpAddr,
     /// It is a proxy that passes on the requests of the client with this id.
-    pub(crate) is_forwarded: bool,
+    pub(super) is_forwarded: bool,
 }
 
 impl Equivalent<Client> for Client<&[u8]> {
@@ -39,7 +39,7 @@ impl Equivalent<Client> for Client<&[u8]> {
 
 impl Client {
     /// The id, escaped.
-    pub(crate) fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         let mut name = String::new();
         write_text(&mut name, &self.id, MAX_CLIENT_ID);
         name
@@ -47,18 +47,18 @@ impl Client {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Clients {
+pub(super) struct Clients {
     all: IndexSet<Client, RandomState>,
     id_bytes: usize,
     /// From the capture, escaped.
     host_names: HashMap<IpAddr, String>,
-    pub(crate) has_overflowed: bool,
+    pub(super) has_overflowed: bool,
     /// There was no room for clients that aren't selected.
     has_strangers: bool,
 }
 
 impl Clients {
-    pub(crate) fn add(&mut self, client: &Client<&[u8]>) -> ClientNumber {
+    pub(super) fn add(&mut self, client: &Client<&[u8]>) -> ClientNumber {
         if let Some(number) = self.find(client) {
             return number;
         }
@@ -73,7 +73,7 @@ impl Clients {
     }
 
     /// For a client that isn't selected. It leaves half of the room to those that are.
-    pub(crate) fn add_if_roomy(&mut self, client: &Client<&[u8]>) -> ClientNumber {
+    pub(super) fn add_if_roomy(&mut self, client: &Client<&[u8]>) -> ClientNumber {
         if self.all.len() < MAX_CLIENTS / 2 && self.id_bytes < MAX_ID_BYTES / 2 {
             return self.add(client);
         }
@@ -82,37 +82,37 @@ impl Clients {
         number.unwrap_or(ClientNumber::OTHERS)
     }
 
-    pub(crate) fn find(&self, client: &Client<&[u8]>) -> Option<ClientNumber> {
+    pub(super) fn find(&self, client: &Client<&[u8]>) -> Option<ClientNumber> {
         self.all.get_index_of(client).map(|number| ClientNumber(number as u32))
     }
 
     /// Whether the sender of every message so far is known.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub(super) fn is_complete(&self) -> bool {
         !self.has_overflowed && !self.has_strangers
     }
 
     /// Stands for what a host did without sending a request.
-    pub(crate) fn add_host(&mut self, host: IpAddr) -> ClientNumber {
+    pub(super) fn add_host(&mut self, host: IpAddr) -> ClientNumber {
         self.add(&Client { id: &[], host, is_forwarded: false })
     }
 
-    pub(crate) fn get(&self, number: ClientNumber) -> Option<&Client> {
+    pub(super) fn get(&self, number: ClientNumber) -> Option<&Client> {
         self.all.get_index(number.0 as usize)
     }
 
-    pub(crate) fn name_host(&mut self, host: IpAddr, name: &str) {
+    pub(super) fn name_host(&mut self, host: IpAddr, name: &str) {
         if self.host_names.len() < MAX_CLIENTS {
             self.host_names.entry(host).or_insert_with(|| name.to_owned());
         }
     }
 
-    pub(crate) fn host_name(&self, host: IpAddr) -> String {
+    pub(super) fn host_name(&self, host: IpAddr) -> String {
         self.host_names.get(&host).cloned().unwrap_or_else(|| host.to_string())
     }
 }
 
 /// Replaces the numbers and random parts of a client id: `worker-12-3f2a9c` becomes `worker-*`.
-pub(crate) fn stem(name: &str) -> String {
+pub(super) fn stem(name: &str) -> String {
     let mut stem = String::new();
     for part in name.split_inclusive(|character: char| !character.is_ascii_alphanumeric()) {
         let word = part.trim_end_matches(|character: char| !character.is_ascii_alphanumeric());

@@ -28,7 +28,7 @@ use super::tally::Tallies;
 const MAX_CONNECTIONS: usize = 1 << 16;
 
 #[derive(Debug, Default)]
-pub(crate) struct Connections {
+pub(super) struct Connections {
     /// The last state of each connection, by its first packet.
     transports: BTreeMap<u64, Arc<Transport>>,
     talks: HashMap<ConnectionId, Talk>,
@@ -41,8 +41,8 @@ pub(crate) struct Connections {
     /// Hosts with selected exchanges.
     selected_hosts: HashSet<IpAddr>,
     /// The last packet of any connection.
-    pub(crate) end: Option<Time>,
-    pub(crate) has_overflowed: bool,
+    pub(super) end: Option<Time>,
+    pub(super) has_overflowed: bool,
 }
 
 /// What the messages of a connection say about it.
@@ -58,7 +58,7 @@ struct Talk {
 }
 
 impl Connections {
-    pub(crate) fn add_transport(&mut self, transport: Arc<Transport>) {
+    pub(super) fn add_transport(&mut self, transport: Arc<Transport>) {
         self.end = self.end.max(Some(transport.last));
         if self.transports.len() < MAX_CONNECTIONS || self.transports.contains_key(&transport.opened.packet) {
             self.transports.insert(transport.opened.packet, transport);
@@ -67,7 +67,7 @@ impl Connections {
         }
     }
 
-    pub(crate) fn add_event(&mut self, event: &ConnectionEvent) {
+    pub(super) fn add_event(&mut self, event: &ConnectionEvent) {
         let Some(connection) = event.connection.filter(|connection| is_followed(*connection)) else { return };
         match event.kind {
             ConnectionEventKind::Closed { by: Some(by), .. } => {
@@ -80,7 +80,7 @@ impl Connections {
         }
     }
 
-    pub(crate) fn add_exchange(&mut self, exchange: &Exchange<Said>, client: ClientNumber, is_selected: bool) {
+    pub(super) fn add_exchange(&mut self, exchange: &Exchange<Said>, client: ClientNumber, is_selected: bool) {
         let Some(last) = exchange.halves().last() else { return };
         self.advertised_ports.extend(last.data.advertised.iter().map(|broker| broker.port));
         if !is_followed(last.link.connection) {
@@ -113,20 +113,20 @@ impl Connections {
         }
     }
 
-    pub(crate) fn client_of(&self, connection: ConnectionId) -> Option<ClientNumber> {
+    pub(super) fn client_of(&self, connection: ConnectionId) -> Option<ClientNumber> {
         self.talks.get(&connection).map(|talk| talk.client)
     }
 
-    pub(crate) fn closing(&self, connection: ConnectionId) -> Option<Closing> {
+    pub(super) fn closing(&self, connection: ConnectionId) -> Option<Closing> {
         self.closings.get(&connection).copied()
     }
 
-    pub(crate) fn is_broker(&self, server: SocketAddr) -> bool {
+    pub(super) fn is_broker(&self, server: SocketAddr) -> bool {
         self.brokers.contains(&server) || self.advertised_ports.contains(&server.port()) || is_usual_port(server.port())
     }
 
     /// Whether a filter selects something that a host did at a time, and that has no messages.
-    pub(crate) fn selects(&self, filter: &Filter, ends: [SocketAddr; 2], connection: Option<u64>, time: Time) -> bool {
+    pub(super) fn selects(&self, filter: &Filter, ends: [SocketAddr; 2], connection: Option<u64>, time: Time) -> bool {
         let [client, broker] = ends;
         let facts = StreamFacts { stream: u32::MAX, connection, ends, client, broker, has_packet: &|_| false };
         let [conditions, _] = filter.stream_conditions(&facts);
@@ -140,7 +140,7 @@ impl Connections {
     }
 
     /// For clients whose captures end before others do: the latest of these ends.
-    pub(crate) fn ends_of_captures(&self, spans: &Spans) -> HashMap<ClientNumber, Time> {
+    pub(super) fn ends_of_captures(&self, spans: &Spans) -> HashMap<ClientNumber, Time> {
         let mut ends: HashMap<ClientNumber, Time> = HashMap::default();
         for talk in self.talks.values() {
             if let Some(end) = spans.early_end(talk.address, talk.broker) {
@@ -151,7 +151,7 @@ impl Connections {
         ends
     }
 
-    pub(crate) fn fold(
+    pub(super) fn fold(
         &self,
         filter: Option<&Filter>,
         clients: &mut Clients,

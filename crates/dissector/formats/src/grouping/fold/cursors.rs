@@ -17,7 +17,7 @@ const MAX_READERS: usize = 8;
 const MIN_STARVED: u32 = 5;
 
 #[derive(Debug, Default)]
-pub(crate) struct Cursors {
+pub(super) struct Cursors {
     /// The newest connection comes first.
     all: Recent<CursorKey, Vec<Cursor>>,
 }
@@ -88,12 +88,12 @@ impl Cursor {
 }
 
 impl Cursors {
-    pub(crate) fn has_forgotten(&self) -> bool {
+    pub(super) fn has_forgotten(&self) -> bool {
         self.all.has_forgotten
     }
 
     /// Completes the outcome of an exchange, and adds phrases about what only earlier exchanges reveal.
-    pub(crate) fn follow(&mut self, sample: &mut Sample, connections: &Connections) {
+    pub(super) fn follow(&mut self, sample: &mut Sample, connections: &Connections) {
         if sample.key.client != ClientNumber::OTHERS {
             sample.key.outcome.goes_back = self.follow_request(sample, connections);
             self.follow_response(sample);

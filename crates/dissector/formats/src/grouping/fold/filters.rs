@@ -21,31 +21,31 @@ const MAX_NAMED: usize = 64;
 
 /// The numbers of all messages, also of those that aren't selected, by their client and API.
 #[derive(Debug, Default)]
-pub(crate) struct Scopes {
+pub(super) struct Scopes {
     numbers: HashMap<(ClientNumber, Action), Vec<u64>>,
     count: usize,
     /// Reading has stopped before the end of the capture.
-    pub(crate) is_partial: bool,
+    pub(super) is_partial: bool,
 }
 
 impl Scopes {
-    pub(crate) fn has_overflowed(&self) -> bool {
+    pub(super) fn has_overflowed(&self) -> bool {
         self.count > MAX_MESSAGES
     }
 
-    pub(crate) fn add(&mut self, client: ClientNumber, action: Action, number: u64) {
+    pub(super) fn add(&mut self, client: ClientNumber, action: Action, number: u64) {
         self.count = self.count.saturating_add(1);
         if !self.has_overflowed() {
             self.numbers.entry((client, action)).or_default().push(number);
         }
     }
 
-    pub(crate) fn finish(&mut self) {
+    pub(super) fn finish(&mut self) {
         self.numbers.values_mut().for_each(|numbers| numbers.sort_unstable());
     }
 
     /// `messages` is sorted, and has the numbers of messages of these clients.
-    pub(crate) fn filter(
+    pub(super) fn filter(
         &self,
         action: Action,
         owners: &[ClientNumber],
@@ -119,7 +119,7 @@ fn one_of(field: &str, values: &[String]) -> String {
 }
 
 /// A condition such as `index in {1..4,9}`. `joins` says whether a range may go on from a number to the next one.
-pub(crate) fn in_ranges(field: &str, numbers: &[u64], joins: &dyn Fn(u64, u64) -> bool) -> String {
+pub(super) fn in_ranges(field: &str, numbers: &[u64], joins: &dyn Fn(u64, u64) -> bool) -> String {
     let mut text = format!("{field} in {{");
     for (position, run) in numbers.chunk_by(|number, next| joins(*number, *next)).enumerate() {
         text.push_str(if position > 0 { "," } else { "" });

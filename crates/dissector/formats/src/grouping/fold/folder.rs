@@ -34,13 +34,13 @@ use crate::grouping::FieldReader;
 /// Memory for exchanges that wait for their lines. Half of them are compared at a time, to find outliers and changes.
 const WINDOW: usize = 64 << 20;
 
-pub(crate) struct Folder<'o, 'p> {
+pub(super) struct Folder<'o, 'p> {
     options: Options<'o, 'p>,
     filter: Option<(&'o Matcher<'p>, ExchangeFilter<'o>)>,
     /// Exchanges still to fold.
     left: u64,
     /// The input isn't over, so requests without a response in the end are still waiting for one.
-    pub(crate) awaits_responses: bool,
+    pub(super) awaits_responses: bool,
     /// The first packet, the last activity, and the last activity that the filter selects.
     start: Time,
     end: Option<Time>,
@@ -65,7 +65,7 @@ pub(crate) struct Folder<'o, 'p> {
 }
 
 impl<'o, 'p> Folder<'o, 'p> {
-    pub(crate) fn new(options: Options<'o, 'p>, matcher: Option<&'o Matcher<'p>>, count: u64) -> Self {
+    pub(super) fn new(options: Options<'o, 'p>, matcher: Option<&'o Matcher<'p>>, count: u64) -> Self {
         Self {
             options,
             filter: matcher.map(|matcher| (matcher, ExchangeFilter::new(matcher.filter()))),
@@ -92,7 +92,7 @@ impl<'o, 'p> Folder<'o, 'p> {
         }
     }
 
-    pub(crate) fn run(mut self, input: Input<'_, 'p>) -> io::Result<(Folded, Summary)> {
+    pub(super) fn run(mut self, input: Input<'_, 'p>) -> io::Result<(Folded, Summary)> {
         let mut summary = pipeline::run(input, &mut self)?;
         Ok((self.into_folded(&mut summary), summary))
     }

@@ -28,18 +28,18 @@ const STEADY: [&str; 15] = [
 
 /// Identifies a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct LineKey {
-    pub(crate) client: ClientNumber,
-    pub(crate) action: Action,
+pub(super) struct LineKey {
+    pub(super) client: ClientNumber,
+    pub(super) action: Action,
     /// A hash that stands for a set of topics and groups; 0 if they aren't told apart.
-    pub(crate) subject: u64,
-    pub(crate) outcome: Outcome,
-    pub(crate) variant: Variant,
+    pub(super) subject: u64,
+    pub(super) outcome: Outcome,
+    pub(super) variant: Variant,
 }
 
 /// What a client did.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Action {
+pub(super) enum Action {
     Api(i16),
     SaslToken,
     UnknownApi,
@@ -56,29 +56,29 @@ pub(crate) enum Action {
 /// How an exchange or event ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[allow(clippy::struct_excessive_bools, reason = "they are independent")]
-pub(crate) struct Outcome {
-    pub(crate) fate: Fate,
+pub(super) struct Outcome {
+    pub(super) fate: Fate,
     /// A hash of the error codes, or of the words for an event.
-    pub(crate) errors: u64,
+    pub(super) errors: u64,
     /// It has an error that isn't routine, or a fault.
-    pub(crate) has_failure: bool,
-    pub(crate) is_malformed: bool,
-    pub(crate) is_throttled: bool,
-    pub(crate) is_resend: bool,
-    pub(crate) is_replication: bool,
+    pub(super) has_failure: bool,
+    pub(super) is_malformed: bool,
+    pub(super) is_throttled: bool,
+    pub(super) is_resend: bool,
+    pub(super) is_replication: bool,
     /// It is the response to a request that has a line of its own, as with `acks=0`.
-    pub(crate) is_unawaited: bool,
+    pub(super) is_unawaited: bool,
     /// The response has record batches.
-    pub(crate) has_records: bool,
+    pub(super) has_records: bool,
     /// It has none, although the log has records to deliver.
-    pub(crate) is_starved: bool,
+    pub(super) is_starved: bool,
     /// The request has an offset below the one that the client had reached.
-    pub(crate) goes_back: bool,
+    pub(super) goes_back: bool,
 }
 
 /// What became of a request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Fate {
+pub(super) enum Fate {
     #[default]
     Answered,
     NotRequested,
@@ -98,7 +98,7 @@ pub(crate) enum Fate {
 
 /// Sets exchanges apart from others with the same outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Variant {
+pub(super) enum Variant {
     /// The number of changes before them.
     Phase(u32),
     Slow,
@@ -109,43 +109,43 @@ pub(crate) enum Variant {
 }
 
 impl LineKey {
-    pub(crate) fn new(client: ClientNumber, action: Action, outcome: Outcome) -> Self {
+    pub(super) fn new(client: ClientNumber, action: Action, outcome: Outcome) -> Self {
         Self { client, action, subject: 0, outcome, variant: Variant::Phase(0) }
     }
 
     /// Whether nothing sets it apart from the client's other exchanges.
-    pub(crate) fn is_routine(self) -> bool {
+    pub(super) fn is_routine(self) -> bool {
         self.outcome.is_plain() && matches!(self.variant, Variant::Phase(_))
     }
 
     /// The key for when memory is used up. There are few of them.
-    pub(crate) fn overflow(self) -> Self {
+    pub(super) fn overflow(self) -> Self {
         let outcome = Outcome { has_failure: self.outcome.has_failed(), ..Outcome::default() };
         Self { variant: Variant::Overflow, ..Self::new(ClientNumber::OTHERS, self.action, outcome) }
     }
 }
 
 impl Action {
-    pub(crate) fn is_one_of(self, keys: &[ApiKey]) -> bool {
+    pub(super) fn is_one_of(self, keys: &[ApiKey]) -> bool {
         matches!(self, Self::Api(key) if keys.contains(&ApiKey(key)))
     }
 
-    pub(crate) fn is_fetch(self) -> bool {
+    pub(super) fn is_fetch(self) -> bool {
         self.is_one_of(&[ApiKey::FETCH, ApiKey::SHARE_FETCH])
     }
 
-    pub(crate) fn is_steady(self, catalog: &Catalog) -> bool {
+    pub(super) fn is_steady(self, catalog: &Catalog) -> bool {
         STEADY.contains(&self.name(catalog))
     }
 
-    pub(crate) fn kind(self) -> LineKind {
+    pub(super) fn kind(self) -> LineKind {
         match self {
             Self::Api(_) | Self::SaslToken | Self::UnknownApi => LineKind::Exchange,
             _ => LineKind::Connection,
         }
     }
 
-    pub(crate) fn name(self, catalog: &Catalog) -> &str {
+    pub(super) fn name(self, catalog: &Catalog) -> &str {
         match self {
             Self::Api(key) => catalog.api(ApiKey(key)).map_or("?", |api| &api.name),
             Self::SaslToken => "SaslToken",
@@ -161,12 +161,12 @@ impl Action {
 }
 
 impl Outcome {
-    pub(crate) fn has_failed(self) -> bool {
+    pub(super) fn has_failed(self) -> bool {
         self.has_failure || self.fate.is_lost()
     }
 
     /// Whether it is what a healthy loop consists of.
-    pub(crate) fn is_plain(self) -> bool {
+    pub(super) fn is_plain(self) -> bool {
         let is_complete = matches!(self.fate, Fate::Answered | Fate::NotRequested | Fate::Cut);
         let has_remark = self.is_throttled || self.is_resend || self.is_starved || self.goes_back;
         is_complete && self.errors == 0 && !self.has_failure && !has_remark
@@ -175,7 +175,7 @@ impl Outcome {
 
 impl Fate {
     /// Whether the client waited for a response in vain.
-    pub(crate) fn is_lost(self) -> bool {
+    pub(super) fn is_lost(self) -> bool {
         matches!(self, Self::Overdue | Self::Skipped | Self::ClosedByClient | Self::ClosedByBroker | Self::Closed)
     }
 }

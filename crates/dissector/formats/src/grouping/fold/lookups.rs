@@ -20,9 +20,9 @@ const MAX_NOTICES: usize = 1 << 16;
 const PATIENCE: i64 = 2 * Time::SECOND;
 
 #[derive(Debug, Default)]
-pub(crate) struct Notices {
+pub(super) struct Notices {
     all: Vec<Notice>,
-    pub(crate) has_overflowed: bool,
+    pub(super) has_overflowed: bool,
 }
 
 /// Which names have got an answer, by the host that asked.
@@ -58,7 +58,7 @@ fn first_label(name: &str) -> &str {
 }
 
 impl Notices {
-    pub(crate) fn add(&mut self, notice: Notice) {
+    pub(super) fn add(&mut self, notice: Notice) {
         if self.all.len() < MAX_NOTICES {
             self.all.push(notice);
         } else {
@@ -66,7 +66,7 @@ impl Notices {
         }
     }
 
-    pub(crate) fn fold(
+    pub(super) fn fold(
         &self,
         filter: Option<&Filter>,
         connections: &Connections,

@@ -11,8 +11,7 @@ use kafkascope_query::summary::outline::{Outline, Phrase, Place, Sense, Term, ha
 use super::LineKind;
 use super::key::Action;
 use super::room::Room;
-use super::values;
-use super::values::{MAX_PARTITIONS, Numbers, Texts, write_partitions};
+use super::values::{self, MAX_PARTITIONS, Numbers, Texts, write_partitions};
 
 /// Phrases of different forms in one half of a line.
 const MAX_FORMS: usize = 160;
@@ -20,7 +19,7 @@ const MAX_FORMS: usize = 160;
 const MIN_AGE: u64 = 250 * Time::MILLISECOND.unsigned_abs();
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Phrases {
+pub(super) struct Phrases {
     /// Number of outlines.
     messages: u64,
     forms: Vec<Form>,
@@ -54,7 +53,7 @@ enum Part {
 }
 
 impl Phrases {
-    pub(crate) fn add(&mut self, outline: &Outline, room: &mut Room) {
+    pub(super) fn add(&mut self, outline: &Outline, room: &mut Room) {
         self.messages += 1;
         self.is_incomplete |= outline.is_incomplete;
         // A new form follows that of the previous phrase, as in the rule.
@@ -78,7 +77,7 @@ impl Phrases {
     }
 
     /// Adds those of another client.
-    pub(crate) fn absorb(&mut self, other: Self) {
+    pub(super) fn absorb(&mut self, other: Self) {
         self.messages += other.messages;
         self.is_incomplete |= other.is_incomplete;
         for form in other.forms {
@@ -92,12 +91,12 @@ impl Phrases {
         }
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.messages == 0
     }
 
     /// The names of its topics, groups and transactions.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         let parts = self.forms.iter().flat_map(|form| &form.parts);
         let texts = parts.filter_map(|part| match part {
             Part::Texts(Sense::Topic | Sense::Subject, texts) => Some(texts),
@@ -112,12 +111,12 @@ impl Phrases {
     }
 
     /// Joins the phrases of requests.
-    pub(crate) fn request_text(&self, action: Action) -> String {
+    pub(super) fn request_text(&self, action: Action) -> String {
         self.text(action, Side::Request, None)
     }
 
     /// Joins the phrases of responses. They don't repeat the partitions that their requests have.
-    pub(crate) fn response_text(&self, action: Action, requests: &Self) -> String {
+    pub(super) fn response_text(&self, action: Action, requests: &Self) -> String {
         self.text(action, Side::Response, requests.places().as_deref())
     }
 

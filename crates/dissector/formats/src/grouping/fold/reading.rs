@@ -18,7 +18,7 @@ use super::key::Action;
 use crate::grouping::{FieldColumns, FieldReader};
 
 /// Bytes of the values that a field has in one message.
-pub(crate) const MAX_FIELD: usize = 1 << 20;
+pub(super) const MAX_FIELD: usize = 1 << 20;
 /// Characters of one of them.
 const MAX_VALUE: usize = 64;
 /// The size of smaller messages isn't mentioned.
@@ -26,31 +26,31 @@ const MIN_NOTABLE_SIZE: u64 = 16 << 10;
 
 /// What is kept of a message.
 #[derive(Debug)]
-pub(crate) struct Said {
-    pub(crate) outline: Outline,
-    pub(crate) action: Action,
-    pub(crate) version: Option<i16>,
-    pub(crate) host: IpAddr,
-    pub(crate) port: u16,
-    pub(crate) client_id: Box<[u8]>,
-    pub(crate) host_name: Option<String>,
+pub(super) struct Said {
+    pub(super) outline: Outline,
+    pub(super) action: Action,
+    pub(super) version: Option<i16>,
+    pub(super) host: IpAddr,
+    pub(super) port: u16,
+    pub(super) client_id: Box<[u8]>,
+    pub(super) host_name: Option<String>,
     /// The brokers in a response. The outline no longer has their addresses.
-    pub(crate) advertised: Vec<Advertised>,
-    pub(crate) is_replication: bool,
+    pub(super) advertised: Vec<Advertised>,
+    pub(super) is_replication: bool,
     /// It was still being sent when the capture ended.
-    pub(crate) is_cut: bool,
-    pub(crate) answered: Option<AnsweredRequest>,
+    pub(super) is_cut: bool,
+    pub(super) answered: Option<AnsweredRequest>,
     /// For how many nanoseconds a fetch lets the broker wait for records.
-    pub(crate) max_wait: i64,
+    pub(super) max_wait: i64,
     /// The further fields that it has values for, as bits.
-    pub(crate) filled_fields: u64,
+    pub(super) filled_fields: u64,
 }
 
 /// Messages and events in capture order.
 #[derive(Debug, Default)]
-pub(crate) struct Items {
-    pub(crate) items: Vec<Item<Half<Said>>>,
-    pub(crate) size: usize,
+pub(super) struct Items {
+    pub(super) items: Vec<Item<Half<Said>>>,
+    pub(super) size: usize,
 }
 
 impl Part for Items {
@@ -60,14 +60,14 @@ impl Part for Items {
 }
 
 /// Reads messages on one thread.
-pub(crate) struct Reader<'o, 'p> {
-    pub(crate) decoding: DecodeOptions<'p>,
-    pub(crate) outliner: Outliner<'p>,
-    pub(crate) links: LinkReader<'p>,
-    pub(crate) filter: Option<Matcher<'p>>,
-    pub(crate) fields: Option<(&'o FieldColumns, FieldReader<'o, 'p>)>,
+pub(super) struct Reader<'o, 'p> {
+    pub(super) decoding: DecodeOptions<'p>,
+    pub(super) outliner: Outliner<'p>,
+    pub(super) links: LinkReader<'p>,
+    pub(super) filter: Option<Matcher<'p>>,
+    pub(super) fields: Option<(&'o FieldColumns, FieldReader<'o, 'p>)>,
     /// Without it, the faults of messages after the last selected one would be counted.
-    pub(crate) counts_faults: bool,
+    pub(super) counts_faults: bool,
 }
 
 impl<'p> Reader<'_, 'p> {

@@ -103,7 +103,7 @@ impl Reason {
     }
 
     /// What it shares with the same reason of another client: all but the duration.
-    pub(crate) fn kind(&self) -> Self {
+    pub(super) fn kind(&self) -> Self {
         match self {
             Self::Silent(_) => Self::Silent(0),
             Self::Stopped(api, _) => Self::Stopped(api.clone(), 0),
@@ -111,7 +111,7 @@ impl Reason {
         }
     }
 
-    pub(crate) fn rank(&self) -> u8 {
+    pub(super) fn rank(&self) -> u8 {
         match self {
             Self::Failed(_) | Self::Throttled | Self::Loops(_) => 0,
             Self::Silent(_) | Self::Stopped(..) | Self::Behind | Self::Rewinds | Self::Changes => 1,
@@ -139,25 +139,25 @@ impl fmt::Display for Reason {
 
 /// What stands out about a client.
 #[derive(Debug, Default)]
-pub(crate) struct Standing {
+pub(super) struct Standing {
     /// Sorted.
-    pub(crate) reasons: Vec<Reason>,
+    pub(super) reasons: Vec<Reason>,
     /// The exchanges and events that have failed, were throttled or are in loops.
-    pub(crate) weight: u64,
+    pub(super) weight: u64,
     /// It has got beyond setting up: it writes, reads or takes part in a group.
-    pub(crate) is_working: bool,
+    pub(super) is_working: bool,
 }
 
 /// The requests of a client whose silence would have been seen.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Watch<'a> {
-    pub(crate) activity: &'a ClientActivity,
-    pub(crate) until: Time,
+pub(super) struct Watch<'a> {
+    pub(super) activity: &'a ClientActivity,
+    pub(super) until: Time,
 }
 
 impl Standing {
     /// `lines` are those of one client.
-    pub(crate) fn of(lines: &[(LineKey, Tally)], watch: Option<Watch<'_>>, catalog: &Catalog) -> Self {
+    pub(super) fn of(lines: &[(LineKey, Tally)], watch: Option<Watch<'_>>, catalog: &Catalog) -> Self {
         let mut standing = Self::default();
         for (key, tally) in lines {
             standing.add_line(*key, tally, catalog);

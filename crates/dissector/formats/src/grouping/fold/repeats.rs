@@ -13,14 +13,14 @@ use super::sample::Sample;
 const MAX_DELAY: i64 = Time::SECOND;
 
 #[derive(Debug, Default)]
-pub(crate) struct Repeats {
+pub(super) struct Repeats {
     /// The gist of the last exchange. Members of a group may have the same client id, but have their own connections.
     last: HashMap<(LineKey, ConnectionId), [Option<u64>; 2]>,
-    pub(crate) messages: Vec<u64>,
+    pub(super) messages: Vec<u64>,
 }
 
 impl Repeats {
-    pub(crate) fn add(&mut self, sample: &Sample, catalog: &Catalog) {
+    pub(super) fn add(&mut self, sample: &Sample, catalog: &Catalog) {
         // Setting up and rebalancing are what such views are for.
         if !sample.key.is_routine() || !sample.key.action.is_steady(catalog) {
             return;

@@ -5,9 +5,9 @@ const CAPACITY: usize = 96 << 20;
 
 /// What is left of that memory. Nothing is given back, so what fits depends only on the order of the exchanges.
 #[derive(Debug)]
-pub(crate) struct Room {
+pub(super) struct Room {
     left: usize,
-    pub(crate) is_exhausted: bool,
+    pub(super) is_exhausted: bool,
 }
 
 impl Default for Room {
@@ -18,7 +18,7 @@ impl Default for Room {
 
 impl Room {
     /// Returns whether there is room for something optional.
-    pub(crate) fn take(&mut self, bytes: usize) -> bool {
+    pub(super) fn take(&mut self, bytes: usize) -> bool {
         self.is_exhausted |= bytes > self.left;
         if !self.is_exhausted {
             self.left -= bytes;
@@ -27,7 +27,7 @@ impl Room {
     }
 
     /// Counts something that is kept in any case.
-    pub(crate) fn charge(&mut self, bytes: usize) {
+    pub(super) fn charge(&mut self, bytes: usize) {
         self.left = self.left.saturating_sub(bytes);
     }
 }

@@ -21,30 +21,30 @@ const PATIENCE: i64 = Time::SECOND;
 const MIN_OVERDUE: i64 = 5 * Time::SECOND;
 
 #[derive(Debug)]
-pub(crate) struct Sample {
-    pub(crate) key: LineKey,
-    pub(crate) at: Occurrence,
-    pub(crate) connection: ConnectionId,
-    pub(crate) broker: SocketAddr,
-    pub(crate) request: Option<Box<Half<Said>>>,
-    pub(crate) response: Option<Box<Half<Said>>>,
+pub(super) struct Sample {
+    pub(super) key: LineKey,
+    pub(super) at: Occurrence,
+    pub(super) connection: ConnectionId,
+    pub(super) broker: SocketAddr,
+    pub(super) request: Option<Box<Half<Said>>>,
+    pub(super) response: Option<Box<Half<Said>>>,
     /// How long the request was seen without a response.
-    pub(crate) unanswered_for: Option<i64>,
+    pub(super) unanswered_for: Option<i64>,
     /// The time since the client's previous request of the same API and subject; 0 if that isn't known.
-    pub(crate) pause: i64,
+    pub(super) pause: i64,
     /// By how many offsets the watermark of a partition is ahead, at most.
-    pub(crate) lead: Option<i64>,
+    pub(super) lead: Option<i64>,
 }
 
 /// The first FIN or RST of a connection.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Closing {
-    pub(crate) by: Side,
-    pub(crate) time: Time,
+pub(super) struct Closing {
+    pub(super) by: Side,
+    pub(super) time: Time,
 }
 
 impl Sample {
-    pub(crate) fn new(exchange: Exchange<Said>, client: ClientNumber) -> Option<Self> {
+    pub(super) fn new(exchange: Exchange<Said>, client: ClientNumber) -> Option<Self> {
         let first = exchange.halves().next()?;
         let at = Occurrence { time: first.link.time, number: first.link.number };
         // A response that the end of the capture has cut off lacks the rest of its values, so it counts as missing.
@@ -78,39 +78,39 @@ impl Sample {
         })
     }
 
-    pub(crate) fn halves(&self) -> impl Iterator<Item = &Half<Said>> {
+    pub(super) fn halves(&self) -> impl Iterator<Item = &Half<Said>> {
         self.request.as_deref().into_iter().chain(self.response.as_deref())
     }
 
-    pub(crate) fn size(&self) -> usize {
+    pub(super) fn size(&self) -> usize {
         size_of::<Self>() + self.halves().map(|half| size_of::<Half<Said>>() + half.size).sum::<usize>()
     }
 
-    pub(crate) fn answered(&self) -> Option<&AnsweredRequest> {
+    pub(super) fn answered(&self) -> Option<&AnsweredRequest> {
         self.response.as_ref()?.data.answered.as_ref()
     }
 
     /// The latency without what the request has waited by design, or behind others.
-    pub(crate) fn delay(&self) -> Option<i64> {
+    pub(super) fn delay(&self) -> Option<i64> {
         self.answered()?.delay()
     }
 
     /// The latency without what the request has waited by design.
-    pub(crate) fn unwanted_latency(&self) -> Option<i64> {
+    pub(super) fn unwanted_latency(&self) -> Option<i64> {
         let answered = self.answered()?;
         Some(answered.latency()?.saturating_sub(answered.waited()?))
     }
 
-    pub(crate) fn records(&self) -> u64 {
+    pub(super) fn records(&self) -> u64 {
         self.halves().map(|half| half.data.outline.records).sum()
     }
 
-    pub(crate) fn record_bytes(&self) -> u64 {
+    pub(super) fn record_bytes(&self) -> u64 {
         self.halves().map(|half| half.data.outline.record_bytes).sum()
     }
 
     /// Hashes of the groups and transactions that the request names, or else of its topics.
-    pub(crate) fn names(&self) -> impl Iterator<Item = u64> {
+    pub(super) fn names(&self) -> impl Iterator<Item = u64> {
         let outline = self.halves().next().map(|half| &half.data.outline);
         outline.into_iter().flat_map(|outline| {
             let terms = outline.all_terms();
@@ -124,14 +124,14 @@ impl Sample {
     }
 
     /// Notes for how long a request has been pending.
-    pub(crate) fn wait_until(&mut self, now: Time) {
+    pub(super) fn wait_until(&mut self, now: Time) {
         if self.response.is_none() && self.key.outcome.fate == Fate::Cut {
             self.unanswered_for.get_or_insert(now.since(self.at.time));
         }
     }
 
     /// Decides what a missing response means, and says so in its place. `longest_latency` is that of similar exchanges.
-    pub(crate) fn settle_fate(&mut self, closing: Option<Closing>, longest_latency: i64) {
+    pub(super) fn settle_fate(&mut self, closing: Option<Closing>, longest_latency: i64) {
         // The capture may end before the other side closes, too.
         if let Some(closing) = closing
             && matches!(self.key.outcome.fate, Fate::Closed | Fate::Cut)
@@ -155,7 +155,7 @@ impl Sample {
     }
 
     /// What stands in place of a response that is missing or cut off.
-    pub(crate) fn instead_of_response(&self) -> Option<Outline> {
+    pub(super) fn instead_of_response(&self) -> Option<Outline> {
         let waited = self.unanswered_for;
         let mut outline = Outline::default();
         if self.key.outcome.fate == Fate::ClosedByBroker

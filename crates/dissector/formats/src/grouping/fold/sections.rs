@@ -32,14 +32,14 @@ const MAX_RARE: u64 = 2;
 /// Ids and hosts that a title lists.
 const MAX_LISTED: usize = 3;
 
-pub(crate) struct Arrangement<'a, 'p> {
-    pub(crate) options: Options<'a, 'p>,
-    pub(crate) clients: &'a Clients,
-    pub(crate) brokers: &'a Brokers,
-    pub(crate) scopes: &'a Scopes,
-    pub(crate) activities: &'a Activities,
+pub(super) struct Arrangement<'a, 'p> {
+    pub(super) options: Options<'a, 'p>,
+    pub(super) clients: &'a Clients,
+    pub(super) brokers: &'a Brokers,
+    pub(super) scopes: &'a Scopes,
+    pub(super) activities: &'a Activities,
     /// Until when everything that a client sent was folded, if that is so at all.
-    pub(crate) watched_until: &'a dyn Fn(ClientNumber) -> Option<Time>,
+    pub(super) watched_until: &'a dyn Fn(ClientNumber) -> Option<Time>,
 }
 
 /// One or more clients with their lines.
@@ -71,7 +71,7 @@ struct Position {
 }
 
 impl Arrangement<'_, '_> {
-    pub(crate) fn sections(&self, tallies: Tallies) -> Vec<Section> {
+    pub(super) fn sections(&self, tallies: Tallies) -> Vec<Section> {
         let mut parties = self.parties(tallies);
         let replication = take_replication(&mut parties);
         let mut parties = self.merge_alike(parties);

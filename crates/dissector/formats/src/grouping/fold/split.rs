@@ -35,7 +35,7 @@ const CHANGE_DEPTH: u32 = 2;
 
 /// Completes the keys of the exchanges of one client and API, which are in the order of their requests. `phases` has the
 /// number of earlier changes for each subject.
-pub(crate) fn split(samples: &mut [&mut Sample], phases: &mut BTreeMap<u64, u32>) {
+pub(super) fn split(samples: &mut [&mut Sample], phases: &mut BTreeMap<u64, u32>) {
     assign_subjects(samples);
     samples.sort_by_key(|sample| sample.key.subject);
     for samples in samples.chunk_by_mut(|one, next| one.key.subject == next.key.subject) {

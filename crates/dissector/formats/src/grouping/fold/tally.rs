@@ -33,22 +33,22 @@ const BUCKET: usize = 40;
 
 /// All lines, in the order of their creation.
 #[derive(Debug, Default)]
-pub(crate) struct Tallies {
-    pub(crate) lines: IndexMap<LineKey, Tally, RandomState>,
-    pub(crate) room: Room,
+pub(super) struct Tallies {
+    pub(super) lines: IndexMap<LineKey, Tally, RandomState>,
+    pub(super) room: Room,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Tally {
-    pub(crate) count: u64,
-    pub(crate) first: Occurrence,
-    pub(crate) last: Occurrence,
+pub(super) struct Tally {
+    pub(super) count: u64,
+    pub(super) first: Occurrence,
+    pub(super) last: Occurrence,
     /// The last of its messages.
-    pub(crate) end: Time,
+    pub(super) end: Time,
     /// Its events last until then, so they have no pace.
     lasts: bool,
     /// For each broker: its last fetch that shows the watermark.
-    pub(crate) leads: BTreeMap<SocketAddr, Lead>,
+    pub(super) leads: BTreeMap<SocketAddr, Lead>,
     /// The most offsets by which a watermark was ahead after any of its fetches.
     longest_lead: Option<i64>,
     /// It has absorbed another line.
@@ -63,34 +63,34 @@ pub(crate) struct Tally {
     waited: Spread,
     queued: Spread,
     transfers: Spread,
-    pub(crate) longest_delay: i64,
-    pub(crate) brokers: BTreeSet<SocketAddr>,
+    pub(super) longest_delay: i64,
+    pub(super) brokers: BTreeSet<SocketAddr>,
     versions: BTreeSet<i16>,
-    pub(crate) requests: Phrases,
+    pub(super) requests: Phrases,
     responses: Phrases,
     /// The numbers of its messages or packets, if they are kept.
-    pub(crate) members: Vec<u64>,
+    pub(super) members: Vec<u64>,
 }
 
 /// By how many offsets a watermark was ahead after a fetch. Later ones are greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Lead {
-    pub(crate) time: Time,
-    pub(crate) offsets: i64,
+pub(super) struct Lead {
+    pub(super) time: Time,
+    pub(super) offsets: i64,
 }
 
 /// Something that happened to a connection.
 #[derive(Debug)]
-pub(crate) struct Happening {
-    pub(crate) key: LineKey,
-    pub(crate) at: Occurrence,
+pub(super) struct Happening {
+    pub(super) key: LineKey,
+    pub(super) at: Occurrence,
     /// When it ended, if it lasted.
-    pub(crate) until: Option<Time>,
+    pub(super) until: Option<Time>,
     /// A packet that selects its connection.
-    pub(crate) packet: u64,
-    pub(crate) latency: Option<i64>,
-    pub(crate) subject: Outline,
-    pub(crate) result: Outline,
+    pub(super) packet: u64,
+    pub(super) latency: Option<i64>,
+    pub(super) subject: Outline,
+    pub(super) result: Outline,
 }
 
 impl Tallies {
@@ -100,7 +100,7 @@ impl Tallies {
         (self.lines.entry(key).or_default(), &mut self.room)
     }
 
-    pub(crate) fn add_exchange(&mut self, sample: &Sample, keeps_members: bool) {
+    pub(super) fn add_exchange(&mut self, sample: &Sample, keeps_members: bool) {
         let (tally, room) = self.line(sample.key);
         if tally.count > 0 {
             tally.longest_pause = tally.longest_pause.max(sample.pause);
@@ -139,7 +139,7 @@ impl Tallies {
         }
     }
 
-    pub(crate) fn add_happening(&mut self, happening: &Happening) {
+    pub(super) fn add_happening(&mut self, happening: &Happening) {
         let (tally, room) = self.line(happening.key);
         tally.occur(happening.at);
         if let Some(until) = happening.until {
@@ -198,7 +198,7 @@ impl Tally {
     }
 
     /// Adds a line of another client.
-    pub(crate) fn absorb(&mut self, other: Self) {
+    pub(super) fn absorb(&mut self, other: Self) {
         if self.count == 0 {
             *self = other;
             return;
@@ -225,21 +225,21 @@ impl Tally {
     }
 
     /// Derives the pace from the count and the period.
-    pub(crate) fn count_gaps_as_one_client(&mut self) {
+    pub(super) fn count_gaps_as_one_client(&mut self) {
         self.gaps = self.count.saturating_sub(1);
         self.gap_sum = self.last.time.since(self.first.time);
     }
 
-    pub(crate) fn pace(&self) -> Option<i64> {
+    pub(super) fn pace(&self) -> Option<i64> {
         (self.gaps >= 2 && !self.lasts).then(|| self.gap_sum / self.gaps.cast_signed())
     }
 
-    pub(crate) fn median_latency(&self) -> Option<i64> {
+    pub(super) fn median_latency(&self) -> Option<i64> {
         self.latencies.percentile(50)
     }
 
     /// `client_brokers` is the number of brokers that the client talks to.
-    pub(crate) fn line(&self, key: LineKey, client_brokers: usize, brokers: &Brokers, catalog: &Catalog) -> Line {
+    pub(super) fn line(&self, key: LineKey, client_brokers: usize, brokers: &Brokers, catalog: &Catalog) -> Line {
         let mut remarks = self.remarks(key);
         let has_only_some_brokers = self.brokers.len() < client_brokers && (1..=2).contains(&self.brokers.len());
         if has_only_some_brokers && !key.is_routine() {

@@ -14,7 +14,7 @@ const FEW: usize = 3;
 /// Different values that are counted.
 const MAX_DISTINCT: usize = 64;
 /// The same for the numbers of partitions, and for the partitions whose values are followed.
-pub(crate) const MAX_PARTITIONS: usize = 4096;
+pub(super) const MAX_PARTITIONS: usize = 4096;
 /// Runs of partition numbers that are listed.
 const MAX_RUNS: usize = 6;
 /// A value has to occur this often to be called the commonest, or to repeat.
@@ -88,7 +88,7 @@ impl<T: Ord + Clone> Distinct<T> {
 
 /// The values of a text.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Texts {
+pub(super) struct Texts {
     total: u64,
     distinct: Distinct<Box<str>>,
 }
@@ -97,7 +97,7 @@ pub(crate) struct Texts {
 const TEXT_OVERHEAD: usize = 64;
 
 impl Texts {
-    pub(crate) fn add(&mut self, sense: Sense, text: &str, room: &mut Room) {
+    pub(super) fn add(&mut self, sense: Sense, text: &str, room: &mut Room) {
         self.total += 1;
         let known = self.distinct.counts.len();
         let found = self.distinct.counts.binary_search_by(|(known, _)| (**known).cmp(text));
@@ -114,21 +114,21 @@ impl Texts {
         }
     }
 
-    pub(crate) fn absorb(&mut self, other: &Self) {
+    pub(super) fn absorb(&mut self, other: &Self) {
         self.total += other.total;
         self.distinct.absorb(&other.distinct, MAX_DISTINCT);
     }
 
-    pub(crate) fn is_constant(&self) -> bool {
+    pub(super) fn is_constant(&self) -> bool {
         self.distinct.counts.len() == 1 && !self.distinct.has_more
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &str> {
         self.distinct.counts.iter().map(|(text, _)| &**text)
     }
 
     /// Writes `a, b or c`, or the commonest ones and the number of the others: `a, b and 5 more topics`.
-    pub(crate) fn write(&self, out: &mut String, sense: Sense) {
+    pub(super) fn write(&self, out: &mut String, sense: Sense) {
         let count = self.distinct.counts.len();
         if sense == Sense::Member && count > 1 {
             let _ = write!(out, "ids ({}{count} different)", if self.distinct.has_more { "over " } else { "" });
@@ -138,7 +138,7 @@ impl Texts {
     }
 
     /// Like [`Texts::write`], with a description in the place of each listed text.
-    pub(crate) fn write_each(&self, out: &mut String, sense: Sense, describe: &dyn Fn(&str) -> String) {
+    pub(super) fn write_each(&self, out: &mut String, sense: Sense, describe: &dyn Fn(&str) -> String) {
         let Distinct { counts, has_more, .. } = &self.distinct;
         let mut shown: Vec<&(Box<str>, u64)> = counts.iter().collect();
         if shown.len() > FEW || *has_more {
@@ -165,7 +165,7 @@ impl Texts {
     }
 
     /// The commonest of several values, unless they are names.
-    pub(crate) fn majority(&self, sense: Sense) -> Option<&str> {
+    pub(super) fn majority(&self, sense: Sense) -> Option<&str> {
         if sense != Sense::Plain || self.distinct.counts.len() <= FEW {
             return None;
         }
@@ -233,7 +233,7 @@ impl Series {
 
 /// The values of a number.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Numbers {
+pub(super) struct Numbers {
     min: i64,
     max: i64,
     all: Series,
@@ -247,7 +247,7 @@ pub(crate) struct Numbers {
 }
 
 impl Numbers {
-    pub(crate) fn add(&mut self, sense: Sense, number: i64, place: Option<Place>, room: &mut Room) {
+    pub(super) fn add(&mut self, sense: Sense, number: i64, place: Option<Place>, room: &mut Room) {
         let is_first = self.all.count == 0;
         self.min = if is_first { number } else { self.min.min(number) };
         self.max = if is_first { number } else { self.max.max(number) };
@@ -280,7 +280,7 @@ impl Numbers {
         }
     }
 
-    pub(crate) fn absorb(&mut self, other: &Self, sense: Sense) {
+    pub(super) fn absorb(&mut self, other: &Self, sense: Sense) {
         if !self.is_merged {
             self.standstills = self.standstills().collect();
         }
@@ -296,11 +296,11 @@ impl Numbers {
         self.is_merged = true;
     }
 
-    pub(crate) fn is_always(&self, number: i64) -> bool {
+    pub(super) fn is_always(&self, number: i64) -> bool {
         self.min == number && self.max == number
     }
 
-    pub(crate) fn magnitude(&self) -> u64 {
+    pub(super) fn magnitude(&self) -> u64 {
         self.min.unsigned_abs().max(self.max.unsigned_abs())
     }
 
@@ -333,7 +333,7 @@ impl Numbers {
     }
 
     /// Writes `7`, `1, 2 or 3` or `11 to 65`. Offsets come with their noun.
-    pub(crate) fn write(&self, out: &mut String, sense: Sense) {
+    pub(super) fn write(&self, out: &mut String, sense: Sense) {
         match sense {
             Sense::Partition => self.write_runs(out),
             Sense::Offset => self.write_offsets(out),
@@ -357,7 +357,7 @@ impl Numbers {
     }
 
     /// Writes offsets without saying in which order they came.
-    pub(crate) fn write_offset_range(&self, out: &mut String) {
+    pub(super) fn write_offset_range(&self, out: &mut String) {
         let Self { min, max, .. } = self;
         let _ = if min == max { write!(out, "offset {min}") } else { write!(out, "offsets between {min} and {max}") };
     }
@@ -372,7 +372,7 @@ impl Numbers {
     }
 
     /// The value that makes up more than half of all, if the way in which they are written hides that.
-    pub(crate) fn majority(&self, sense: Sense) -> Option<String> {
+    pub(super) fn majority(&self, sense: Sense) -> Option<String> {
         if self.min == self.max || self.is_listed(sense) {
             return None;
         }
@@ -386,7 +386,7 @@ impl Numbers {
 
     /// How often the value of a partition has differed from its previous one. `None` for several clients, which would
     /// each count the same change.
-    pub(crate) fn changes(&self) -> Option<u64> {
+    pub(super) fn changes(&self) -> Option<u64> {
         if self.is_merged || self.places.is_empty() {
             return None;
         }
@@ -401,7 +401,7 @@ impl Numbers {
     }
 
     /// Names the partition whose offset was repeated most often in the end, if any offset has moved.
-    pub(crate) fn standstill(&self, name_of: &dyn Fn(Place) -> Option<String>) -> Option<String> {
+    pub(super) fn standstill(&self, name_of: &dyn Fn(Place) -> Option<String>) -> Option<String> {
         if self.movement()?.changes() == 0 {
             return None;
         }
@@ -413,7 +413,7 @@ impl Numbers {
 }
 
 /// Joins items as in `a, b or c`.
-pub(crate) fn list(items: &[String], conjunction: &str) -> String {
+pub(super) fn list(items: &[String], conjunction: &str) -> String {
     match items {
         [] => String::new(),
         [only] => only.clone(),
@@ -422,7 +422,7 @@ pub(crate) fn list(items: &[String], conjunction: &str) -> String {
 }
 
 /// Writes ascending numbers as `0-2,5`.
-pub(crate) fn write_partitions(out: &mut String, numbers: &[i64]) {
+pub(super) fn write_partitions(out: &mut String, numbers: &[i64]) {
     let runs = numbers.chunk_by(|number, next| number.checked_add(1) == Some(*next));
     if runs.clone().count() > MAX_RUNS {
         let _ = write!(out, "{} partitions", numbers.len());
@@ -443,7 +443,7 @@ fn limit(sense: Sense) -> usize {
     if sense == Sense::Partition { MAX_PARTITIONS } else { MAX_DISTINCT }
 }
 
-pub(crate) fn text(sense: Sense, number: i64) -> String {
+pub(super) fn text(sense: Sense, number: i64) -> String {
     match sense {
         Sense::Count => units::text(units::grouped, number.unsigned_abs()),
         Sense::Bytes => units::text(units::bytes, number.unsigned_abs()),

@@ -18,7 +18,7 @@ use crate::grouping::nest::Nest;
 use crate::grouping::part::GroupingPart;
 
 /// Fills the cells of `nest`. `start` is the time of the first packet.
-pub(crate) fn list<'p>(
+pub(in crate::grouping) fn list<'p>(
     grouping: &Grouping,
     message: &Message<'_, 'p>,
     (decoding, start): (DecodeOptions<'p>, Time),
