@@ -2,7 +2,7 @@
 //!
 //! [`CaptureReader`] reads pcap, pcapng and snoop as a stream, without copying or allocating for each packet.
 //! [`Captures`] merges several captures by time and decompresses them. [`Segments`] strips link layer, tunnels, IP
-//! and TCP headers, and reassembles IP fragments. This module doesn't depend on Kafka.
+//! and TCP headers, and reassembles IP fragments. This module doesn't look at Kafka's messages.
 //!
 //! References: draft-ietf-opsawg-pcap (pcap), draft-ietf-opsawg-pcapng (pcapng), the link-layer header types of
 //! tcpdump.org, RFC 791, RFC 8200, RFC 9293.
@@ -16,6 +16,7 @@ mod captures;
 mod clocks;
 mod container;
 mod copies;
+mod counters;
 mod description;
 mod diagnosis;
 mod error;
@@ -31,10 +32,12 @@ mod multipath;
 mod names;
 mod notice;
 mod outline;
+pub(crate) mod own_comments;
 mod packet;
 mod pcap;
 mod pcapng;
 mod pipe;
+mod positioned;
 mod preview;
 mod quotes;
 mod reader;
@@ -48,6 +51,7 @@ mod stamps;
 mod stream_numbers;
 mod tcp_options;
 mod trace;
+mod tracer;
 mod udp_ports;
 mod waiting;
 mod window;
@@ -58,6 +62,7 @@ pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, OpenOptions, Opened, Reread, open_input};
 pub use clocks::Overlap;
 pub use container::unpacked;
+pub use counters::{PacketCounters, PayloadCounters};
 pub use description::{Flow, InputDescription};
 pub use error::{Alteration, CaptureError};
 pub use extras::Extras;
@@ -74,13 +79,14 @@ pub use pipe::enlarge_pipe;
 pub(crate) use quotes::quoted_segment;
 pub use reader::CaptureReader;
 pub use rewriting::{DataKind, DatagramKey, IpFragment, PacketLayout};
-pub use segment::{PacketCounters, PayloadCounters, Segment, SkipReason};
+pub use segment::{Segment, SkipReason};
 pub use segments::{Segments, segment};
 pub(crate) use signals::Signals;
 pub use source::{Source, Spool};
 pub use stamps::is_process_stamp;
 pub use stream_numbers::StreamNumbers;
-pub(crate) use trace::{Header, Step, trace};
+pub(crate) use trace::{Step, trace};
+pub(crate) use tracer::Header;
 pub use udp_ports::UdpPort;
 pub(crate) use udp_ports::UdpPorts;
 pub use waiting::Poll;

@@ -60,12 +60,11 @@ pub use buffers::SharedBuffer;
 pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, Item, TLS, UNKNOWN_PROTOCOL};
 pub use context::request_context;
 pub use endpoint::{Endpoint, EndpointError};
-pub use message::chunks_before;
-pub use message::{AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, Unanswered, waited};
+pub use message::{AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, Unanswered, chunks_before, waited};
 pub use proxy::ProxyCounters;
 pub use session::MessageReader;
 pub use shared::{Counters, MessageSink, Options};
-pub use stream::Chunk;
+pub use stream::{Chunk, is_placeholder};
 pub use timing::{MIN_WAIT, Timing, Wait};
 
 #[cfg(test)]

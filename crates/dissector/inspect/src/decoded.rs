@@ -1,5 +1,6 @@
 //! A decoded message that owns its bytes.
 
+pub mod differences;
 pub mod mistake;
 
 use std::sync::Arc;
@@ -17,8 +18,8 @@ use kafkascope_render::tree_formatter::{TreeFormatter, layout_title, member_name
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
 
+use self::differences::Differences;
 use self::mistake::Mistake;
-use super::change::Differences;
 use crate::pasted::{Content, Item};
 
 /// A message with its tree, and the mapping between nodes and bytes.
@@ -405,8 +406,10 @@ impl<'p> DecodedMessage<'p> {
 
     /// The bytes of a node; none if they contain a secret.
     pub fn bytes(&self, node: u32) -> &[u8] {
-        let span = self.span(node).filter(|_| !self.contains_secret(node));
-        span.map(|span| self.tree.bytes(&self.frame, span)).unwrap_or_default()
+        if self.contains_secret(node) {
+            return &[];
+        }
+        self.span(node).map(|span| self.tree.bytes(&self.frame, span)).unwrap_or_default()
     }
 
     pub fn span(&self, node: u32) -> Option<Span> {
@@ -471,9 +474,11 @@ impl<'p> DecodedMessage<'p> {
     /// The value of a response's error code, unless it is 0.
     pub fn error_code(&self, node: u32) -> Option<i64> {
         let Member::Field(field) = self.kind(node)?.member()? else { return None };
-        let is_code = self.side == Side::Response && field.is_error_code;
-        match value_of(field.ty, self.bytes(node)).filter(|_| is_code)? {
-            Value::Int(code) => Some(code).filter(|code| *code != 0),
+        if self.side != Side::Response || !field.is_error_code {
+            return None;
+        }
+        match value_of(field.ty, self.bytes(node))? {
+            Value::Int(code) if code != 0 => Some(code),
             _ => None,
         }
     }

@@ -5,9 +5,8 @@ use arrayvec::ArrayVec;
 
 use super::context::DecodeContext;
 use super::primitive::{integer, primitive};
-use super::reporting::{Alignment, describe};
 use super::skip::Skipper;
-use super::state::{DecodeState, SecretPolicy};
+use super::state::{Alignment, DecodeState, SecretPolicy};
 use super::topic_schemas::TopicSchemas;
 use super::{FaultKind, Interest, Marks, Member, Part, Scope, Span, Value, Visitor};
 use crate::protocol::{Catalog, Element, FieldRole, Plan, Prefix, SchemaKind, Side, Struct, Type};
@@ -286,7 +285,9 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         nullable: bool,
     ) -> Result<(), Halt> {
         let has_role = member.field().is_some_and(|field| field.role != FieldRole::None);
-        if let Some((rest, number)) = integer(member.ty(), *input).filter(|_| !has_role) {
+        if let Some((rest, number)) = integer(member.ty(), *input)
+            && !has_role
+        {
             let at = self.span(input.offset(), rest);
             *input = rest;
             self.emit(member, Value::Int(number), at);
@@ -491,13 +492,6 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         if self.path.try_push(member).is_ok() { Ok(()) } else { Err(self.too_deep(member, at)) }
     }
 
-    #[cold]
-    fn too_deep(&mut self, member: Member<'p>, at: u32) -> Halt {
-        let (name, ty) = describe(member);
-        self.fault(&name, &ty, Span { buffer: self.buffer, start: at, len: 0 }, FaultKind::TooDeep);
-        Halt
-    }
-
     #[inline(always)]
     pub(super) fn read<'b, T>(
         &mut self,
@@ -515,12 +509,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
                 Err(Halt)
             }
             Err(error) => {
-                let (name, ty) = describe(member);
-                let is_pushed = self.path.try_push(member).is_ok();
-                self.wire_fault(&name, &ty, *input, &error);
-                if is_pushed {
-                    self.path.pop();
-                }
+                self.member_wire_fault(member, *input, &error);
                 Err(Halt)
             }
         }

@@ -16,10 +16,8 @@ use serde::de::{Deserializer, SeqAccess, Visitor};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use crate::record_schemas::proto::message_names;
-use crate::record_schemas::registry::{
-    LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject,
-};
+use super::proto::message_names;
+use super::registry::{LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject};
 
 /// Number of rows after which Confluent's registry ends a list without saying so.
 const SERVER_PAGE: usize = 1000;
@@ -111,7 +109,7 @@ impl SavedRegistry {
                 entry.has_conflict |= schema.is_ok();
             }
         }
-        let version = version.filter(|_| qualified.is_some());
+        let version = if qualified.is_some() { version } else { None };
         if let Some(version) = version {
             // In the `_schemas` topic, a later row replaces an earlier one.
             self.subjects.entry(subject.to_string()).or_default().insert(version, Version { schema, is_deleted });

@@ -63,7 +63,7 @@ impl Row {
 
 /// The schema in a file that holds a registry's answer, or that answer's `schema` as a JSON string.
 /// `None` for other JSON.
-pub(crate) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<String>, String> {
+pub(in crate::record_schemas) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<String>, String> {
     let is_answer = |json: &Value| json.get("type").is_none() && json.get("schema").is_some();
     let answer = match json {
         // No name of a type has these.
@@ -72,9 +72,9 @@ pub(crate) fn saved_schema(json: &Value, wanted: SchemaType) -> Result<Option<St
             return Err("this is a list of a registry's schemas; use it with --registry".to_owned());
         }
         _ if is_answer(json) => json,
+        _ if json.get("type").is_some() => return Ok(None),
         _ => {
-            let error = ServerError::from_json(json).filter(|_| json.get("type").is_none());
-            return error.map_or(Ok(None), |ServerError { code, message }| {
+            return ServerError::from_json(json).map_or(Ok(None), |ServerError { code, message }| {
                 Err(format!("the file has an error of the registry instead of a schema: {message} (code {code})"))
             });
         }
@@ -166,7 +166,7 @@ fn reference(json: &Value) -> Option<Reference> {
 }
 
 /// Reads an integer, which may be quoted, or end in `.0` after a trip through a spreadsheet or data frame.
-pub(crate) fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
+pub(in crate::record_schemas) fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
     let value = json.get(key)?;
     let text = value.as_str().map_or_else(|| value.as_number().map(ToString::to_string), |text| Some(text.into()))?;
     text.trim().trim_end_matches(".0").parse::<i64>().ok()?.try_into().ok()
@@ -175,7 +175,10 @@ pub(crate) fn number<T: TryFrom<i64>>(json: &Value, key: &str) -> Option<T> {
 fn guid(text: &str) -> Option<[u8; 16]> {
     let digits = text.replace('-', "");
     let is_valid = digits.len() == 32 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    u128::from_str_radix(&digits, 16).ok().filter(|_| is_valid).map(u128::to_be_bytes)
+    if !is_valid {
+        return None;
+    }
+    u128::from_str_radix(&digits, 16).ok().map(u128::to_be_bytes)
 }
 
 fn shortened(text: &str, length: usize) -> String {

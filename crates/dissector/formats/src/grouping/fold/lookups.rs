@@ -20,9 +20,9 @@ const MAX_NOTICES: usize = 1 << 16;
 const PATIENCE: i64 = 2 * Time::SECOND;
 
 #[derive(Debug, Default)]
-pub(crate) struct Notices {
+pub(super) struct Notices {
     all: Vec<Notice>,
-    pub(crate) has_overflowed: bool,
+    pub(super) has_overflowed: bool,
 }
 
 /// Which names have got an answer, by the host that asked.
@@ -58,7 +58,7 @@ fn first_label(name: &str) -> &str {
 }
 
 impl Notices {
-    pub(crate) fn add(&mut self, notice: Notice) {
+    pub(super) fn add(&mut self, notice: Notice) {
         if self.all.len() < MAX_NOTICES {
             self.all.push(notice);
         } else {
@@ -66,7 +66,7 @@ impl Notices {
         }
     }
 
-    pub(crate) fn fold(
+    pub(super) fn fold(
         &self,
         filter: Option<&Filter>,
         connections: &Connections,
@@ -91,26 +91,27 @@ impl Notices {
                     (Action::Lookup, [SocketAddr::new(*host, 0); 2], reason)
                 }
                 NoticeKind::Undeliverable { reporter, ends: [source, destination], reason } => {
-                    let ends = match [source, destination].map(|end| connections.is_broker(*end)) {
+                    let [client, broker] = match [source, destination].map(|end| connections.is_broker(*end)) {
                         [_, true] => [*source, *destination],
                         [true, false] => [*destination, *source],
                         [false, false] => continue,
                     };
-                    subject.phrase().text(Sense::Plain, &ends[1].to_string()).end();
+                    subject.phrase().text(Sense::Plain, &broker.to_string()).end();
                     result
                         .phrase()
                         .words(reason)
                         .words(", reported by ")
                         .text(Sense::Plain, &reporter.to_string())
                         .end();
-                    (Action::Icmp, ends, *reason)
+                    (Action::Icmp, [client, broker], *reason)
                 }
             };
             if filter.is_some_and(|filter| !connections.selects(filter, ends, None, notice.time)) {
                 continue;
             }
             let outcome = Outcome { errors: hash_of(reason), has_failure: true, ..Outcome::default() };
-            let key = LineKey::new(clients.add_host(ends[0].ip()), action, outcome);
+            let [client, _] = ends;
+            let key = LineKey::new(clients.add_host(client.ip()), action, outcome);
             let at = Occurrence { time: notice.time, number: notice.packet };
             tallies.add_happening(&Happening {
                 key,
