@@ -3,14 +3,16 @@
 use std::fs;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use kafkascope_testing::project_path;
 
 #[test]
 fn every_crate_has_the_licenses() {
-    for folder in fs::read_dir(project_path("crates")).unwrap().map(|it| it.unwrap().path()).filter(|it| it.is_dir()) {
+    let folders_in =
+        |path: PathBuf| path.read_dir().unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
+    for folder in folders_in(project_path("crates")).flat_map(folders_in) {
         for name in ["LICENSE-APACHE", "LICENSE-MIT"] {
             let license = fs::read(project_path(name)).unwrap();
             assert!(fs::read(folder.join(name)).is_ok_and(|it| it == license), "{} lacks {name}", folder.display());

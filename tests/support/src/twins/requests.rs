@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::{SECRET_NAME, SECRETS, encode, frame, trials};
 use crate::capture::Capture;
+use crate::catalog;
 
 /// A request with each of the secrets.
 #[derive(Clone)]
@@ -169,7 +170,7 @@ impl Twins {
 
 /// Each request as it should be, and with seeded mistakes. After a handshake, it may have two.
 pub fn mistakes(usual_cases: u32) -> Vec<Twins> {
-    let catalog = &*CATALOG;
+    let catalog = catalog();
     let (mut random, cases) = trials(usual_cases);
     let mut all = Vec::new();
     for (is_login, requests) in [(true, logins()), (false, administration())] {
