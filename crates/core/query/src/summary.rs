@@ -4,32 +4,38 @@
 //! a message; after that, only the fields that it needs are read. Error codes, throttling and faults are added to every
 //! summary.
 
-mod collector;
+mod anomalies;
 mod errors;
+mod frame;
+mod interpreter;
 mod note;
 pub mod outline;
+mod payload;
 mod program;
 mod rule;
 mod slot;
+mod text;
 mod token;
 
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use collector::payload::PayloadSummarizer;
-use collector::{Anomalies, Collected, Collector, PayloadStyle};
+use anomalies::Anomalies;
 use foldhash::HashMap;
+use interpreter::Interpreter;
 use kafkascope_base::units::{self, byte_count};
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Marks, Part, Span, Visitor, dissect};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Marks, Visitor, dissect};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_traffic::conversation::{Envelope, Message};
 use note::for_each_note;
+use payload::{PayloadStyle, PayloadSummarizer};
 use program::Program;
 use rule::Rule;
 pub use slot::write_text;
+use text::Collected;
 
 static SUMMARIES: &str = include_str!("../data/summaries.tsv");
 /// Rules by message name.
@@ -108,9 +114,9 @@ impl<'p> Summarizer<'p> {
         self.collected.clear();
         match message.layout.body {
             Some(plan) => self.summarize_body(message, plan),
-            None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.anomalies)),
+            None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.state.anomalies)),
         }
-        let anomalies = &self.collected.anomalies;
+        let anomalies = &self.collected.state.anomalies;
         notes(&mut self.notes, message, anomalies);
         let is_faulty = anomalies.faults > 0;
         if is_faulty {
@@ -152,9 +158,10 @@ impl<'p> Summarizer<'p> {
         // Tokens are described below.
         let payloads = if has_token { PayloadStyle::Hidden } else { PayloadStyle::Summary(payloads) };
         let Message { frame, topics, .. } = *message;
-        let mut collector = Collector { program, catalog, frame, topics, payloads, collected };
-        program.selection.read((&message.layout, frame), message.size(), &mut collector);
-        collector.write(&mut self.text);
+        let Collected { state, collector } = collected;
+        let mut interpreter = Interpreter { program, catalog, topics, bytes: frame, payloads, state, collector };
+        program.selection.read((&message.layout, frame), message.size(), &mut interpreter);
+        collected.write(program, &mut self.text);
         if let Some(topics) = message.session_topics() {
             let shown = topics.get(..slot::MAX_TEXTS as usize).unwrap_or(&topics);
             for (position, topic) in shown.iter().enumerate() {
@@ -187,19 +194,20 @@ fn write_outcome(
     errors: &mut String,
     text: &mut String,
 ) {
-    if !collected.errors.is_empty() {
-        collected.errors.write(errors, catalog.enumerations().by_name("ErrorCode"));
-        if !collected.errors.has_failure {
+    let Collected { state, collector } = collected;
+    if !collector.errors.is_empty() {
+        collector.errors.write(errors, catalog.enumerations().by_name("ErrorCode"));
+        if !collector.errors.has_failure {
             errors.extend([if text.is_empty() { "" } else { ", " }, text]);
             std::mem::swap(errors, text);
             errors.clear();
         }
     }
-    if collected.throttle > 0 {
+    if state.throttle_ms > 0 {
         text.push_str(if text.is_empty() { "throttled " } else { ", throttled " });
-        units::milliseconds(text, collected.throttle);
+        units::milliseconds(text, state.throttle_ms);
     }
-    let is_ok = program.has_errors() && collected.errors.is_empty() && !collected.anomalies.is_incomplete;
+    let is_ok = program.has_errors() && collector.errors.is_empty() && !state.anomalies.is_incomplete;
     if text.is_empty() && is_ok && side == Some(Side::Response) {
         text.push_str("ok");
     }
@@ -219,16 +227,6 @@ fn rule_of(rules: &HashMap<&str, &str>, plan: &Plan) -> Rule {
     let of_version = rules.get(format!("{}:{}", plan.name, plan.version).as_str());
     let text = of_version.or_else(|| rules.get(&*plan.name)).copied().unwrap_or_default();
     Rule::parse(text).unwrap_or_default()
-}
-
-impl Visitor<'_> for Anomalies {
-    fn part(&mut self, part: Part<'_>, span: Span) {
-        self.add_part(part, span);
-    }
-
-    fn fault(&mut self, fault: &Fault) {
-        self.add_fault(fault);
-    }
 }
 
 /// Appends remarks about capture boundaries. They are not notes, because the message itself is valid.

@@ -7,7 +7,7 @@ use kafkascope_protocol::dissect::Marks;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::conversation::Message;
 
-use super::collector::Anomalies;
+use super::anomalies::Anomalies;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Note {

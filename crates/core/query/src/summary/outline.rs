@@ -4,6 +4,8 @@
 //! [`Phrase`] for each part of the rule, and for each element of a block: `orders[0] from 7`, `orders[1] from 9`. Phrases
 //! that differ only in their values have the same form.
 
+mod collector;
+mod draft;
 mod reader;
 
 use std::hash::{BuildHasher, Hash, Hasher};

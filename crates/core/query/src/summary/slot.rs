@@ -3,6 +3,7 @@
 
 use std::fmt::Write;
 
+use super::frame::AnySlot;
 use super::outline::Sense;
 use super::rule::{Condition, Format};
 use base64::Engine;
@@ -89,9 +90,9 @@ enum Kind {
     Records,
 }
 
-impl Slot {
+impl AnySlot for Slot {
     #[inline]
-    pub(super) fn clear(&mut self) {
+    fn clear(&mut self) {
         if self.count == 0 {
             return;
         }
@@ -105,8 +106,7 @@ impl Slot {
         }
     }
 
-    /// Whether there is anything to write.
-    pub(super) fn is_filled(&self) -> bool {
+    fn is_filled(&self) -> bool {
         match self.kind {
             Kind::Texts | Kind::Numbers => self.count > 0,
             Kind::Total => self.total > 0,
@@ -114,6 +114,12 @@ impl Slot {
         }
     }
 
+    fn texts(&mut self) -> &mut Slot {
+        self
+    }
+}
+
+impl Slot {
     pub(super) fn content(&self) -> Content {
         match self.kind {
             Kind::Total => Content::Total(self.total),

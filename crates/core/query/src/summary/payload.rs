@@ -6,13 +6,24 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_protocol::select::{PlanMap, Selector};
 
-use super::{Collected, Collector, PayloadStyle};
-use crate::summary::program::Program;
-use crate::summary::{RULES, rule_of, write_outcome};
+use super::interpreter::Interpreter;
+use super::program::Program;
+use super::text::Collected;
+use super::{RULES, rule_of, write_outcome};
+
+/// How payloads are described: data in a field that has a schema of its own.
+pub(super) enum PayloadStyle<'s, 'p> {
+    /// Left to the caller.
+    Hidden,
+    /// By their size.
+    Size,
+    /// By their own summary if there is a rule for it, or else by their size.
+    Summary(&'s mut PayloadSummarizer<'p>),
+}
 
 /// Summarizes payloads whose schema has a rule.
 #[derive(Debug, Default)]
-pub(crate) struct PayloadSummarizer<'p> {
+pub(super) struct PayloadSummarizer<'p> {
     /// Compiled rules.
     programs: PlanMap<'p, Option<Program<'p>>>,
     collected: Collected,
@@ -20,7 +31,7 @@ pub(crate) struct PayloadSummarizer<'p> {
 
 impl<'p> PayloadSummarizer<'p> {
     /// The bytes of the payload that starts at `offset` with its length, if they may be summarized.
-    pub(crate) fn readable<'f>(
+    pub(super) fn readable<'f>(
         frame: &'f [u8],
         offset: u32,
         member: Member<'_>,
@@ -38,7 +49,7 @@ impl<'p> PayloadSummarizer<'p> {
     }
 
     /// Returns `None` if there is no rule.
-    pub(crate) fn summarize(
+    pub(super) fn summarize(
         &mut self,
         catalog: &'p Catalog,
         topics: &TopicNames,
@@ -48,11 +59,11 @@ impl<'p> PayloadSummarizer<'p> {
         let compile = || RULES.contains_key(&*plan.name).then(|| Program::new(plan, &rule_of(&RULES, plan)));
         let program = self.programs.get_or_insert_with(plan, compile).as_ref()?;
         self.collected.clear();
-        let collected = &mut self.collected;
+        let Collected { state, collector } = &mut self.collected;
         // Payloads in payloads aren't summarized, so the work is linear.
         let payloads = PayloadStyle::Size;
-        let mut collector = Collector { program, catalog, frame: payload, topics, payloads, collected };
-        let mut selector = Selector::new(&program.selection, payload, &mut collector);
+        let mut interpreter = Interpreter { program, catalog, topics, bytes: payload, payloads, state, collector };
+        let mut selector = Selector::new(&program.selection, payload, &mut interpreter);
         selector.size = payload.len() as u64;
         let side = side_of(plan);
         match side {
@@ -67,8 +78,8 @@ impl<'p> PayloadSummarizer<'p> {
         }
         let (mut errors, mut text) = (String::new(), String::new());
         drop(selector);
-        collector.write(&mut text);
-        write_outcome(program, collected, catalog, side, &mut errors, &mut text);
+        self.collected.write(program, &mut text);
+        write_outcome(program, &self.collected, catalog, side, &mut errors, &mut text);
         // An enclosed message starts with its API and version.
         let api = plan.api_key.filter(|_| side.is_some()).and_then(|key| catalog.api(ApiKey(key)));
         let head = api.map(|api| format!("{} v{}", api.name, plan.version)).unwrap_or_default();
