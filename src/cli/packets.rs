@@ -66,7 +66,7 @@ pub(super) fn list(arguments: &PacketsArgs, context: &Context) -> anyhow::Result
 pub(super) fn show(arguments: &ShowArgs, context: &Context) -> anyhow::Result<End> {
     let zone = &context.output.style.zone;
     let render: &dyn Fn(&DecodedPacket) -> Vec<u8> = match arguments.format {
-        ShowFormat::Text => &|packet| tree::text(packet, zone).into_bytes(),
+        ShowFormat::Text => &|packet| tree::text(packet, zone),
         ShowFormat::Dump => &|packet| tree::dump(packet, zone).into_bytes(),
         ShowFormat::Json => &tree::json,
         _ => bail!("--packet has the formats text, dump and json"),

@@ -3,6 +3,7 @@
 //! This crate is a part of kafkascope, and has no stable API of its own.
 
 pub mod encoding;
+pub mod field_tree;
 pub mod fields;
 pub mod json;
 pub mod json_import;

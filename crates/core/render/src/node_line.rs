@@ -19,7 +19,7 @@ pub struct NodeLine {
 impl NodeLine {
     /// Empties all texts, and keeps their memory.
     #[inline]
-    pub(super) fn clear(&mut self) {
+    pub fn clear(&mut self) {
         self.name.clear();
         self.ty.clear();
         self.value.clear();

@@ -18,6 +18,7 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{ApiKey, Catalog, EnumerationId, Plan, SchemaKind, Side};
 
 use self::values::write_length_prefix;
+use crate::field_tree::FAULT_MARK;
 use crate::leaf::{Labels, value_type};
 pub use crate::node_line::NodeLine;
 use crate::node_line::{first_characters, write_content};
@@ -290,7 +291,7 @@ fn fault_line(fault: &Fault) -> NodeLine {
         return NodeLine { name: format!("... {}", fault.name), note, ..NodeLine::default() };
     }
     NodeLine {
-        name: format!("!! {}", fault.name),
+        name: format!("{FAULT_MARK}{}", fault.name),
         ty: format!("{}:", fault.ty),
         value: format!("expected {}, found {}", fault.expected(), fault.found()),
         note: fault.cause().to_owned(),

@@ -1,13 +1,13 @@
-//! Annotated trees as text.
+//! The annotated trees of messages and packets as text.
 
-use std::iter::successors;
 use std::ops::Range;
 
 use kafkascope_base::table::{columns, wrap};
 use kafkascope_base::text::hex_digit;
-use kafkascope_protocol::dissect::{Node, NodeKind, Span};
+use kafkascope_protocol::dissect::Span;
 use kafkascope_protocol::json_text::integer;
 
+use crate::field_tree::{FieldTree, Outline, Role};
 use crate::tree_formatter::{NodeLine, TreeFormatter};
 
 /// Options for printing trees.
@@ -66,22 +66,26 @@ impl TreeWriter {
     pub fn write(
         &mut self,
         out: &mut Vec<u8>,
-        formatter: &TreeFormatter<'_, '_>,
+        tree: &impl FieldTree,
         range: Range<usize>,
         after_line: &mut dyn FnMut(&mut Vec<u8>),
     ) {
-        let nodes = formatter.tree.nodes();
-        self.start_below_ancestors(nodes, range.start);
-        for (index, node) in range.clone().zip(nodes.get(range).unwrap_or_default()) {
+        self.start_below_ancestors(tree, range.start as u32);
+        for index in range.start as u32..range.end as u32 {
+            let Some(node) = tree.outline(index) else { return };
             let start = out.len();
-            self.indent(out, node, guide_of(nodes, index));
-            formatter.fill_line(&mut self.line, index);
-            push_line(out, &self.line, node);
-            let note = &self.line.note;
+            self.indent(out, node.depth, guide_of(tree, index, node));
+            tree.fill_line(&mut self.line, index);
+            let NodeLine { name, value, note, .. } = &self.line;
+            match node.role {
+                Role::Field | Role::Fault => push_field(out, &self.line, node.role == Role::Fault, node.span),
+                Role::Bits => out.extend(format!("{} = {name}: {value}", tree.mask(index).unwrap_or_default()).bytes()),
+                Role::Derived => out.extend(format!("[{name}: {value}]").bytes()),
+            }
             if let Some(width) = self.width
                 && columns(&String::from_utf8_lossy(out.split_at(start).1)) + 1 + columns(note) > width
             {
-                self.push_note_below(out, node, width);
+                self.push_note_below(out, node.descendants > 0, width);
             } else if !note.is_empty() {
                 out.push(b' ');
                 out.extend_from_slice(note.as_bytes());
@@ -92,24 +96,27 @@ impl TreeWriter {
     }
 
     /// Sets the guides as if the lines before a node had been written.
-    fn start_below_ancestors(&mut self, nodes: &[Node<'_>], index: usize) {
-        let parent = |index: &usize| nodes.get(*index).filter(|node| node.depth > 1).map(|node| node.parent as usize);
+    fn start_below_ancestors(&mut self, tree: &impl FieldTree, mut index: u32) {
         self.guides.clear();
-        self.guides.extend(successors(parent(&index), parent).map(|ancestor| guide_of(nodes, ancestor)));
+        while let Some(Outline { parent, depth: 2.., .. }) = tree.outline(index) {
+            self.guides.extend(tree.outline(parent).map(|ancestor| guide_of(tree, parent, ancestor)));
+            index = parent;
+        }
         self.guides.reverse();
     }
 
     /// Writes what comes before the name of a node, and replaces the guides from its level on.
-    fn indent(&mut self, out: &mut Vec<u8>, node: &Node<'_>, guide: Guide) {
-        let Some(level) = node.depth.checked_sub(1) else { return };
+    #[inline]
+    fn indent(&mut self, out: &mut Vec<u8>, depth: u16, guide: Guide) {
+        let Some(level) = depth.checked_sub(1) else { return };
         self.guides.truncate(level.into());
         out.extend_from_slice(self.guides.as_flattened());
         out.extend_from_slice(b"+-- ");
         self.guides.push(guide);
     }
 
-    fn push_note_below(&self, out: &mut Vec<u8>, node: &Node<'_>, width: usize) {
-        let own_guide = if node.descendants > 0 { b"| " } else { b"  " };
+    fn push_note_below(&self, out: &mut Vec<u8>, has_children: bool, width: usize) {
+        let own_guide = if has_children { b"| " } else { b"  " };
         let guides = [self.guides.as_flattened(), own_guide].concat();
         for line in wrap(&self.line.note, width.saturating_sub(guides.len()).max(MIN_NOTE), 0) {
             out.push(b'\n');
@@ -120,18 +127,16 @@ impl TreeWriter {
 }
 
 #[inline]
-fn guide_of(nodes: &[Node<'_>], index: usize) -> Guide {
-    let has_later_sibling = nodes.get(index).is_some_and(|node| {
-        nodes.get(index + 1 + node.descendants as usize).is_some_and(|next| next.parent == node.parent)
-    });
+fn guide_of(tree: &impl FieldTree, index: u32, node: Outline) -> Guide {
+    let has_later_sibling = tree.outline(index + 1 + node.descendants).is_some_and(|next| next.parent == node.parent);
     if has_later_sibling { *b"|   " } else { *b"    " }
 }
 
 /// Writes the name, type, value and byte range of a node, and returns its note.
 pub fn write_node(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: usize) -> String {
-    let Some(node) = formatter.tree.nodes().get(index) else { return String::new() };
+    let Some(node) = u32::try_from(index).ok().and_then(|index| formatter.outline(index)) else { return String::new() };
     let line = formatter.line(index);
-    write_utf8(out, |bytes| push_line(bytes, &line, node));
+    write_utf8(out, |bytes| push_field(bytes, &line, node.role == Role::Fault, node.span));
     line.note
 }
 
@@ -146,23 +151,27 @@ fn write_utf8(out: &mut String, push: impl FnOnce(&mut Vec<u8>)) {
     out.push_str(&String::from_utf8_lossy(&bytes));
 }
 
-/// Appends a line without its note.
+/// Appends the line of a node with bytes of its own, or of a fault, without its note.
 #[inline]
-fn push_line(out: &mut Vec<u8>, line: &NodeLine, node: &Node<'_>) {
+fn push_field(out: &mut Vec<u8>, line: &NodeLine, is_fault: bool, span: Span) {
     out.extend_from_slice(line.name.as_bytes());
+    // A colon precedes what a fault says. If the fault has a type, that ends with one.
+    if is_fault && line.ty.is_empty() && !line.value.is_empty() {
+        out.push(b':');
+    }
     out.push(b' ');
     if !line.ty.is_empty() {
         out.extend_from_slice(line.ty.as_bytes());
         out.push(b' ');
     }
     if !line.value.is_empty() {
-        if !matches!(node.kind, NodeKind::Fault(_)) {
+        if !is_fault {
             out.extend_from_slice(b"= ");
         }
         out.extend_from_slice(line.value.as_bytes());
         out.push(b' ');
     }
-    push_span(out, node.span);
+    push_span(out, span);
 }
 
 #[inline]

@@ -4,6 +4,7 @@
 
 mod cursor;
 mod dissector;
+mod fields;
 mod finder;
 mod log;
 mod parts;

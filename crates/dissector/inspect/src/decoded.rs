@@ -12,8 +12,9 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_query::zone::Zone;
+use kafkascope_render::field_tree::{FieldTree, Outline};
 use kafkascope_render::regions::{Region, region_of};
-use kafkascope_render::tree_formatter::{TreeFormatter, layout_title, member_name, title};
+use kafkascope_render::tree_formatter::{NodeLine, TreeFormatter, layout_title, member_name, title};
 use kafkascope_traffic::capture::Names;
 use kafkascope_traffic::conversation::{Chunk, Envelope, Message};
 
@@ -499,5 +500,15 @@ impl<'p> DecodedMessage<'p> {
     pub fn region(&self, node: u32) -> Region {
         let body = if self.side == Side::Request { Region::RequestBody } else { Region::ResponseBody };
         region_of(&self.tree, node as usize).unwrap_or(body)
+    }
+}
+
+impl FieldTree for DecodedMessage<'_> {
+    fn outline(&self, node: u32) -> Option<Outline> {
+        self.describer().outline(node)
+    }
+
+    fn fill_line(&self, line: &mut NodeLine, node: u32) {
+        self.describer().fill_line(line, node as usize);
     }
 }

@@ -9,22 +9,11 @@ use kafkascope_inspect::bits::Bits;
 use kafkascope_inspect::contents::Piece;
 use kafkascope_inspect::decoded::mistake::Mistake;
 use kafkascope_protocol::dissect::Span;
+use kafkascope_render::field_tree::{FieldTree, Role};
 use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
 
 use super::node_info::Info;
-
-/// Where a node is in its tree and in the bytes.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Outline {
-    pub(crate) span: Span,
-    /// It is computed, and the span is only that of its parent.
-    pub(crate) is_derived: bool,
-    /// The root is its own parent.
-    pub(crate) parent: u32,
-    /// The number of nodes below it, which follow it directly.
-    pub(crate) descendants: u32,
-}
 
 /// How a node is drawn in the tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,8 +29,8 @@ pub(crate) enum Look {
     Contents(Vec<Piece>),
 }
 
-/// Bytes with a tree of fields. Nodes are numbered from top to bottom, and the root is 0.
-pub(crate) trait Dissection {
+/// A tree of fields with its bytes, and with what only the panes need of it.
+pub(crate) trait Dissection: FieldTree {
     /// `#20` or `packet 34`.
     fn reference(&self) -> String;
 
@@ -83,8 +72,6 @@ pub(crate) trait Dissection {
     /// Where a range of buffer 0 was captured.
     fn captured_at(&self, span: Span) -> String;
 
-    fn outline(&self, node: u32) -> Option<Outline>;
-
     /// The innermost node that has a byte as its own.
     fn node_at(&self, buffer: u32, offset: u32) -> Option<u32>;
 
@@ -122,8 +109,6 @@ pub(crate) trait Dissection {
 
     fn look(&self, node: u32, is_unfolded: bool) -> Look;
 
-    fn is_fault(&self, node: u32) -> bool;
-
     /// The nodes of its faults, in order.
     fn faults(&self) -> Vec<u32> {
         (0..=self.outline(0).map_or(0, |root| root.descendants)).filter(|node| self.is_fault(*node)).collect()
@@ -145,11 +130,6 @@ pub(crate) trait Dissection {
     /// The bits that a leaf unfolds into.
     fn bits(&self, _node: u32) -> Vec<Bits> {
         Vec::new()
-    }
-
-    /// The mask of a node that stands for some bits of its parent.
-    fn mask(&self, _node: u32) -> Option<String> {
-        None
     }
 
     /// What follows a node if its details have only one line.
@@ -175,7 +155,7 @@ impl dyn Dissection + '_ {
 
     /// The span to print for a node.
     pub(crate) fn place(&self, node: u32) -> Option<Span> {
-        self.outline(node).filter(|outline| !outline.is_derived).map(|outline| outline.span)
+        self.outline(node).filter(|outline| outline.role != Role::Derived).map(|outline| outline.span)
     }
 
     /// `None` for the root.

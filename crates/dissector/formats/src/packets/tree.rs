@@ -1,46 +1,24 @@
 //! The tree and the bytes of a packet.
 
-use std::fmt::Write;
-
-use kafkascope_base::bits::mask_text;
 use kafkascope_index::packets::DecodedPacket;
-use kafkascope_protocol::dissect::Span;
 use kafkascope_query::zone::Zone;
 use kafkascope_render::json::member;
-use kafkascope_render::tree_text::write_span;
-use kafkascope_traffic::packet_tree::{Kind, Node};
+use kafkascope_render::tree_text::{TreeOptions, TreeWriter};
+use kafkascope_traffic::packet_tree::Kind;
 
 use crate::hex_dump::dump_rows;
 
-/// The heading, the tree in the style of those of messages, and the dump.
-pub fn text(packet: &DecodedPacket, zone: &Zone) -> String {
-    let (mut out, nodes) = (super::heading(&packet.row, zone) + "\n", &packet.tree.nodes);
-    // For each ancestor below the root, whether it has a later sibling.
-    let mut continues: Vec<bool> = Vec::new();
-    for (index, node) in nodes.iter().enumerate() {
-        if let Some(depth) = node.depth.checked_sub(1) {
-            continues.truncate(depth.into());
-            out.extend(continues.iter().map(|continues| if *continues { "|   " } else { "    " }));
-            out.push_str("+-- ");
-            continues.push(nodes.get(index + 1 + node.descendants as usize).is_some_and(|it| it.depth == node.depth));
-        }
-        let Node { name, value, .. } = node;
-        // Writing into a string cannot fail.
-        let _ = match node.kind {
-            Kind::Bits { .. } => write!(out, "{} = {name}: {value}", mask(packet, node)),
-            Kind::Derived => write!(out, "[{name}: {value}]"),
-            Kind::Fault => write!(out, "!! {name}: {value} "),
-            _ if value.is_empty() => write!(out, "{name} "),
-            _ => write!(out, "{name} = {value} "),
-        };
-        if !matches!(node.kind, Kind::Bits { .. } | Kind::Derived) {
-            write_span(&mut out, span(node));
-        }
-        out.push('\n');
+/// The heading, the tree and the dump.
+pub fn text(packet: &DecodedPacket, zone: &Zone) -> Vec<u8> {
+    let mut out = (super::heading(&packet.row, zone) + "\n").into_bytes();
+    TreeWriter::new(TreeOptions::default()).write(&mut out, packet, 0..packet.tree.nodes.len(), &mut |_| {});
+    out.push(b'\n');
+    for row in dump_rows(&packet.bytes, |at| is_withheld(packet, at)) {
+        out.extend_from_slice(row.as_bytes());
+        out.push(b'\n');
     }
-    out.push('\n');
-    out.extend(dump_rows(&packet.bytes, |at| is_withheld(packet, at)).map(|row| row + "\n"));
-    out + "\n"
+    out.push(b'\n');
+    out
 }
 
 /// The heading and the dump.
@@ -68,7 +46,7 @@ pub fn json(packet: &DecodedPacket) -> Vec<u8> {
             Kind::Payload => r#""payload""#.to_owned(),
             Kind::Message { number, offset } => format!(r#""message","message":{number},"messageOffset":{offset}"#),
         };
-        let Span { start, len, .. } = span(node);
+        let (start, len) = (node.bytes.start, node.bytes.len());
         out.extend(format!(r#","offset":{start},"length":{len},"kind":{kind},"children":["#).bytes());
         let next = nodes.get(index + 1).map(|next| next.depth);
         if next.is_none_or(|next| next <= node.depth) {
@@ -85,14 +63,4 @@ pub fn json(packet: &DecodedPacket) -> Vec<u8> {
 
 pub fn is_withheld(packet: &DecodedPacket, at: u32) -> bool {
     packet.withheld.get(packet.withheld.partition_point(|it| it.end <= at)).is_some_and(|it| it.start <= at)
-}
-
-pub fn span(node: &Node) -> Span {
-    Span { buffer: 0, start: node.bytes.start, len: node.bytes.end.saturating_sub(node.bytes.start) }
-}
-
-/// Such as `.... ..1.`. Empty unless the node is some bits.
-pub fn mask(packet: &DecodedPacket, node: &Node) -> String {
-    let Kind::Bits { mask } = node.kind else { return String::new() };
-    mask_text(packet.bytes.get(node.bytes.start as usize..node.bytes.end as usize).unwrap_or_default(), mask)
 }

@@ -1,4 +1,4 @@
-//! The bytes of a message beside its tree.
+//! The bytes of a message or a packet beside its tree.
 
 mod grid;
 mod outline;
@@ -10,6 +10,7 @@ use askama::Template;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span, Value};
 use kafkascope_protocol::protocol::Field;
+use kafkascope_render::field_tree::{FieldTree, Outline, Role};
 use kafkascope_render::regions::{Region, region_of};
 use kafkascope_render::tree_formatter::{NodeLine, TreeFormatter};
 use kafkascope_render::tree_text::write_span;
@@ -72,6 +73,29 @@ struct Row {
 }
 
 impl Row {
+    /// The row of a node, without its address. `color` is the class of its region or layer.
+    fn of_node(tree: &dyn FieldTree, node: u32, color: &str) -> Option<Self> {
+        let Outline { role, span, depth, .. } = tree.outline(node)?;
+        let mut line = NodeLine::default();
+        tree.fill_line(&mut line, node);
+        line.value = shortened(line.value, MAX_TEXT);
+        if role == Role::Derived {
+            line.name = format!("[{}]", line.name);
+        }
+        let mark = match role {
+            Role::Field => "",
+            Role::Fault => FAULT,
+            Role::Bits => BITS,
+            Role::Derived => " derived",
+        };
+        let mask = tree.mask(node).unwrap_or_default();
+        Some(Self { mask, ..Self::new(line, span, [color, mark].concat(), depth) })
+    }
+
+    fn new(line: NodeLine, span: Span, class: String, depth: u16) -> Self {
+        Self { id: String::new(), mask: String::new(), line, span, class, depth, has_children: false, closed_levels: 0 }
+    }
+
     fn span_text(&self) -> String {
         let mut text = String::new();
         write_span(&mut text, self.span);
@@ -85,7 +109,13 @@ pub(super) fn render(formatter: &TreeFormatter<'_, '_>, anchor: &str, focus: Foc
 }
 
 impl Dissection {
-    fn html(&self) -> String {
+    fn html(mut self) -> String {
+        let mut next_depth = 0;
+        for row in self.rows.iter_mut().rev() {
+            row.has_children = next_depth > row.depth;
+            row.closed_levels = row.depth.saturating_sub(next_depth);
+            next_depth = row.depth;
+        }
         // Writing to a string can't fail. The template's line breaks would show in the grid.
         self.render().unwrap_or_default().lines().map(str::trim_start).collect()
     }
@@ -112,12 +142,6 @@ impl Dissection {
                 room_for_bits = left;
                 rows.extend(bits);
             }
-        }
-        let mut next_depth = 0;
-        for row in rows.iter_mut().rev() {
-            row.has_children = next_depth > row.depth;
-            row.closed_levels = row.depth.saturating_sub(next_depth);
-            next_depth = row.depth;
         }
         let mut notes = Vec::new();
         if entries.iter().any(|entry| matches!(entry, Entry::Omitted { first, .. } if *first < privacy.end)) {
@@ -182,26 +206,16 @@ impl RowBuilder<'_, '_, '_> {
     fn row(&mut self, entry: &Entry) -> Option<Row> {
         let (Entry::Node(index) | Entry::Omitted { first: index, .. }) = *entry;
         let node = self.formatter.tree.nodes().get(index)?;
-        let (id, line, span, class) = match *entry {
-            Entry::Node(_) => {
-                let line = self.line(index, node);
-                (self.id(index, node, &line.name), line, node.span, self.class(index, node))
-            }
-            Entry::Omitted { count, span, .. } => {
-                let name = format!("… {}", counted(count, "more item", "more items"));
-                (self.child_id(node, "more"), NodeLine { name, ..NodeLine::default() }, span, "data more".to_owned())
-            }
-        };
-        Some(Row {
-            id,
-            mask: String::new(),
-            line,
-            span,
-            class,
-            depth: node.depth,
-            has_children: false,
-            closed_levels: 0,
-        })
+        if let Entry::Omitted { count, span, .. } = *entry {
+            let name = format!("… {}", counted(count, "more item", "more items"));
+            let row = Row::new(NodeLine { name, ..NodeLine::default() }, span, "data more".to_owned(), node.depth);
+            return Some(Row { id: self.child_id(node, "more"), ..row });
+        }
+        let mut row = Row::of_node(self.formatter, index as u32, region_class(self.formatter, index))?;
+        row.id = self.id(index, node, &row.line.name);
+        row.line = self.abridged(row.line, index, node);
+        row.class.extend(self.marks(index, node));
+        Some(row)
     }
 
     /// The rows below a bit field.
@@ -212,22 +226,17 @@ impl RowBuilder<'_, '_, '_> {
         };
         let row = |Bits { mask, name, value, about }| {
             let is_new = self.known.descriptions.insert((name.clone(), about.clone()));
-            Row {
-                id: format!("{}.{}", field.id, name.to_lowercase().replace(' ', "_")),
-                mask,
-                line: NodeLine { name, value, note: if is_new { about } else { String::new() }, ty: String::new() },
-                span: field.span,
-                class: format!("{}{BITS}", region_class(self.formatter, index)),
-                depth: field.depth + 1,
-                has_children: false,
-                closed_levels: 0,
-            }
+            let id = format!("{}.{}", field.id, name.to_lowercase().replace(' ', "_"));
+            let line = NodeLine { name, value, note: if is_new { about } else { String::new() }, ty: String::new() };
+            let class = [region_class(self.formatter, index), BITS].concat();
+            Row { id, mask, ..Row::new(line, field.span, class, field.depth + 1) }
         };
         bits(self.formatter, index).into_iter().map(row).collect()
     }
 
-    fn line(&mut self, index: usize, node: &Node<'_>) -> NodeLine {
-        let NodeLine { name, ty, mut value, mut note } = self.formatter.line(index);
+    /// Leaves out what is private, and what earlier rows have said.
+    fn abridged(&mut self, line: NodeLine, index: usize, node: &Node<'_>) -> NodeLine {
+        let NodeLine { name, ty, mut value, mut note } = line;
         // The notes of keys and values are about their bytes, not their field.
         let is_described = node.kind.member().is_some_and(|member| !member.field().is_some_and(Field::is_record_part))
             && self.formatter.tree.format_of(index).is_none();
@@ -248,18 +257,17 @@ impl RowBuilder<'_, '_, '_> {
         if !is_described || self.formatter.tree.value_plan(index).is_some() {
             note = shortened(note, MAX_TEXT);
         }
-        NodeLine { name, ty, value: shortened(value, MAX_TEXT), note }
+        NodeLine { name, ty, value, note }
     }
 
-    fn class(&self, index: usize, node: &Node<'_>) -> String {
+    /// The classes that only the rows of messages have.
+    fn marks(&self, index: usize, node: &Node<'_>) -> impl Iterator<Item = &'static str> {
         let marks = [
-            (is_fault(node), FAULT),
             (is_error(self.formatter, node), FAILED),
             (self.privacy.is_hidden(index), HIDDEN),
             (self.cited == Some(index), CITED),
         ];
-        let marks = marks.into_iter().filter_map(|(applies, class)| applies.then_some(class));
-        [region_class(self.formatter, index)].into_iter().chain(marks).collect()
+        marks.into_iter().filter_map(|(applies, class)| applies.then_some(class))
     }
 
     /// Follows the path in JSON output: `response.brokers.0.host`.

@@ -13,10 +13,11 @@ use kafkascope_inspect::node_path;
 use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span, Value};
 use kafkascope_protocol::protocol::{SchemaKind, Side};
 use kafkascope_render::encoding;
+use kafkascope_render::field_tree::FieldTree;
 use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
 
-use super::{Dissection, Look, Outline};
+use super::{Dissection, Look};
 use crate::message::copy;
 use crate::message::node_info::{Info, captured_at, describe_encoding, describe_meaning};
 
@@ -85,11 +86,6 @@ impl Dissection for Arc<DecodedMessage<'_>> {
 
     fn captured_at(&self, span: Span) -> String {
         if self.is_pasted { "not in a capture".to_owned() } else { captured_at(self, span) }
-    }
-
-    fn outline(&self, node: u32) -> Option<Outline> {
-        let Node { span, parent, descendants, .. } = *self.tree.nodes().get(node as usize)?;
-        Some(Outline { span, is_derived: false, parent, descendants })
     }
 
     fn node_at(&self, buffer: u32, offset: u32) -> Option<u32> {
@@ -176,10 +172,6 @@ impl Dissection for Arc<DecodedMessage<'_>> {
             _ if self.is_failure(node) => Look::Failure,
             _ => Look::Field,
         }
-    }
-
-    fn is_fault(&self, node: u32) -> bool {
-        matches!(self.kind(node), Some(NodeKind::Fault(_)))
     }
 
     fn mistake(&self) -> Option<&Mistake> {

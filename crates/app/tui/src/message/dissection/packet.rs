@@ -1,15 +1,15 @@
 //! A packet in the panes.
 
-use kafkascope_base::bits::mask_text;
 use kafkascope_base::text::sanitize;
 use kafkascope_index::packets::DecodedPacket;
 use kafkascope_inspect::contents::Piece;
 use kafkascope_protocol::dissect::Span;
+use kafkascope_render::field_tree::{FieldTree, Outline};
 use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
 
-use super::{Dissection, Look, Outline};
+use super::{Dissection, Look};
 use crate::message::node_info::Info;
 
 /// A packet, and the mapping from its bytes to its nodes.
@@ -46,6 +46,20 @@ impl Packet {
 
     fn bytes(&self, node: u32) -> &[u8] {
         <dyn Dissection>::bytes(self, node)
+    }
+}
+
+impl FieldTree for Packet {
+    fn outline(&self, node: u32) -> Option<Outline> {
+        self.decoded.outline(node)
+    }
+
+    fn fill_line(&self, line: &mut NodeLine, node: u32) {
+        self.decoded.fill_line(line, node);
+    }
+
+    fn mask(&self, node: u32) -> Option<String> {
+        if self.contains_secret(node) { None } else { self.decoded.mask(node) }
     }
 }
 
@@ -99,12 +113,6 @@ impl Dissection for Packet {
         self.reference() + &file.unwrap_or_default()
     }
 
-    fn outline(&self, node: u32) -> Option<Outline> {
-        let Node { kind, bytes, parent, descendants, .. } = self.node(node)?;
-        let span = Span { buffer: 0, start: bytes.start, len: bytes.len() as u32 };
-        Some(Outline { span, is_derived: *kind == Kind::Derived, parent: *parent, descendants: *descendants })
-    }
-
     fn node_at(&self, _: u32, offset: u32) -> Option<u32> {
         let ends_before = |leaf: &u32| self.node(*leaf).is_none_or(|leaf| leaf.bytes.end <= offset);
         let leaf = *self.leaves.get(self.leaves.partition_point(ends_before))?;
@@ -122,13 +130,13 @@ impl Dissection for Packet {
     }
 
     fn name(&self, node: u32) -> String {
-        let mark = if self.is_fault(node) { "!! " } else { "" };
-        self.node(node).map(|node| format!("{mark}{}", node.name)).unwrap_or_default()
+        self.line(node).name
     }
 
     fn line(&self, node: u32) -> NodeLine {
-        let value = self.node(node).map(|node| node.value.clone()).unwrap_or_default();
-        NodeLine { name: self.name(node), value, ..NodeLine::default() }
+        let mut line = NodeLine::default();
+        self.fill_line(&mut line, node);
+        line
     }
 
     fn look(&self, number: u32, _: bool) -> Look {
@@ -139,10 +147,6 @@ impl Dissection for Packet {
             Kind::Message { .. } => Look::Contents(vec![Piece::Value(format!("({})", node.value))]),
             _ => Look::Field,
         }
-    }
-
-    fn is_fault(&self, node: u32) -> bool {
-        self.node(node).is_some_and(|node| node.kind == Kind::Fault)
     }
 
     fn region(&self, node: u32) -> Region {
@@ -161,11 +165,6 @@ impl Dissection for Packet {
             Region::RecordBatch => "transport",
             _ => "application",
         }
-    }
-
-    fn mask(&self, node: u32) -> Option<String> {
-        let Kind::Bits { mask } = self.node(node)?.kind else { return None };
-        Some(mask_text(self.bytes(node), mask)).filter(|mask| !mask.is_empty())
     }
 
     fn remarks(&self, node: u32, _: &NodeLine) -> Vec<String> {

@@ -41,19 +41,73 @@ pub(super) struct Run {
     pub(super) bytes: Vec<String>,
 }
 
-impl Run {
-    /// Adds a byte, or the mask for a hidden one, and its character to the `text` of the line.
-    pub(super) fn push(&mut self, byte: Option<u8>, text: &mut String) {
-        self.bytes.push(byte.map_or_else(|| "**".to_owned(), |byte| format!("{byte:02x}")));
-        text.push(match byte {
-            None => '*',
-            Some(byte @ b' '..=b'~') => char::from(byte),
-            Some(_) => '.',
-        });
-    }
+/// How a byte is drawn. Neighbors with the same style are one run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct ByteStyle {
+    /// The number of its field.
+    pub(super) leaf: Option<usize>,
+    /// The class of a fault or of the cited field, or else empty.
+    pub(super) mark: &'static str,
+    pub(super) is_hidden: bool,
 }
 
-/// What is needed to draw a buffer.
+/// The lines that start at some offsets, and the gaps around them. What follows `max_lines` is one gap. `color_of`
+/// returns the class of a field's region or layer.
+pub(super) fn lines(
+    bytes: &[u8],
+    offsets: impl Iterator<Item = u32>,
+    max_lines: usize,
+    style_at: &dyn Fn(u32) -> ByteStyle,
+    color_of: &dyn Fn(usize) -> &'static str,
+) -> Vec<Line> {
+    let size = bytes.len() as u32;
+    let mut lines = Vec::new();
+    let mut end = 0;
+    for offset in offsets {
+        if offset >= size || lines.len() >= max_lines {
+            break;
+        }
+        if offset > end {
+            lines.push(Line::Gap(byte_count(offset - end)));
+        }
+        end = offset.saturating_add(LINE).min(size);
+        lines.push(line(offset, bytes.get(offset as usize..end as usize).unwrap_or_default(), style_at, color_of));
+    }
+    if size > end {
+        lines.push(Line::Gap(byte_count(size - end)));
+    }
+    lines
+}
+
+fn line(
+    offset: u32,
+    bytes: &[u8],
+    style_at: &dyn Fn(u32) -> ByteStyle,
+    color_of: &dyn Fn(usize) -> &'static str,
+) -> Line {
+    let mut runs = Vec::<Run>::new();
+    let mut text = String::new();
+    let mut previous = None;
+    for (at, &byte) in (offset..).zip(bytes) {
+        let style = style_at(at);
+        if previous.replace(style) != Some(style) {
+            let class =
+                [style.leaf.map_or("data", color_of), style.mark, if style.is_hidden { HIDDEN } else { "" }].concat();
+            runs.push(Run { class, bytes: Vec::new() });
+        }
+        if let Some(run) = runs.last_mut() {
+            run.bytes.push(if style.is_hidden { "**".to_owned() } else { format!("{byte:02x}") });
+        }
+        text.push(match byte {
+            _ if style.is_hidden => '*',
+            b' '..=b'~' => char::from(byte),
+            _ => '.',
+        });
+    }
+    Line::Bytes { offset, runs, text }
+}
+
+/// What is needed to draw a buffer of a message.
 #[derive(Debug, Default)]
 struct Buffer {
     /// Numbers of the lines to draw.
@@ -115,35 +169,21 @@ impl Buffer {
             ),
             _ => ("On the wire".to_owned(), formatter.frame),
         };
-        let (size, mut lines, mut end) = (bytes.len() as u32, Vec::new(), 0);
-        for offset in self.lines.iter().map(|line| line * LINE).take_while(|offset| *offset < size) {
-            lines.extend((offset > end).then(|| Line::Gap(byte_count(offset - end))));
-            end = offset.saturating_add(LINE).min(size);
-            let bytes = bytes.get(offset as usize..end as usize).unwrap_or_default();
-            lines.push(self.line(offset, bytes, formatter, privacy));
-        }
-        lines.extend((size > end).then(|| Line::Gap(byte_count(size - end))));
-        Grid { buffer: number, caption: format!("{name}: {}", byte_count(size)), lines }
+        let offsets = self.lines.iter().map(|line| line * LINE);
+        let lines =
+            lines(bytes, offsets, usize::MAX, &|at| self.style_at(at, privacy), &|leaf| region_class(formatter, leaf));
+        Grid { buffer: number, caption: format!("{name}: {}", byte_count(bytes.len() as u64)), lines }
     }
 
-    fn line(&self, offset: u32, bytes: &[u8], formatter: &TreeFormatter<'_, '_>, privacy: &Privacy) -> Line {
-        let (mut runs, mut text, mut previous) = (Vec::<Run>::new(), String::new(), None);
-        for (at, byte) in (offset..).zip(bytes) {
-            let leaf = self.leaves.get(self.leaves.partition_point(|(_, span)| span.end() <= at));
-            let leaf = leaf.filter(|(_, span)| span.start <= at).map(|(index, _)| *index);
-            let mark = self.marks.iter().filter(|(range, _)| range.contains(&at)).min_by_key(|(range, _)| range.len());
-            let mark = mark.map_or("", |(_, class)| class);
+    fn style_at(&self, at: u32, privacy: &Privacy) -> ByteStyle {
+        let leaf = self.leaves.get(self.leaves.partition_point(|(_, span)| span.end() <= at));
+        let leaf = leaf.filter(|(_, span)| span.start <= at).map(|(index, _)| *index);
+        let mark = self.marks.iter().filter(|(range, _)| range.contains(&at)).min_by_key(|(range, _)| range.len());
+        ByteStyle {
+            leaf,
+            mark: mark.map_or("", |(_, class)| class),
             // Nothing is known about bytes without a leaf.
-            let is_hidden = leaf.is_none_or(|leaf| privacy.is_hidden(leaf));
-            if previous.replace((leaf, mark)) != Some((leaf, mark)) {
-                let region = leaf.map_or("data", |leaf| region_class(formatter, leaf));
-                let class = [region, mark, if is_hidden { HIDDEN } else { "" }].concat();
-                runs.push(Run { class, bytes: Vec::new() });
-            }
-            if let Some(run) = runs.last_mut() {
-                run.push((!is_hidden).then_some(*byte), &mut text);
-            }
+            is_hidden: leaf.is_none_or(|leaf| privacy.is_hidden(leaf)),
         }
-        Line::Bytes { offset, runs, text }
     }
 }

@@ -2,16 +2,14 @@
 
 use kafkascope_base::units::byte_count;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_formats::packets::tree::{is_withheld, mask, span};
+use kafkascope_formats::packets::tree::is_withheld;
 use kafkascope_formats::tree_text::with_formatter;
 use kafkascope_index::packets::DecodedPacket;
 use kafkascope_index::{MessageBuffer, MessageIndex};
-use kafkascope_render::tree_formatter::NodeLine;
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
 
-use super::grid::{Grid, LINE, Line, Run};
-use super::{BITS, Contents, Dissection, FAULT, HIDDEN, MAX_TEXT, Privacy, Row};
-use crate::html::shortened;
+use super::grid::{ByteStyle, Grid, LINE, lines};
+use super::{Contents, Dissection, FAULT, Privacy, Row};
 
 const MAX_ROWS: usize = 400;
 /// Bytes that are shown of a long field.
@@ -32,35 +30,20 @@ pub fn render<'p>(
     if contents == Contents::Hidden && hide_contents((packet, index), options, &mut hidden) {
         notes.push("Bytes that may be contents of records are left out, unless --show-records is given.".to_owned());
     }
-    let shown = packet.tree.nodes.get(..MAX_ROWS).unwrap_or(&packet.tree.nodes);
-    if shown.len() < packet.tree.nodes.len() {
+    if packet.tree.nodes.len() > MAX_ROWS {
         notes.push(format!("The tree is cut; show --packet {} has all of it.", packet.row.number));
     }
-    let row = |(position, node): (usize, &Node)| {
-        let value = shortened(node.value.clone(), MAX_TEXT);
-        let next_depth = shown.get(position + 1).map_or(0, |next| next.depth);
-        let line = match node.kind {
-            Kind::Derived => NodeLine { name: format!("[{}]", node.name), value, ..NodeLine::default() },
-            _ => NodeLine { name: node.name.to_string(), value, ..NodeLine::default() },
-        };
-        let mark = match node.kind {
-            Kind::Fault => FAULT,
-            Kind::Bits { .. } => BITS,
-            Kind::Derived => " derived",
-            _ => "",
-        };
-        Row {
-            id: format!("{anchor}.{position}"),
-            mask: mask(packet, node),
-            line,
-            span: span(node),
-            class: [class(node), mark].concat(),
-            depth: node.depth,
-            has_children: next_depth > node.depth,
-            closed_levels: node.depth.saturating_sub(next_depth),
+    let mut rows = Vec::new();
+    for (number, node) in (0..).zip(&packet.tree.nodes).take(MAX_ROWS) {
+        let Some(mut row) = Row::of_node(packet, number, class(node)) else { break };
+        row.id = format!("{anchor}.{number}");
+        // On the page of a packet, only the color marks a fault.
+        if node.kind == Kind::Fault {
+            row.line.name = node.name.to_string();
         }
-    };
-    Dissection { grids: vec![grid(packet, &hidden)], rows: shown.iter().enumerate().map(row).collect(), notes }.html()
+        rows.push(row);
+    }
+    Dissection { grids: vec![grid(packet, &hidden)], rows, notes }.html()
 }
 
 /// Hides the bytes that the page of their message would, and those of no message. Returns whether there are any.
@@ -112,33 +95,18 @@ fn grid(packet: &DecodedPacket, hidden: &[bool]) -> Grid {
     let leaves: Vec<&Node> = packet.tree.leaves().filter(|node| !node.bytes.is_empty()).collect();
     let leaf_at = |at: u32| leaves.partition_point(|leaf| leaf.bytes.end <= at);
     let is_hidden = |at: u32| hidden.get(at as usize) != Some(&false);
-    let (mut lines, mut skipped) = (Vec::new(), 0_u32);
-    for (offset, bytes) in (0..).step_by(LINE as usize).zip(packet.bytes.chunks(LINE as usize)) {
-        let is_wanted = |at: u32| {
-            let start = leaves.get(leaf_at(at)).map_or(0, |leaf| leaf.bytes.start);
-            at.saturating_sub(start) < if is_hidden(at) { LINE } else { MAX_FIELD }
-        };
-        if lines.len() >= MAX_ROWS || !(offset..).take(bytes.len()).any(is_wanted) {
-            skipped += bytes.len() as u32;
-            continue;
-        }
-        lines.extend((skipped > 0).then(|| Line::Gap(byte_count(std::mem::take(&mut skipped)))));
-        let (mut runs, mut text, mut previous) = (Vec::<Run>::new(), String::new(), None);
-        for (at, byte) in (offset..).zip(bytes) {
-            let current @ (leaf, is_hidden) = (leaf_at(at), is_hidden(at));
-            if previous.replace(current) != Some(current) {
-                let leaf = leaves.get(leaf);
-                let fault = if leaf.is_some_and(|leaf| leaf.kind == Kind::Fault) { FAULT } else { "" };
-                let class =
-                    [leaf.map_or("data", |leaf| class(leaf)), fault, if is_hidden { HIDDEN } else { "" }].concat();
-                runs.push(Run { class, bytes: Vec::new() });
-            }
-            if let Some(run) = runs.last_mut() {
-                run.push((!is_hidden).then_some(*byte), &mut text);
-            }
-        }
-        lines.push(Line::Bytes { offset, runs, text });
-    }
-    lines.extend((skipped > 0).then(|| Line::Gap(byte_count(skipped))));
-    Grid { buffer: 0, caption: format!("Captured: {}", byte_count(packet.bytes.len() as u64)), lines }
+    let is_wanted = |at: u32| {
+        let start = leaves.get(leaf_at(at)).map_or(0, |leaf| leaf.bytes.start);
+        at.saturating_sub(start) < if is_hidden(at) { LINE } else { MAX_FIELD }
+    };
+    let style_at = |at: u32| {
+        let leaf = leaf_at(at);
+        let is_fault = leaves.get(leaf).is_some_and(|leaf| leaf.kind == Kind::Fault);
+        ByteStyle { leaf: Some(leaf), mark: if is_fault { FAULT } else { "" }, is_hidden: is_hidden(at) }
+    };
+    let color_of = |leaf: usize| leaves.get(leaf).map_or("data", |leaf| class(leaf));
+    let size = packet.bytes.len() as u32;
+    let offsets = (0..size).step_by(LINE as usize).filter(|offset| (*offset..size).take(LINE as usize).any(is_wanted));
+    let lines = lines(&packet.bytes, offsets, MAX_ROWS, &style_at, &color_of);
+    Grid { buffer: 0, caption: format!("Captured: {}", byte_count(size)), lines }
 }
