@@ -10,6 +10,7 @@ pub mod bounded;
 pub mod cpu_priority;
 pub mod duration;
 pub mod json_syntax;
+pub mod percentile;
 pub mod quantity;
 pub mod saved_text;
 pub mod small_file;

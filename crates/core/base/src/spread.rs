@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::percentile::{rank, value_at_rank};
+
 /// A histogram that only has the buckets in use. They are less than 1 % wide.
 #[derive(Debug, Default)]
 pub struct Spread {
@@ -13,9 +15,7 @@ impl Spread {
     /// Adds a value several times. Returns whether that took a new bucket.
     pub fn add(&mut self, nanoseconds: i64, count: u64) -> bool {
         const BITS: u32 = 7;
-        let microseconds = nanoseconds.unsigned_abs() / 1000;
-        let shift = microseconds.checked_ilog2().unwrap_or(0).saturating_sub(BITS);
-        let position = ((u64::from(shift) << BITS) + (microseconds >> shift)) as i16;
+        let position = bucket_of(nanoseconds.unsigned_abs(), BITS) as i16;
         // A difference between two clocks can be negative.
         let position = if nanoseconds < 0 { -position } else { position };
         let (known, largest) = self.buckets.entry(position).or_insert((0, nanoseconds));
@@ -42,13 +42,49 @@ impl Spread {
 
     /// The value that this percentage of the values doesn't exceed.
     pub fn percentile(&self, percent: u8) -> Option<i64> {
-        let total: u128 = self.buckets.values().map(|(count, _)| u128::from(*count)).sum();
-        let mut seen = 0;
-        self.buckets.values().find_map(|(count, largest)| {
-            seen += u128::from(*count);
-            (seen * 100 >= total * u128::from(percent)).then_some(*largest)
-        })
+        value_at_rank(self.values(), rank(self.count(), percent))
     }
+}
+
+/// A histogram with all buckets up to its largest value. They are less than 0.1 % wide. Adding a value is faster than
+/// with a [`Spread`], but even a few values take tens of kilobytes.
+#[derive(Debug, Default)]
+pub struct DenseSpread {
+    counts: Vec<u32>,
+}
+
+impl DenseSpread {
+    const BITS: u32 = 10;
+
+    #[inline]
+    pub fn add(&mut self, nanoseconds: u64) {
+        let position = bucket_of(nanoseconds, Self::BITS) as usize;
+        if self.counts.len() <= position {
+            self.counts.resize(position + 1, 0);
+        }
+        if let Some(count) = self.counts.get_mut(position) {
+            *count = count.saturating_add(1);
+        }
+    }
+
+    /// The last microsecond of the bucket that has the percentile, in nanoseconds. It may exceed the largest value.
+    pub fn percentile(&self, percent: u8) -> Option<i64> {
+        let counts = self.counts.iter().copied().map(u64::from);
+        let rank = rank(counts.clone().sum(), percent);
+        let position: i64 = value_at_rank((0..).zip(counts), rank)?;
+        let shift = ((position >> Self::BITS) - 1).max(0);
+        let leading_bits = position - (shift << Self::BITS);
+        let last_microsecond = ((leading_bits + 1) << shift) - 1;
+        Some(last_microsecond.saturating_mul(1000))
+    }
+}
+
+/// The number of the bucket for a duration. Buckets tell microseconds apart by this many bits after the leading one.
+#[inline]
+fn bucket_of(nanoseconds: u64, bits: u32) -> u64 {
+    let microseconds = nanoseconds / 1000;
+    let shift = microseconds.checked_ilog2().unwrap_or(0).saturating_sub(bits);
+    (u64::from(shift) << bits) + (microseconds >> shift)
 }
 
 #[cfg(test)]
@@ -56,19 +92,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn is_within_one_percent_of_the_sorted_values() {
+    fn percentiles_are_close_to_those_of_the_sorted_values() {
         let mut random = fastrand::Rng::with_seed(1);
         let mut values: Vec<i64> =
             (0..10_000).map(|_| 1_000_000 + (random.i64(0..1 << 50) >> random.u32(0..40))).collect();
         let mut spread = Spread::default();
-        assert_eq!(spread.percentile(50), None);
+        let mut dense = DenseSpread::default();
+        assert_eq!((spread.percentile(50), dense.percentile(50)), (None, None));
         for value in &values {
             spread.add(*value, 1);
+            dense.add(value.unsigned_abs());
         }
         values.sort_unstable();
         for percent in [1, 50, 99, 100] {
             let exact = values[usize::from(percent) * 100 - 1];
             assert!((exact..exact + exact / 100).contains(&spread.percentile(percent).unwrap()), "{percent}");
+            let close = exact / 1000 * 1000..exact + exact / 1000;
+            assert!(close.contains(&dense.percentile(percent).unwrap()), "{percent}");
         }
     }
 

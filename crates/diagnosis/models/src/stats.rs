@@ -9,9 +9,9 @@ mod part;
 
 use std::net::{IpAddr, SocketAddr};
 
-use hdrhistogram::Histogram;
 pub use intervals::{Intervals, round_lengths};
 pub use kafkascope_base::bounded::{Links, Name, Table};
+use kafkascope_base::spread::DenseSpread;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::conversation::AnsweredRequest;
@@ -47,8 +47,7 @@ pub struct ApiStats {
 /// Where the time of exchanges went, in nanoseconds.
 #[derive(Debug, Default)]
 pub struct Times {
-    /// Delays in microseconds.
-    histogram: Option<Histogram<u32>>,
+    delays: DenseSpread,
     pub max_delay: Option<i64>,
     /// Sums of the queued, waited, delay and transfer times.
     pub totals: Option<[i64; 4]>,
@@ -97,8 +96,6 @@ const MAX_BROKERS: usize = 1 << 10;
 /// Addresses and client libraries listed for a client id.
 const MAX_ADDRESSES: usize = 100;
 const MAX_SOFTWARE: usize = 10;
-/// Significant digits of delays.
-const DIGITS: u8 = 3;
 
 impl<'p> Statistics<'p> {
     fn api_name(catalog: &'p Catalog, api: Api) -> &'p str {
@@ -208,19 +205,12 @@ impl Times {
             *total = total.saturating_add(part);
         }
         self.max_delay = self.max_delay.max(Some(nanoseconds));
-        if self.histogram.is_none() {
-            self.histogram = Histogram::new(DIGITS).ok();
-        }
-        if let Some(histogram) = &mut self.histogram {
-            // Can't fail, because the histogram grows with its values.
-            let _ = histogram.record(nanoseconds.unsigned_abs() / 1000);
-        }
+        self.delays.add(nanoseconds.unsigned_abs());
     }
 
-    /// The delay that this fraction of responses doesn't exceed.
-    pub fn quantile(&self, quantile: f64) -> Option<i64> {
-        let value = self.histogram.as_ref()?.value_at_quantile(quantile);
-        self.max_delay.min(Some(value.saturating_mul(1000).try_into().unwrap_or(i64::MAX)))
+    /// The delay that this percentage of the responses doesn't exceed.
+    pub fn percentile(&self, percent: u8) -> Option<i64> {
+        self.delays.percentile(percent).min(self.max_delay)
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use kafkascope_base::percentile::{rank, value_at_rank};
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_models::model::Times;
 
@@ -25,7 +26,7 @@ pub(super) enum Value {
     },
     /// Milliseconds, each with the number of events that it stands for.
     Median {
-        values: Vec<(f64, f64)>,
+        values: Vec<(f64, u64)>,
         events: u64,
     },
     /// Milliseconds of a timer, one for each instance.
@@ -151,7 +152,7 @@ impl Value {
     }
 
     pub(super) fn median(times: &Times) -> Self {
-        let values = times.values().map(|(time, count)| (time.nanoseconds() as f64 / 1e6, count as f64)).collect();
+        let values = times.values().map(|(time, count)| (time.nanoseconds() as f64 / 1e6, count)).collect();
         Self::Median { values, events: times.count }
     }
 
@@ -211,10 +212,13 @@ impl Value {
             Self::Median { ref values, events } if events >= MIN_EVENTS => {
                 // Slow responses come in runs, so any number of them only narrows it to the quartiles.
                 let error = (DEVIATIONS / 2.0 / (events as f64).sqrt()).max(0.25);
-                number(quantiles(values.clone(), [0.5 - error, 0.5, 0.5 + error]), Some(events))
+                #[allow(clippy::cast_sign_loss, reason = "a rank below the first stands for the first")]
+                let [low, high] = [0.5 - error, 0.5 + error].map(|share| (share * events as f64).ceil() as u64);
+                number(values_at_ranks(values.clone(), [low, rank(events, 50), high]), Some(events))
             }
             Self::Timer(ref values) => {
-                number(quantiles(values.iter().map(|value| (*value, 1.0)).collect(), [0.0, 0.5, 1.0]), None)
+                let ranks = [0, 50, 100].map(|percent| rank(values.len() as u64, percent));
+                number(values_at_ranks(values.iter().map(|value| (*value, 1)).collect(), ranks), None)
             }
             _ => None,
         }
@@ -225,14 +229,9 @@ impl Value {
     }
 }
 
-fn quantiles(mut values: Vec<(f64, f64)>, shares: [f64; 3]) -> [f64; 3] {
-    values.small_code_sort_by(|one, other| one.0.total_cmp(&other.0));
-    let mut total = 0.0;
-    for (_, weight) in &mut values {
-        total += *weight;
-        *weight = total;
-    }
-    shares.map(|share| values.iter().find(|(_, sum)| *sum >= share * total).map_or(0.0, |(value, _)| *value))
+fn values_at_ranks(mut histogram: Vec<(f64, u64)>, ranks: [u64; 3]) -> [f64; 3] {
+    histogram.small_code_sort_by(|(one, _), (other, _)| one.total_cmp(other));
+    ranks.map(|rank| value_at_rank(histogram.iter().copied(), rank).unwrap_or(0.0))
 }
 
 #[cfg(test)]

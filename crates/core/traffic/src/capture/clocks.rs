@@ -10,6 +10,7 @@ use std::io::Read;
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::percentile::upper_percentile;
 use kafkascope_base::time::Time;
 
 use super::CaptureReader;
@@ -169,32 +170,30 @@ impl Differences {
             Some((low, high)) => low.midpoint(high),
             // In consecutive files of one capture, a packet and its forwarded copy may be on both sides of the cut,
             // and so may a retransmission, which only timestamps give away.
-            None => percentile(&mut all, 50)
+            None => upper_percentile(&mut all, 50)
                 .filter(|shift| self.has_timestamps && shift.saturating_abs() > Time::MILLISECOND)?,
         };
         // Twice the lead of most samples leaves room for jitter, and a nanosecond decides ties.
         let delay = |lead: i64| lead.saturating_mul(2).clamp(1, MAX_TRANSIT);
         Some([
-            Alignment { shift, delay: delay(percentile(&mut all, 95)?.saturating_sub(shift)) },
-            Alignment { shift: shift.saturating_neg(), delay: delay(shift.saturating_sub(percentile(&mut all, 5)?)) },
+            Alignment { shift, delay: delay(upper_percentile(&mut all, 95)?.saturating_sub(shift)) },
+            Alignment {
+                shift: shift.saturating_neg(),
+                delay: delay(shift.saturating_sub(upper_percentile(&mut all, 5)?)),
+            },
         ])
     }
 
     /// The range that the skew is in, if both directions of a connection have samples.
     fn bounds(&self) -> Option<(i64, i64)> {
-        let median = |endpoints| percentile(&mut self.streams.get(&endpoints)?.clone(), 50);
+        let median = |endpoints| upper_percentile(&mut self.streams.get(&endpoints)?.clone(), 50);
         let ranges = self.streams.keys().filter_map(|&(source, destination)| {
             let (there, back) = (median((source, destination))?, median((destination, source))?);
             Some((there.min(back), there.max(back)))
         });
         let (mut lows, mut highs): (Vec<_>, Vec<_>) = ranges.unzip();
-        percentile(&mut lows, 50).zip(percentile(&mut highs, 50))
+        upper_percentile(&mut lows, 50).zip(upper_percentile(&mut highs, 50))
     }
-}
-
-fn percentile(values: &mut [i64], percent: usize) -> Option<i64> {
-    values.sort_unstable();
-    values.get(values.len() * percent / 100).copied()
 }
 
 /// Visits the distinctive segments in the first `limit` bytes of a capture. Returns the time of its first packet.

@@ -76,9 +76,9 @@ fn add_traffic_and_times<'c, 'a: 'c, K>(columns: &mut Columns<'c, Served<'a, K>>
     columns.add("responses", "Responses", |row| Some(row.stats?.traffic.responses)).priority(9);
     columns.add("errors", "Errors", |row| Some(row.stats?.traffic.errors));
     columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.stats?.traffic.bytes))).priority(5);
-    columns.add("p50_ms", "Delay p50", |row| row.stats?.times.quantile(0.5).map(Cell::Duration)).priority(2);
-    columns.add("p95_ms", "Delay p95", |row| row.stats?.times.quantile(0.95).map(Cell::Duration)).priority(6);
-    columns.add("p99_ms", "Delay p99", |row| row.stats?.times.quantile(0.99).map(Cell::Duration)).priority(3);
+    columns.add("p50_ms", "Delay p50", |row| row.stats?.times.percentile(50).map(Cell::Duration)).priority(2);
+    columns.add("p95_ms", "Delay p95", |row| row.stats?.times.percentile(95).map(Cell::Duration)).priority(6);
+    columns.add("p99_ms", "Delay p99", |row| row.stats?.times.percentile(99).map(Cell::Duration)).priority(3);
     columns.add("max_ms", "Max", |row| row.stats?.times.max_delay.map(Cell::Duration)).priority(4);
     columns.start_details();
     columns.add("queued_total_ms", "Total queued", |row| Some(row.time_spent()?.queued)).priority(10);

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 use std::sync::{Arc, Weak};
 
 use foldhash::HashMap;
+use kafkascope_base::percentile::upper_percentile;
 use kafkascope_base::time::Time;
 
 use crate::stream::sink::Mark;
@@ -228,9 +229,7 @@ impl Asker {
             other.silences(now).map(|(start, end, has_ended)| (start, (since.max(start), now.min(end)), has_ended));
         let (silent_since, times, has_ended) = parts.into_iter().max_by_key(|(_, (from, to), _)| to.since(*from))?;
         let mut recent = self.recent;
-        let recent = recent.get_mut(..self.turns.min(7) as usize)?;
-        recent.sort_unstable();
-        let usual = *recent.get(recent.len() / 2)?;
+        let usual = upper_percentile(recent.get_mut(..self.turns.min(7) as usize)?, 50)?;
         let usage = self.usage(open);
         let unheard =
             Unheard { asked: open.first, silent_since, times, has_ended, usage, has_backlog: open.writes >= 3 };

@@ -4,6 +4,7 @@ use std::hash::BuildHasher;
 
 use foldhash::quality::FixedState;
 use kafkascope_base::duration::Duration;
+use kafkascope_base::percentile::percentile;
 
 const SIZE: u64 = 256;
 
@@ -31,13 +32,8 @@ impl<T: Copy + Ord> Sample<T> {
         }
     }
 
-    pub fn percentile(&self, percent: usize) -> Option<T> {
-        let rank = (self.values.len() * percent).div_ceil(100).checked_sub(1)?;
-        Some(*self.values.clone().select_nth_unstable(rank).1)
-    }
-
     pub fn median(&self) -> Option<T> {
-        self.percentile(50)
+        percentile(&mut self.values.clone(), 50)
     }
 }
 

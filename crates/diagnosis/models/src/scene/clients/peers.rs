@@ -5,6 +5,7 @@
 
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
+use kafkascope_base::percentile::upper_percentile;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::brief;
 
@@ -158,12 +159,13 @@ fn add_unusual_times(what: &'static str, mut medians: Vec<Median>, outliers: &mu
         return;
     }
     medians.small_code_sort_by_key(|median| median.time);
-    let Some(usual) = medians.get(medians.len() / 2) else { return };
-    let threshold = MIN_OUTLIER.max(usual.time * OUTLIER_FACTOR);
+    let mut times: Vec<Duration> = medians.iter().map(|median| median.time).collect();
+    let Some(usual) = upper_percentile(&mut times, 50) else { return };
+    let threshold = MIN_OUTLIER.max(usual * OUTLIER_FACTOR);
     let peers = medians.partition_point(|median| median.time < threshold);
     for slow in medians.iter().skip(peers).filter(|median| median.can_stand_out) {
         let own = brief(slow.time.nanoseconds());
-        let difference = Difference { what, own, usual: brief(usual.time.nanoseconds()), peers };
+        let difference = Difference { what, own, usual: brief(usual.nanoseconds()), peers };
         outliers.push(Outlier { instance: slow.instance, difference });
     }
 }

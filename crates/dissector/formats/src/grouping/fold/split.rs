@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use foldhash::HashMap;
+use kafkascope_base::percentile::upper_percentile;
 use kafkascope_base::time::Time;
 use kafkascope_traffic::stream::ConnectionId;
 
@@ -138,8 +139,7 @@ fn median(mut values: Vec<i64>) -> Option<i64> {
     if values.len() < MIN_USUAL {
         return None;
     }
-    let middle = values.len() / 2;
-    Some(*values.select_nth_unstable(middle).1)
+    upper_percentile(&mut values, 50)
 }
 
 fn mark_slow_brokers(samples: &mut [&mut Sample]) {
@@ -332,14 +332,12 @@ impl Level {
             return None;
         }
         let mut values: Vec<i64> = points.iter().map(|point| point.value).collect();
-        let count = values.len();
         let sum = values.iter().fold(0_i64, |sum, value| sum.saturating_add(*value));
-        let mut quartile = |quarters: usize| *values.select_nth_unstable(count * quarters / 4).1;
         Some(Self {
-            lower_quartile: quartile(1),
-            median: quartile(2),
-            upper_quartile: quartile(3),
-            mean: sum / i64::try_from(count).ok()?,
+            lower_quartile: upper_percentile(&mut values, 25)?,
+            median: upper_percentile(&mut values, 50)?,
+            upper_quartile: upper_percentile(&mut values, 75)?,
+            mean: sum / i64::try_from(values.len()).ok()?,
         })
     }
 }
