@@ -11,6 +11,7 @@ pub mod checks;
 pub mod cpu_priority;
 pub mod duration;
 pub mod json_syntax;
+pub mod percentile;
 pub mod quantity;
 pub mod saved_text;
 pub mod small_file;
