@@ -14,6 +14,22 @@ pub struct Loss {
     pub text: &'static str,
 }
 
+/// A limit that several parts can reach, and that others ask about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Limit {
+    /// There were too many connections to keep all of them.
+    Connections,
+}
+
+impl Limit {
+    /// Its entry in [`Summary::limits`].
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Connections => "connections",
+        }
+    }
+}
+
 impl Loss {
     /// Describes it, if it occurred.
     pub fn note(self) -> Option<String> {
@@ -76,6 +92,18 @@ impl Summary {
     pub fn missing(&self) -> Vec<String> {
         let losses = self.losses().filter_map(Loss::note);
         losses.chain(self.stopped_early.then(|| "stopped at --count".to_owned())).chain(self.exceeded()).collect()
+    }
+
+    /// Whether any part has reached this limit.
+    pub fn has_reached(&self, limit: Limit) -> bool {
+        self.limits.contains(&limit.name())
+    }
+
+    /// Records that a limit was reached, unless that is known already.
+    pub fn add_limit(&mut self, limit: Limit) {
+        if !self.has_reached(limit) {
+            self.limits.push(limit.name());
+        }
     }
 
     /// Describes the limits that were reached.

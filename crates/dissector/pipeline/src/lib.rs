@@ -25,6 +25,7 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+pub use coverage::Limit;
 pub use feed::{Feed, run_fed};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};

@@ -7,7 +7,7 @@ use kafkascope_index::{Forgotten, MessageIndex, Step};
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
 use kafkascope_models::stats::Intervals;
-use kafkascope_pipeline::{self as pipeline, Input, Report, Summary};
+use kafkascope_pipeline::{self as pipeline, Input, Limit, Report, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 
@@ -145,7 +145,9 @@ impl<'p> Examination<'p> {
         let mut summary = index.status().summary();
         summary.packets.packets = summary.packets.packets.saturating_sub(self.forgotten.packets);
         summary.limits.extend(self.analysis.limits());
-        summary.limits.extend((self.is_limited && !summary.limits.contains(&"connections")).then_some("connections"));
+        if self.is_limited {
+            summary.add_limit(Limit::Connections);
+        }
         summary
     }
 }

@@ -6,6 +6,7 @@ use kafkascope_base::table::columns;
 use kafkascope_document::{Block, Purpose};
 use kafkascope_formats::capture_notes::contents;
 use kafkascope_formats::tls_notes::tls_notes;
+use kafkascope_pipeline::Limit;
 use kafkascope_report::stats::{ConnectionTable, connection_table};
 use ratatui::style::Style;
 
@@ -36,7 +37,9 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>) ->
     } else if !is_filtered {
         notes.extend(tls_notes(&status.tls, examiner.has_keys));
     }
-    notes.extend(summary.limits.contains(&"connections").then(|| "too many connections to keep all".to_owned()));
+    if summary.has_reached(Limit::Connections) {
+        notes.push("too many connections to keep all".to_owned());
+    }
     let mut writer = Writer::new(examiner.theme.faint(), Target::Nothing);
     if !notes.is_empty() {
         writer.block(Block::Sentences(Purpose::Heading, vec![notes.join(", ")]));

@@ -11,7 +11,7 @@ use kafkascope_formats::grouping::fold;
 use kafkascope_formats::grouping::fold::{Folded, LineKind, Options, Selector, Stored};
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_index::{Forgotten, MessageIndex};
-use kafkascope_pipeline::Input;
+use kafkascope_pipeline::{Input, Limit};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::zone::Zone;
@@ -95,8 +95,8 @@ fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Jo
     let options = Options { decoding, zone: &job.zone, fields: None, selector: Selector::Filter };
     // Only writing could fail.
     let Ok((folded, mut summary)) = fold::fold_stored(input, stored, options) else { return };
-    if (lacks_events || lacks_transports) && !summary.limits.contains(&"connections") {
-        summary.limits.push("connections");
+    if lacks_events || lacks_transports {
+        summary.add_limit(Limit::Connections);
     }
     context.reply(Reply { folded, notes: summary.exceeded().collect(), cost: context.now() - start });
 }

@@ -21,6 +21,7 @@ use kafkascope_base::bounded::Table;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
+use kafkascope_pipeline::Limit;
 use kafkascope_query::exchange::Exchange;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::ConnectionEvent;
@@ -96,7 +97,7 @@ impl Connections {
     }
 
     pub(super) fn limit(&self) -> Option<&'static str> {
-        (self.has_forgotten || self.speakers.has_overflowed()).then_some("connections")
+        (self.has_forgotten || self.speakers.has_overflowed()).then_some(Limit::Connections.name())
     }
 
     /// A model for the traffic from `start` on. It inherits the open connections, because clients only say once who they are.

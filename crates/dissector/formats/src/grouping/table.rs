@@ -10,6 +10,7 @@ use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use kafkascope_base::bounded::Recent;
 use kafkascope_document::{self as document, Cell, Columns};
+use kafkascope_pipeline::Limit;
 use kafkascope_query::filter::Source;
 
 use super::dimension::{Grouping, Level, Origin};
@@ -233,7 +234,7 @@ impl<'g> Table<'g> {
         [
             (self.dropped.is_some(), "different values"),
             (self.requests.has_forgotten, "requests in flight"),
-            (has_forgotten || self.has_uncounted_connections, "connections"),
+            (has_forgotten || self.has_uncounted_connections, Limit::Connections.name()),
         ]
         .into_iter()
         .filter_map(|(is_reached, what)| is_reached.then_some(what))

@@ -10,7 +10,7 @@ use std::io::{self, Write};
 use crate::grouping::{FieldColumns, FieldReader};
 use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
-use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
+use kafkascope_pipeline::{self as pipeline, Input, Limit, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::FaultSummary;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::filter::Source;
@@ -50,7 +50,7 @@ pub fn write<'p>(
     if report.has_lines && !empty.is_empty() {
         summary.empty_fields = Some(format!("no listed message has a value for {empty}"));
     }
-    summary.limits.extend(report.connections.has_forgotten.then_some("connections"));
+    summary.limits.extend(report.connections.has_forgotten.then_some(Limit::Connections.name()));
     Ok(summary)
 }
 

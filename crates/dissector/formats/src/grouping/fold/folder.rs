@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
-use kafkascope_pipeline::{self as pipeline, Input, Report, Summary};
+use kafkascope_pipeline::{self as pipeline, Input, Limit, Report, Summary};
 use kafkascope_query::exchange::{Exchange, ExchangeFilter, InOrder, LinkReader, Listed};
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::summary::outline::Outliner;
@@ -205,7 +205,7 @@ impl<'o, 'p> Folder<'o, 'p> {
             (self.clients.has_overflowed, "clients"),
             (self.tallies.room.is_exhausted, "lines and values"),
             (self.cursors.has_forgotten(), "partitions"),
-            (self.connections.has_overflowed, "connections"),
+            (self.connections.has_overflowed, Limit::Connections.name()),
             (self.notices.has_overflowed, "DNS and ICMP packets"),
             (self.scopes.has_overflowed(), "messages for the filters of lines"),
         ];
