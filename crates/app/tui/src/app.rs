@@ -25,7 +25,6 @@ use self::reading::Reading;
 use self::renaming::Renaming;
 use self::tabling::Scans;
 use crate::clock::Clock;
-use crate::departure::Departure;
 use crate::document::{Contents, Document, FirstInput};
 use crate::draw::layout::{Layout, Pane, Panes};
 use crate::draw::theme::Theme;
@@ -34,7 +33,7 @@ use crate::following::Following;
 use crate::input::prompt::{History, Question};
 use crate::input::seen::{Collector, SeenValues};
 use crate::input::typeahead::Typeahead;
-use crate::intake::Intake;
+use crate::input_progress::InputProgress;
 use crate::jobs::copying::{self, CopyJob, CopyReply};
 use crate::jobs::decoders::Decoders;
 use crate::jobs::filter::{self, ActiveFilter};
@@ -46,6 +45,7 @@ use crate::jobs::search::Search;
 use crate::jobs::sort::{self, SortBy, SortJob};
 use crate::jobs::source::Source;
 use crate::jobs::worker::{Worker, Workers};
+use crate::leave_request::LeaveRequest;
 use crate::navigation::Navigation;
 use crate::panes::help::Help;
 use crate::panes::list::ListPane;
@@ -94,7 +94,7 @@ pub(super) struct App {
     pub(super) panes: Panes,
     pub(super) list: ListPane,
     pub(super) message: MessagePanes<'static>,
-    pub(super) intake: Intake,
+    pub(super) input: InputProgress,
     following: Following,
     /// What the index no longer has, as far as the panes have dropped it too.
     forgotten: Forgotten,
@@ -134,7 +134,7 @@ pub(super) struct App {
     /// What the current update asks of the shell.
     effects: Vec<Effect>,
     /// Set when the document can be left, until the update ends.
-    departure: Option<Departure>,
+    leave_request: Option<LeaveRequest>,
 }
 
 /// Values that occur in the capture, as suggestions for filters.
@@ -197,7 +197,7 @@ impl App {
             panes: Panes::new(Layout { arrangement: config.arrangement, detail: config.detail, ..Layout::default() }),
             list: ListPane::new(config.columns.clone(), config.time, options.zone.clone()),
             message: MessagePanes::default(),
-            intake: Intake::new(Arc::clone(&index), &options.subject, options.input.clone(), &workers),
+            input: InputProgress::new(Arc::clone(&index), &options.subject, options.input.clone(), &workers),
             following: Following::default(),
             forgotten: Forgotten::default(),
             navigation: Navigation::default(),
@@ -227,7 +227,7 @@ impl App {
             window,
             clock: Clock::at(now),
             effects: vec![Effect::Watch(Arc::clone(&index))],
-            departure: None,
+            leave_request: None,
             workers,
             source,
             index,
@@ -241,7 +241,7 @@ impl App {
         match input {
             FirstInput::Awaited(document) => self.opening.first.start(document),
             FirstInput::Open(Document { contents: Contents::Captures(captures), control, .. }) => {
-                self.intake.start(captures, control);
+                self.input.start(captures, control);
             }
             FirstInput::Open(Document { contents: Contents::Bytes(pasted), .. }) => {
                 if filter.is_some() {
@@ -445,7 +445,7 @@ impl App {
 
     /// Like [`App::cancel`], for the work that keys can wait for.
     fn cancel_awaited_work(&mut self) -> bool {
-        if self.saves.departure().is_some() {
+        if self.saves.leave_request().is_some() {
             self.saves.cancel();
         } else if self.awaited().is_some() {
             self.opening.file.cancel();

@@ -18,15 +18,15 @@ use kafkascope_query::zone::Zone;
 
 mod app;
 mod clock;
-mod departure;
 mod document;
 mod draw;
 mod event;
 mod following;
 mod input;
-mod intake;
+mod input_progress;
 mod jobs;
 mod ladder;
+mod leave_request;
 mod message;
 mod navigation;
 mod panes;

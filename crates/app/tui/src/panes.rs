@@ -1,6 +1,7 @@
 //! The parts of the screen that show messages, and popups.
 
 pub(crate) mod buttons;
+pub(crate) mod byte_detail;
 pub(crate) mod cause;
 pub(crate) mod columns;
 pub(crate) mod comparison;
@@ -8,7 +9,6 @@ pub(crate) mod detail;
 pub(crate) mod field_columns;
 pub(crate) mod help;
 pub(crate) mod hex;
-pub(crate) mod inspector;
 pub(crate) mod legend;
 pub(crate) mod list;
 pub(crate) mod live_line;

@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use kafkascope_query::filter::Filter;
 
 use crate::clock::Clock;
-use crate::departure::Departure;
-use crate::intake::Intake;
+use crate::input_progress::InputProgress;
 use crate::jobs::messages::MessageList;
 use crate::jobs::save::{Content, Covered, SaveFormat, SaveJob, SaveReply, Selection};
 use crate::jobs::target::Target;
 use crate::jobs::worker::Worker;
+use crate::leave_request::LeaveRequest;
 
 /// A save that lacks only its file. The dialog that asks for the name owns it.
 pub(crate) enum Save {
@@ -20,7 +20,7 @@ pub(crate) enum Save {
     /// The messages that are listed when the name is entered.
     Listed(SaveFormat),
     /// The whole capture up to its end, before the user leaves it.
-    Last(SaveFormat, Departure),
+    Last(SaveFormat, LeaveRequest),
 }
 
 pub(crate) struct Saves {
@@ -37,7 +37,7 @@ struct Running {
     stage: Stage,
     covers: Option<Covered>,
     progress: Progress,
-    then: Option<Departure>,
+    then: Option<LeaveRequest>,
 }
 
 /// A last save writes the messages so far, ends the input, and writes again if more have arrived. In this order, the
@@ -65,7 +65,7 @@ pub(crate) struct Progress {
 
 /// How a save has ended, in a sentence.
 pub(crate) enum Finished {
-    Saved(String, Option<Departure>),
+    Saved(String, Option<LeaveRequest>),
     Failed(String),
 }
 
@@ -94,7 +94,7 @@ impl Saves {
         target: Target,
         listed: &MessageList,
         filter: Option<&Filter>,
-        intake: &Intake,
+        input: &InputProgress,
     ) {
         let (content, stage, then) = match save {
             Save::Content(content) => (content, Stage::Only, None),
@@ -102,20 +102,27 @@ impl Saves {
                 let selection = Selection::Listed(listed.in_capture_order(), filter.cloned().map(Box::new));
                 (Content::Messages(selection, format), Stage::Only, None)
             }
-            Save::Last(format, then) => (everything(format, intake), Stage::FirstPass(format), Some(then)),
+            Save::Last(format, then) => (everything(format, input), Stage::FirstPass(format), Some(then)),
         };
-        self.write(content, target, stage, then, intake);
+        self.write(content, target, stage, then, input);
     }
 
-    fn write(&mut self, content: Content, target: Target, stage: Stage, then: Option<Departure>, intake: &Intake) {
-        let covers = content.covers(&intake.index);
+    fn write(
+        &mut self,
+        content: Content,
+        target: Target,
+        stage: Stage,
+        then: Option<LeaveRequest>,
+        input: &InputProgress,
+    ) {
+        let covers = content.covers(&input.index);
         self.worker.start(SaveJob { content, target: target.clone() });
         self.running = Some(Running { target, stage, covers, progress: Progress::default(), then });
     }
 
     /// Takes the replies of the worker, and goes on to the next stage.
-    pub(crate) fn update(&mut self, intake: &Intake, clock: &Clock) -> Option<Finished> {
-        let finished = self.advance(intake, clock)?;
+    pub(crate) fn update(&mut self, input: &InputProgress, clock: &Clock) -> Option<Finished> {
+        let finished = self.advance(input, clock)?;
         let Some(unseen) = &mut self.unseen else { return Some(finished) };
         unseen.push(match finished {
             Finished::Saved(outcome, _) => Ok(outcome),
@@ -136,7 +143,7 @@ impl Saves {
         self.unseen.take().unwrap_or_default()
     }
 
-    fn advance(&mut self, intake: &Intake, clock: &Clock) -> Option<Finished> {
+    fn advance(&mut self, input: &InputProgress, clock: &Clock) -> Option<Finished> {
         let mut running = self.running.take()?;
         for reply in self.worker.replies() {
             match reply {
@@ -145,20 +152,20 @@ impl Saves {
                 SaveReply::Done(Ok(outcome)) => {
                     self.saved.insert(running.target.real_path(), running.covers);
                     let Stage::FirstPass(format) = running.stage else {
-                        return Some(running.finish(outcome, intake));
+                        return Some(running.finish(outcome, input));
                     };
-                    intake.drain();
+                    input.drain();
                     running.stage = Stage::Draining { format, outcome, since: clock.now() };
                 }
             }
         }
         match running.stage {
-            Stage::Draining { format, ref outcome, since } if is_drained(intake, since, clock) => {
-                if self.has_all(intake) {
+            Stage::Draining { format, ref outcome, since } if is_drained(input, since, clock) => {
+                if self.has_all(input) {
                     let outcome = outcome.clone();
-                    return Some(running.finish(outcome, intake));
+                    return Some(running.finish(outcome, input));
                 }
-                self.write(everything(format, intake), running.target.again(), Stage::LastPass, running.then, intake);
+                self.write(everything(format, input), running.target.again(), Stage::LastPass, running.then, input);
             }
             Stage::Only | Stage::FirstPass(_) | Stage::LastPass if !self.worker.is_busy() => {
                 return Some(Finished::Failed(format!("not saved to {} because of an internal error", running.target)));
@@ -169,11 +176,11 @@ impl Saves {
     }
 
     /// Whether all that is worth keeping of the input so far is in a file.
-    pub(crate) fn has_all(&self, intake: &Intake) -> bool {
-        let (messages, packets) = (intake.index.len(), intake.index.packet_count());
+    pub(crate) fn has_all(&self, input: &InputProgress) -> bool {
+        let (messages, packets) = (input.index.len(), input.index.packet_count());
         let is_all =
             |covered: Covered| messages <= covered.messages && covered.packets.is_none_or(|saved| packets <= saved);
-        !intake.has_evidence() || self.saved.iter().any(|(path, covers)| covers.is_some_and(is_all) && path.exists())
+        !input.has_evidence() || self.saved.iter().any(|(path, covers)| covers.is_some_and(is_all) && path.exists())
     }
 
     /// The file that is being written.
@@ -186,18 +193,18 @@ impl Saves {
     }
 
     /// What follows the running save.
-    pub(crate) fn departure(&self) -> Option<&Departure> {
+    pub(crate) fn leave_request(&self) -> Option<&LeaveRequest> {
         self.running.as_ref()?.then.as_ref()
     }
 
-    /// Lets a departure wait for the running save. Returns it if none is running.
-    pub(crate) fn delay(&mut self, departure: Departure) -> Option<Departure> {
-        let Some(running) = &mut self.running else { return Some(departure) };
-        running.then = Some(departure);
+    /// Lets a request to leave wait for the running save. Returns it if none is running.
+    pub(crate) fn delay(&mut self, leave_request: LeaveRequest) -> Option<LeaveRequest> {
+        let Some(running) = &mut self.running else { return Some(leave_request) };
+        running.then = Some(leave_request);
         None
     }
 
-    /// Drops only the departure of a last save that has ended the input already. Returns whether there was one.
+    /// Drops only the request to leave, if its last save has ended the input already. Returns whether there was one.
     pub(crate) fn withdraw_after_drain(&mut self) -> bool {
         self.running.as_mut().is_some_and(|running| running.has_drained_input() && running.then.take().is_some())
     }
@@ -214,19 +221,19 @@ impl Running {
         matches!(self.stage, Stage::Draining { .. } | Stage::LastPass)
     }
 
-    fn finish(self, mut outcome: String, intake: &Intake) -> Finished {
-        if self.has_drained_input() && !intake.has_ended() {
+    fn finish(self, mut outcome: String, input: &InputProgress) -> Finished {
+        if self.has_drained_input() && !input.has_ended() {
             outcome.push_str("; the input didn't end in time, so its last packets may be missing");
         }
         Finished::Saved(outcome, self.then)
     }
 }
 
-fn everything(format: SaveFormat, intake: &Intake) -> Content {
-    Content::Messages(Selection::Listed(MessageList::all(&intake.index), None), format)
+fn everything(format: SaveFormat, input: &InputProgress) -> Content {
+    Content::Messages(Selection::Listed(MessageList::all(&input.index), None), format)
 }
 
-fn is_drained(intake: &Intake, since: Instant, clock: &Clock) -> bool {
-    let silent_since = intake.last_change().map_or(since, |change| change.max(since));
-    intake.has_ended() || clock.has_reached(silent_since + DRAIN_TIMEOUT)
+fn is_drained(input: &InputProgress, since: Instant, clock: &Clock) -> bool {
+    let silent_since = input.last_change().map_or(since, |change| change.max(since));
+    input.has_ended() || clock.has_reached(silent_since + DRAIN_TIMEOUT)
 }

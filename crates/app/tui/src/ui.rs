@@ -8,10 +8,10 @@ use ratatui::layout::{Position, Rect};
 
 use crate::app::App;
 use crate::clock::Clock;
-use crate::departure::{Departure, Next};
 use crate::document::{Document, FirstInput};
 use crate::draw::theme::Theme;
 use crate::event::{Effect, Event, Exit};
+use crate::leave_request::{LeaveRequest, Next};
 use crate::terminal::{Incoming, SIGHUP};
 use crate::{Index, Options, Subject};
 
@@ -65,12 +65,12 @@ impl Ui {
                 }
                 break;
             }
-            let Some(departure) = self.app.take_departure() else { break };
-            if matches!(departure.next, Next::Nothing) && self.covered.is_none() {
-                effects.extend(self.quit(Exit { saved: departure.saved, ..Exit::default() }));
+            let Some(leave_request) = self.app.take_leave_request() else { break };
+            if matches!(leave_request.next, Next::Nothing) && self.covered.is_none() {
+                effects.extend(self.quit(Exit { saved: leave_request.saved, ..Exit::default() }));
                 return effects;
             }
-            self.change_document(departure, now, &mut effects);
+            self.change_document(leave_request, now, &mut effects);
         }
         let clock = Clock::at(now);
         if self.frames.is_due(self.app.is_loading(), &clock) {
@@ -150,20 +150,20 @@ impl Ui {
     }
 
     /// Shows what follows a document that has nothing to lose.
-    fn change_document(&mut self, departure: Departure, now: Instant, effects: &mut Vec<Effect>) {
+    fn change_document(&mut self, leave_request: LeaveRequest, now: Instant, effects: &mut Vec<Effect>) {
         if let Some(mut below) = self.covered.take() {
             below.has_mouse = self.app.has_mouse;
             below.theme = self.app.theme;
             self.app = below;
-            match departure.next {
-                Next::Nothing => self.app.take_over(departure.typed, departure.saved),
+            match leave_request.next {
+                Next::Nothing => self.app.take_over(leave_request.typed, leave_request.saved),
                 // Only the document below knows whether something would be lost.
-                Next::Instead(_) | Next::Above(_) => self.app.leave(departure),
+                Next::Instead(_) | Next::Above(_) => self.app.leave(leave_request),
             }
             return;
         }
-        let mut notes = Vec::from_iter(departure.saved);
-        match departure.next {
+        let mut notes = Vec::from_iter(leave_request.saved);
+        match leave_request.next {
             Next::Nothing => {}
             Next::Above(document) => {
                 let mut above = self.open(*document, now);
@@ -177,7 +177,7 @@ impl Ui {
                 effects.extend(previous.close());
             }
         }
-        self.app.take_over(departure.typed, (!notes.is_empty()).then(|| notes.join("; ")));
+        self.app.take_over(leave_request.typed, (!notes.is_empty()).then(|| notes.join("; ")));
     }
 
     fn open(&self, document: Document, now: Instant) -> App {

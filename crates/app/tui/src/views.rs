@@ -34,7 +34,7 @@ use self::traffic::Traffic;
 use super::clock::Clock;
 use super::draw::theme::Theme;
 use super::following::Following;
-use super::intake::Intake;
+use super::input_progress::InputProgress;
 use super::jobs::exchanges::{self, Pairing};
 use super::jobs::filter::ActiveFilter;
 use super::jobs::worker::Workers;
@@ -103,7 +103,7 @@ pub(super) struct Context<'a, 'p> {
     /// It doesn't change while the display is paused.
     pub(super) status: &'a Status,
     pub(super) forgotten: Forgotten,
-    pub(super) intake: &'a Intake,
+    pub(super) input: &'a InputProgress,
     pub(super) clock: &'a Clock,
     /// The newest row is always selected.
     pub(super) is_following: bool,

@@ -43,8 +43,8 @@ pub(super) fn worker(decoding: DecodeOptions<'static>, workers: &Workers) -> Cha
 
 impl App {
     /// Whether searches stay in the shown message, because leaving it would discard its changes.
-    pub(super) fn stays_in_trial(&self) -> bool {
-        self.message.has_trial() && self.panes.focus != Pane::List
+    pub(super) fn stays_in_changed_copy(&self) -> bool {
+        self.message.has_changed_copy() && self.panes.focus != Pane::List
     }
 
     pub(super) fn ask_for_change(&mut self) {

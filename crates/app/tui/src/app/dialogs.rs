@@ -4,12 +4,12 @@ use kafkascope_config::action::Action;
 use kafkascope_config::keys::{Key, Pressed};
 
 use super::App;
-use crate::departure::Departure;
 use crate::draw::layout::Pane;
 use crate::input::command::Command;
 use crate::input::place::Offset;
 use crate::input::prompt::{Input, Prompt, Question};
 use crate::jobs::target::Target;
+use crate::leave_request::LeaveRequest;
 use crate::message::condition::Condition;
 use crate::message::pattern::Pattern;
 use crate::panes::buttons::unbound_hint;
@@ -39,9 +39,9 @@ pub(crate) enum Mode {
     /// Asks for the format of the selected messages.
     Save(SaveDialog),
     /// Asks for the format of a changed copy.
-    SaveTrialMenu,
+    SaveChangedCopyMenu,
     /// Asks whether to lose a live capture.
-    Leave(Departure),
+    Leave(LeaveRequest),
     /// Asks for the name of a file.
     FileName(Prompt, Save),
     /// Asks whether to replace a file.
@@ -76,7 +76,7 @@ impl App {
             },
             (Mode::Replace(target, save), Some('y' | 'Y')) => self.save(save, target),
             (Mode::Replace(..), _) => self.notify("not saved"),
-            (Mode::Leave(departure), _) => self.confirm_leaving(departure, key),
+            (Mode::Leave(leave_request), _) => self.confirm_leaving(leave_request, key),
             (Mode::Mark { go }, Some(letter)) => self.mark(letter, go),
             (Mode::Compare, Some(letter)) => self.compare_with(letter),
             (Mode::CopyMenu, Some(letter)) => self.copy(letter),
@@ -88,7 +88,7 @@ impl App {
                 }
             }
             (Mode::SaveMenu, Some(letter)) => self.select_messages(letter),
-            (Mode::SaveTrialMenu, Some(letter)) => self.save_trial(letter),
+            (Mode::SaveChangedCopyMenu, Some(letter)) => self.save_changed_copy(letter),
             (Mode::Save(dialog), Some(letter)) => self.select_format(dialog, letter),
             // Other keys close a menu.
             (_, None) => {}

@@ -48,7 +48,7 @@ impl App {
         let candidates = [
             (Undo::RunningSearch, self.search.worker.is_busy()),
             (Undo::Range, self.message.shown().is_some_and(|view| view.hex.anchor.is_some())),
-            (Undo::Changes, self.message.has_trial()),
+            (Undo::Changes, self.message.has_changed_copy()),
             (Undo::Zoom, self.panes.layout.zoomed),
             (Undo::Page, self.panes.layout.is_page),
             (Undo::Focus, !is_in_list && !is_plain_list),
@@ -70,7 +70,7 @@ impl App {
         match undo {
             Undo::RunningSearch => _ = self.cancel(),
             Undo::Range => self.message.shown_mut().into_iter().for_each(|view| view.hex.anchor = None),
-            Undo::Changes => self.message.end_trial(),
+            Undo::Changes => self.message.end_changed_copy(),
             Undo::Zoom => self.panes.layout.zoomed = false,
             Undo::Page => self.panes.toggle_page(),
             Undo::Focus => self.panes.focus(Pane::List),

@@ -7,15 +7,15 @@ use kafkascope_os::files::{Readers, Replace};
 
 use super::typeahead::LATEST_PACKETS;
 use super::{App, Mode};
-use crate::departure::Departure;
 use crate::event::Effect;
 use crate::input::prompt::Question;
 use crate::input::typeahead::Deferred;
-use crate::intake::CatchingUp;
+use crate::input_progress::CatchingUp;
 use crate::jobs::copying::{CopyJob, CopyReply, Copyable};
 use crate::jobs::messages::MessageList;
 use crate::jobs::save::{Content, SaveFormat, Selection};
 use crate::jobs::target::Target;
+use crate::leave_request::LeaveRequest;
 use crate::message::copy::{Copied, MAX_CLIPBOARD, RAW_BYTES, Source, copy, copy_menu};
 use crate::message::unsent::UnsentFormat;
 use crate::panes::save_dialog::{Choice, SaveDialog, Secrecy};
@@ -96,22 +96,22 @@ impl App {
     pub(super) fn open_save_menu(&mut self) {
         if self.selected().is_some() {
             self.mode = Mode::SaveMenu;
-        } else if self.intake.packets() > 0 && self.list.len() == 0 {
+        } else if self.input.packets() > 0 && self.list.len() == 0 {
             // Without messages, the packets may show why there are none.
             self.mode = Mode::Save(SaveDialog::only_packets(self.secrecy()));
         }
     }
 
     /// Whether saving is about a changed copy. A table may cover that.
-    pub(super) fn saves_trial(&self) -> bool {
-        self.message.has_trial() && !self.is_in_table()
+    pub(super) fn saves_changed_copy(&self) -> bool {
+        self.message.has_changed_copy() && !self.is_in_table()
     }
 
     /// Whether the menu has a letter in the shown view.
     pub(super) fn can_save(&self, letter: char) -> bool {
         match letter {
             // The others would save the original, while the copy is on the screen.
-            _ if self.saves_trial() => letter == 'm',
+            _ if self.saves_changed_copy() => letter == 'm',
             't' => !self.views.shown.is_list(),
             'a' => self.list.len() > 0,
             's' | 'm' | 'e' | 'c' => self.views.shown.is_list() || self.views.opened.is_some(),
@@ -127,8 +127,8 @@ impl App {
         if letter == 't' {
             return self.save_table();
         }
-        if self.saves_trial() {
-            self.mode = Mode::SaveTrialMenu;
+        if self.saves_changed_copy() {
+            self.mode = Mode::SaveChangedCopyMenu;
             return;
         }
         let Some(number) = self.selected() else { return };
@@ -160,11 +160,11 @@ impl App {
     fn secrecy(&self) -> Secrecy {
         // Secrets that went through a proxy are only saved with `--show-secrets`.
         let allows_secrets = self.subject.proxy.is_none() || self.decoding.show_secrets;
-        Secrecy { allows_secrets, is_decrypted: self.intake.is_decrypted() }
+        Secrecy { allows_secrets, is_decrypted: self.input.is_decrypted() }
     }
 
     /// Saves a changed copy in the format with this letter.
-    pub(super) fn save_trial(&mut self, letter: char) {
+    pub(super) fn save_changed_copy(&mut self, letter: char) {
         let (Some(copy), Some(format)) = (self.message.message(), UnsentFormat::with_letter(letter)) else {
             return self.notify(format!("the menu has no {letter}; nothing was saved"));
         };
@@ -205,7 +205,7 @@ impl App {
         let needs_latest =
             matches!(save, Save::Listed(_) | Save::Content(Content::Messages(Selection::Connection(_), _)));
         // A last save ends the input instead.
-        let catching_up = if needs_latest { self.intake.catch_up(self.clock.now()) } else { None };
+        let catching_up = if needs_latest { self.input.catch_up(self.clock.now()) } else { None };
         self.save_when_ready(save, target, catching_up);
     }
 
@@ -214,14 +214,14 @@ impl App {
         let is_listed = |messages| self.filter.parsed.is_none() || self.filter.progress >= messages;
         let obstacle = match self.saves.target() {
             Some(_) => Some("the previous save"),
-            None => (!self.intake.has_caught_up(catching_up, &self.clock, is_listed)).then_some(LATEST_PACKETS),
+            None => (!self.input.has_caught_up(catching_up, &self.clock, is_listed)).then_some(LATEST_PACKETS),
         };
         if let Some(what) = obstacle {
             self.wait(what, Deferred::Save(Box::new(save), target, catching_up));
             return false;
         }
         self.notify(format!("saving to {target}"));
-        self.saves.start(save, target, &self.list.messages, self.filter.parsed.as_ref(), &self.intake);
+        self.saves.start(save, target, &self.list.messages, self.filter.parsed.as_ref(), &self.input);
         true
     }
 
@@ -233,12 +233,12 @@ impl App {
     }
 
     pub(super) fn take_saved(&mut self) {
-        let was_awaited = self.saves.departure().is_some() || self.typeahead.has_save();
-        match self.saves.update(&self.intake, &self.clock) {
+        let was_awaited = self.saves.leave_request().is_some() || self.typeahead.has_save();
+        match self.saves.update(&self.input, &self.clock) {
             Some(Finished::Saved(outcome, then)) => {
                 self.notify(&outcome);
-                if let Some(departure) = then {
-                    self.leave(Departure { saved: Some(outcome), ..departure });
+                if let Some(leave_request) = then {
+                    self.leave(LeaveRequest { saved: Some(outcome), ..leave_request });
                 }
             }
             Some(Finished::Failed(error)) => {

@@ -137,7 +137,7 @@ impl App {
                 ));
             }
         }
-        self.filter.is_filling &= self.is_filtering() || self.filter.worker.is_busy() && !self.intake.is_open_ended();
+        self.filter.is_filling &= self.is_filtering() || self.filter.worker.is_busy() && !self.input.is_open_ended();
     }
 
     /// Changes the matches of the filter. A late response can add or remove earlier rows, which must not take the
@@ -149,7 +149,7 @@ impl App {
         } else {
             let is_shown = self.views.shown.is_list() || self.views.opened.is_some();
             let is_opened = self.panes.focus != Pane::List || self.reading.is_open();
-            let is_held = is_shown && (is_opened || self.intake.is_stream());
+            let is_held = is_shown && (is_opened || self.input.is_stream());
             if let Some(kept) = self.list.change_around_selection(change, is_held) {
                 self.notify(format!("#{kept} doesn't match the filter any more, but stays listed"));
             }

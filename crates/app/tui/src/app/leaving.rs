@@ -9,14 +9,14 @@ use kafkascope_formats::slice::Level;
 
 use super::typeahead::LATEST_PACKETS;
 use super::{App, Mode};
-use crate::departure::{Departure, Next, Typed};
 use crate::document::{Contents, Document};
 use crate::event::Effect;
 use crate::input::prompt::Question;
 use crate::input::typeahead::Deferred;
-use crate::intake::CatchingUp;
+use crate::input_progress::CatchingUp;
 use crate::jobs::save::SaveFormat;
 use crate::jobs::target::typed_path;
+use crate::leave_request::{LeaveRequest, Next, Typed};
 use crate::saving::Save;
 
 /// What the user is told if the filter of the command line meets bytes without a capture.
@@ -45,16 +45,16 @@ impl App {
     pub(super) fn take_opened(&mut self) {
         match self.opening.first.result() {
             Some(Ok(Document { contents: Contents::Captures(captures), control, .. })) => {
-                self.intake.start(captures, control);
+                self.input.start(captures, control);
             }
-            Some(Ok(bytes)) => self.leave(Departure::to(Next::Instead(Box::new(bytes)))),
-            Some(Err(error)) => self.intake.start(Err(error), None),
+            Some(Ok(bytes)) => self.leave(LeaveRequest::to(Next::Instead(Box::new(bytes)))),
+            Some(Err(error)) => self.input.start(Err(error), None),
             None => {}
         }
         match self.opening.take_next() {
             Some(Ok(next)) => {
                 self.notice = None;
-                self.leave(Departure::to(next));
+                self.leave(LeaveRequest::to(next));
             }
             Some(Err(error)) => {
                 // The waiting keys were meant for the other document.
@@ -66,44 +66,44 @@ impl App {
     }
 
     pub(super) fn quit(&mut self) {
-        self.leave(Departure::to(Next::Nothing));
+        self.leave(LeaveRequest::to(Next::Nothing));
     }
 
     /// Leaves the document as soon as nothing is lost by that. All ways out of it lead through here.
-    pub(crate) fn leave(&mut self, mut departure: Departure) {
-        if !matches!(departure.next, Next::Nothing) {
-            departure.typed.extend(self.typeahead.take_typed());
+    pub(crate) fn leave(&mut self, mut leave_request: LeaveRequest) {
+        if !matches!(leave_request.next, Next::Nothing) {
+            leave_request.typed.extend(self.typeahead.take_typed());
         }
-        let only_covers = matches!(departure.next, Next::Above(_)) && !self.pasted.is_above;
+        let only_covers = matches!(leave_request.next, Next::Above(_)) && !self.pasted.is_above;
         if only_covers {
-            self.departure = Some(departure);
+            self.leave_request = Some(leave_request);
             return;
         }
-        let Some(departure) = self.saves.delay(departure) else { return };
-        let catching_up = if self.intake.is_only_copy() { self.intake.catch_up(self.clock.now()) } else { None };
-        self.leave_when_ready(departure, catching_up);
+        let Some(leave_request) = self.saves.delay(leave_request) else { return };
+        let catching_up = if self.input.is_only_copy() { self.input.catch_up(self.clock.now()) } else { None };
+        self.leave_when_ready(leave_request, catching_up);
     }
 
     /// Leaves, asks first, or defers that until the latest messages show which. Returns whether it is decided.
-    pub(super) fn leave_when_ready(&mut self, departure: Departure, catching_up: Option<CatchingUp>) -> bool {
+    pub(super) fn leave_when_ready(&mut self, leave_request: LeaveRequest, catching_up: Option<CatchingUp>) -> bool {
         // In this order, the answer covers all messages that it has waited for.
-        let has_caught_up = self.intake.has_caught_up(catching_up, &self.clock, |_| true);
+        let has_caught_up = self.input.has_caught_up(catching_up, &self.clock, |_| true);
         if self.would_lose_input() {
             // Keys that were typed before the question don't answer it.
             self.typeahead.clear();
-            self.mode = Mode::Leave(departure);
+            self.mode = Mode::Leave(leave_request);
             return true;
         }
         if !has_caught_up && let Some(catching_up) = catching_up {
-            self.wait(LATEST_PACKETS, Deferred::Leave(Box::new(departure), catching_up));
+            self.wait(LATEST_PACKETS, Deferred::Leave(Box::new(leave_request), catching_up));
             return false;
         }
-        self.departure = Some(departure);
+        self.leave_request = Some(leave_request);
         true
     }
 
     fn would_lose_input(&self) -> bool {
-        self.intake.is_only_copy() && !self.saves.has_all(&self.intake)
+        self.input.is_only_copy() && !self.saves.has_all(&self.input)
     }
 
     /// Prepares for the end that a signal has asked for. Returns the files that are still being saved, or wait for that.
@@ -123,25 +123,25 @@ impl App {
     }
 
     /// Handles the answer to the question whether to save.
-    pub(super) fn confirm_leaving(&mut self, departure: Departure, key: Key) {
+    pub(super) fn confirm_leaving(&mut self, leave_request: LeaveRequest, key: Key) {
         let level = if self.decoding.show_secrets { Level::None } else { Level::Secrets };
         let format = match key.letter() {
             Some('s' | 'w') => Some(SaveFormat::Packets(level)),
-            Some('d') if self.intake.is_decrypted() => Some(SaveFormat::Pcapng(level)),
+            Some('d') if self.input.is_decrypted() => Some(SaveFormat::Pcapng(level)),
             _ => None,
         };
         if let Some(format) = format {
-            self.ask_file_name(Save::Last(format, departure), Question::File, "capture.pcapng");
+            self.ask_file_name(Save::Last(format, leave_request), Question::File, "capture.pcapng");
         } else if matches!(self.keymap.press(key), Pressed::Action(Action::Quit | Action::Cancel)) {
-            self.departure = Some(departure);
+            self.leave_request = Some(leave_request);
         }
     }
 
-    /// Takes the departure that nothing delays any more, with all keys that follow it.
-    pub(crate) fn take_departure(&mut self) -> Option<Departure> {
-        let mut departure = self.departure.take()?;
-        departure.typed.extend(self.typeahead.take_typed());
-        Some(departure)
+    /// Takes the request to leave that nothing delays any more, with all keys that follow it.
+    pub(crate) fn take_leave_request(&mut self) -> Option<LeaveRequest> {
+        let mut leave_request = self.leave_request.take()?;
+        leave_request.typed.extend(self.typeahead.take_typed());
+        Some(leave_request)
     }
 
     /// Takes the keys that were typed for this document, and what the previous one has left to say.
@@ -161,14 +161,14 @@ impl App {
         if let Some(recording) = &self.subject.recording {
             return Some(format!("the recording to {} has ended", recording.name));
         }
-        let status = self.intake.status();
+        let status = self.input.status();
         let was_no_capture = !self.opening.first.is_busy() && !status.opened && !status.finished;
         (was_no_capture && self.filter.text.is_some()).then(|| UNUSED_FILTER.to_owned())
     }
 
     /// Ends the input. The work on it ends when the document is dropped.
     pub(crate) fn close(&mut self) -> Vec<Effect> {
-        self.intake.close();
+        self.input.close();
         self.take_effects()
     }
 }

@@ -102,7 +102,7 @@ impl App {
         let Some(number) = self.selected() else { return };
         let height = self.panes.areas.tree.height;
         let forward = step == Step::Forward;
-        let wraps_around = self.stays_in_trial();
+        let wraps_around = self.stays_in_changed_copy();
         if let Some(view) = self.message.decoded(number) {
             let mut problem = view.message.next_problem(view.tree.start_of_search(), forward);
             if wraps_around {
@@ -161,7 +161,7 @@ impl App {
 
     /// Goes to the byte or the message that was entered. Returns false if it may be in the unread part of a file.
     pub(super) fn go_to(&mut self, text: &str, in_bytes: bool) -> bool {
-        let start = self.intake.status().first.unwrap_or(Time::from_nanoseconds(0));
+        let start = self.input.status().first.unwrap_or(Time::from_nanoseconds(0));
         let end = self.index.entry(self.list.messages.total).map_or(start, |entry| entry.time);
         let (offset, place) = (Offset::parse(text, in_bytes), Place::parse(text, start, end, &self.list.zone));
         if self.views.shown == ViewKind::Packets && offset.is_none() {
@@ -172,7 +172,7 @@ impl App {
             Some(Place::Time(time)) => time > end,
             _ => false,
         };
-        if is_ahead && self.intake.is_reading_file() {
+        if is_ahead && self.input.is_reading_file() {
             return false;
         }
         // These views have a row for any message. Others would hide it.
@@ -198,9 +198,9 @@ impl App {
     }
 
     fn go_to_packet(&mut self, place: Option<Place>) -> bool {
-        let (first, count) = (self.forgotten.packets + 1, self.intake.packets());
+        let (first, count) = (self.forgotten.packets + 1, self.input.packets());
         match place {
-            Some(Place::Message(number)) if number > count && self.intake.is_reading_file() => return false,
+            Some(Place::Message(number)) if number > count && self.input.is_reading_file() => return false,
             Some(Place::Message(number)) if (first..=count).contains(&number) => {
                 self.views.packets.go_to(number);
                 self.following.stop();

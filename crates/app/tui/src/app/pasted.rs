@@ -66,7 +66,7 @@ impl App {
     pub(super) fn start_pasted(&mut self, pasted: &Pasted<'_>) {
         self.list.columns = Columns::new(COLUMNS.to_vec());
         self.list.messages.total = pasted.len();
-        self.intake.start_empty();
+        self.input.start_empty();
         if let Some(number) = pasted.first_malformed {
             self.list.scroll.cursor = number - 1;
             self.panes.focus(Pane::Hex);
@@ -94,7 +94,7 @@ impl App {
         self.pasted.was_in_list |= self.panes.focus == Pane::List && self.source.len() > 1;
         match action {
             Action::Escape if self.escape_closes_paste() => self.quit(),
-            Action::Save if !self.message.has_trial() => {
+            Action::Save if !self.message.has_changed_copy() => {
                 let key = self.keymap.keys_of(Action::Copy).into_iter().next().unwrap_or_else(|| "copy".to_owned());
                 self.notify(format!("saving messages needs a capture; {key} and a capital letter saves bytes or JSON"));
             }
@@ -127,7 +127,9 @@ impl App {
         }
         let applies = |(action, _): &(Action, &str)| {
             let is_replaced = own.iter().any(|(own_action, _)| own_action == action);
-            needs_capture(*action).is_none() && (*action != Action::Save || self.message.has_trial()) && !is_replaced
+            needs_capture(*action).is_none()
+                && (*action != Action::Save || self.message.has_changed_copy())
+                && !is_replaced
         };
         let others: Vec<_> = hints.into_iter().filter(applies).collect();
         [own, others].concat()

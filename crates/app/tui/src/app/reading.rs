@@ -284,7 +284,7 @@ impl App {
                     Some((position, repair)) => {
                         format!("repair {} of {}: {}", position + 1, repairs.len(), repair.text())
                     }
-                    None if self.message.has_trial() => "the copy as it was changed".to_owned(),
+                    None if self.message.has_changed_copy() => "the copy as it was changed".to_owned(),
                     None => "the message as it was sent".to_owned(),
                 });
             }
@@ -293,7 +293,7 @@ impl App {
 
     /// Runs an action in the viewer or comparison. Returns false if it's the same as elsewhere.
     pub(super) fn act_while_reading(&mut self, action: Action) -> bool {
-        if matches!(action, Action::Show(_)) || action == Action::Follow && self.intake.is_stream() {
+        if matches!(action, Action::Show(_)) || action == Action::Follow && self.input.is_stream() {
             self.reading.close();
         }
         let is_general = matches!(

@@ -23,10 +23,10 @@ impl App {
     /// Refreshes rows, the tree, the filter and pages if there are new names.
     pub(super) fn apply_topic_names(&mut self) {
         let topics = self.index.topics();
-        if topics.version() == self.renaming.version || self.intake.is_paused() {
+        if topics.version() == self.renaming.version || self.input.is_paused() {
             return;
         }
-        if !self.intake.has_ended() && self.renaming.not_before.is_some_and(|time| !self.clock.has_reached(time)) {
+        if !self.input.has_ended() && self.renaming.not_before.is_some_and(|time| !self.clock.has_reached(time)) {
             return;
         }
         let pause = PAUSE + PAUSE_PER_MESSAGE.saturating_mul(self.list.messages.kept().try_into().unwrap_or(u32::MAX));
@@ -58,7 +58,7 @@ impl App {
             self.change_matches(|messages| messages.subset = subset);
             self.views.exchanges.stop();
             // Sorting again would take the selection to the top, so a stream only counts what its order lacks.
-            if self.sorting.by.is_some() && !self.intake.is_stream() {
+            if self.sorting.by.is_some() && !self.input.is_stream() {
                 self.sort(self.sorting.by);
             }
         }

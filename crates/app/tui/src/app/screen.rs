@@ -33,7 +33,7 @@ use crate::panes::legend::Legend;
 use crate::panes::list::ListOptions;
 use crate::panes::menu::Menu;
 use crate::panes::scene::Scene;
-use crate::panes::{detail, inspector, palette};
+use crate::panes::{byte_detail, detail, palette};
 use crate::views::Readiness;
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
@@ -137,7 +137,7 @@ impl App {
             theme: self.theme,
             has_focus: self.panes.focus == Pane::List,
             sorted_by: self.sorted_by(),
-            start: self.intake.status().first,
+            start: self.input.status().first,
             counterpart: self.list.counterpart,
             marks: &self.navigation.marks,
             rows: &self.sorting.rows,
@@ -213,7 +213,7 @@ impl App {
         if is_list && areas.detail.height == 1 {
             self.list.draw_status(areas.detail, buffer, theme);
         } else if has_focus(Pane::Hex) {
-            inspector::draw(view, options.offsets, areas.detail, buffer, theme);
+            byte_detail::draw(view, options.offsets, areas.detail, buffer, theme);
         } else if !areas.detail.is_empty() {
             detail::draw(view, options.offsets, areas.detail, buffer, theme);
         }
@@ -285,9 +285,9 @@ impl App {
             (Mode::Mark { go: true }, _) => pen.put("go to mark: press its letter", theme.heading()),
             (Mode::Mark { go: false }, _) => pen.put("set mark: press a letter", theme.heading()),
             (Mode::Compare, _) => pen.put("compare with mark: press its letter", theme.heading()),
-            (Mode::Leave(departure), _) => {
+            (Mode::Leave(leave_request), _) => {
                 let quit = self.keymap.keys_of(Action::Quit).into_iter().next().unwrap_or_else(|| "ctrl-c".to_owned());
-                let wordings = self.questions_before(departure.verb(), &quit);
+                let wordings = self.questions_before(leave_request.verb(), &quit);
                 let fitting = wordings.iter().find(|text| text.width() <= pen.room().into());
                 pen.put(fitting.or(wordings.last()).map_or("", String::as_str), theme.warning());
             }
@@ -309,7 +309,7 @@ impl App {
     /// The question whether to save before leaving, from the longest wording to the shortest.
     fn questions_before(&self, verb: &str, quit_key: &str) -> Vec<String> {
         let others = format!("{quit_key} {verb}, esc stay");
-        if self.intake.is_decrypted() {
+        if self.input.is_decrypted() {
             return vec![
                 format!("not saved: s save the packets (they need the key log), d save decrypted messages, {others}"),
                 format!("not saved: s packets (need the key log), d decrypted, {others}"),
@@ -324,8 +324,8 @@ impl App {
 
     /// Why keys have no effect at the moment.
     fn wait_text(&self) -> Option<String> {
-        if let (Some(target), Some(departure)) = (self.saves.target(), self.saves.departure()) {
-            return Some(format!("will {} after saving to {target}", departure.verb()));
+        if let (Some(target), Some(leave_request)) = (self.saves.target(), self.saves.leave_request()) {
+            return Some(format!("will {} after saving to {target}", leave_request.verb()));
         }
         self.typeahead.obstacle().map(|what| format!("your keys are waiting for {what}"))
     }
@@ -398,9 +398,9 @@ impl App {
                 Menu::new(title, conditions.iter().map(item))
             }
             Mode::TableCopyMenu => Menu::new("Copy", super::tabling::COPY_MENU),
-            Mode::SaveMenu if self.saves_trial() => Menu::new("Save", [('m', "this changed copy")])
+            Mode::SaveMenu if self.saves_changed_copy() => Menu::new("Save", [('m', "this changed copy")])
                 .with_note("return to the original to save captured messages"),
-            Mode::SaveTrialMenu => Menu::new("Save the changed copy", UnsentFormat::menu()),
+            Mode::SaveChangedCopyMenu => Menu::new("Save the changed copy", UnsentFormat::menu()),
             Mode::SaveMenu => Menu::new("Save", SAVE_MENU.into_iter().filter(|(letter, _)| self.can_save(*letter)))
                 .with_note("the copy menu saves raw bytes"),
             Mode::Save(dialog) => dialog.menu(),

@@ -24,7 +24,7 @@ impl App {
     }
 
     fn extent_from_cursor(&mut self, forward: bool) -> Extent {
-        let extent = if self.stays_in_trial() { Extent::Only } else { Extent::From };
+        let extent = if self.stays_in_changed_copy() { Extent::Only } else { Extent::From };
         let Some(view) = self.list.selected().and_then(|number| self.message.decoded(number)) else {
             return Extent::All;
         };
@@ -78,7 +78,7 @@ impl App {
                 SearchReply::NotFound { unreadable, partial } => {
                     let text = self.search.pattern.as_ref().map(|(text, _)| text.as_str()).unwrap_or_default();
                     let mut notice = format!("{text} not found");
-                    if self.stays_in_trial() {
+                    if self.stays_in_changed_copy() {
                         notice.push_str(" in this copy");
                     }
                     for (count, problem) in [(partial, "only searched in part"), (unreadable, "unreadable")] {

@@ -4,10 +4,10 @@ use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::Key;
 
 use super::{App, Mode};
-use crate::departure::{Next, Typed};
 use crate::draw::layout::Pane;
 use crate::following::holds_message;
 use crate::input::typeahead::Deferred;
+use crate::leave_request::{Next, Typed};
 use crate::table::Table;
 use crate::views::{Readiness, View, ViewKind};
 
@@ -23,7 +23,8 @@ impl App {
         }
         let is = |action| self.keymap.is_bound(key, action);
         let is_noticed = self.typeahead.is_noticed(self.clock.now());
-        let is_quitting = self.saves.departure().is_some_and(|departure| matches!(departure.next, Next::Nothing));
+        let is_quitting =
+            self.saves.leave_request().is_some_and(|leave_request| matches!(leave_request.next, Next::Nothing));
         // A copy may end with the question for a file name.
         let may_be_text = self.typeahead.may_be_asking(&self.keymap) || self.copying.is_busy();
         let wants_to_quit = is(Action::Quit) && is_noticed && !may_be_text && !self.typeahead.has_save();
@@ -67,7 +68,7 @@ impl App {
         } else if self.changing.is_busy() {
             Some("the change")
         } else {
-            self.saves.departure().map(|_| "the save")
+            self.saves.leave_request().map(|_| "the save")
         }
     }
 
@@ -145,7 +146,7 @@ impl App {
             Deferred::Action(action) => self.submit(action),
             Deferred::Place { text, in_bytes } => self.submit_place(text, in_bytes),
             Deferred::Save(save, target, catching_up) => self.save_when_ready(*save, target, catching_up),
-            Deferred::Leave(departure, catching_up) => self.leave_when_ready(*departure, Some(catching_up)),
+            Deferred::Leave(leave_request, catching_up) => self.leave_when_ready(*leave_request, Some(catching_up)),
             Deferred::Answer(text) => {
                 self.give_answer(text);
                 true
@@ -174,7 +175,7 @@ impl App {
         if self.sorting.worker.is_busy() {
             return Some("the sort");
         }
-        if action == Action::Sort && self.intake.is_reading_file() {
+        if action == Action::Sort && self.input.is_reading_file() {
             return Some(REST_OF_FILE);
         }
         // After a panic, a missing result may never come, unless its worker is still at it.
@@ -208,7 +209,7 @@ impl App {
     /// What fills the shown view, and how far it has got.
     pub(super) fn readiness(&self) -> (&'static str, Readiness) {
         let is_empty = self.list.len() == 0;
-        if self.list.messages.total == 0 && self.intake.is_reading_file() {
+        if self.list.messages.total == 0 && self.input.is_reading_file() {
             return ("the first message", Readiness::Nothing);
         }
         match self.views.shown {
@@ -232,7 +233,7 @@ impl App {
         let lacks_matches = is_pairing && self.list.messages.subset.is_some();
         if lacks_matches && self.list.len() == 0 {
             Readiness::Nothing
-        } else if lacks_matches && !self.intake.is_stream() {
+        } else if lacks_matches && !self.input.is_stream() {
             Readiness::Partial
         } else {
             Readiness::Complete

@@ -27,7 +27,7 @@ impl App {
     pub(crate) fn update(&mut self, window: Rect) -> Vec<Effect> {
         self.window = window;
         self.refresh();
-        while self.departure.is_none() && self.replay_next() {
+        while self.leave_request.is_none() && self.replay_next() {
             self.refresh();
         }
         self.take_effects()
@@ -61,7 +61,7 @@ impl App {
         self.divide_window();
         self.apply_topic_names();
         self.take_filter_replies();
-        self.resent.update(&self.intake);
+        self.resent.update(&self.input);
         self.take_sorted();
         self.take_seen_values();
         self.take_search_replies();
@@ -80,7 +80,7 @@ impl App {
     }
 
     fn take_input(&mut self) {
-        let news = self.intake.update(&self.clock);
+        let news = self.input.update(&self.clock);
         self.follow_forgetting();
         self.count_messages();
         if news.needs_repaint {
@@ -92,9 +92,9 @@ impl App {
     }
 
     pub(super) fn count_messages(&mut self) {
-        let total = self.source.pasted().map_or(self.intake.messages(), |pasted| pasted.len());
+        let total = self.source.pasted().map_or(self.input.messages(), |pasted| pasted.len());
         self.list.messages.total = total.max(self.forgotten.messages);
-        self.following.update(self.intake.description(), total);
+        self.following.update(self.input.description(), total);
     }
 
     /// Whether the cursor moves to new messages now. What is typed after `:` may be an offset in the selected one.
@@ -125,7 +125,7 @@ impl App {
         if let Some(pasted) = self.source.pasted() {
             return Some(pasted.height(self.window));
         }
-        let is_complete = self.intake.status().finished && !self.filter.is_filling;
+        let is_complete = self.input.status().finished && !self.filter.is_filling;
         if !is_complete || !self.views.shown.is_list() || self.list.len() == 0 {
             return None;
         }
@@ -161,8 +161,8 @@ impl App {
         let is_filling = self.filter.anchor.is_some_and(|anchor| self.is_filtering() && self.filter.progress < anchor);
         let selected = self.list.selected();
         if selected != self.message.wanted && !is_filling {
-            if self.message.has_trial() {
-                self.message.end_trial();
+            if self.message.has_changed_copy() {
+                self.message.end_changed_copy();
                 self.notify("the changed copy was discarded");
             }
             self.message.wanted = selected;
@@ -186,7 +186,7 @@ impl App {
 
     fn take_decoded(&mut self) {
         for rows in self.decoders.rows.replies() {
-            self.list.add(rows, self.intake.status().first);
+            self.list.add(rows, self.input.status().first);
         }
         let missing = self.list.missing_rows(self.list_height());
         if !missing.is_empty() && !self.decoders.rows.is_busy() {

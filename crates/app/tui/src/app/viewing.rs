@@ -21,8 +21,8 @@ macro_rules! view_context {
             index: &$app.index,
             list: &$app.list,
             filter: &$app.filter,
-            intake: &$app.intake,
-            status: $app.intake.status(),
+            input: &$app.input,
+            status: $app.input.status(),
             forgotten: $app.forgotten,
             clock: &$app.clock,
             theme: $app.theme,
@@ -116,7 +116,7 @@ impl App {
             }
         }
         // After the replies: a worker that has just finished may have paired only some of the filter's matches.
-        let may_lag = self.is_filtering() || self.intake.is_open_ended();
+        let may_lag = self.is_filtering() || self.input.is_open_ended();
         self.views.exchanges.update(self.filter.text.as_deref(), &self.list.messages, may_lag, &self.clock);
     }
 
@@ -157,7 +157,7 @@ impl App {
         // A capture without messages starts with its connections, unless the user has done something already.
         let is_untouched = !self.is_touched && self.views.shown == ViewKind::Messages;
         if self.views.reports.has_only_connections
-            && self.intake.status().finished
+            && self.input.status().finished
             && is_untouched
             && self.filter.text.is_none()
         {

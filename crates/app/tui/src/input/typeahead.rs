@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::Keymap;
 
-use crate::departure::{Departure, Typed};
-use crate::intake::CatchingUp;
+use crate::input_progress::CatchingUp;
 use crate::jobs::target::Target;
+use crate::leave_request::{LeaveRequest, Typed};
 use crate::saving::Save;
 
 #[derive(Default)]
@@ -33,7 +33,7 @@ pub(crate) enum Deferred {
     /// It waits for the previous save, and for the messages behind missing bytes.
     Save(Box<Save>, Target, Option<CatchingUp>),
     /// Whether to ask first depends on the messages behind missing bytes.
-    Leave(Box<Departure>, CatchingUp),
+    Leave(Box<LeaveRequest>, CatchingUp),
 }
 
 /// After this time the user has seen the wait, so keys that close something are meant to end it.

@@ -10,8 +10,8 @@ use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::task::OPENING;
 use super::worker::{Worker, Workers};
-use crate::departure::Next;
 use crate::document::{AwaitedDocument, Document};
+use crate::leave_request::Next;
 use crate::pasted::Pasted;
 
 /// The workers that open documents. Their errors are sentences.

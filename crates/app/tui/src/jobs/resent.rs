@@ -9,7 +9,7 @@ use kafkascope_query::zone::Zone;
 
 use super::filter;
 use super::worker::{Worker, Workers};
-use crate::intake::Intake;
+use crate::input_progress::InputProgress;
 
 pub(crate) struct Resent {
     worker: Worker<(), Matches>,
@@ -28,8 +28,8 @@ impl Resent {
     }
 
     /// Takes what was found. The search waits until a file was read.
-    pub(crate) fn update(&mut self, intake: &Intake) {
-        if !self.has_started && intake.messages() > 0 && (intake.has_ended() || intake.is_stream()) {
+    pub(crate) fn update(&mut self, input: &InputProgress) {
+        if !self.has_started && input.messages() > 0 && (input.has_ended() || input.is_stream()) {
             self.has_started = true;
             self.worker.start(());
         }

@@ -22,8 +22,8 @@ pub(crate) struct MessagePanes<'p> {
     pub(crate) view: Option<MessageView<'p>>,
     /// The message as it was sent. The view may show a repair or a changed copy of it.
     pub(crate) original: Option<Arc<DecodedMessage<'p>>>,
-    /// Set while the user tries changes.
-    trial: Option<Trial<'p>>,
+    /// Set while the user tries changes in a copy.
+    changed_copy: Option<ChangedCopy<'p>>,
     /// The message to show, which may still be being decoded.
     pub(crate) wanted: Option<u64>,
     /// Why the wanted message can't be read.
@@ -45,7 +45,7 @@ pub(crate) struct MessagePanes<'p> {
 
 /// A changed copy, and the view to return to.
 #[derive(Debug)]
-struct Trial<'p> {
+struct ChangedCopy<'p> {
     copy: Arc<DecodedMessage<'p>>,
     before: MessageView<'p>,
 }
@@ -125,10 +125,10 @@ impl<'p> MessagePanes<'p> {
         let message = Arc::new(message);
         let keeps_view = |shown: &DecodedMessage<'_>| {
             shown.number == message.number
-                && (self.trial.is_some() || shown.tree.nodes().len() == message.tree.nodes().len())
+                && (self.changed_copy.is_some() || shown.tree.nodes().len() == message.tree.nodes().len())
         };
         match &mut self.view {
-            // It was decoded again for the name of a topic, which mustn't move the cursor or end a trial.
+            // It was decoded again for the name of a topic, which mustn't move the cursor or discard a changed copy.
             Some(view) if self.original.as_deref().is_some_and(keeps_view) => {
                 if !view.message.is_as_sent() {
                     return self.go_to_destination(height);
@@ -138,7 +138,7 @@ impl<'p> MessagePanes<'p> {
             view => *view = Some(View::new(Arc::clone(&message), self.field.as_ref(), height)),
         }
         self.original = Some(message);
-        self.trial = None;
+        self.changed_copy = None;
         self.go_to_destination(height);
     }
 
@@ -146,7 +146,7 @@ impl<'p> MessagePanes<'p> {
     pub(crate) fn clear(&mut self) {
         self.view = None;
         self.original = None;
-        self.trial = None;
+        self.changed_copy = None;
     }
 
     /// Whether [`MessagePanes::packet`] has changed since the last call.
@@ -201,12 +201,12 @@ impl<'p> MessagePanes<'p> {
 
     /// The message whose repairs can be shown: the changed copy, or else the one that was sent.
     pub(crate) fn unrepaired(&self) -> Option<&Arc<DecodedMessage<'p>>> {
-        self.trial.as_ref().map(|trial| &trial.copy).or(self.original.as_ref())
+        self.changed_copy.as_ref().map(|changed_copy| &changed_copy.copy).or(self.original.as_ref())
     }
 
     /// Whether a changed copy is shown, or a repair of one.
-    pub(crate) fn has_trial(&self) -> bool {
-        self.trial.is_some() && self.packet.is_none()
+    pub(crate) fn has_changed_copy(&self) -> bool {
+        self.changed_copy.is_some() && self.packet.is_none()
     }
 
     /// Shows a changed copy of the shown message, with the cursors where they are. If its nodes are nested in the same
@@ -228,12 +228,13 @@ impl<'p> MessagePanes<'p> {
             any.select_byte(shown.hex.buffer, start, height);
         }
         self.view = Some(view);
-        self.trial = Some(Trial { copy, before: self.trial.take().map_or(shown, |earlier| earlier.before) });
+        self.changed_copy =
+            Some(ChangedCopy { copy, before: self.changed_copy.take().map_or(shown, |earlier| earlier.before) });
     }
 
     /// Returns from a changed copy to the view before the first change.
-    pub(crate) fn end_trial(&mut self) {
-        if let Some(Trial { mut before, .. }) = self.trial.take() {
+    pub(crate) fn end_changed_copy(&mut self) {
+        if let Some(ChangedCopy { mut before, .. }) = self.changed_copy.take() {
             before.hex.anchor = None;
             self.view = Some(before);
         }
@@ -273,7 +274,7 @@ impl<'p> MessagePanes<'p> {
         };
         // Destinations are places in the message as it was sent.
         if !view.message.is_as_sent() {
-            self.trial = None;
+            self.changed_copy = None;
             *view = View::new(Arc::clone(message), self.field.as_ref(), height);
         }
         let view: &mut AnyView<'_> = view;

@@ -49,7 +49,7 @@ fn a_request_with_acks_0_awaits_no_response() {
     with_live_ui(&options(), (&path, u64::MAX), (160, 35), |ui, _traffic| {
         ui.settle();
         ui.press(r#"f "api=Produce" enter 2"#);
-        assert!(!ui.app.intake.has_ended());
+        assert!(!ui.app.input.has_ended());
         ui.assert_shown(&["no response requested"]);
         assert!(!ui.text().contains("pending"), "{}", ui.text());
     });
@@ -306,7 +306,7 @@ fn with_lost_packet(test: impl FnOnce(&mut TestUi, &Path)) {
 fn the_clock_ends_the_wait_for_a_lost_packet() {
     with_lost_packet(|ui, _| {
         ui.wait(Duration::from_secs(4));
-        assert_eq!((ui.app.list.len(), ui.app.intake.has_ended()), (99, false));
+        assert_eq!((ui.app.list.len(), ui.app.input.has_ended()), (99, false));
     });
 }
 

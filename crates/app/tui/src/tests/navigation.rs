@@ -125,9 +125,9 @@ fn describes_hex_settings() {
 fn following_ends_a_pause() {
     with_copy(|ui, _| {
         ui.press("P");
-        assert!(ui.app.intake.is_paused() && ui.text().contains("paused"));
+        assert!(ui.app.input.is_paused() && ui.text().contains("paused"));
         ui.press("F");
-        assert!(!ui.app.intake.is_paused() && ui.text().contains(" 341/341 "), "{}", ui.text());
+        assert!(!ui.app.input.is_paused() && ui.text().contains(" 341/341 "), "{}", ui.text());
         assert_eq!(ui.notice(), "end of the capture");
     });
 }

@@ -390,7 +390,7 @@ impl<'l> Session<'l> {
                     Wish::Capture => (1..=listed.total).collect(),
                 };
                 let app = &self.ui.app;
-                let is_all = app.filter.text.is_none() && !app.intake.is_paused() && matches!(wish, Wish::Listed);
+                let is_all = app.filter.text.is_none() && !app.input.is_paused() && matches!(wish, Wish::Listed);
                 let sent = is_all.then(|| self.traffic.feed.len());
                 // It is dropped if the save before it fails.
                 let may_be_missing = self.unfinished_saves().iter().any(|path| path.ends_with(MISSING));

@@ -130,12 +130,12 @@ impl View for Packets {
             self.table.replace(PacketRows::sheet(self.state.numbers.clone(), context));
         }
         let state = &mut self.state;
-        let count = context.intake.packets();
+        let count = context.input.packets();
         // Later packets complete the messages of earlier ones, and acknowledge them.
         if state.seen.replace((count, status.finished)) != Some((count, status.finished)) {
             self.table.reload();
         }
-        let has_all = status.finished || context.intake.is_open_ended();
+        let has_all = status.finished || context.input.is_open_ended();
         let Some(shared) = state.numbers.clone() else {
             (state.count, state.has_caught_up) = (count, state.has_caught_up || has_all);
             self.table.grow(count.saturating_sub(self.forgotten));
@@ -153,7 +153,7 @@ impl View for Packets {
                 self.table.replace(PacketRows::sheet(Some(Arc::clone(&shared)), context));
             }
             self.table.grow(known.len() as u64);
-            self.state.has_caught_up |= has_all && (self.state.count == count || context.intake.is_open_ended());
+            self.state.has_caught_up |= has_all && (self.state.count == count || context.input.is_open_ended());
             self.state.pace.rest(cost, context.clock);
         }
         let matches = list.messages.subset.as_deref().filter(|_| self.connection.is_none()).unwrap_or_default();

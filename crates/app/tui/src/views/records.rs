@@ -114,7 +114,7 @@ impl View for Records {
         }
         let selected = self.selected_message();
         let Some(search) = &mut self.search else { return };
-        let is_frozen = context.intake.is_paused() && search.has_caught_up;
+        let is_frozen = context.input.is_paused() && search.has_caught_up;
         let shared = Arc::clone(&search.runs);
         let mut runs = shared.write().unwrap_or_else(PoisonError::into_inner);
         for update in self.finder.replies() {
@@ -122,13 +122,13 @@ impl View for Records {
                 Update::Runs(found) => found.into_iter().for_each(|run| runs.push(run)),
                 Update::Progress { done, unreadable, is_current } => {
                     (search.done, search.unreadable) = (done, unreadable);
-                    search.has_caught_up |= is_current && context.intake.is_open_ended();
+                    search.has_caught_up |= is_current && context.input.is_open_ended();
                 }
                 Update::Limited => search.is_limited = true,
             }
         }
         search.has_caught_up |=
-            !self.finder.is_busy() || context.intake.is_open_ended() && context.list.messages.total == 0;
+            !self.finder.is_busy() || context.input.is_open_ended() && context.list.messages.total == 0;
         // Nothing is gained by folding all there is.
         let has_replication = self.shows_replication || search.has_caught_up && runs.len(false) == 0;
         if std::mem::replace(&mut search.has_replication, has_replication) != has_replication {

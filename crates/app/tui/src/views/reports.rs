@@ -167,7 +167,7 @@ impl Reports {
     /// Keeps the totals current while no report of the whole capture is shown. That waits until a file was read.
     pub(super) fn check(&mut self, context: &Context<'_, '_>) {
         self.take_answers(context, false, None);
-        if (context.status.finished || context.intake.is_stream()) && !self.is_check_cancelled {
+        if (context.status.finished || context.input.is_stream()) && !self.is_check_cancelled {
             self.ask(context, false, None);
         }
     }
@@ -219,7 +219,7 @@ impl Reports {
         }
         let matches = || list.messages.subset.as_deref().unwrap_or_default().into();
         let filter = filter.parsed.clone().filter(|_| is_filtered).map(|filter| (filter, matches()));
-        (analyst.asked, analyst.had_all) = (asked, is_final || context.intake.is_open_ended());
+        (analyst.asked, analyst.had_all) = (asked, is_final || context.input.is_open_ended());
         let extent = Extent { edition: analyst.edition, filter, forgotten: context.forgotten, last, is_final };
         analyst.worker.start(Job { extent, question, is_first });
     }

@@ -11,20 +11,20 @@ impl App {
     /// What is missing, what the input is, and what it has had instead: a paragraph for each.
     pub(super) fn why_no_messages(&self) -> Vec<String> {
         let mut paragraphs = vec![self.what_is_missing()];
-        let status = self.intake.status();
+        let status = self.input.status();
         if let Some(listening) = self.subject.listening.as_ref()
             && !status.finished
         {
             paragraphs.push(listening.text());
         }
-        if self.intake.source().is_interface_down {
+        if self.input.source().is_interface_down {
             paragraphs.push("the interface is down".to_owned());
         }
         if self.list.messages.total > 0 {
             paragraphs.extend(tls_notes(&status.tls, self.subject.has_keys));
         } else if status.opened {
             paragraphs.push(contents(&status.summary(), self.subject.has_keys).join("; "));
-        } else if !self.intake.lacks_copy() {
+        } else if !self.input.lacks_copy() {
             paragraphs.extend(status.errors.last().map(|error| sanitize(error)));
         }
         paragraphs
@@ -34,9 +34,9 @@ impl App {
         if self.source.pasted().is_some() {
             return "the text has no bytes to decode".to_owned();
         }
-        let (status, filter) = (self.intake.status(), self.filter.parsed.as_ref());
+        let (status, filter) = (self.input.status(), self.filter.parsed.as_ref());
         if let Some(error) = status.errors.last()
-            && self.intake.lacks_copy()
+            && self.input.lacks_copy()
             && self.list.messages.total == 0
         {
             return sanitize(error);

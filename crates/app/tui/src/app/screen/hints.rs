@@ -55,7 +55,7 @@ impl App {
         if self.panes.focus == Pane::Tree {
             hints.push((Action::Open, "unfold"));
         }
-        if self.message.has_trial() {
+        if self.message.has_changed_copy() {
             hints.extend([(Action::Escape, "original"), (Action::Save, "save")]);
         } else if self.panes.layout.is_page {
             hints.extend([(Action::NextMessage, "next message"), (Action::PreviousMessage, "previous")]);
@@ -97,7 +97,7 @@ impl App {
             Action::Detail if layout.detail => "hide details",
             Action::SearchNext if self.panes.focus == Pane::List => "next that matches",
             Action::Packet if is_packet => "message",
-            Action::Packet if self.message.has_trial() => return None,
+            Action::Packet if self.message.has_changed_copy() => return None,
             Action::NextMessage if is_packet => "next packet",
             _ => usual,
         })

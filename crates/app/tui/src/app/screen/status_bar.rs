@@ -58,20 +58,18 @@ impl App {
     /// The state of a live capture. `None` for a file.
     pub(crate) fn live_line(&self) -> Option<LiveLine> {
         let source = match &self.subject.switch {
-            None if !self.intake.is_stream() => return None,
-            Some(switch)
-                if switch.is_stopped() && (!self.intake.has_ended() || self.intake.source().is_recording()) =>
-            {
+            None if !self.input.is_stream() => return None,
+            Some(switch) if switch.is_stopped() && (!self.input.has_ended() || self.input.source().is_recording()) => {
                 Source::Stopped
             }
-            _ if self.intake.has_ended() && self.intake.source().is_recording() => Source::OnlyRecording,
-            _ if self.intake.has_ended() => Source::Ended,
-            Some(_) if self.intake.source().is_interface_down => Source::InterfaceDown,
+            _ if self.input.has_ended() && self.input.source().is_recording() => Source::OnlyRecording,
+            _ if self.input.has_ended() => Source::Ended,
+            Some(_) if self.input.source().is_interface_down => Source::InterfaceDown,
             Some(_) => Source::Capturing,
             None => Source::Piped,
         };
         let display = match self.following.arrived(self.list.messages.total) {
-            _ if self.intake.is_paused() => Display::Paused(self.intake.held_back()),
+            _ if self.input.is_paused() => Display::Paused(self.input.held_back()),
             Some(arrived) => Display::NotFollowing(arrived),
             None => Display::Following,
         };
@@ -140,10 +138,10 @@ impl App {
                 position = format!("{position}, without {newer} newer");
             }
         }
-        position += match (self.intake.is_paused(), self.following.is_on() && !self.intake.has_ended()) {
+        position += match (self.input.is_paused(), self.following.is_on() && !self.input.has_ended()) {
             // The last line has the state.
             _ if !self.panes.areas.live.is_empty() => " ",
-            _ if self.intake.is_stopped() => "  stopped ",
+            _ if self.input.is_stopped() => "  stopped ",
             (true, _) => "  paused ",
             (_, true) => "  following ",
             _ => " ",
@@ -153,7 +151,7 @@ impl App {
     }
 
     fn status_items(&self) -> Vec<StatusItem> {
-        let (theme, status) = (self.theme, self.intake.status());
+        let (theme, status) = (self.theme, self.input.status());
         let mut items = Vec::new();
         let mut add = |priority, text, style| items.push(StatusItem { priority, text, style });
         let total = self.list.messages.total;
@@ -165,8 +163,8 @@ impl App {
         let reading = || match status.total.filter(|total| *total > 0) {
             _ if status.finished => None,
             Some(total) => Some(progress(status.bytes, total)),
-            None if self.intake.has_ended() || self.intake.is_stopped() => None,
-            None if self.intake.is_stream() => Some("live".to_owned()),
+            None if self.input.has_ended() || self.input.is_stopped() => None,
+            None if self.input.is_stream() => Some("live".to_owned()),
             None if status.opened => Some(format!("reading, {} so far", byte_count(status.bytes))),
             None => None,
         };
@@ -187,7 +185,7 @@ impl App {
         {
             add(29, matches, Style::new());
         }
-        if let Some(rate) = self.intake.rate() {
+        if let Some(rate) = self.input.rate() {
             add(21, rate, Style::new());
         }
         if self.is_impaired {
@@ -234,12 +232,12 @@ impl App {
     /// Adds what has become of the recording, and of the UI's own copy of the input.
     fn add_input_items(&self, add: &mut impl FnMut(u8, String, Style)) {
         let theme = self.theme;
-        match (&self.subject.recording, &self.intake.source().recording) {
-            _ if self.intake.source().has_recording_failed => add(26, "recording failed".to_owned(), theme.error()),
-            (_, RelayState::Running) if self.intake.has_ended() => {
+        match (&self.subject.recording, &self.input.source().recording) {
+            _ if self.input.source().has_recording_failed => add(26, "recording failed".to_owned(), theme.error()),
+            (_, RelayState::Running) if self.input.has_ended() => {
                 add(30, "display stopped, still recording".to_owned(), theme.error());
             }
-            (Some(_), RelayState::Running) if self.intake.is_stopped() => {
+            (Some(_), RelayState::Running) if self.input.is_stopped() => {
                 add(12, "recording stopped".to_owned(), Style::new());
             }
             (Some(recording), RelayState::Running) => {
@@ -248,22 +246,22 @@ impl App {
             (_, RelayState::Ended) => add(12, "recording ended".to_owned(), Style::new()),
             _ => {}
         }
-        if self.intake.source().skipped > 0 {
+        if self.input.source().skipped > 0 {
             add(
                 25,
-                format!("{} not shown", counted(self.intake.source().skipped, "packet", "packets")),
+                format!("{} not shown", counted(self.input.source().skipped, "packet", "packets")),
                 theme.warning(),
             );
         }
-        if let discarded @ 1.. = self.intake.source().discarded {
-            let priority = if self.intake.is_stopped() { 25 } else { 11 };
+        if let discarded @ 1.. = self.input.source().discarded {
+            let priority = if self.input.is_stopped() { 25 } else { 11 };
             add(priority, format!("{} skipped while stopped", counted(discarded, "packet", "packets")), Style::new());
         }
         if self.list.messages.forgotten > 0 {
             add(24, format!("first {} forgotten", self.list.messages.forgotten), Style::new());
         }
         // A few truncated messages don't need their cause beside them.
-        let status = self.intake.status();
+        let status = self.input.status();
         if status.conversation.truncated >= self.list.messages.total / 100
             && let Some(bytes) = snap_length(&status.summary())
         {
@@ -273,9 +271,9 @@ impl App {
             add(27, "TMPDIR full".to_owned(), theme.error());
         }
         // These end the input with an error, but aren't damage.
-        let has_failed = matches!(self.intake.source().recording, RelayState::Failed(_));
-        if self.intake.status().errors.len() > usize::from(self.intake.lacks_copy() || has_failed) {
-            let has_source_failed = self.subject.switch.is_some() && self.intake.has_ended();
+        let has_failed = matches!(self.input.source().recording, RelayState::Failed(_));
+        if self.input.status().errors.len() > usize::from(self.input.lacks_copy() || has_failed) {
+            let has_source_failed = self.subject.switch.is_some() && self.input.has_ended();
             add(23, if has_source_failed { "capture failed" } else { "damaged" }.to_owned(), theme.warning());
         }
     }

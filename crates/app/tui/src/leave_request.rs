@@ -7,7 +7,7 @@ use kafkascope_config::keys::Key;
 use crate::document::Document;
 
 /// A wish to leave. It is stored only in the question or the save that delays it, so it ends when that is cancelled.
-pub(crate) struct Departure {
+pub(crate) struct LeaveRequest {
     pub(crate) next: Next,
     /// What was typed for the next document while it was being opened.
     pub(crate) typed: VecDeque<Typed>,
@@ -31,7 +31,7 @@ pub(crate) enum Typed {
     Paste(String),
 }
 
-impl Departure {
+impl LeaveRequest {
     pub(crate) fn to(next: Next) -> Self {
         Self { next, typed: VecDeque::new(), saved: None }
     }

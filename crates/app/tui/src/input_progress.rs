@@ -20,7 +20,7 @@ use crate::jobs::task::INDEXING;
 use crate::jobs::worker::{Worker, Workers};
 use crate::{Index, Subject};
 
-pub(crate) struct Intake {
+pub(crate) struct InputProgress {
     pub(crate) index: Arc<Index>,
     subject: Subject,
     workers: Workers,
@@ -69,7 +69,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// Minimum time between two snapshots while the user waits for the first message.
 const FIRST_INTERVAL: Duration = Duration::from_millis(10);
 
-impl Intake {
+impl InputProgress {
     pub(crate) fn new(index: Arc<Index>, subject: &Subject, options: InputOptions, workers: &Workers) -> Self {
         let indexer = workers.add(INDEXING, move |index, captures: Box<Captures>, context| {
             options.index(index, *captures, &context.cancelled);
