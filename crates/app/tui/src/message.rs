@@ -5,6 +5,7 @@ pub(crate) mod copy;
 pub(crate) mod dissection;
 pub(crate) mod matches;
 pub(crate) mod node_info;
+pub(crate) mod offsets;
 pub(crate) mod pattern;
 pub(crate) mod readings;
 pub(crate) mod unsent;

@@ -8,6 +8,7 @@ mod fit;
 mod names;
 pub(crate) mod scan;
 pub(crate) mod sheet;
+pub(crate) mod target;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -18,10 +19,10 @@ use ratatui::layout::Rect;
 
 use self::scan::{Key, Snapshot, sorted};
 use self::sheet::{Row, Rows, Sheet};
+use self::target::Target;
 use crate::draw::scroll::Scroll;
 use crate::jobs::worker::Worker;
 use crate::message::pattern::Pattern;
-use crate::views::target::Target;
 
 /// Reads the stored rows at some positions.
 pub(crate) type Loader = Worker<(Snapshot, Vec<u64>), Vec<(u64, Row)>>;

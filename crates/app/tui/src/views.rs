@@ -5,6 +5,7 @@ mod answers;
 mod connections;
 mod description;
 mod events;
+mod facts;
 pub(super) mod findings;
 mod folded;
 pub(super) mod ladder;
@@ -13,7 +14,6 @@ mod pace;
 pub(super) mod packets;
 pub(super) mod records;
 mod reports;
-pub(super) mod target;
 mod traffic;
 mod writer;
 
@@ -23,13 +23,12 @@ pub(super) use kafkascope_config::action::ViewKind;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_index::{Forgotten, MessageIndex, Status};
 
-use self::answers::Examiner;
+use self::facts::Examiner;
 use self::folded::FoldedView;
 use self::ladder::LadderView;
 use self::packets::Packets;
 use self::records::Records;
 use self::reports::Reports;
-use self::target::Target;
 use self::traffic::Traffic;
 use super::clock::Clock;
 use super::draw::theme::Theme;
@@ -41,6 +40,8 @@ use super::jobs::worker::Workers;
 use super::panes::list::ListPane;
 use super::table::Table;
 use super::table::scan::{Reader, Snapshot};
+use super::table::sheet::Line;
+use super::table::target::Target;
 use super::{Index, Options};
 
 /// Fills a table. Moving, searching, sorting, copying and saving are the table's job.
@@ -110,6 +111,15 @@ pub(super) struct Context<'a, 'p> {
     pub(super) theme: Theme,
     /// The width of the table, and its lines with the headings.
     pub(super) size: (u16, u16),
+}
+
+/// A title and lines for the space below the table, if a row has more to say.
+pub(super) fn details(target: &Target, width: usize, theme: Theme) -> Option<(String, Vec<Line>)> {
+    match target {
+        Target::Finding(finding) => Some(findings::details(finding, width, theme)),
+        Target::Connection(table, row) => Some(connections::details(table, *row, width, theme)),
+        _ => None,
+    }
 }
 
 /// The views, and which of them is shown.

@@ -10,8 +10,8 @@ use super::App;
 use crate::draw::layout::Pane;
 use crate::input::typeahead::Deferred;
 use crate::panes::view::Destination;
+use crate::table::target::Target;
 use crate::views::ViewKind;
-use crate::views::target::Target;
 
 /// A place that `Esc` returns to. Views keep their own state, so this is only what they don't have.
 pub(super) struct Stop {

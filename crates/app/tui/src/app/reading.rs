@@ -18,9 +18,9 @@ use crate::draw::theme::Theme;
 use crate::input::prompt::Question;
 use crate::jobs::source::Source;
 use crate::jobs::worker::{Worker, Workers};
+use crate::message::offsets::Offsets;
 use crate::panes::cause::Cause;
 use crate::panes::comparison::Comparison;
-use crate::panes::hex::Offsets;
 use crate::panes::view::AnyView;
 use crate::panes::viewer::Viewer;
 

@@ -13,7 +13,7 @@ use super::{App, Mode};
 use crate::clock::Clock;
 use crate::draw::layout::Demands;
 use crate::event::Effect;
-use crate::panes::hex::MIN_DIGITS;
+use crate::message::offsets::MIN_DIGITS;
 use crate::panes::view::Destination;
 use crate::table::Table;
 

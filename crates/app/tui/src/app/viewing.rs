@@ -9,7 +9,7 @@ use crate::jobs::exchanges;
 use crate::ladder::{self, LadderScope};
 use crate::table::Table;
 use crate::table::sheet::Line;
-use crate::views::target::Target;
+use crate::table::target::Target;
 use crate::views::{Context, View, ViewKind};
 
 /// What views know of the rest of an [`App`]. A method would borrow the views as well, so that they couldn't change.
@@ -180,7 +180,7 @@ impl App {
         if !self.is_covered() {
             return None;
         }
-        self.views.table()?.selected()?.target.details(self.view_area().width.into(), self.theme)
+        crate::views::details(&self.views.table()?.selected()?.target, self.view_area().width.into(), self.theme)
     }
 
     /// Gives the table its area. The details of the selected row have the rest.

@@ -5,7 +5,7 @@ use kafkascope_index::{MessageIndex, Step};
 use kafkascope_query::filter::TimeRange;
 use kafkascope_query::zone::Zone;
 
-use crate::panes::hex::Offsets;
+use crate::message::offsets::Offsets;
 
 /// What was entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

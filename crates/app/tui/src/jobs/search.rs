@@ -13,129 +13,8 @@ use kafkascope_query::row::{Row, RowBuilder};
 use kafkascope_traffic::conversation::Message;
 
 use super::messages::MessageList;
-use super::pasted;
-use super::problem::{ProblemJob, find_in_records};
-use super::source::Source;
-use super::worker::{JobContext, Worker, Workers};
+use super::worker::JobContext;
 use crate::message::pattern::{Match, Pattern, Spot};
-
-/// The last search.
-pub(crate) struct Search {
-    pub(crate) worker: Worker<Sought, SearchReply>,
-    /// The pattern as typed and parsed.
-    pub(crate) pattern: Option<(String, Pattern)>,
-    /// Number of messages searched.
-    pub(crate) progress: u64,
-    counter: Worker<CountJob, CountReply>,
-    count: Option<Count>,
-}
-
-impl Search {
-    pub(crate) fn new(source: &Source, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
-        let worker = source.worker(workers, "searching", move |source, job, context| match (job, source) {
-            (Sought::Match(job), _) if let Some(reply) = search_shown(&job, &context.cancelled) => context.reply(reply),
-            (Sought::Match(job), Source::Capture(index)) => search(index, decoding, &job, context),
-            (Sought::Match(job), Source::Pasted(bytes)) => pasted::search(bytes, decoding, &job, context),
-            (Sought::Problem(job), source) => {
-                let in_records = match source {
-                    Source::Capture(index) => find_in_records(index, decoding, &job, context),
-                    Source::Pasted(_) => None,
-                };
-                context.reply(SearchReply::Problem { message: in_records.or(job.known), step: job.step });
-            }
-        });
-        let counter = source.worker(workers, "counting matches", move |source, job, context| match source {
-            Source::Capture(index) => count(index, decoding, &job, context),
-            Source::Pasted(bytes) => pasted::count(bytes, decoding, &job, context),
-        });
-        Self { worker, pattern: None, progress: 0, counter, count: None }
-    }
-
-    /// Searches the listed messages for the pattern. Returns it as typed, or `None` if there is none.
-    pub(crate) fn start(
-        &mut self,
-        start: u64,
-        in_start: Extent,
-        forward: bool,
-        listed: &MessageList,
-    ) -> Option<String> {
-        let (text, pattern) = self.pattern.clone()?;
-        let of = (text.clone(), listed.len());
-        let known = self.count.as_ref().filter(|count| count.of == of);
-        let messages = match known.and_then(|count| count.matches.all.clone()) {
-            // Only the selected message and those with matches.
-            Some(mut all) if !all.is_empty() => {
-                if let Err(place) = all.binary_search(&start) {
-                    all.insert(place, start);
-                }
-                MessageList::of(all)
-            }
-            _ => listed.in_capture_order(),
-        };
-        self.worker.start(Sought::Match(SearchJob { pattern, start, in_start, forward, messages }));
-        self.progress = 0;
-        Some(text)
-    }
-
-    /// Searches for the next fault or error code. The pattern stays for the next match.
-    pub(crate) fn find_problem(&mut self, job: ProblemJob) {
-        self.worker.start(Sought::Problem(job));
-        self.progress = 0;
-    }
-
-    /// Counts all matches of a new search, once its first match is shown.
-    pub(crate) fn count_matches(&mut self, listed: &MessageList) {
-        let Some((text, pattern)) = &self.pattern else { return };
-        let of = (text.clone(), listed.len());
-        if self.count.as_ref().is_none_or(|count| count.of != of) {
-            let job = CountJob { pattern: pattern.clone(), messages: listed.in_capture_order() };
-            self.counter.start(job);
-            self.count = Some(Count { of, matches: CountReply::default() });
-        }
-    }
-
-    pub(crate) fn take_count(&mut self) {
-        for matches in self.counter.replies() {
-            if let Some(count) = &mut self.count {
-                count.matches = matches;
-            }
-        }
-    }
-
-    /// The number of messages with matches, as shown.
-    pub(crate) fn match_count(&self, listed: &MessageList) -> Option<String> {
-        let Count { of, matches } = self.count.as_ref()?;
-        let is_current = self.pattern.as_ref().is_some_and(|(text, _)| *text == of.0);
-        let more = if matches.all.is_none() { "+" } else { "" };
-        let noun = if matches.count == 1 { "message matches" } else { "messages match" };
-        (is_current && of.1 == listed.len()).then(|| format!("{}{more} {noun}", matches.count))
-    }
-
-    /// The pattern whose matches are marked: that of the last search, from its first match until the user ends it.
-    pub(crate) fn marked(&self) -> Option<&Pattern> {
-        let (text, pattern) = self.pattern.as_ref()?;
-        let is_counted = self.count.as_ref().is_some_and(|count| count.of.0 == *text);
-        (is_counted && !matches!(pattern, Pattern::Correlation(_))).then_some(pattern)
-    }
-
-    pub(crate) fn has_count(&self) -> bool {
-        self.count.is_some()
-    }
-
-    /// Drops the count of matches, and returns whether there was one. The pattern stays for the next match.
-    pub(crate) fn forget_count(&mut self) -> bool {
-        self.counter.cancel();
-        self.count.take().is_some()
-    }
-}
-
-/// Matching messages of a search.
-#[derive(Debug)]
-pub(crate) struct Count {
-    /// The pattern, and the length of the list.
-    pub(crate) of: (String, u64),
-    pub(crate) matches: CountReply,
-}
 
 /// Messages to search completely.
 #[derive(Debug)]
@@ -149,13 +28,6 @@ pub(crate) struct CountReply {
     pub(crate) count: u64,
     /// All matching messages, when the search is complete.
     pub(crate) all: Option<Vec<u64>>,
-}
-
-/// What a search looks for.
-#[derive(Debug)]
-pub(crate) enum Sought {
-    Match(SearchJob),
-    Problem(ProblemJob),
 }
 
 /// The next match to find.
@@ -195,7 +67,7 @@ pub(crate) enum SearchReply {
 }
 
 /// Searches the rest of the shown message, without decoding it again. `None` if the search goes on in other messages.
-fn search_shown(job: &SearchJob, cancelled: &AtomicBool) -> Option<SearchReply> {
+pub(crate) fn search_shown(job: &SearchJob, cancelled: &AtomicBool) -> Option<SearchReply> {
     let (Extent::From(message, spot) | Extent::Only(message, spot)) = &job.in_start else { return None };
     let find = |from| job.pattern.find(message, from, job.forward, cancelled);
     if let Some(found) = find(Some(*spot)) {

@@ -7,10 +7,10 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::detail::{draw_head, draw_path};
-use super::hex::Offsets;
 use super::view::AnyView;
 use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
+use crate::message::offsets::Offsets;
 use crate::message::readings::{self, Reading};
 
 /// Width of the column with the numbers, in a wide pane. It has room for the longest varint.

@@ -12,13 +12,13 @@ use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::hex::Offsets;
 use super::tree::guides::{Branch, Fold, Guides};
 use super::tree::row::{draw_node, draw_place, places};
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
 use crate::message::dissection::Dissection;
+use crate::message::offsets::Offsets;
 
 /// Two messages whose fields are folded alike.
 #[derive(Debug)]

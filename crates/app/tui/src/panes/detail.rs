@@ -8,13 +8,13 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
-use super::hex::Offsets;
 use super::view::AnyView;
 use crate::draw::layout::TWO_COLUMNS;
 use crate::draw::text::{Pen, draw_title, keep_end};
 use crate::draw::theme::Theme;
 use crate::message::dissection::Dissection;
 use crate::message::node_info::Info;
+use crate::message::offsets::Offsets;
 
 /// Width of the labels.
 const LABELS: usize = 8;

@@ -15,10 +15,10 @@ use ratatui::style::Style;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthChar;
 
-use super::hex::Offsets;
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
+use crate::message::offsets::Offsets;
 use crate::message::pattern::Pattern;
 use crate::message::value_text::{Token, ValueText, json_path};
 

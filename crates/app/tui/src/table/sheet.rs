@@ -10,8 +10,8 @@ use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::DecodeOptions;
 use ratatui::style::Style;
 
+use super::target::Target;
 use crate::message::pattern::Pattern;
-use crate::views::target::Target;
 
 /// Pieces of text that are drawn one after the other.
 pub(crate) type Line = Vec<(String, Style)>;

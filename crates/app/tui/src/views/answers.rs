@@ -4,15 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kafkascope_document::Link;
-use kafkascope_findings::{Severity, Thresholds, check};
+use kafkascope_findings::{Severity, check};
 use kafkascope_formats::time_format::TimeFormat;
-use kafkascope_index::MessageIndex;
-use kafkascope_pipeline::Summary;
-use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_query::zone::Zone;
 
+use super::facts::{Examiner, Facts};
 use super::{connections, description, events, findings, overview};
-use crate::draw::theme::Theme;
 use crate::jobs::examination::{Examination, Extent};
 use crate::jobs::worker::JobContext;
 use crate::table::sheet::Sheet;
@@ -45,25 +41,6 @@ pub(crate) struct Answer {
     pub(super) is_whole: bool,
     /// The time that the same question will take again, apart from new messages.
     pub(super) cost: Duration,
-}
-
-/// What answers are made with.
-#[derive(Clone)]
-pub(super) struct Examiner<'p> {
-    pub(super) index: Arc<MessageIndex<'p>>,
-    pub(super) decoding: DecodeOptions<'p>,
-    pub(super) zone: Zone,
-    pub(super) thresholds: Thresholds,
-    pub(super) theme: Theme,
-    /// There is a key log.
-    pub(super) has_keys: bool,
-}
-
-/// What a sheet is made from.
-pub(super) struct Facts<'a, 'p> {
-    pub(super) examiner: &'a Examiner<'p>,
-    pub(super) examination: &'a Examination<'p>,
-    pub(super) summary: Summary,
 }
 
 /// Between two incomplete answers, reading goes on for this many times as long as making one has taken.

@@ -10,11 +10,11 @@ use kafkascope_pipeline::Limit;
 use kafkascope_report::stats::{ConnectionTable, connection_table};
 use ratatui::style::Style;
 
-use super::answers::Facts;
-use super::target::Target;
+use super::facts::Facts;
 use super::writer::{MAX_ROWS, Writer};
 use crate::draw::theme::Theme;
 use crate::table::sheet::{Line, Sheet};
+use crate::table::target::Target;
 
 /// Columns that the longest title of a detail takes, with its margins.
 const TITLE: usize = 22;

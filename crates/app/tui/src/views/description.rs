@@ -3,10 +3,10 @@
 use kafkascope_document::{Block, Link, Purpose, Scope, Table};
 use kafkascope_report::describe;
 
-use super::answers::Facts;
-use super::target::Target;
+use super::facts::Facts;
 use super::writer::{Writer, linked_target};
 use crate::table::sheet::Sheet;
+use crate::table::target::Target;
 
 /// The order of the blocks on the screen.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

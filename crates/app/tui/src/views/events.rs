@@ -5,10 +5,10 @@ use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_models::scene::Evidence;
 use kafkascope_report::events::{self, EventRow};
 
-use super::answers::Facts;
-use super::target::Target;
+use super::facts::Facts;
 use super::writer::{MAX_ROWS, note_limit};
 use crate::table::sheet::{Cell, Column, Row, Sheet};
+use crate::table::target::Target;
 
 pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, format: TimeFormat) -> Sheet {
     let (theme, mut sheet) = (examiner.theme, Sheet::default());

@@ -9,11 +9,11 @@ use kafkascope_render::regions::Region;
 use kafkascope_report::findings::closing;
 use ratatui::style::{Modifier, Style};
 
-use super::answers::Facts;
-use super::target::Target;
+use super::facts::Facts;
 use super::writer::{MAX_ROWS, note_limit};
 use crate::draw::theme::Theme;
 use crate::table::sheet::{Cell, Column, Line, Row, Sheet};
+use crate::table::target::Target;
 
 /// The number of marked findings and their highest severity. Without any, the number of notes.
 pub(super) fn totals(checked: &Checked) -> (u64, Option<Severity>) {

@@ -17,7 +17,6 @@ use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::zone::Zone;
 
 use super::pace::Pace;
-use super::target::Target;
 use super::writer::{MAX_ROWS, note_limit};
 use super::{Context, Readiness, View};
 use crate::draw::theme::Theme;
@@ -25,6 +24,7 @@ use crate::jobs::messages::pipeline_input;
 use crate::jobs::worker::{JobContext, Worker, Workers};
 use crate::table::Table;
 use crate::table::sheet::{Cell, Column, Row, Sheet};
+use crate::table::target::Target;
 
 /// Other columns give way to this many for the summary.
 const MIN_SUMMARY: usize = 36;

@@ -9,11 +9,11 @@ use kafkascope_index::Forgotten;
 use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::pace::Pace;
-use super::target::Target;
 use super::{Context, Readiness, View};
 use crate::jobs::worker::{Worker, Workers};
 use crate::ladder::{Ladder, LadderScope};
 use crate::table::Table;
+use crate::table::target::Target;
 
 /// What to draw, and the messages that match the filter.
 type Job = (LadderScope, Option<Vec<u64>>);

@@ -2,10 +2,10 @@
 
 use kafkascope_report::{describe, stats};
 
-use super::answers::Facts;
-use super::target::Target;
+use super::facts::Facts;
 use super::writer::Writer;
 use crate::table::sheet::Sheet;
+use crate::table::target::Target;
 
 pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>) -> Sheet {
     let analysis = &examination.analysis;

@@ -13,7 +13,8 @@ use kafkascope_findings::Severity;
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_index::Forgotten;
 
-use super::answers::{Answer, Examiner, Job, Question};
+use super::answers::{Answer, Job, Question};
+use super::facts::Examiner;
 use super::pace::Pace;
 use super::{Context, Readiness, View, ViewKind};
 use crate::clock::Clock;

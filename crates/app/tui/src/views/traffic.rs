@@ -13,12 +13,12 @@ use kafkascope_index::histogram::{Bucket, Histogram, Intervals};
 use kafkascope_index::{Entry, Forgotten, MessageIndex, Step, Wanted};
 use kafkascope_models::stats::round_lengths;
 
-use super::target::Target;
 use super::{Context, Readiness, View};
 use crate::following::Following;
 use crate::input::place::message_at;
 use crate::jobs::worker::{JobContext, Worker, Workers};
 use crate::table::Table;
+use crate::table::target::Target;
 
 /// The histogram of the listed messages. Its table has the intervals around the cursor.
 pub(crate) struct Traffic {

@@ -7,8 +7,8 @@ use kafkascope_document::{self as document, Block, FilledColumn, ListItem, Purpo
 use kafkascope_formats::document::cell;
 use ratatui::style::Style;
 
-use super::target::Target;
 use crate::table::sheet::{Cell, Column, Line, Row, Sheet};
+use crate::table::target::Target;
 
 /// Rows of a table at most, and before the rest is folded.
 pub(super) const MAX_ROWS: usize = 5000;

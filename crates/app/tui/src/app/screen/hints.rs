@@ -11,8 +11,8 @@ use crate::draw::layout::Pane;
 use crate::panes::buttons::Hint;
 use crate::panes::help;
 use crate::panes::tree::guides::Fold;
+use crate::table::target::Target;
 use crate::views::ViewKind;
-use crate::views::target::Target;
 
 impl App {
     /// Keys for the bottom line, the most useful first.

@@ -17,7 +17,7 @@ use super::guides::Fold;
 use crate::draw::text::{Pen, short_size};
 use crate::draw::theme::Theme;
 use crate::message::dissection::{Dissection, Look};
-use crate::panes::hex::Offsets;
+use crate::message::offsets::Offsets;
 
 const EQUALS: &str = " = ";
 /// A name gives way to this much of its value, and to all of a number.

@@ -12,7 +12,7 @@ use ratatui::style::Style;
 use crate::draw::theme::Theme;
 use crate::ladder::{Arrow, Fold, Generation, Ladder, LadderSubject, Lane};
 use crate::table::sheet::{Cell, Column, Line, Row, Sheet};
-use crate::views::target::Target;
+use crate::table::target::Target;
 
 /// Columns of times, gaps, and the text after the arrows.
 const TIME: usize = 13;

@@ -15,8 +15,8 @@ use ratatui::style::Style;
 use crate::draw::theme::Theme;
 use crate::message::pattern::Pattern;
 use crate::table::sheet::{Cell, Column, Row, Sheet, Source};
+use crate::table::target::Target;
 use crate::views::Context;
-use crate::views::target::Target;
 
 /// Notes that say how a packet was captured, or that a connection was idle.
 const HARMLESS: [&str; 4] = ["generated", "second copy", "keep-alive", "reassembled from IP fragments"];

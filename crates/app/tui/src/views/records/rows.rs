@@ -20,8 +20,8 @@ use kafkascope_render::regions::Region;
 
 use crate::draw::theme::Theme;
 use crate::table::sheet::{Cell, Column, Row, Sheet, Source};
+use crate::table::target::Target;
 use crate::views::Context;
-use crate::views::target::Target;
 
 /// The number of the column with the offsets.
 pub(crate) const OFFSET: usize = 4;

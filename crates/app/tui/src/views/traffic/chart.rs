@@ -15,8 +15,8 @@ use super::Traffic;
 use crate::draw::theme::Theme;
 use crate::panes::list::ListPane;
 use crate::table::sheet::{Cell, Column, Row, Sheet};
+use crate::table::target::Target;
 use crate::views::Context;
-use crate::views::target::Target;
 
 /// A column of numbers with their bars.
 struct Series {

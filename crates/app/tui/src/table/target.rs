@@ -7,10 +7,6 @@ use kafkascope_findings::Finding;
 use kafkascope_index::records::Run;
 use kafkascope_report::stats::ConnectionTable;
 
-use super::{connections, findings};
-use crate::draw::theme::Theme;
-use crate::table::sheet::Line;
-
 #[derive(Debug, Clone, Default)]
 pub(crate) enum Target {
     /// No filter can select what the row is about.
@@ -87,15 +83,6 @@ impl Target {
             Self::Packet(number, _) => Some(*number),
             Self::Finding(finding) => finding.packets.first().map(|mark| mark.packet),
             Self::Connection(table, row) => table.keys().get(*row)?.packets.first().copied(),
-            _ => None,
-        }
-    }
-
-    /// A title and lines for the space below the table.
-    pub(crate) fn details(&self, width: usize, theme: Theme) -> Option<(String, Vec<Line>)> {
-        match self {
-            Self::Finding(finding) => Some(findings::details(finding, width, theme)),
-            Self::Connection(table, row) => Some(connections::details(table, *row, width, theme)),
             _ => None,
         }
     }
