@@ -1,165 +1,85 @@
-//! One open document: its panes, its input and its workers, and what actions do to them.
+//! One open document. It owns the [components](crate::components), and decides which of them gets an action.
 //!
-//! The modules below carry out the actions of one subject each. [`updating`] takes over what the workers have found, and
-//! [`screen`] only reads.
+//! [`keys`] and [`mouse`] bring the user's input here, [`routing`] passes on what the components ask for, and
+//! [`updating`] lets them take the results of their workers. No other module can change an `App`.
 
-use std::collections::BTreeSet;
+mod keys;
+mod mouse;
+mod routing;
+mod updating;
+
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use kafkascope_base::text::sanitize;
 use kafkascope_config::action::{Action, Motion};
-use kafkascope_config::keys::Keymap;
 use kafkascope_config::screen::{Arrangement, Background};
-use kafkascope_formats::time_format::TimeFormat;
-use kafkascope_index::{Forgotten, Step};
-use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_query::filter::Filter;
+use kafkascope_index::Forgotten;
 use ratatui::layout::Rect;
 
-use self::changing::Changing;
-pub(crate) use self::dialogs::Mode;
-use self::drilling::Stop;
-use self::pasted::PastedPanes;
-use self::reading::Reading;
-use self::renaming::Renaming;
-use self::tabling::Scans;
 use crate::clock::Clock;
+use crate::components::context::{Context, PastedPanes};
+use crate::components::dialogs::Dialogs;
+use crate::components::input::Input;
+use crate::components::inspector::Inspector;
+use crate::components::list::List;
+use crate::components::mode::Mode;
+use crate::components::request::{DialogRequest, Request, Requests, TablesRequest, notify};
+use crate::components::tables::Tables;
 use crate::document::{Contents, Document, FirstInput};
 use crate::draw::layout::{Layout, Pane, Panes};
 use crate::draw::theme::Theme;
 use crate::event::Effect;
-use crate::following::Following;
-use crate::input::prompt::{History, Question};
-use crate::input::seen::{Collector, SeenValues};
+use crate::input::prompt::Question;
 use crate::input::typeahead::Typeahead;
-use crate::input_progress::InputProgress;
-use crate::jobs::copying::{self, CopyJob, CopyReply};
-use crate::jobs::decoders::Decoders;
-use crate::jobs::filter::{self, ActiveFilter};
-use crate::jobs::last_search::Search;
-use crate::jobs::marking::Marking;
-use crate::jobs::opening::Opening;
-use crate::jobs::resent::Resent;
-use crate::jobs::save::Saver;
-use crate::jobs::sort::{self, SortBy, SortJob};
 use crate::jobs::source::Source;
-use crate::jobs::worker::{Worker, Workers};
-use crate::leave_request::LeaveRequest;
-use crate::navigation::Navigation;
+use crate::jobs::worker::Workers;
+use crate::leave_request::{LeaveRequest, Typed};
 use crate::panes::help::Help;
-use crate::panes::list::ListPane;
-use crate::panes::view::MessagePanes;
-use crate::saving::Saves;
-use crate::views::{Readiness, View, ViewKind, Views};
-use crate::{Index, Options, Subject};
+use crate::pasted::Pasted;
+use crate::screen::{Notice, Screen};
+use crate::{Index, Options};
 
-mod changing;
-mod columns;
-mod dialogs;
-mod drilling;
-mod escaping;
-mod export;
-mod filtering;
-mod forgetting;
-mod inspecting;
-mod leaving;
-mod live;
-mod mouse;
-mod navigation;
-mod packet_panes;
-mod pasted;
-mod reading;
-mod renaming;
-mod screen;
-mod searching;
-mod sorting;
-mod tabling;
-mod typeahead;
-mod updating;
-mod viewing;
+/// What the user is told if the filter of the command line meets bytes without a capture.
+const UNUSED_FILTER: &str = "the filter isn't applied, because filtering needs a capture";
 
 /// An open document.
-#[allow(clippy::struct_excessive_bools, reason = "they are unrelated")]
-pub(super) struct App {
-    pub(super) index: Arc<Index>,
-    /// The messages of that index, or else pasted bytes.
-    source: Source,
-    pasted: PastedPanes,
-    opening: Opening,
-    decoding: DecodeOptions<'static>,
-    subject: Subject,
-    keymap: Keymap,
-    pub(super) theme: Theme,
-    pub(super) panes: Panes,
-    pub(super) list: ListPane,
-    pub(super) message: MessagePanes<'static>,
-    pub(super) input: InputProgress,
-    following: Following,
-    /// What the index no longer has, as far as the panes have dropped it too.
-    forgotten: Forgotten,
-    pub(super) navigation: Navigation,
-    pub(super) views: Views,
-    /// The places that `Enter` has led down from, the latest at the end.
-    trail: Vec<Stop>,
-    scans: Scans,
-    pub(super) search: Search,
-    marking: Marking,
-    changing: Changing,
-    pub(super) filter: ActiveFilter,
-    seen: Seen,
-    resent: Resent,
-    pub(super) sorting: Sorting,
-    pub(super) saves: Saves,
-    copying: Worker<CopyJob, CopyReply>,
-    reading: Reading,
-    decoders: Decoders,
-    history: History,
-    pub(super) mode: Mode,
-    pub(super) typeahead: Typeahead,
+pub(crate) struct App {
+    context: Context,
+    list: List,
+    inspector: Inspector,
+    tables: Tables,
+    dialogs: Dialogs,
+    input: Input,
+    typeahead: Typeahead,
     /// Shown until the next key.
-    pub(super) notice: Option<Notice>,
-    pub(super) has_mouse: bool,
+    notice: Option<Notice>,
+    has_mouse: bool,
     /// The user has pressed a key or used the mouse.
     is_touched: bool,
-    /// The last action was a request to suspend, which got a warning.
-    has_warned_of_suspending: bool,
     /// A worker has panicked, so results may be missing for good.
-    is_impaired: bool,
-    renaming: Renaming,
+    has_panicked: bool,
     workers: Workers,
-    window: Rect,
-    /// The time of the current update.
-    clock: Clock,
     /// What the current update asks of the shell.
     effects: Vec<Effect>,
-    /// Set when the document can be left, until the update ends.
-    leave_request: Option<LeaveRequest>,
 }
 
-/// Values that occur in the capture, as suggestions for filters.
-pub(super) struct Seen {
-    pub(super) worker: Worker<(), SeenValues>,
-    values: SeenValues,
+/// What the tables read of an [`App`]. A method would borrow the tables as well, so that they couldn't change.
+macro_rules! around {
+    ($app:ident) => {
+        $crate::components::tables::Around {
+            context: &$app.context,
+            input: $app.input.progress(),
+            list: &$app.list,
+            inspector: &$app.inspector,
+        }
+    };
 }
-
-/// The order of the list, and rows that the user has selected.
-pub(super) struct Sorting {
-    pub(super) worker: Worker<SortJob, Vec<u64>>,
-    by: Option<SortBy>,
-    pub(super) rows: BTreeSet<u64>,
-}
-
-/// A short text in the bottom line.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Notice {
-    pub(super) text: String,
-    is_error: bool,
-}
+use around;
 
 impl App {
     /// Creates the state for an input whose messages go into an empty index.
-    pub(super) fn new(
+    pub(crate) fn new(
         options: &Options,
         theme: Theme,
         index: Arc<Index>,
@@ -167,311 +87,299 @@ impl App {
         window: Rect,
         now: Instant,
     ) -> Self {
-        let (config, decoding) = (&options.config, options.decoding);
+        let config = &options.config;
         let workers = Workers::new(Arc::clone(&index));
         let source = match &input {
             FirstInput::Open(Document { contents: Contents::Bytes(pasted), .. }) => Source::Pasted(Arc::clone(pasted)),
             _ => Source::Capture(Arc::clone(&index)),
         };
-        let filter =
-            workers.add("filtering", move |index, filter, context| filter::filter(index, decoding, filter, context));
-        let sorter = workers.add("sorting", |index, job, context| sort::sort(index, &job, context));
-        let mut collector = Collector::default();
-        let seen = workers.add("collecting suggestions", move |index, (), context| {
-            context.reply(collector.update(index, || context.is_cancelled()));
-        });
-        let zone = options.zone.clone();
-        let saver = workers.add("saving", move |index, job, context| {
-            Saver { index, decoding, zone: zone.clone() }.run(&job, context);
-        });
-        let copying = source.worker(&workers, "copying", move |source, job, context| {
-            copying::render(source, decoding, job, context);
-        });
-        let mut app = Self {
-            pasted: PastedPanes::default(),
-            opening: Opening::new(&options.input.hints, decoding, &workers),
-            decoding,
+        let context = Context {
+            index,
+            forgotten: Forgotten::default(),
+            source,
+            decoding: options.decoding,
             subject: options.subject.clone(),
             keymap: config.keymap.clone(),
             theme,
+            window,
             panes: Panes::new(Layout { arrangement: config.arrangement, detail: config.detail, ..Layout::default() }),
-            list: ListPane::new(config.columns.clone(), config.time, options.zone.clone()),
-            message: MessagePanes::default(),
-            input: InputProgress::new(Arc::clone(&index), &options.subject, options.input.clone(), &workers),
-            following: Following::default(),
-            forgotten: Forgotten::default(),
-            navigation: Navigation::default(),
-            views: Views::new(options, theme, Arc::clone(&index), &workers),
-            trail: Vec::new(),
-            scans: Scans::new(decoding, &workers),
-            search: Search::new(&source, decoding, &workers),
-            marking: Marking::new(&workers),
-            changing: changing::worker(decoding, &workers),
-            filter: ActiveFilter::new(filter),
-            seen: Seen { worker: seen, values: SeenValues::default() },
-            sorting: Sorting { worker: sorter, by: None, rows: BTreeSet::new() },
-            resent: Resent::new(decoding, &workers),
-            saves: Saves::new(saver),
-            copying,
-            reading: Reading::new(&source, decoding, &workers),
-            decoders: Decoders::new(options, &source, &workers),
-            history: History::default(),
-            mode: Mode::Normal,
+            pasted: PastedPanes::default(),
+            clock: Clock::at(now),
+        };
+        let mut app = Self {
+            list: List::new(options, &context.source, &workers),
+            inspector: Inspector::new(options, &context.source, &workers),
+            tables: Tables::new(options, &context, &workers),
+            dialogs: Dialogs::new(options, &workers),
+            input: Input::start(input, options, &context, &workers),
             typeahead: Typeahead::default(),
             notice: None,
             has_mouse: config.mouse,
             is_touched: false,
-            has_warned_of_suspending: false,
-            is_impaired: false,
-            renaming: Renaming::default(),
-            window,
-            clock: Clock::at(now),
-            effects: vec![Effect::Watch(Arc::clone(&index))],
-            leave_request: None,
+            has_panicked: false,
+            effects: vec![Effect::Watch(Arc::clone(&context.index))],
             workers,
-            source,
-            index,
+            context,
         };
-        app.message.hex.width = config.hex_width;
-        app.start(input, options.filter.clone());
+        if let Some(pasted) = app.context.source.pasted().cloned() {
+            app.start_pasted(&pasted, options);
+        } else {
+            let requests = app.list.set_filter(options.filter.clone(), &app.context);
+            app.handle(requests);
+        }
         app
     }
 
-    fn start(&mut self, input: FirstInput, filter: Option<Filter>) {
-        match input {
-            FirstInput::Awaited(document) => self.opening.first.start(document),
-            FirstInput::Open(Document { contents: Contents::Captures(captures), control, .. }) => {
-                self.input.start(captures, control);
-            }
-            FirstInput::Open(Document { contents: Contents::Bytes(pasted), .. }) => {
-                if filter.is_some() {
-                    self.fail(leaving::UNUSED_FILTER);
-                }
-                return self.start_pasted(&pasted);
-            }
+    /// Starts at the first wrong byte, if there is one.
+    fn start_pasted(&mut self, pasted: &Pasted<'_>, options: &Options) {
+        if options.filter.is_some() {
+            self.notice = Some(Notice::error(UNUSED_FILTER));
         }
-        self.set_filter(filter);
+        self.list.start_pasted(pasted);
+        if pasted.first_malformed.is_some() {
+            self.context.panes.focus(Pane::Hex);
+        } else if pasted.len() == 1 {
+            self.context.panes.focus(Pane::Tree);
+        }
     }
 
+    /// The components as the user sees them.
+    pub(crate) fn screen(&self) -> Screen<'_> {
+        Screen {
+            context: &self.context,
+            list: &self.list,
+            inspector: &self.inspector,
+            tables: &self.tables,
+            mode: self.dialogs.mode(),
+            input: self.input.progress(),
+            saves: self.input.saves(),
+            typeahead: &self.typeahead,
+            notice: self.notice.as_ref(),
+            has_panicked: self.has_panicked,
+        }
+    }
+
+    /// Runs an action. What covers the list and its message may give the action a meaning of its own.
     fn act(&mut self, action: Action) {
-        self.has_warned_of_suspending &= action == Action::Suspend;
-        if self.act_while_reading(action)
-            || self.act_on_pasted(action)
-            || self.act_on_view(action)
-            || self.act_on_packet(action)
-        {
-            return;
-        }
+        self.input.note_action(action);
+        let requests = self
+            .inspector
+            .act_in_overlay(action, &self.context, &self.list, self.input.progress())
+            .or_else(|| self.act_on_pasted(action))
+            .or_else(|| self.tables.act(action, around!(self)))
+            .or_else(|| self.inspector.act_on_packet(action, &self.context))
+            .unwrap_or_else(|| self.act_as_usual(action));
+        self.handle(requests);
+    }
+
+    /// Runs an action if pasted bytes are shown. Returns `None` if it's the same as for a capture.
+    fn act_on_pasted(&mut self, action: Action) -> Option<Requests> {
+        self.context.source.pasted()?;
+        self.context.pasted.was_in_list |= self.context.has_focus(Pane::List) && self.context.source.len() > 1;
         match action {
-            Action::Show(view) => self.show(view),
-            Action::Move(motion) => self.motion(motion),
-            Action::NextPane => self.panes.focus_next(true),
-            Action::PreviousPane => self.panes.focus_next(false),
-            Action::Open if self.panes.focus != Pane::Tree => self.panes.focus(Pane::Tree),
-            Action::Toggle if self.panes.focus == Pane::List => self.toggle_row(),
-            Action::ToggleAll if self.panes.focus == Pane::List => self.panes.focus(Pane::Tree),
-            Action::Open => self.open_selected_node(),
-            Action::View => self.view_value(),
-            Action::SelectRange => self.toggle_range(),
-            Action::SideBySide => self.show_exchange(),
-            Action::Compare => self.compare_with_mark(),
-            Action::Sort => self.sort(SortBy::next(self.sorting.by)),
-            Action::Toggle => {
-                if let Some(view) = self.message.shown_mut() {
-                    view.tree.toggle(&view.message);
-                }
+            Action::Escape if self.screen().escape_closes_paste() => Some(self.act_as_usual(Action::Quit)),
+            Action::Save if !self.inspector.panes().has_changed_copy() => {
+                let key = self.context.first_key(Action::Copy).unwrap_or_else(|| "copy".to_owned());
+                Some(notify(format!("saving messages needs a capture; {key} and a capital letter saves bytes or JSON")))
             }
-            Action::ToggleAll => {
-                if let Some(view) = self.message.shown_mut() {
-                    view.tree.toggle_all(&view.message);
-                }
-            }
-            Action::Escape => self.escape(),
-            Action::Back => self.back(),
-            Action::GoTo if self.panes.focus == Pane::Hex => self.ask(Question::Offset, ""),
-            Action::GoTo => self.ask(Question::Message, ""),
-            Action::NextMessage => self.move_in_list(Motion::Down),
-            Action::PreviousMessage => self.move_in_list(Motion::Up),
-            Action::Packet => self.cross(),
-            Action::Pair => self.go_to_counterpart(),
-            Action::NextProblem => self.next_problem(Step::Forward),
-            Action::PreviousProblem => self.next_problem(Step::Backward),
-            Action::NextInConnection => self.next_in_connection(Step::Forward),
-            Action::PreviousInConnection => self.next_in_connection(Step::Backward),
-            Action::SetMark => self.mode = Mode::Mark { go: false },
-            Action::GoToMark => self.mode = Mode::Mark { go: true },
-            Action::Page => self.panes.toggle_page(),
-            Action::Theme => self.switch_theme(None),
-            Action::Set => self.ask_for_change(),
-            Action::Zoom => self.panes.layout.zoomed = !self.panes.layout.zoomed,
-            Action::CycleLayout => {
-                self.panes.layout.zoomed = false;
-                self.panes.layout.is_page = false;
-                let next = self.panes.layout.next(self.panes.areas.window());
-                self.panes.layout.arrangement = next;
-                self.notify(next.map_or("layout chosen by window size", Arrangement::name));
-            }
-            Action::Narrower => self.report(|app| app.panes.widen_tree(-40)),
-            Action::Wider => self.report(|app| app.panes.widen_tree(40)),
-            Action::Taller => self.report(|app| app.panes.heighten_list(50)),
-            Action::Shorter => self.report(|app| app.panes.heighten_list(-50)),
-            Action::Detail => self.panes.layout.detail = !self.panes.layout.detail,
-            Action::NextBuffer => self.switch_buffer(),
-            Action::Repair => self.next_repair(),
-            Action::HexWidth => self.next_hex_width(),
-            Action::Offsets => {
-                let is_packet = self.message.packet.is_some();
-                self.message.hex.offsets = self.message.hex.offsets.next(is_packet);
-                self.notify(self.message.hex.offsets.name(is_packet));
-            }
-            Action::TimeFormat => self.next_time_format(),
-            Action::Columns => self.mode = Mode::ColumnMenu,
-            Action::FieldColumn => self.toggle_selected_field(),
-            Action::Mouse => self.toggle_mouse(),
-            Action::Stop => self.set_capturing(false),
-            Action::Start => self.set_capturing(true),
-            Action::Follow => self.toggle_follow(),
-            Action::Pause => self.toggle_pause(),
-            Action::Help => self.mode = Mode::Help(Help::new(self.help_subject())),
+            _ => self.context.refuse_without_capture(action),
+        }
+    }
+
+    /// Gives an action to its component. Those for the window as a whole are carried out here.
+    fn act_as_usual(&mut self, action: Action) -> Requests {
+        let is_in_list = self.context.has_focus(Pane::List);
+        let panes = &mut self.context.panes;
+        match action {
+            Action::Open if panes.focus != Pane::Tree => panes.focus(Pane::Tree),
+            Action::Move(Motion::Right) | Action::ToggleAll if is_in_list => panes.focus(Pane::Tree),
+            Action::Move(_) | Action::Toggle if is_in_list => return self.list.act(action, &self.context),
+            Action::NextMessage
+            | Action::PreviousMessage
+            | Action::Sort
+            | Action::Back
+            | Action::Pair
+            | Action::NextInConnection
+            | Action::PreviousInConnection
+            | Action::SetMark
+            | Action::GoToMark
+            | Action::Columns
+            | Action::Filter => return self.list.act(action, &self.context),
+            Action::Move(_)
+            | Action::Toggle
+            | Action::ToggleAll
+            | Action::Open
+            | Action::View
+            | Action::SelectRange
+            | Action::NextBuffer
+            | Action::Offsets
+            | Action::SideBySide
+            | Action::Compare
+            | Action::Set
+            | Action::Repair
+            | Action::Copy
+            | Action::NextProblem
+            | Action::PreviousProblem
+            | Action::SearchNext
+            | Action::SearchPrevious
+            | Action::Include
+            | Action::Exclude
+            | Action::FieldColumn => return self.inspector.act(action, &self.context, &self.list),
+            Action::Cancel => return self.cancel().unwrap_or_else(|| self.act_as_usual(Action::Quit)),
+            Action::Stop
+            | Action::Start
+            | Action::Follow
+            | Action::Pause
+            | Action::Suspend
+            | Action::Save
+            | Action::Quit => return self.input.act(action, &self.context, &self.list),
+            Action::Show(view) => return TablesRequest::Show(view).into(),
+            Action::Packet => return TablesRequest::SwitchPacketAndMessage.into(),
+            Action::GoTo if panes.focus == Pane::Hex => return DialogRequest::Ask(Question::Offset).into(),
+            Action::GoTo => return DialogRequest::Ask(Question::Message).into(),
+            Action::Search => return DialogRequest::Ask(Question::Search).into(),
+            Action::Help => return Mode::Help(Help::new(self.screen().help_subject())).into(),
+            Action::Escape => return self.escape(),
+            Action::NextPane => panes.focus_next(true),
+            Action::PreviousPane => panes.focus_next(false),
+            Action::Page => panes.toggle_page(),
+            Action::Zoom => panes.layout.zoomed = !panes.layout.zoomed,
+            Action::Detail => panes.layout.detail = !panes.layout.detail,
+            Action::CycleLayout => return notify(next_arrangement(panes)),
+            Action::Narrower => return explain(panes.widen_tree(-40)),
+            Action::Wider => return explain(panes.widen_tree(40)),
+            Action::Taller => return explain(panes.heighten_list(50)),
+            Action::Shorter => return explain(panes.heighten_list(-50)),
+            Action::HexWidth => return self.next_hex_width(),
+            Action::TimeFormat => return self.list.next_time_format(self.tables.shown()),
+            Action::Theme => return self.switch_theme(None),
+            Action::Mouse => return self.toggle_mouse(),
             Action::Redraw => self.effects.push(Effect::Clear),
-            Action::Suspend => self.suspend(),
-            Action::Cancel if self.cancel() => {}
-            Action::Cancel | Action::Quit => self.quit(),
-            Action::Search => self.ask(Question::Search, ""),
-            Action::SearchNext => self.search_next(true),
-            Action::SearchPrevious => self.search_next(false),
-            Action::Filter => {
-                let text = self.filter.text.clone().unwrap_or_default();
-                self.ask(Question::Filter, &text);
-                self.seen.worker.start(());
-            }
-            Action::Include => self.filter_by_selection(false),
-            Action::Exclude => self.filter_by_selection(true),
-            Action::Copy => self.open_copy_menu(),
-            Action::Save => self.open_save_menu(),
         }
+        Requests::none()
     }
 
-    /// Shows a text in the bottom line.
-    fn notify(&mut self, text: impl Into<String>) {
-        self.notice = Some(Notice { text: sanitize(&text.into()), is_error: false });
-    }
-
-    /// Shows an error in the bottom line.
-    pub(super) fn fail(&mut self, text: impl Into<String>) {
-        self.notice = Some(Notice { text: sanitize(&text.into()), is_error: true });
-    }
-
-    /// Explains why something isn't possible.
-    fn report(&mut self, run: impl FnOnce(&mut Self) -> Result<(), &'static str>) {
-        if let Err(reason) = run(self) {
-            self.notify(reason);
-        }
-    }
-
-    fn motion(&mut self, motion: Motion) {
-        let (areas, hex) = (self.panes.areas, self.message.hex);
-        match (self.panes.focus, self.message.shown_mut()) {
-            (Pane::List, _) if motion == Motion::Right => self.panes.focus(Pane::Tree),
-            (Pane::List, _) => self.move_in_list(motion),
-            (Pane::Tree, Some(view)) => {
-                view.tree.apply(&view.message, motion, areas.tree.height);
-                view.sync_hex();
-                self.message.remember_field();
-            }
-            (Pane::Hex, Some(view)) => {
-                view.hex.apply(&view.message, motion, areas.hex, hex);
-                view.sync_tree(areas.tree.height);
-                self.message.remember_field();
-            }
-            (_, None) => {}
-        }
-    }
-
-    fn move_in_list(&mut self, motion: Motion) {
-        let (len, height) = (self.list.len(), self.list_height());
-        self.list.scroll.apply(motion, len, height);
-        self.follow_if_at_end(motion, (self.list.scroll.cursor + 1, len));
-    }
-
-    fn next_hex_width(&mut self) {
-        self.message.hex.width = self.message.hex.width.next();
+    fn next_hex_width(&mut self) -> Requests {
+        self.inspector.next_hex_width();
         self.divide_window();
-        let (hex, area) = (self.message.hex, self.panes.areas.hex);
-        let shown = match self.message.shown() {
-            Some(view) if !area.is_empty() => Some(view.hex.bytes_per_row(&view.message, area, hex)),
-            _ => None,
-        };
-        self.notify(hex.width.describe(shown));
-    }
-
-    fn next_time_format(&mut self) {
-        let mut name = self.list.next_time_format();
-        // Their rows have no previous message.
-        if self.list.time == TimeFormat::Delta
-            && matches!(self.views.shown, ViewKind::Traffic | ViewKind::Records | ViewKind::Packets)
-        {
-            name = self.list.next_time_format();
-        }
-        self.notify(name);
+        notify(self.inspector.describe_hex_width(&self.context))
     }
 
     /// Switches to the theme for a background, or else to the other one.
-    fn switch_theme(&mut self, wanted: Option<Background>) {
-        if !self.theme.has_colors() {
-            return self.notify("colors are off, so there is only one theme");
+    fn switch_theme(&mut self, wanted: Option<Background>) -> Requests {
+        let theme = &mut self.context.theme;
+        if !theme.has_colors() {
+            return notify("colors are off, so there is only one theme");
         }
-        let other = if self.theme.background == Background::Dark { Background::Light } else { Background::Dark };
-        self.theme.background = wanted.unwrap_or(other);
-        let name = if self.theme.background == Background::Dark { "dark" } else { "light" };
-        self.notify(format!("{name} theme; for a {name} terminal, put theme = \"{name}\" into the settings"));
+        let other = if theme.background == Background::Dark { Background::Light } else { Background::Dark };
+        theme.background = wanted.unwrap_or(other);
+        let name = if theme.background == Background::Dark { "dark" } else { "light" };
+        notify(format!("{name} theme; for a {name} terminal, put theme = \"{name}\" into the settings"))
     }
 
-    fn toggle_mouse(&mut self) {
+    fn toggle_mouse(&mut self) -> Requests {
         self.has_mouse = !self.has_mouse;
         self.effects.push(Effect::SetMouse(self.has_mouse));
-        self.notify(if self.has_mouse { "mouse on" } else { "mouse off: select text as usual" });
+        notify(if self.has_mouse { "mouse on" } else { "mouse off: select text as usual" })
     }
 
-    /// Stops the first work that is running, and returns whether there was any. Incomplete results are discarded,
-    /// because they would look complete.
-    fn cancel(&mut self) -> bool {
-        if !self.cancel_awaited_work() {
-            return self.cancel_save();
+    pub(crate) fn context(&self) -> &Context {
+        &self.context
+    }
+
+    pub(crate) fn has_mouse(&self) -> bool {
+        self.has_mouse
+    }
+
+    /// Puts this UI of pasted bytes above another one, whose files must not be overwritten meanwhile.
+    pub(crate) fn cover(&mut self, below: &App) {
+        self.context.pasted.is_above = true;
+        self.context.pasted.covers_live = below.screen().live_line().is_some();
+        self.context.subject.inputs.clone_from(&below.context.subject.inputs);
+    }
+
+    /// Keeps the settings that the user has changed while pasted bytes covered this document.
+    pub(crate) fn uncover(&mut self, above: &App) {
+        self.has_mouse = above.has_mouse;
+        self.context.theme = above.context.theme;
+    }
+
+    /// Takes the keys that were typed for this document, and what the previous one has left to say.
+    pub(crate) fn take_over(&mut self, typed: VecDeque<Typed>, notice: Option<String>) {
+        self.is_touched |= !typed.is_empty();
+        self.typeahead.extend(typed);
+        if let Some(notice) = notice {
+            self.handle(notify(notice));
         }
-        self.notify("cancelled");
-        true
     }
 
-    /// Like [`App::cancel`], for the work that keys can wait for.
-    fn cancel_awaited_work(&mut self) -> bool {
-        if self.saves.leave_request().is_some() {
-            self.saves.cancel();
-        } else if self.awaited().is_some() {
-            self.opening.file.cancel();
-            self.opening.paste.cancel();
-            self.copying.cancel();
-            self.changing.cancel();
-        } else if self.search.worker.is_busy() {
-            self.search.worker.cancel();
-        } else if self.reading.worker.is_busy() {
-            self.reading.worker.cancel();
-        } else if self.sorting.worker.is_busy() {
-            self.sort(None);
-        } else if self.cancel_scan() {
-        } else if self.is_filling() {
-            self.set_filter(None);
-        } else if !self.views.shown.is_list() && self.readiness().1 != Readiness::Complete {
-            self.views.view_mut().into_iter().for_each(View::cancel);
-            self.show(ViewKind::Messages);
-        } else {
-            return false;
+    /// Leaves the document as soon as nothing is lost by that.
+    pub(crate) fn leave(&mut self, request: LeaveRequest) {
+        self.handle(Request::Leave(request));
+    }
+
+    /// Takes the request to leave that nothing delays any more, with all keys that follow it.
+    pub(crate) fn take_leave_request(&mut self) -> Option<LeaveRequest> {
+        let mut request = self.input.take_granted_leave()?;
+        request.typed.extend(self.typeahead.take_typed());
+        Some(request)
+    }
+
+    /// What the user has to know when the document is replaced.
+    pub(crate) fn what_ends_with_it(&self) -> Option<String> {
+        if self.context.subject.proxy.is_some() {
+            return Some("the proxy still forwards, but its traffic is no longer shown or saved".to_owned());
         }
-        true
+        if let Some(recording) = &self.context.subject.recording {
+            return Some(format!("the recording to {} has ended", recording.name));
+        }
+        (self.input.was_no_capture() && self.list.filter().text.is_some()).then(|| UNUSED_FILTER.to_owned())
     }
 
-    /// Visible rows of the list.
-    fn list_height(&self) -> u64 {
-        self.panes.areas.list.height.saturating_sub(1).into()
+    /// Prepares for the end that a signal has asked for. Returns the files of the running and the waiting saves.
+    pub(crate) fn finish_saves(&mut self) -> Vec<String> {
+        self.typeahead.keep_only_saves();
+        self.input.keep_outcomes();
+        self.input.saves().target().into_iter().chain(self.typeahead.targets()).map(ToString::to_string).collect()
     }
+
+    /// How the saves have ended since [`App::finish_saves`].
+    pub(crate) fn take_save_outcomes(&mut self) -> Vec<Result<String, String>> {
+        self.input.take_outcomes()
+    }
+
+    /// What is lost if the document is closed now.
+    pub(crate) fn loss(&self) -> Option<String> {
+        self.input.loss()
+    }
+
+    /// Ends the input. The work on it ends when the document is dropped.
+    pub(crate) fn close(&mut self) -> Vec<Effect> {
+        self.input.progress().close();
+        self.take_effects()
+    }
+}
+
+#[cfg(test)]
+impl App {
+    pub(crate) fn theme_mut(&mut self) -> &mut Theme {
+        &mut self.context.theme
+    }
+
+    pub(crate) fn inspector_mut(&mut self) -> &mut Inspector {
+        &mut self.inspector
+    }
+}
+
+/// Arranges the panes in the next way, and returns its name.
+fn next_arrangement(panes: &mut Panes) -> &'static str {
+    panes.layout.zoomed = false;
+    panes.layout.is_page = false;
+    panes.layout.arrangement = panes.layout.next(panes.areas.window());
+    panes.layout.arrangement.map_or("layout chosen by window size", Arrangement::name)
+}
+
+/// Says why something isn't possible.
+fn explain(outcome: Result<(), &'static str>) -> Requests {
+    outcome.err().map_or_else(Requests::none, notify)
 }

@@ -42,12 +42,6 @@ impl Following {
         self.set(false);
     }
 
-    pub(crate) fn stop_if(&mut self, condition: bool) {
-        if condition {
-            self.stop();
-        }
-    }
-
     /// How many of the messages have arrived since it was stopped. `None` if it isn't stopped.
     pub(crate) fn arrived(&self, total: u64) -> Option<u64> {
         (self.state == State::Stopped).then(|| total.saturating_sub(self.seen))

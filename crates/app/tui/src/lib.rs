@@ -2,7 +2,7 @@
 //!
 //! It is one loop. The [`shell`] turns keys, signals, timers and the results of [`jobs`] into [events](event), passes each
 //! to [`Ui::update`](ui::Ui::update), and carries out the effects that come back. Drawing changes nothing. Each open
-//! document is an [`App`](app::App), which keys change through one table of [actions](kafkascope_config::action).
+//! document is an [`App`](app::App), which passes the [actions](kafkascope_config::action) of keys to its [`components`].
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
@@ -18,6 +18,7 @@ use kafkascope_query::zone::Zone;
 
 mod app;
 mod clock;
+mod components;
 mod document;
 mod draw;
 mod event;
@@ -33,6 +34,7 @@ mod panes;
 mod pasted;
 mod proxy_info;
 mod saving;
+mod screen;
 mod shell;
 mod table;
 mod terminal;

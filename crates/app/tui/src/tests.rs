@@ -55,6 +55,7 @@ mod searching;
 mod shell;
 mod simulation;
 mod sizes;
+mod state;
 mod tables;
 mod tasks;
 mod traffic;
@@ -143,7 +144,7 @@ impl TestUi {
 
     /// The selected row of the shown table, from 1, and the number of rows.
     fn place(&self) -> (u64, u64) {
-        self.app.views.view().unwrap().place()
+        self.app.views().view().unwrap().place()
     }
 
     /// Presses keys that copy something, and returns it.
@@ -162,11 +163,11 @@ impl TestUi {
     }
 
     fn shown(&self) -> &MessageView<'static> {
-        self.app.message.view.as_ref().unwrap()
+        self.app.message().view.as_ref().unwrap()
     }
 
     fn notice(&self) -> &str {
-        self.app.notice.as_ref().map_or("", |notice| &notice.text)
+        self.app.screen().notice.map_or("", |notice| &notice.text)
     }
 }
 

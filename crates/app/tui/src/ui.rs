@@ -8,6 +8,7 @@ use ratatui::layout::{Position, Rect};
 
 use crate::app::App;
 use crate::clock::Clock;
+use crate::components::request::notify;
 use crate::document::{Document, FirstInput};
 use crate::draw::theme::Theme;
 use crate::event::{Effect, Event, Exit};
@@ -88,8 +89,8 @@ impl Ui {
 
     /// Draws the window. Returns the position of the text cursor if there is one.
     pub(crate) fn draw(&self, buffer: &mut Buffer) -> Option<Position> {
-        let frame = self.app.draw(buffer);
-        self.app.theme.finish(buffer);
+        let frame = self.app.screen().draw(buffer);
+        self.app.context().theme.finish(buffer);
         frame.cursor
     }
 
@@ -117,7 +118,7 @@ impl Ui {
                     self.internal_error.get_or_insert(panic);
                 }
             }
-            Event::Copied { what, delivery } => self.app.report_copy(&what, delivery),
+            Event::Copied { what, delivery } => self.app.handle(notify(delivery.describe(&what))),
             // Each update looks at the index and at the time.
             Event::Indexed | Event::Timer => {}
         }
@@ -133,7 +134,7 @@ impl Ui {
         let mut lost: Vec<String> =
             self.unfinished_saves().iter().map(|file| format!("cancelled saving to {file}")).collect();
         let mut saved = Vec::new();
-        for outcome in self.apps().flat_map(|app| app.saves.take_outcomes()) {
+        for outcome in self.apps().flat_map(App::take_save_outcomes) {
             match outcome {
                 Ok(text) => saved.push(text),
                 Err(error) => lost.push(error),
@@ -152,8 +153,7 @@ impl Ui {
     /// Shows what follows a document that has nothing to lose.
     fn change_document(&mut self, leave_request: LeaveRequest, now: Instant, effects: &mut Vec<Effect>) {
         if let Some(mut below) = self.covered.take() {
-            below.has_mouse = self.app.has_mouse;
-            below.theme = self.app.theme;
+            below.uncover(&self.app);
             self.app = below;
             match leave_request.next {
                 Next::Nothing => self.app.take_over(leave_request.typed, leave_request.saved),
@@ -191,9 +191,9 @@ impl Ui {
             ..Subject::default()
         };
         let mut options = Options { subject, filter: None, ..self.options.clone() };
-        options.config.mouse = self.app.has_mouse;
-        let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.index.jobs()));
-        App::new(&options, self.app.theme, Arc::new(index), FirstInput::Open(document), self.window, now)
+        options.config.mouse = self.app.has_mouse();
+        let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.context().index.jobs()));
+        App::new(&options, self.app.context().theme, Arc::new(index), FirstInput::Open(document), self.window, now)
     }
 }
 

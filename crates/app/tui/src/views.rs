@@ -31,10 +31,9 @@ use self::records::Records;
 use self::reports::Reports;
 use self::traffic::Traffic;
 use super::clock::Clock;
+use super::components::request::Requests;
 use super::draw::theme::Theme;
-use super::following::Following;
 use super::input_progress::InputProgress;
-use super::jobs::exchanges::{self, Pairing};
 use super::jobs::filter::ActiveFilter;
 use super::jobs::worker::Workers;
 use super::panes::list::ListPane;
@@ -70,8 +69,8 @@ pub(super) trait View {
     /// The index has forgotten its oldest messages and packets. The view must drop all that it has of them.
     fn forget(&mut self, forgotten: Forgotten);
 
-    /// Runs an action that has a meaning of its own in this view. Returns what to tell the user, which may be empty.
-    fn act(&mut self, _: Action, _: &Context<'_, '_>, _: &mut Following) -> Option<String> {
+    /// Runs an action that has a meaning of its own in this view. Returns `None` for all others.
+    fn act(&mut self, _: Action, _: &Context<'_, '_>) -> Option<Requests> {
         None
     }
 
@@ -125,7 +124,6 @@ pub(super) fn details(target: &Target, width: usize, theme: Theme) -> Option<(St
 /// The views, and which of them is shown.
 pub(super) struct Views {
     pub(super) shown: ViewKind,
-    pub(super) exchanges: Pairing,
     pub(super) reports: Reports,
     folded: FoldedView,
     pub(super) ladder: LadderView,
@@ -165,11 +163,8 @@ impl Views {
                 context.reply(rows.read(&positions, Reader { index, decoding, go_on: &|_| true }));
             }))
         });
-        let pairing =
-            workers.add("pairing messages", |index, messages, context| exchanges::pair(index, &messages, context));
         Self {
             shown: ViewKind::default(),
-            exchanges: Pairing::new(pairing),
             reports: Reports::new(&examiner, workers),
             folded: FoldedView::new(decoding, workers),
             ladder: LadderView::new(decoding, workers),
@@ -236,7 +231,6 @@ impl Views {
 
     /// The index has forgotten its oldest messages and packets.
     pub(super) fn forget(&mut self, forgotten: Forgotten) {
-        self.exchanges.stop();
         for view in self.all() {
             view.forget(forgotten);
         }

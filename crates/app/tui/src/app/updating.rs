@@ -1,33 +1,29 @@
-//! What follows each event: takes over what the index and the workers have found, and lays out the panes.
+//! What follows each event: the components take what the index and the workers have found, and get their areas.
 
 use std::time::Instant;
 
-use kafkascope_base::text::sanitize;
-use kafkascope_protocol::values::FailureKind;
-use kafkascope_query::row::NO_RESPONSE;
+use kafkascope_config::action::ViewKind;
 use ratatui::layout::Rect;
 
-use super::pasted::wrong_byte;
-use super::screen::needs_status_line;
-use super::{App, Mode};
+use super::{App, around};
 use crate::clock::Clock;
-use crate::draw::layout::Demands;
+use crate::components::list::CursorRule;
+use crate::components::request::{Requests, TablesRequest, fail, notify};
+use crate::draw::layout::{Demands, Pane};
 use crate::event::Effect;
-use crate::message::offsets::MIN_DIGITS;
-use crate::panes::view::Destination;
-use crate::table::Table;
+use crate::screen::needs_status_line;
 
 impl App {
     /// Begins an update.
     pub(crate) fn set_time(&mut self, now: Instant) {
-        self.clock = Clock::at(now);
+        self.context.clock = Clock::at(now);
     }
 
     /// Brings the state up to date after an event, with the keys that no longer have to wait.
     pub(crate) fn update(&mut self, window: Rect) -> Vec<Effect> {
-        self.window = window;
+        self.context.window = window;
         self.refresh();
-        while self.leave_request.is_none() && self.replay_next() {
+        while !self.input.may_leave() && self.replay_next() {
             self.refresh();
         }
         self.take_effects()
@@ -39,94 +35,164 @@ impl App {
 
     /// When the state changes without any event.
     pub(crate) fn timer(&self) -> Option<Instant> {
-        self.clock.timer()
+        self.context.clock.timer()
     }
 
     /// Whether something visible isn't decoded yet.
     pub(crate) fn is_loading(&self) -> bool {
-        self.message.is_loading() || self.views.table().is_some_and(Table::is_loading) || self.decoders.rows.is_busy()
+        self.inspector.panes().is_loading() || self.tables.is_loading() || self.list.is_loading()
     }
 
     pub(crate) fn report_panic(&mut self, sentence: &str) {
-        self.is_impaired = true;
+        self.has_panicked = true;
         // They may have been typed for the result that is missing now.
         self.typeahead.clear();
-        self.fail(sentence);
+        self.handle(fail(sentence));
     }
 
-    /// Takes the results, and starts the work that the state asks for.
+    /// Takes the results, and starts the work that the state asks for. Each step sees what the earlier ones asked for.
     fn refresh(&mut self) {
-        self.take_opened();
-        self.take_input();
+        self.step(|app| app.input.take_opened());
+        self.step(Self::take_input);
         self.divide_window();
-        self.apply_topic_names();
-        self.take_filter_replies();
-        self.resent.update(&self.input);
-        self.take_sorted();
-        self.take_seen_values();
-        self.take_search_replies();
-        self.take_copied();
-        self.take_changed();
-        self.take_saved();
-        self.refresh_exchanges();
-        self.take_comparison();
+        self.step(|app| app.list.apply_topic_names(&app.context, app.input.progress()));
+        self.step(|app| app.list.take_matches(app.cursor_rule(), &app.context, app.input.progress()));
+        self.list.take_resent(self.input.progress());
+        self.step(|app| app.list.take_sorted());
+        self.dialogs.take_seen_values();
+        self.step(|app| app.list.take_search_replies(app.inspector.stays_in_changed_copy(&app.context), &app.context));
+        self.step(|app| app.inspector.take_copied());
+        self.step(|app| app.inspector.take_changed(&app.context));
+        self.step(|app| app.input.take_saved(app.typeahead.has_save(), &app.context));
+        if self.tables.shown() == ViewKind::Exchanges {
+            self.list.take_exchanges(&self.context, self.input.progress());
+        }
+        self.step(|app| app.inspector.take_comparison());
         // Results can move the focus, and with it a pane.
         self.divide_window();
-        self.refresh_views();
-        self.decode_selected();
+        self.refresh_tables();
+        self.step(Self::inspect_selected);
         self.take_decoded();
-        self.mark_matches();
+        self.inspector.mark_matches(&self.list);
         self.lay_out();
     }
 
-    fn take_input(&mut self) {
-        let news = self.input.update(&self.clock);
-        self.follow_forgetting();
-        self.count_messages();
-        if news.needs_repaint {
-            self.effects.push(Effect::Clear);
-        }
-        if let Some(error) = news.error {
-            self.fail(error);
-        }
+    fn step(&mut self, step: impl FnOnce(&mut Self) -> Requests) {
+        let requests = step(self);
+        self.handle(requests);
     }
 
-    pub(super) fn count_messages(&mut self) {
-        let total = self.source.pasted().map_or(self.input.messages(), |pasted| pasted.len());
-        self.list.messages.total = total.max(self.forgotten.messages);
-        self.following.update(self.input.description(), total);
+    fn take_input(&mut self) -> Requests {
+        let requests = self.input.update(&self.context);
+        self.step(Self::follow_forgetting);
+        self.list.count_messages(&self.context, self.input.progress());
+        requests
+    }
+
+    /// With a ring, the index forgets its oldest messages. The components then drop all that they have of them, even
+    /// during a pause. Only TCP figures and the counts of losses and faults still cover the whole capture.
+    fn follow_forgetting(&mut self) -> Requests {
+        let forgotten = self.context.index.forgotten();
+        if forgotten == self.context.forgotten {
+            return Requests::none();
+        }
+        let is_first = self.context.forgotten.messages == 0 && forgotten.messages > 0;
+        if is_first && self.notice.is_none() {
+            self.handle(notify("the oldest messages are forgotten from now on; the ring isn't affected"));
+        }
+        self.context.forgotten = forgotten;
+        self.tables.forget(forgotten);
+        self.list.forget(forgotten.messages)
     }
 
     /// Whether the cursor moves to new messages now. What is typed after `:` may be an offset in the selected one.
-    pub(super) fn moves_to_newest(&self) -> bool {
-        self.following.is_on() && !matches!(&self.mode, Mode::Prompt(prompt) if prompt.question.takes_commands())
+    fn moves_to_newest(&self) -> bool {
+        self.list.following().is_on() && !self.dialogs.takes_command()
+    }
+
+    fn cursor_rule(&self) -> CursorRule {
+        let is_opened = !self.context.has_focus(Pane::List) || self.inspector.has_overlay();
+        if self.moves_to_newest() {
+            CursorRule::MovesToNewest
+        } else if self.tables.shows_selected_message() && (is_opened || self.input.progress().is_stream()) {
+            CursorRule::HoldsMessage
+        } else {
+            CursorRule::StaysIfListed
+        }
+    }
+
+    fn refresh_tables(&mut self) {
+        if self.context.source.pasted().is_some() {
+            return;
+        }
+        self.tables.update(self.moves_to_newest(), around!(self));
+        if self.starts_with_connections() {
+            self.handle(TablesRequest::Show(ViewKind::Connections));
+            self.tables.update(self.moves_to_newest(), around!(self));
+        }
+        self.step(|app| app.tables.take_results(around!(app)));
+        // The rows can change the area of the table, and another area can need other rows.
+        self.tables.lay_out(&self.context);
+        self.tables.load_rows();
+    }
+
+    /// A capture without messages starts with its connections, unless the user has done something already.
+    fn starts_with_connections(&self) -> bool {
+        let is_untouched =
+            !self.is_touched && self.tables.shown() == ViewKind::Messages && self.list.filter().text.is_none();
+        is_untouched && self.tables.views().reports.has_only_connections && self.input.progress().status().finished
+    }
+
+    /// Gives the inspector the message that the list has selected.
+    fn inspect_selected(&mut self) -> Requests {
+        if self.moves_to_newest() {
+            self.list.select_newest();
+        }
+        // While a filter fills the list, the selected message stays until its row is known.
+        if self.list.selected() == self.inspector.panes().wanted || self.list.awaits_anchor() {
+            return Requests::none();
+        }
+        self.list.remember_selected();
+        self.inspector.select_message(self.list.selected(), &self.context)
+    }
+
+    fn take_decoded(&mut self) {
+        self.list.load_rows(&self.context, self.input.progress());
+        self.inspector.load_packet(&self.context);
+        for decoded in self.inspector.take_decoded() {
+            let is_readable = decoded.is_ok();
+            self.step(|app| app.inspector.show_decoded(decoded, &app.context));
+            if is_readable {
+                self.divide_window();
+            }
+        }
     }
 
     /// Gives each pane its area.
     pub(super) fn divide_window(&mut self) {
-        let digits = self.message.shown().map_or(MIN_DIGITS, |view| {
-            let offsets = self.message.hex.offsets;
-            offsets.width(&view.message, 0).max(offsets.width(&view.message, view.hex.buffer))
-        });
+        let window = self.context.window;
         let demands = Demands {
-            status_line: self.source.pasted().is_none() && needs_status_line(self.window),
-            live_line: self.live_line().is_some(),
+            status_line: self.context.source.pasted().is_none() && needs_status_line(window),
+            live_line: self.screen().live_line().is_some(),
             list_height: self.needed_list_height(),
-            extra_digits: (digits - MIN_DIGITS) as u16,
-            cause_lines: self.cause().map_or(0, |cause| cause.height(self.window.width)),
-            hex_width: self.message.hex.width,
+            extra_digits: self.inspector.extra_digits(),
+            cause_lines: self.inspector.cause(&self.context).map_or(0, |cause| cause.height(window.width)),
+            hex_width: self.inspector.panes().hex.width,
         };
-        self.panes.resize(self.window, demands);
-        self.lay_out_notes();
+        let context = &mut self.context;
+        context.panes.resize(window, demands);
+        if let Some(pasted) = context.source.pasted() {
+            (context.panes.areas.list, context.pasted.notes) = pasted.divide(context.panes.areas.list);
+        }
     }
 
-    /// The rows that the list needs with its header, if it won't grow. The panes below it must not move with each message.
+    /// The rows that the list needs with its header, if it won't grow. The panes below must not move with each message.
     fn needed_list_height(&self) -> Option<u16> {
-        if let Some(pasted) = self.source.pasted() {
-            return Some(pasted.height(self.window));
+        if let Some(pasted) = self.context.source.pasted() {
+            return Some(pasted.height(self.context.window));
         }
-        let is_complete = self.input.status().finished && !self.filter.is_filling;
-        if !is_complete || !self.views.shown.is_list() || self.list.len() == 0 {
+        let is_complete = self.input.progress().status().finished && !self.list.filter().is_filling;
+        if !is_complete || !self.tables.shows_list() || self.list.len() == 0 {
             return None;
         }
         u16::try_from(self.list.len() + 1).ok()
@@ -134,81 +200,13 @@ impl App {
 
     /// Lets the visible panes scroll and wrap for their areas, so that drawing has nothing to change.
     fn lay_out(&mut self) {
-        let areas = self.panes.areas;
-        if self.views.shown.is_list() && self.list.len() > 0 {
-            let (index, resent) = (&self.index, &self.resent);
-            self.list.add_notes(areas.list.height.into(), |request| {
-                [index.outcome(request).is_lost().then_some(NO_RESPONSE), resent.contains(request).then_some("resent")]
-            });
-            let has_marks = !self.navigation.marks.is_empty() || !self.sorting.rows.is_empty();
-            self.list.lay_out(areas.list, self.sorted_by(), has_marks);
+        if self.tables.shows_list() {
+            self.list.lay_out(&self.context);
         }
-        if !self.is_covered() {
-            self.message.lay_out(&areas);
+        if !self.tables.covers_panes() {
+            self.inspector.lay_out(&self.context);
         }
-        self.reading.lay_out(self.body_area());
-        if let Mode::Help(help) = &mut self.mode {
-            help.lay_out(&self.keymap, self.subject.proxy.as_ref(), self.window, self.theme);
-        }
-    }
-
-    fn decode_selected(&mut self) {
-        if self.moves_to_newest() {
-            self.list.scroll.cursor = self.list.len().saturating_sub(1);
-            self.filter.anchor = None;
-        }
-        // While a filter fills the list, the selected message stays until its row is known.
-        let is_filling = self.filter.anchor.is_some_and(|anchor| self.is_filtering() && self.filter.progress < anchor);
-        let selected = self.list.selected();
-        if selected != self.message.wanted && !is_filling {
-            if self.message.has_changed_copy() {
-                self.message.end_changed_copy();
-                self.notify("the changed copy was discarded");
-            }
-            self.message.wanted = selected;
-            self.message.unreadable = None;
-            self.navigation.last = selected.or(self.navigation.last);
-            // Only the match of a search matters more than the wrong byte of a paste.
-            if let (Some(pasted), Some(number)) = (self.source.pasted(), selected)
-                && !matches!(self.message.destination, Some((wanted, Destination::Match(_))) if wanted == number)
-                && let Some(destination) = wrong_byte(pasted, number)
-            {
-                self.message.destination = Some((number, destination));
-            }
-            match selected {
-                Some(number) => self.decoders.message.start(number),
-                None => self.message.clear(),
-            }
-        }
-        self.list.counterpart =
-            selected.and_then(|number| self.navigation.counterpart(number, &self.index, self.list.messages.total));
-    }
-
-    fn take_decoded(&mut self) {
-        for rows in self.decoders.rows.replies() {
-            self.list.add(rows, self.input.status().first);
-        }
-        let missing = self.list.missing_rows(self.list_height());
-        if !missing.is_empty() && !self.decoders.rows.is_busy() {
-            self.decoders.rows.start((missing, self.list.fields.columns()));
-        }
-        self.load_packet();
-        for message in self.decoders.message.replies() {
-            match message {
-                Ok(message) => {
-                    if let Some(failure) = message.tree.failure(FailureKind::Unavailable) {
-                        self.fail(failure.reason.to_string());
-                    }
-                    self.message.show(*message, self.panes.areas.tree.height);
-                    self.divide_window();
-                }
-                Err(error) => {
-                    self.message.clear();
-                    let error = format!("#{}: {error}", self.message.wanted.unwrap_or_default());
-                    self.message.unreadable = Some(sanitize(&error));
-                    self.fail(error);
-                }
-            }
-        }
+        self.inspector.lay_out_overlay(&self.context);
+        self.dialogs.lay_out(&self.context);
     }
 }

@@ -36,6 +36,8 @@ pub(crate) enum Deferred {
     Leave(Box<LeaveRequest>, CatchingUp),
 }
 
+/// What keys wait for if they are about messages that aren't read yet.
+pub(crate) const REST_OF_FILE: &str = "the rest of the capture";
 /// After this time the user has seen the wait, so keys that close something are meant to end it.
 const REACTION_TIME: Duration = Duration::from_millis(500);
 /// After these, letters may be text or a choice in a menu.

@@ -28,6 +28,19 @@ impl ActiveFilter {
     pub(crate) fn new(worker: Worker<Filter, Matches>) -> Self {
         Self { worker, parsed: None, text: None, progress: 0, is_filling: false, anchor: None, again: None }
     }
+
+    /// Starts to look for the matches of another filter, or stops if there is none.
+    pub(crate) fn set(&mut self, filter: Option<Filter>) {
+        self.progress = 0;
+        self.is_filling = filter.is_some();
+        self.again = None;
+        self.text = filter.as_ref().map(|filter| filter.text.to_string());
+        self.parsed.clone_from(&filter);
+        match filter {
+            Some(filter) => self.worker.start(filter),
+            None => self.worker.cancel(),
+        }
+    }
 }
 
 /// Finds all messages that match a filter, including those that arrive later.

@@ -113,10 +113,10 @@ impl Search {
         self.count.is_some()
     }
 
-    /// Drops the count of matches, and returns whether there was one. The pattern stays for the next match.
-    pub(crate) fn forget_count(&mut self) -> bool {
+    /// Drops the count of matches. The pattern stays for the next match.
+    pub(crate) fn forget_count(&mut self) {
         self.counter.cancel();
-        self.count.take().is_some()
+        self.count = None;
     }
 }
 

@@ -20,6 +20,11 @@ impl Condition {
         Self { field: field.to_owned(), value: value.to_string() }
     }
 
+    /// The filter for the messages that meet it, or for all others.
+    pub(crate) fn filter(&self, is_excluded: bool) -> String {
+        format!("{} {} {}", self.field, if is_excluded { "!=" } else { "==" }, self.value)
+    }
+
     /// Conditions that a message meets, with the key of each in the menu.
     pub(crate) fn of_message(message: &Message<'_, '_>, catalog: &Catalog) -> Vec<(char, Self)> {
         let name = |key: ApiKey| catalog.api(key).map_or_else(|| key.0.to_string(), |api| api.name.clone());

@@ -116,7 +116,11 @@ impl<'p> MessagePanes<'p> {
     }
 
     /// The message with this number, if it's decoded and shown.
-    pub(crate) fn decoded(&mut self, number: u64) -> Option<&mut MessageView<'p>> {
+    pub(crate) fn decoded(&self, number: u64) -> Option<&MessageView<'p>> {
+        self.view.as_ref().filter(|view| view.message.number == number && self.packet.is_none())
+    }
+
+    pub(crate) fn decoded_mut(&mut self, number: u64) -> Option<&mut MessageView<'p>> {
         self.view.as_mut().filter(|view| view.message.number == number && self.packet.is_none())
     }
 
@@ -166,11 +170,6 @@ impl<'p> MessagePanes<'p> {
     /// Puts the cursor on a byte of a packet as soon as that is shown.
     pub(crate) fn select_packet_byte(&mut self, packet: u64, offset: u32) {
         self.packet_byte = Some((packet, offset));
-    }
-
-    /// Puts the cursor on a byte of a message's frame as soon as that is decoded.
-    pub(crate) fn select_message_byte(&mut self, message: u64, offset: u32) {
-        self.destination = Some((message, Destination::Byte(offset)));
     }
 
     /// The message at the cursor, and the offset in its frame. Decompressed data stands for the start of the compressed

@@ -23,6 +23,17 @@ pub(crate) enum Delivery {
     Unconfirmed,
 }
 
+impl Delivery {
+    /// Says where a copy has gone, as far as that is known.
+    pub(crate) fn describe(self, what: &str) -> String {
+        match self {
+            Self::Clipboard => format!("copied {what}"),
+            Self::TmuxBuffer => format!("copied {what} to tmux's buffer"),
+            Self::Unconfirmed => format!("sent {what} to the terminal (OSC 52); not all terminals accept that"),
+        }
+    }
+}
+
 /// Passes the content to the first program that takes it. Blocks for up to [`TIMEOUT`] for each one that hangs.
 pub(crate) fn copy(content: &[u8]) -> Delivery {
     // Unit tests must leave the developer's clipboard alone.

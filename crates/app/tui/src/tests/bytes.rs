@@ -34,7 +34,7 @@ fn offsets_work_from_every_pane() {
 fn plus_is_still_a_time_outside_of_the_bytes() {
     with_message_20(|ui| {
         ui.press(r#": "+17" enter"#);
-        assert_eq!(ui.app.list.selected(), Some(215));
+        assert_eq!(ui.app.list().selected(), Some(215));
     });
 }
 
@@ -58,7 +58,7 @@ fn details_read_the_bytes_at_the_cursor() {
 fn all_offsets_change_at_once() {
     let file = std::fs::read(capture("tour.pcapng")).unwrap();
     with_message_20(|ui| {
-        let frame = ui.app.message.view.as_ref().unwrap().message.frame.clone();
+        let frame = ui.app.message().view.as_ref().unwrap().message.frame.clone();
         let start = file.windows(frame.len()).position(|window| window == frame).unwrap();
         let (field, cursor, text) = (start + 0x28, start + 0x2a, start + 0x32);
         ui.resize(152, 35);
@@ -106,7 +106,7 @@ fn ranges_are_copied_in_all_notations() {
         ui.drag("31 32 37", "31│00 00 23");
         assert_eq!(copy(ui, "v"), "127.0.0.1");
         ui.click("4a 45");
-        assert_eq!(ui.app.message.view.as_ref().unwrap().hex.selection(), None);
+        assert_eq!(ui.app.message().view.as_ref().unwrap().hex.selection(), None);
     });
 }
 

@@ -3,7 +3,7 @@ use super::{MONOCHROME, TestUi, capture, production, with_ui};
 impl TestUi {
     /// Moves the cursor of the tree to the first node with this name.
     fn select_node(&mut self, name: &str) {
-        let view = self.app.message.shown_mut().unwrap();
+        let view = self.message_mut().shown_mut().unwrap();
         let node = (0..10_000).find(|node| view.message.name(*node) == name).expect(name);
         view.select(node, 10);
     }

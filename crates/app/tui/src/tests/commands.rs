@@ -21,7 +21,7 @@ fn names_are_completed_and_explained() {
         ui.press("tab tab shift-tab");
         assert_eq!(last_line(ui), ":connections");
         ui.press("enter");
-        assert_eq!(ui.app.views.shown, ViewKind::Connections);
+        assert_eq!(ui.app.views().shown, ViewKind::Connections);
         ui.press(r#": "recrods" enter"#);
         assert!(ui.notice().contains("records"), "{}", ui.notice());
         ui.press(r#": "q" enter"#);
@@ -33,7 +33,7 @@ fn names_are_completed_and_explained() {
 fn questions_are_answered_in_the_same_line() {
     with_tour(|ui| {
         ui.press(r#": "filter client_id=denied metadata" enter"#);
-        assert_eq!(ui.app.list.messages.subset.as_deref(), Some([321, 324].as_slice()));
+        assert_eq!(ui.app.list().messages().subset.as_deref(), Some([321, 324].as_slice()));
         ui.press(r#": "help clipboard-less" enter"#);
         ui.assert_shown(&["nothing about clipboard-less"]);
     });
@@ -75,7 +75,7 @@ fn help_starts_with_the_pane_and_can_be_searched() {
         assert!(!ui.text().contains("Select a range"), "{}", ui.text());
         ui.press(r#"esc f "help" enter"#);
         ui.assert_shown(&["Fields for filters", "correlation_id"]);
-        assert_eq!(ui.app.filter.text, None);
+        assert_eq!(ui.app.list().filter().text, None);
     });
 }
 
@@ -84,19 +84,19 @@ fn help_starts_with_the_pane_and_can_be_searched() {
 fn hex_pairs_are_found_in_the_bytes() {
     with_tour(|ui| {
         ui.press(r#": "280" enter tab tab / "6b 65 79" enter"#);
-        let frame = ui.app.message.view.as_ref().unwrap().message.frame.clone();
+        let frame = ui.app.message().view.as_ref().unwrap().message.frame.clone();
         let keys: Vec<u32> =
             (0..).zip(frame.windows(3)).filter(|(_, bytes)| *bytes == b"key").map(|(at, _)| at).collect();
         assert_eq!(keys[0], 0x82);
         for key in &keys {
-            assert_eq!(ui.app.message.message_byte(), Some((280, *key)));
+            assert_eq!(ui.app.message().message_byte(), Some((280, *key)));
             ui.press("n");
         }
         // The batch's base offset has eight zeros from 0x3f on, so one field has several matches.
         ui.press(r##": "#280" enter : "3f" enter / "0000" enter"##);
-        assert_eq!(ui.app.message.message_byte(), Some((280, 0x3f)));
+        assert_eq!(ui.app.message().message_byte(), Some((280, 0x3f)));
         ui.press("n");
-        assert_eq!(ui.app.message.message_byte(), Some((280, 0x41)));
+        assert_eq!(ui.app.message().message_byte(), Some((280, 0x41)));
     });
 }
 
@@ -104,14 +104,14 @@ fn hex_pairs_are_found_in_the_bytes() {
 fn next_match_in_the_list_is_in_another_message() {
     with_tour(|ui| {
         ui.press(r#"/ "Produce" enter"#);
-        let mut numbers = vec![ui.app.list.selected().unwrap()];
+        let mut numbers = vec![ui.app.list().selected().unwrap()];
         for _ in 0..5 {
             ui.press("n");
-            numbers.push(ui.app.list.selected().unwrap());
+            numbers.push(ui.app.list().selected().unwrap());
         }
         assert!(numbers.is_sorted_by(|earlier, later| earlier < later), "{numbers:?}");
         ui.press("N");
-        assert_eq!(ui.app.list.selected(), Some(numbers[4]));
+        assert_eq!(ui.app.list().selected(), Some(numbers[4]));
     });
 }
 
@@ -129,10 +129,10 @@ fn live_capture_shows_its_state_and_its_keys() {
     let mut options = options();
     options.subject.switch = Some(switch.clone());
     with_live_ui(&options, (&capture("44-java-none.pcap"), 20), (80, 24), |ui, resume| {
-        ui.wait_for(|ui| ui.app.list.len() > 1);
+        ui.wait_for(|ui| ui.app.list().len() > 1);
         let mut line_after = |keys: &str| {
             ui.press_with(keys, TestUi::draw);
-            ui.wait_for(|ui| ui.app.typeahead.is_empty());
+            ui.wait_for(|ui| ui.app.typeahead().is_empty());
             ui.draw();
             last_line(ui)
         };

@@ -14,7 +14,8 @@ use kafkascope_traffic::conversation::MessageKind;
 use serde_json::Value;
 
 use super::{MONOCHROME, TestUi, capture, read, with_ui};
-use crate::app::Mode;
+use crate::components::inspector::deliver;
+use crate::components::mode::Mode;
 use crate::input::prompt::Question;
 use crate::jobs::target::Target;
 use crate::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD};
@@ -22,18 +23,18 @@ use crate::message::copy::{COPY_MENU, Copied, MAX_CLIPBOARD};
 impl TestUi {
     /// Selects a node of a message by its path.
     pub(super) fn select(&mut self, number: u64, path: &str) {
-        self.app.jump(number);
+        self.jump(number);
         self.settle();
-        let view = self.app.message.view.as_ref().unwrap();
+        let view = self.app.message().view.as_ref().unwrap();
         let count = view.message.tree.nodes().len() as u32;
         let node = (0..count).find(|node| node_path::path(&view.message, *node) == path).unwrap();
-        self.app.message.shown_mut().unwrap().select(node, 10);
+        self.message_mut().shown_mut().unwrap().select(node, 10);
     }
 
     fn clipboard(&mut self) -> String {
         match self.clipboard.take() {
             Some(content) => String::from_utf8(content).unwrap(),
-            None => panic!("{:?}", self.app.notice),
+            None => panic!("{:?}", self.app.screen().notice),
         }
     }
 
@@ -74,7 +75,7 @@ fn copies_fields_in_all_forms() {
         let node: Value = serde_json::from_str(&ui.copy("j")).unwrap();
         assert_eq!((&node["name"], &node["value"], &node["length"]), (&"size".into(), &48.into(), &4.into()));
         ui.press("c x c esc");
-        assert!(ui.clipboard.is_none() && matches!(ui.app.mode, Mode::Normal));
+        assert!(ui.clipboard.is_none() && matches!(ui.app.mode(), Mode::Normal));
     });
 }
 
@@ -85,7 +86,7 @@ fn saves_fields_and_asks_before_replacing_files() {
     with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
         ui.select(5, "topics[0].name");
         ui.press("c V");
-        let Mode::FileName(prompt, _) = &ui.app.mode else { panic!() };
+        let Mode::FileName(prompt, _) = ui.app.mode() else { panic!() };
         assert_eq!(prompt.parts(), ("message-5-Name.txt", ""));
         ui.enter_file_name(&path);
         assert_eq!(fs::read(&path).unwrap(), b"newer");
@@ -93,7 +94,7 @@ fn saves_fields_and_asks_before_replacing_files() {
         for (answer, expected) in [("n", "newer"), ("esc", "newer"), ("y", "06 6e 65 77 65 72")] {
             ui.press("c H");
             ui.enter_file_name(&path);
-            assert!(matches!(ui.app.mode, Mode::Replace(..)));
+            assert!(matches!(ui.app.mode(), Mode::Replace(..)));
             ui.press(answer);
             assert_eq!(fs::read(&path).unwrap(), expected.as_bytes());
         }
@@ -143,13 +144,13 @@ fn large_copies_are_saved_to_files() {
     with_ui(&capture("tour.pcapng"), (100, 30), MONOCHROME, |ui| {
         let copied =
             |length| Copied { what: "hex".to_owned(), file_name: "x.hex".to_owned(), content: vec![b'0'; length] };
-        ui.app.deliver(Ok(copied(MAX_CLIPBOARD)), false);
+        ui.app.handle(deliver(Ok(copied(MAX_CLIPBOARD)), false));
         ui.settle();
         assert_eq!(ui.clipboard().len(), MAX_CLIPBOARD);
-        ui.app.deliver(Ok(copied(MAX_CLIPBOARD + 1)), false);
+        ui.app.handle(deliver(Ok(copied(MAX_CLIPBOARD + 1)), false));
         ui.settle();
         assert!(ui.clipboard.is_none());
-        assert!(matches!(&ui.app.mode, Mode::FileName(prompt, _) if prompt.question == Question::LargeFile));
+        assert!(matches!(ui.app.mode(), Mode::FileName(prompt, _) if prompt.question == Question::LargeFile));
     });
 }
 
@@ -212,10 +213,10 @@ fn secrets_are_never_copied() {
     let mut secrets = 0;
     for name in ["44-java-sasl-plain.pcap", "39-sarama-sasl-v0-scram.pcap", "44-franz-sasl-scram256.pcap"] {
         with_ui(&capture(name), (100, 30), MONOCHROME, |ui| {
-            for number in 1..=ui.app.list.messages.len() {
-                ui.app.jump(number);
+            for number in 1..=ui.app.list().messages().len() {
+                ui.jump(number);
                 ui.settle();
-                let message = Arc::clone(&ui.app.message.view.as_ref().unwrap().message);
+                let message = Arc::clone(&ui.app.message().view.as_ref().unwrap().message);
                 let secret = (0..).zip(message.tree.nodes()).find_map(|(index, node)| {
                     let NodeKind::Value(member) = node.kind else { return None };
                     let bytes = message.tree.bytes(&message.frame, node.span);
@@ -233,7 +234,7 @@ fn secrets_are_never_copied() {
                 ];
                 for selected in [node, 0] {
                     for (form, _) in COPY_MENU {
-                        ui.app.message.shown_mut().unwrap().select(selected, 10);
+                        ui.message_mut().shown_mut().unwrap().select(selected, 10);
                         ui.press(&format!("c {form}"));
                         if let Some(content) = ui.clipboard.take() {
                             let copied = String::from_utf8(content).unwrap();
@@ -316,10 +317,10 @@ fn saves_tokens_with_their_handshake() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("token.pcapng");
     with_ui(&capture("39-sarama-sasl-v0-scram.pcap"), (120, 30), MONOCHROME, |ui| {
-        let token = (1..=ui.app.list.messages.len()).find(|number| {
-            ui.app.jump(*number);
+        let token = (1..=ui.app.list().messages().len()).find(|number| {
+            ui.jump(*number);
             ui.settle();
-            let message = &ui.app.message.view.as_ref().unwrap().message;
+            let message = &ui.app.message().view.as_ref().unwrap().message;
             message.title.0 == "SaslToken" && message.contains_secret(0)
         });
         assert!(token.is_some());

@@ -1,9 +1,9 @@
 use super::{MONOCHROME, TestUi, capture, with_ui};
-use crate::app::Mode;
+use crate::components::mode::Mode;
 
 impl TestUi {
     fn filter(&self) -> &str {
-        self.app.filter.text.as_deref().unwrap_or_default()
+        self.app.list().filter().text.as_deref().unwrap_or_default()
     }
 }
 
@@ -12,16 +12,16 @@ fn lists_both_halves_of_exchanges() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
         for (filter, condition) in [("api == Metadata", "Metadata"), ("error", ""), ("latency > 1ms", "")] {
             ui.press(&format!("f \"{filter}\" enter"));
-            let listed = ui.app.list.messages.subset.clone().unwrap();
+            let listed = ui.app.list().messages().subset.clone().unwrap();
             assert!(!listed.is_empty() && ui.text().contains(condition), "{filter}");
             for number in &listed {
-                let other = ui.app.index.counterpart(*number);
+                let other = ui.app.index().counterpart(*number);
                 assert!(other.is_none_or(|other| listed.contains(&other)), "{filter}: #{number}");
             }
             ui.press(&format!("f \"not ({filter})\" enter").replace("not (error)", "-error"));
-            let others = ui.app.list.messages.subset.as_ref().unwrap();
+            let others = ui.app.list().messages().subset.as_ref().unwrap();
             assert!(others.iter().all(|number| !listed.contains(number)), "{filter}");
-            assert_eq!(others.len() + listed.len(), ui.app.index.len() as usize, "{filter}");
+            assert_eq!(others.len() + listed.len(), ui.app.index().len() as usize, "{filter}");
         }
     });
 }
@@ -32,8 +32,8 @@ fn invalid_filters_are_explained() {
         ui.press("f \"api == Fetsh \"");
         assert!(ui.text().contains("unknown API"), "{}", ui.text());
         ui.press("enter");
-        assert!(matches!(ui.app.mode, Mode::Prompt(_)) && ui.notice().contains("unknown API"));
-        assert_eq!(ui.app.list.messages.len(), ui.app.index.len());
+        assert!(matches!(ui.app.mode(), Mode::Prompt(_)) && ui.notice().contains("unknown API"));
+        assert_eq!(ui.app.list().messages().len(), ui.app.index().len());
         ui.press("ctrl-u \"api == fet\" tab enter");
         assert_eq!(ui.filter(), "api == Fetch");
         ui.press("f \"topic == ord\" tab tab");
@@ -55,9 +55,9 @@ fn adds_selected_values() {
             ui.select(number, path);
             ui.press("tab a");
             assert!(ui.filter().starts_with(condition), "{path}: {}", ui.filter());
-            assert!(ui.app.list.messages.contains(number), "{path}");
+            assert!(ui.app.list().messages().contains(number), "{path}");
             ui.press("A");
-            assert!(ui.app.list.messages.len() == 0, "{path}: {}", ui.filter());
+            assert!(ui.app.list().messages().len() == 0, "{path}: {}", ui.filter());
             ui.press("esc shift-tab");
             assert_eq!(ui.filter(), "");
         }

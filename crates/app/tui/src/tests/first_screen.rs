@@ -27,7 +27,7 @@ fn large_message_opens_on_its_fault_its_error_or_its_first_record() {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
             for (number, text) in [(280, "[0] key-36"), (83, "[0] k0"), (324, "= 29 (TOPIC"), (337, "! ")] {
                 ui.enter(&format!(":{number}"));
-                let tree = ui.app.panes.areas.tree;
+                let tree = ui.app.panes().areas.tree;
                 let rows: String = tree.positions().map(|position| ui.screen[position].symbol()).collect();
                 assert!(rows.contains(text), "{text} isn't shown:\n{}", ui.text());
             }
@@ -84,9 +84,9 @@ fn page_has_only_the_tree_and_the_bytes() {
         ui.press(r#": "20" enter L"#);
         ui.assert_shown(&["correlation_id int32", "J next message  K previous", "esc show list"]);
         ui.press("tab tab J");
-        let areas = ui.app.panes.areas;
+        let areas = ui.app.panes().areas;
         assert_eq!((areas.list.height, areas.tree.height, areas.hex.height), (0, 29, 28));
-        assert_eq!((ui.app.panes.focus, ui.shown().message.number), (Pane::Tree, 21));
+        assert_eq!((ui.app.panes().focus, ui.shown().message.number), (Pane::Tree, 21));
         ui.press("esc");
         ui.assert_shown(&["Summary"]);
     });
@@ -95,7 +95,7 @@ fn page_has_only_the_tree_and_the_bytes() {
 #[test]
 fn short_list_takes_only_its_rows() {
     with_ui(&capture("wrong-compact-length.pcap.gz"), (120, 35), MONOCHROME, |ui| {
-        assert_eq!((ui.app.list.len(), ui.app.panes.areas.list.height), (2, 3));
+        assert_eq!((ui.app.list().len(), ui.app.panes().areas.list.height), (2, 3));
     });
 }
 
@@ -103,7 +103,7 @@ fn short_list_takes_only_its_rows() {
 fn long_offsets_leave_eight_bytes_per_row() {
     with_ui(&capture("tour.pcapng"), (80, 24), MONOCHROME, |ui| {
         ui.press("G o o");
-        assert_eq!(ui.app.panes.layout.demands.extra_digits, 1);
+        assert_eq!(ui.app.panes().layout.demands.extra_digits, 1);
         ui.assert_shown(&["+6 +7"]);
     });
 }
@@ -113,7 +113,7 @@ fn scrollbars_can_be_dragged() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "280" enter enter *"#);
         for (pane, last_row) in [(Pane::Tree, "[0x01a2,"), (Pane::Hex, "01a0 "), (Pane::List, " 341 ")] {
-            let bar = ui.app.panes.areas.scrollbar(pane);
+            let bar = ui.app.panes().areas.scrollbar(pane);
             ui.mouse(MouseEventKind::Down(MouseButton::Left), bar.x, bar.y);
             ui.mouse(MouseEventKind::Drag(MouseButton::Left), bar.x, bar.bottom());
             ui.settle();
@@ -134,7 +134,7 @@ fn topic_ids_are_short_in_the_list_and_whole_below_it() {
             ui.press("j");
             let text = ui.text();
             assert!(!text.lines().take(10).any(|line| whole.is_match(line)), "{text}");
-            if let Some(id) = whole.captures(text.lines().nth(ui.app.panes.areas.detail.y.into()).unwrap()) {
+            if let Some(id) = whole.captures(text.lines().nth(ui.app.panes().areas.detail.y.into()).unwrap()) {
                 ui.assert_shown(&[&format!("{}…{}[", &id[1], &id[2])]);
                 shortened += 1;
             }

@@ -63,7 +63,7 @@ impl Traffic {
         self.rounds += rounds;
         self.input.write(&out);
         let messages = u64::from(self.rounds) * 4;
-        ui.wait_for(|ui| ui.app.index.len() == messages);
+        ui.wait_for(|ui| ui.app.index().len() == messages);
         ui.draw();
     }
 }
@@ -77,7 +77,7 @@ fn with_limited_ui(test: impl FnOnce(&mut TestUi, Traffic)) {
 
 fn end(ui: &mut TestUi, traffic: &Traffic) {
     traffic.input.drain();
-    ui.wait_for(|ui| ui.app.index.status().finished);
+    ui.wait_for(|ui| ui.app.index().status().finished);
     ui.settle();
 }
 
@@ -88,17 +88,17 @@ fn memory_levels_off_while_numbers_keep_counting() {
         let mut median = |ui: &mut TestUi| {
             let mut sizes = [(); 20].map(|()| {
                 traffic.send(ui, 50);
-                ui.app.index.memory()
+                ui.app.index().memory()
             });
             sizes.sort_unstable();
             sizes[sizes.len() / 2]
         };
         let [_, early, _, late] = [(); 4].map(|()| median(ui));
         assert!(late < early + early / 4, "{early}, then {late}");
-        ui.wait_for(|ui| ui.app.list.selected() == Some(16_000));
+        ui.wait_for(|ui| ui.app.list().selected() == Some(16_000));
         end(ui, &traffic);
 
-        let index = &*std::sync::Arc::clone(&ui.app.index);
+        let index = &*std::sync::Arc::clone(ui.app.index());
         let forgotten = index.forgotten();
         ui.assert_shown(&["16000 messages", &format!("first {} forgotten", forgotten.messages)]);
         assert!(!ui.text().contains("following"), "{}", ui.text());
@@ -131,20 +131,20 @@ fn filter_and_selection_survive_until_the_message_is_forgotten() {
     with_limited_ui(|ui, mut traffic| {
         traffic.send(ui, 400);
         ui.press_with(r#"f "client_id=lasting request" enter"#, TestUi::draw);
-        ui.wait_for(|ui| ui.app.list.selected() == Some(1597));
+        ui.wait_for(|ui| ui.app.list().selected() == Some(1597));
         ui.press_with("k", TestUi::draw);
-        let before = ui.app.index.forgotten();
-        while ui.app.index.forgotten() == before {
+        let before = ui.app.index().forgotten();
+        while ui.app.index().forgotten() == before {
             traffic.send(ui, 5);
         }
         ui.draw();
-        assert_eq!(ui.app.list.selected(), Some(1593));
+        assert_eq!(ui.app.list().selected(), Some(1593));
         traffic.send(ui, 600);
         end(ui, &traffic);
 
-        let first = ui.app.index.forgotten().messages + 1;
-        let expected = (first..=ui.app.index.len()).filter(|number| number % 4 == 1);
-        assert_eq!(ui.app.list.messages.subset, Some(expected.collect()));
+        let first = ui.app.index().forgotten().messages + 1;
+        let expected = (first..=ui.app.index().len()).filter(|number| number % 4 == 1);
+        assert_eq!(ui.app.list().messages().subset, Some(expected.collect()));
         ui.press(r#": "1593" enter"#);
         assert_eq!(ui.notice(), "#1593 is forgotten; only the latest messages are kept");
     });
@@ -158,17 +158,17 @@ fn views_cover_the_messages_that_are_left() {
             ui.press_with(view, TestUi::draw);
             traffic.send(ui, 500);
             end(ui, &traffic);
-            let forgotten = ui.app.index.forgotten();
+            let forgotten = ui.app.index().forgotten();
             let kept = 2400 - forgotten.messages;
             ui.press("g g");
             let screen = ui.text();
             assert!(!screen.contains("unreadable") && !screen.contains("there is no"), "{screen}");
-            match ui.app.views.shown {
-                action::ViewKind::Exchanges => assert_eq!(ui.app.list.selected(), Some(forgotten.messages + 1)),
+            match ui.app.views().shown {
+                action::ViewKind::Exchanges => assert_eq!(ui.app.list().selected(), Some(forgotten.messages + 1)),
                 action::ViewKind::Overview => ui.assert_shown(&[&format!("{kept} messages examined")]),
                 action::ViewKind::Packets => {
-                    assert_eq!(ui.app.views.packets.selected(), Some(forgotten.packets + 1));
-                    assert_eq!(ui.place().1, ui.app.index.packet_count() - forgotten.packets);
+                    assert_eq!(ui.app.views().packets.selected(), Some(forgotten.packets + 1));
+                    assert_eq!(ui.place().1, ui.app.index().packet_count() - forgotten.packets);
                 }
                 _ => {}
             }
@@ -185,7 +185,7 @@ fn saves_the_messages_that_are_left() {
         let file = folder.path().join("left.pcapng");
         ui.press(&format!("s a p ctrl-u \"{}\" enter", file.display()));
         assert!(file.exists(), "{}", ui.text());
-        assert_eq!(read(ui.app.index.catalog(), &file).len(), 2400 - ui.app.index.forgotten().messages);
+        assert_eq!(read(ui.app.index().catalog(), &file).len(), 2400 - ui.app.index().forgotten().messages);
     });
 }
 

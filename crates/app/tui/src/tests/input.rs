@@ -42,7 +42,7 @@ fn pasted_text_runs_no_actions() {
         ui.press("f");
         ui.paste("api ==\tFetch\n");
         ui.press("enter");
-        assert_eq!(ui.app.filter.text.as_deref(), Some("api == Fetch"));
+        assert_eq!(ui.app.list().filter().text.as_deref(), Some("api == Fetch"));
     });
 }
 
@@ -50,17 +50,17 @@ fn pasted_text_runs_no_actions() {
 fn clicks_on_headers_sort() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
         let sizes = |ui: &TestUi| -> Vec<u64> {
-            let numbers = (0..ui.app.list.len()).map(|row| ui.app.list.messages.number(row).unwrap());
-            numbers.map(|number| ui.app.index.entry(number).unwrap().size).collect()
+            let numbers = (0..ui.app.list().len()).map(|row| ui.app.list().messages().number(row).unwrap());
+            numbers.map(|number| ui.app.index().entry(number).unwrap().size).collect()
         };
         ui.click("Size");
         assert!(sizes(ui).is_sorted_by(|first, second| first >= second));
         ui.click("Size");
-        assert_eq!(ui.app.list.messages.number(0), Some(1));
+        assert_eq!(ui.app.list().messages().number(0), Some(1));
         ui.click("API ");
-        let keys = (0..ui.app.list.len()).map(|row| ui.app.list.messages.number(row).unwrap());
+        let keys = (0..ui.app.list().len()).map(|row| ui.app.list().messages().number(row).unwrap());
         // Unknown APIs come last.
-        let key = |number| ui.app.index.entry(number).unwrap().key.map_or(i16::MAX, |key| key.0);
+        let key = |number| ui.app.index().entry(number).unwrap().key.map_or(i16::MAX, |key| key.0);
         assert!(keys.map(key).is_sorted());
     });
 }
@@ -86,7 +86,7 @@ fn file_that_opens_after_the_first_frame_gets_the_filter_and_is_not_live() {
     ui.advance(Duration::from_secs(2));
     ui.settle();
     ui.assert_shown(&[" 1/2 of 341 "]);
-    assert!(ui.app.live_line().is_none());
+    assert!(ui.app.screen().live_line().is_none());
 }
 
 #[test]

@@ -27,18 +27,18 @@ fn name(path: &Path) -> String {
 fn looking_at_a_message_stops_following_until_it_is_resumed() {
     for keys in ["enter", "tab tab", "i", "l", "s esc", "/ esc", "c esc", "enter r", "S"] {
         with_traffic(|ui, traffic, _| {
-            let before = ui.app.index.len();
-            assert_eq!(ui.app.list.selected(), Some(before));
+            let before = ui.app.index().len();
+            assert_eq!(ui.app.list().selected(), Some(before));
             ui.press(keys);
-            let selected = ui.app.list.selected();
+            let selected = ui.app.list().selected();
             traffic.send(40);
             ui.settle();
-            assert_eq!(ui.app.list.selected(), selected, "{keys}");
-            ui.assert_shown(&[&format!("not following, {} new", ui.app.index.len() - before), "F follow"]);
+            assert_eq!(ui.app.list().selected(), selected, "{keys}");
+            ui.assert_shown(&[&format!("not following, {} new", ui.app.index().len() - before), "F follow"]);
             ui.press("F");
             traffic.send(40);
             ui.settle();
-            assert_eq!(ui.app.list.selected(), Some(ui.app.index.len()), "{keys}");
+            assert_eq!(ui.app.list().selected(), Some(ui.app.index().len()), "{keys}");
         });
     }
 }
@@ -49,7 +49,7 @@ fn a_request_with_acks_0_awaits_no_response() {
     with_live_ui(&options(), (&path, u64::MAX), (160, 35), |ui, _traffic| {
         ui.settle();
         ui.press(r#"f "api=Produce" enter 2"#);
-        assert!(!ui.app.input.has_ended());
+        assert!(!ui.app.input().has_ended());
         ui.assert_shown(&["no response requested"]);
         assert!(!ui.text().contains("pending"), "{}", ui.text());
     });
@@ -60,13 +60,13 @@ fn late_topic_names_leave_the_cursor_and_the_folds_alone() {
     with_traffic(|ui, traffic, _| {
         ui.press("enter * tab l l l l l V l");
         let panes = |ui: &TestUi| {
-            let view = ui.app.message.view.as_ref().unwrap();
+            let view = ui.app.message().view.as_ref().unwrap();
             (view.tree.cursor(), view.hex.cursor, view.hex.anchor)
         };
-        let (before, names) = (panes(ui), ui.app.index.topics().version());
+        let (before, names) = (panes(ui), ui.app.index().topics().version());
         traffic.send(usize::MAX);
         ui.settle();
-        assert_ne!(ui.app.index.topics().version(), names);
+        assert_ne!(ui.app.index().topics().version(), names);
         assert_eq!(panes(ui), before);
     });
 }
@@ -75,12 +75,12 @@ fn late_topic_names_leave_the_cursor_and_the_folds_alone() {
 fn a_pause_also_holds_the_matches_of_a_filter() {
     with_traffic(|ui, traffic, _| {
         ui.press(r#"f "fetch" enter P"#);
-        let before = ui.app.list.len();
+        let before = ui.app.list().len();
         traffic.send(100);
         ui.settle();
-        assert_eq!(ui.app.list.len(), before);
+        assert_eq!(ui.app.list().len(), before);
         ui.press("P");
-        assert!(ui.app.list.len() > before);
+        assert!(ui.app.list().len() > before);
     });
 }
 
@@ -196,8 +196,8 @@ fn a_compressed_file_is_never_live() {
     let mut ui = start_ui(&Options { filter: Some(filter), zone, ..options() }, &production(), (120, 35));
     ui.advance(Duration::from_secs(5));
     ui.settle();
-    assert_eq!((ui.app.list.len(), ui.app.list.selected()), (ui.app.index.len(), Some(1)));
-    assert!(ui.app.live_line().is_none());
+    assert_eq!((ui.app.list().len(), ui.app.list().selected()), (ui.app.index().len(), Some(1)));
+    assert!(ui.app.screen().live_line().is_none());
     ui.press("q");
     assert!(ui.exit.is_some());
 }
@@ -261,7 +261,7 @@ fn an_opened_row_stays_in_each_view() {
     for view in views {
         with_traffic(|ui, traffic, _| {
             ui.press(&format!("{view} enter"));
-            let shown = |ui: &TestUi| ui.app.message.shown().map(|view| view.message.reference());
+            let shown = |ui: &TestUi| ui.app.message().shown().map(|view| view.message.reference());
             let opened = shown(ui);
             assert!(opened.is_some(), "{view}");
             for _ in 0..2 {
@@ -298,7 +298,7 @@ fn with_lost_packet(test: impl FnOnce(&mut TestUi, &Path)) {
     traffic.send(usize::MAX);
     let mut ui = traffic.ui(&options(), (160, 35));
     ui.wait(Duration::from_millis(500));
-    assert_eq!(ui.app.list.len(), 20);
+    assert_eq!(ui.app.list().len(), 20);
     test(&mut ui, &tempfile::tempdir().unwrap().path().join("saved"));
 }
 
@@ -306,7 +306,7 @@ fn with_lost_packet(test: impl FnOnce(&mut TestUi, &Path)) {
 fn the_clock_ends_the_wait_for_a_lost_packet() {
     with_lost_packet(|ui, _| {
         ui.wait(Duration::from_secs(4));
-        assert_eq!((ui.app.list.len(), ui.app.input.has_ended()), (99, false));
+        assert_eq!((ui.app.list().len(), ui.app.input().has_ended()), (99, false));
     });
 }
 
@@ -339,7 +339,7 @@ fn failed_attempts_to_connect_can_be_saved_without_any_message() {
     let (mut ui, folder) = (traffic.ui(&options(), (160, 35)), tempfile::tempdir().unwrap());
     let path = folder.path().join("refused.pcapng");
     ui.settle();
-    assert!(ui.app.index.is_empty());
+    assert!(ui.app.index().is_empty());
     ui.press("q");
     ui.assert_shown(&[QUESTION]);
     ui.press(&format!("esc s p {} q", name(&path)));
@@ -363,7 +363,7 @@ fn encrypted_packets_come_with_the_offer_of_decrypted_messages() {
             ui.press(&format!("{answer} {}", name(&path)));
             let outcome = ui.exit.take().and_then(|exit| exit.saved).unwrap_or_else(|| ui.notice().to_owned());
             assert_eq!(outcome.contains("the key log"), !is_readable, "{outcome}");
-            assert_eq!(read(catalog(), &path).len(), if is_readable { ui.app.index.len() } else { 0 }, "{keys}");
+            assert_eq!(read(catalog(), &path).len(), if is_readable { ui.app.index().len() } else { 0 }, "{keys}");
         });
     }
 }

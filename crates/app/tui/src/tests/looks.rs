@@ -103,7 +103,7 @@ fn color_of_notes(theme: Theme) -> Color {
 }
 
 fn unreadable(ui: &TestUi, terminal: Terminal) -> impl Iterator<Item = String> {
-    let notes = color_of_notes(ui.app.theme);
+    let notes = color_of_notes(ui.app.context().theme);
     ui.screen.content.iter().filter(|cell| cell.symbol() != " ").filter_map(move |cell: &Cell| {
         let is_bar = cell.symbol().starts_with(|letter| ('▁'..='▏').contains(&letter));
         let needed = if cell.fg == notes || is_bar { 3.0 } else { 4.5 };
@@ -134,7 +134,7 @@ fn every_cell_is_readable_in_every_palette() {
             for keys in TOUR {
                 ui.press(keys);
                 for (theme, terminals) in themes {
-                    ui.app.theme = theme;
+                    *ui.app.theme_mut() = theme;
                     ui.draw();
                     problems.extend(terminals.iter().flat_map(|terminal| unreadable(ui, *terminal)));
                 }
@@ -148,10 +148,10 @@ fn every_cell_is_readable_in_every_palette() {
 fn everything_is_ascii_without_utf8() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         for keys in TOUR {
-            ui.app.theme.charset = Charset::Unicode;
+            ui.app.theme_mut().charset = Charset::Unicode;
             ui.press(keys);
             let symbols = ui.text();
-            ui.app.theme.charset = Charset::Ascii;
+            ui.app.theme_mut().charset = Charset::Ascii;
             ui.draw();
             assert!(ui.text().is_ascii(), "{}", ui.text());
             for (symbol, ascii) in symbols.chars().zip(ui.text().chars()) {
@@ -183,7 +183,7 @@ fn selected_bytes_have_no_stripes() {
         with_ui(&capture("tour.pcapng"), (80, 24), theme, |ui| {
             // The header has the last four bytes of the first row.
             ui.press(r#": "280" enter enter / "RequestHeader" enter"#);
-            let row = ui.app.panes.areas.hex.rows().nth(1).unwrap();
+            let row = ui.app.panes().areas.hex.rows().nth(1).unwrap();
             for position in row.positions().skip("0008 ".len()).take(23) {
                 assert_eq!((ui.screen[position].fg, ui.screen[position].modifier), (Color::Reset, Modifier::REVERSED));
             }

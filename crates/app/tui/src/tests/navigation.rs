@@ -30,7 +30,7 @@ fn reports_unreadable_messages() {
         assert_eq!(ui.notice(), "zzzz not found");
         let length = fs::metadata(file).unwrap().len();
         OpenOptions::new().write(true).open(file).unwrap().set_len(length / 2).unwrap();
-        let index = &*std::sync::Arc::clone(&ui.app.index);
+        let index = &*std::sync::Arc::clone(ui.app.index());
         let is_lost = |number: &u64| index.message(*number, &mut MessageBuffer::default()).is_err();
         let lost = (1..=index.len()).filter(is_lost).count();
         assert!(lost > 20 && lost < index.len() as usize);
@@ -65,9 +65,9 @@ fn reports_modified_captures_once() {
 #[test]
 fn marks_and_comments_are_listed() {
     with_copy(|ui, _| {
-        let comment = ui.app.index.comments_before(1).unwrap().remove(0);
+        let comment = ui.app.index().comments_before(1).unwrap().remove(0);
         assert!(row(ui, "1").trim_end_matches([' ', '┃']).ends_with(&format!("apache-kafka-java 4.4.0  # {comment}")));
-        let number = ui.app.index.entries(0, Step::Forward).find(|entry| entry.has_faults).unwrap().index;
+        let number = ui.app.index().entries(0, Step::Forward).find(|entry| entry.has_faults).unwrap().index;
         ui.press(&format!(": \"{number}\" enter"));
         row(ui, &format!("{number}!"));
         ui.press("m a");
@@ -77,7 +77,7 @@ fn marks_and_comments_are_listed() {
         ui.press("G e e");
         assert_eq!(ui.notice(), "no later faults or errors; E goes back to #339");
         ui.press("E");
-        assert_eq!(ui.app.list.selected(), Some(339));
+        assert_eq!(ui.app.list().selected(), Some(339));
     });
 }
 
@@ -125,9 +125,9 @@ fn describes_hex_settings() {
 fn following_ends_a_pause() {
     with_copy(|ui, _| {
         ui.press("P");
-        assert!(ui.app.input.is_paused() && ui.text().contains("paused"));
+        assert!(ui.app.input().is_paused() && ui.text().contains("paused"));
         ui.press("F");
-        assert!(!ui.app.input.is_paused() && ui.text().contains(" 341/341 "), "{}", ui.text());
+        assert!(!ui.app.input().is_paused() && ui.text().contains(" 341/341 "), "{}", ui.text());
         assert_eq!(ui.notice(), "end of the capture");
     });
 }
@@ -137,10 +137,10 @@ fn search_finds_all_matches_in_order() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
         let pattern = Pattern::parse("adm-b", false).unwrap();
         let mut expected = Vec::new();
-        for number in 1..=ui.app.index.len() {
-            ui.app.jump(number);
+        for number in 1..=ui.app.index().len() {
+            ui.jump(number);
             ui.settle();
-            let view = ui.app.message.view.as_ref().unwrap();
+            let view = ui.app.message().view.as_ref().unwrap();
             let next = |node: Option<u32>| {
                 let from = node.map(|node| Spot { node, offset: u32::MAX });
                 pattern.find(&view.message, from, true, &AtomicBool::new(false)).map(|found| found.node)
@@ -150,7 +150,7 @@ fn search_finds_all_matches_in_order() {
         assert!(expected.len() > 10);
         ui.press(": 1 enter enter / \"adm-b\" enter");
         let selected = |ui: &TestUi| {
-            let view = ui.app.message.view.as_ref().unwrap();
+            let view = ui.app.message().view.as_ref().unwrap();
             (view.message.number, view.tree.selected())
         };
         let mut search = |key: &str| {
@@ -174,7 +174,7 @@ fn search_finds_all_matches_in_order() {
 fn errors_are_visited() {
     with_copy(|ui, _| {
         ui.press("e");
-        let selected = ui.app.message.view.as_ref().map(|view| view.message.name(view.tree.selected()));
+        let selected = ui.app.message().view.as_ref().map(|view| view.message.name(view.tree.selected()));
         assert!(selected.is_some_and(|name| name.contains("ErrorCode")), "{}", ui.text());
     });
 }

@@ -5,6 +5,7 @@ use kafkascope_traffic::packet_tree::{Kind, Layer, Node, PacketTree};
 
 use super::{MONOCHROME, TestUi, capture, with_ui};
 use crate::message::dissection::packet::Packet;
+use crate::panes::view::Destination;
 
 fn copied(ui: &mut TestUi, form: &str) -> String {
     ui.press(&format!("c {form}"));
@@ -47,7 +48,7 @@ fn packet(number: u64) -> Packet {
 }
 
 fn show_packet(ui: &mut TestUi, number: u64) {
-    let panes = &mut ui.app.message;
+    let panes = ui.message_mut();
     panes.packet = Some(number);
     assert!(panes.is_loading() && panes.want_packet());
     panes.show_packet(Ok(packet(number)), 20);
@@ -71,9 +72,9 @@ fn packet_takes_the_place_of_the_message() {
             "** ** ** **",
             ".@P.user",
         ]);
-        assert_eq!(ui.app.message.message_byte(), Some((20, 100)));
+        assert_eq!(ui.app.message().message_byte(), Some((20, 100)));
         ui.press(r#": "0x6" enter"#);
-        assert_eq!(ui.app.message.message_byte(), Some((20, 102)));
+        assert_eq!(ui.app.message().message_byte(), Some((20, 102)));
         ui.press(r#": "0xc" enter"#);
         assert_eq!(ui.notice(), "no byte at this offset; packet 7 has 0x0000 to 0x000b");
         ui.press("o");
@@ -84,7 +85,7 @@ fn packet_takes_the_place_of_the_message() {
             ui.press(key);
             assert_eq!(ui.notice(), "this key is for messages; press z for the message in this packet", "{key}");
         }
-        ui.app.message.packet = None;
+        ui.message_mut().packet = None;
         ui.settle();
         ui.assert_shown(&["0x002a (42), byte 3 of 4 in ControllerId"]);
     });
@@ -93,7 +94,7 @@ fn packet_takes_the_place_of_the_message() {
 #[test]
 fn fields_of_packets_are_selected_and_copied() {
     with_tour((140, 40), |ui| {
-        ui.app.message.select_packet_byte(7, 3);
+        ui.message_mut().select_packet_byte(7, 3);
         show_packet(ui, 7);
         ui.press("tab l l");
         ui.assert_shown(&[".... .... .... ..1. = SYN: true"]);
@@ -117,15 +118,15 @@ fn fields_of_packets_are_selected_and_copied() {
 #[test]
 fn packets_are_loaded_from_the_capture() {
     with_tour((140, 50), |ui| {
-        ui.app.message.packet = Some(37);
-        ui.app.message.select_packet_byte(37, 66 + 0x2a);
+        ui.message_mut().packet = Some(37);
+        ui.message_mut().select_packet_byte(37, 66 + 0x2a);
         ui.settle();
         ui.assert_shown(&["packet 37 127.0.0.1:9092 -> 127.0.0.1:45460", "▸ IPv4", "▾ TCP"]);
-        assert_eq!(ui.app.message.message_byte(), Some((20, 0x2a)));
-        ui.app.message.packet = Some(1 << 40);
+        assert_eq!(ui.app.message().message_byte(), Some((20, 0x2a)));
+        ui.message_mut().packet = Some(1 << 40);
         ui.settle();
         ui.assert_shown(&["packet 1099511627776: "]);
-        assert_eq!(ui.app.message.message_byte(), None);
+        assert_eq!(ui.app.message().message_byte(), None);
     });
 }
 
@@ -133,11 +134,11 @@ fn packets_are_loaded_from_the_capture() {
 #[test]
 fn bytes_of_messages_are_selected_and_reported() {
     with_tour((140, 40), |ui| {
-        ui.app.message.select_message_byte(83, 0x52);
+        ui.message_mut().destination = Some((83, Destination::Byte(0x52)));
         ui.press(r#": "83" enter"#);
-        assert_eq!(ui.app.message.message_byte(), Some((83, 0x52)));
+        assert_eq!(ui.app.message().message_byte(), Some((83, 0x52)));
         ui.press("tab tab b l l");
-        assert_eq!(ui.app.message.message_byte(), Some((83, 0x79)));
+        assert_eq!(ui.app.message().message_byte(), Some((83, 0x79)));
     });
 }
 

@@ -5,7 +5,7 @@ use kafkascope_inspect::pasted::Hints;
 
 use super::*;
 use crate::Pasted;
-use crate::app::Mode;
+use crate::components::mode::Mode;
 
 /// The frames of some messages of a capture.
 fn frames(path: &Path, numbers: &[u64]) -> Vec<u8> {
@@ -24,7 +24,7 @@ fn with_pasted(input: impl Into<Vec<u8>>, size: (u16, u16), test: impl FnOnce(&m
 }
 
 fn cursor(ui: &TestUi) -> (u64, u32) {
-    (ui.app.list.selected().unwrap(), ui.app.message.shown().unwrap().hex.cursor)
+    (ui.app.list().selected().unwrap(), ui.app.message().shown().unwrap().hex.cursor)
 }
 
 /// An ApiVersions request of version 0.
@@ -63,7 +63,7 @@ fn withheld_bytes_are_not_repaired() {
     with_pasted(login, (160, 45), |ui| {
         ui.press("R");
         assert_eq!(ui.notice(), "a repair could reveal withheld bytes; use --show-secrets");
-        assert!(ui.app.message.view.as_ref().unwrap().message.is_as_sent());
+        assert!(ui.app.message().view.as_ref().unwrap().message.is_as_sent());
     });
 }
 
@@ -131,7 +131,7 @@ fn shows_nothing_that_only_captures_have() {
         ] {
             ui.press(keys);
             assert!(ui.notice().contains("needs a capture"), "{keys}: {}", ui.notice());
-            assert!(matches!(ui.app.mode, Mode::Normal));
+            assert!(matches!(ui.app.mode(), Mode::Normal));
             ui.assert_shown(&["ApiVersionsRequest"]);
         }
     });
@@ -188,7 +188,7 @@ fn pasted_text_is_opened_above_the_capture() {
         assert!(ui.covered.is_none() && ui.exit.is_none());
         ui.paste("00000000: 0000 000e 0012 0000 0000 0007 0004 7368  ..............sh\r00000010: 6f70  op\r");
         ui.settle();
-        assert_eq!(ui.app.message.view.as_ref().unwrap().message.frame.len(), 18);
+        assert_eq!(ui.app.message().view.as_ref().unwrap().message.frame.len(), 18);
         ui.press("q");
         ui.assert_shown(&[" 1/341 "]);
     });

@@ -16,9 +16,9 @@ fn elements_show_what_they_contain() {
             (280, "headers[1]", "ümläut = <00 01 ff>"),
             (280, "TopicData[0]", "txn PartitionData=1 element"),
         ] {
-            ui.app.jump(number);
+            ui.jump(number);
             ui.settle();
-            let message = &ui.app.message.view.as_ref().unwrap().message;
+            let message = &ui.app.message().view.as_ref().unwrap().message;
             let nodes = 0..message.tree.nodes().len() as u32;
             let node = nodes.into_iter().find(|node| message.name(*node) == name).unwrap();
             let pieces = contents(message, node, false).into_iter();
@@ -104,6 +104,6 @@ fn exchanges_are_followed_and_their_values_read() {
         ui.press("* G k v");
         assert!(ui.text().contains("Leader election not needed for topic partition."), "{}", ui.text());
         ui.press("esc K esc");
-        assert_eq!(ui.app.list.selected(), Some(37));
+        assert_eq!(ui.app.list().selected(), Some(37));
     });
 }

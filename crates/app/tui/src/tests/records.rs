@@ -13,15 +13,15 @@ const WIDTH: u16 = 200;
 
 /// The role, partition and offset of each record that the command `records` prints.
 fn printed(ui: &TestUi, path: &Path, filter: &str) -> Vec<String> {
-    let catalog = ui.app.index.catalog();
+    let catalog = ui.app.index().catalog();
     let decoding = DecodeOptions::new(catalog);
     let filter = (!filter.is_empty()).then(|| {
         let mut filter = Filter::parse(filter, catalog, &Zone::utc()).unwrap();
-        filter.resolve_times(ui.app.index.status().first.unwrap(), &|_| None);
+        filter.resolve_times(ui.app.index().status().first.unwrap(), &|_| None);
         Matcher::new(Arc::new(filter), decoding)
     });
     let input = CaptureInput {
-        topics: ui.app.index.topics(),
+        topics: ui.app.index().topics(),
         filter,
         batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
         ..CaptureInput::new(Captures::open([path], Reread::No).unwrap(), catalog)
@@ -72,7 +72,7 @@ fn enter_leads_to_the_bytes_of_each_record() {
         ui.press("esc");
         let mut buffers = [0; 2];
         for line in lines {
-            let view = ui.app.message.view.as_ref().unwrap();
+            let view = ui.app.message().view.as_ref().unwrap();
             if let Some(key) = line.get(7).filter(|key| key.starts_with("key-")) {
                 let mut fields = view.message.tree.children(view.tree.selected() as usize).map(|node| node as u32);
                 let field = fields.find(|node| view.message.name(*node) == "key").unwrap();
@@ -104,7 +104,7 @@ fn follows_live_records() {
         ui.wait_for(|ui| ui.text().contains(" fetched "));
         assert!(ui.place().1 < all);
         drop(resume);
-        ui.wait_for(|ui| ui.app.index.status().finished);
+        ui.wait_for(|ui| ui.app.index().status().finished);
         ui.settle();
         assert_eq!(ui.place(), (all, all));
     });
@@ -116,7 +116,7 @@ fn highlighted(ui: &mut TestUi, text: &str) -> Vec<u8> {
     assert!(ui.notice().starts_with("match 1 of"), "{text}: {}", ui.text());
     // The bytes are at the right: an offset, then 16 in hex.
     let buffer = &mut Buffer::empty(ui.screen.area);
-    ui.app.draw(buffer);
+    ui.app.screen().draw(buffer);
     let buffer = &*buffer;
     let cells = (2..buffer.area.height - 1).flat_map(|y| (WIDTH - 65..WIDTH - 18).map(move |x| &buffer[(x, y)]));
     let digits: String = cells.filter(|cell| cell.modifier == Modifier::REVERSED).map(Cell::symbol).collect();

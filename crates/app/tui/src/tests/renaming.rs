@@ -19,12 +19,12 @@ fn late_names_apply_to_earlier_rows_and_to_the_filter() {
     for (text, is_listed_before) in [("records>0", true), ("records>0 topic=__transaction_state", false)] {
         let options = Options { filter: Some(filter(text)), ..options() };
         with_live_ui(&options, (&path, packets), (200, 80), |ui, resume| {
-            ui.wait_for(|ui| ui.app.filter.progress > 0 && (!is_listed_before || ui.text().contains(ID)));
+            ui.wait_for(|ui| ui.app.list().filter().progress > 0 && (!is_listed_before || ui.text().contains(ID)));
             assert!(!ui.text().contains("__transaction_state["));
             drop(resume);
-            ui.wait_for(|ui| ui.app.index.status().finished);
+            ui.wait_for(|ui| ui.app.index().status().finished);
             ui.settle();
-            assert_eq!(ui.app.list.messages.subset, Some(matching(text)));
+            assert_eq!(ui.app.list().messages().subset, Some(matching(text)));
             ui.press(&format!(": \"{first}\" enter"));
             assert!(
                 ui.text().contains("__transaction_state[") && !ui.text().contains(&format!("{ID}[")),

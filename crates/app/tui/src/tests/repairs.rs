@@ -33,7 +33,7 @@ fn goes_to_the_wrong_byte_and_marks_what_follows() {
     for size in [(80, 24), (120, 35)] {
         with_ui(&kafkascope_testing::capture_path("wrong-compact-length"), size, MONOCHROME, |ui| {
             ui.press("e");
-            assert_eq!((ui.app.list.selected(), ui.app.message.shown().unwrap().hex.cursor), (Some(2), 0x0a));
+            assert_eq!((ui.app.list().selected(), ui.app.message().shown().unwrap().hex.cursor), (Some(2), 0x0a));
             ui.assert_shown(&["! length", "00!03", "? ApiKey", "R repairs it", "1 fault"]);
             assert!(!ui.text().contains("? ErrorCode"), "{}", ui.text());
             ui.press("e");
@@ -62,7 +62,7 @@ fn finds_faults_in_records() {
     with_ui(file.path(), (160, 45), MONOCHROME, |ui| {
         for (from, key) in [(number - 1, "e"), (number + 1, "E")] {
             ui.press(&format!(r#": "{from}" enter {key}"#));
-            assert_eq!(ui.app.list.selected(), Some(number));
+            assert_eq!(ui.app.list().selected(), Some(number));
             ui.assert_shown(&["fault: expected checksum"]);
         }
     });

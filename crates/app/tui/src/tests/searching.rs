@@ -47,7 +47,7 @@ fn search_steps_through_the_matches_in_one_value() {
             ui.press("N N");
             assert_eq!(cursor(ui), (0, places[9]));
             ui.assert_shown(&["value = …", r#"{"sku":"sku-28"}"#]);
-            let cells = ui.app.panes.areas.hex.positions().map(|position| &ui.screen[position]);
+            let cells = ui.app.panes().areas.hex.positions().map(|position| &ui.screen[position]);
             let marked: String =
                 cells.filter(|cell| cell.bg == Color::LightYellow).map(ratatui::buffer::Cell::symbol).collect();
             assert_eq!(marked.matches("6b").count(), 9, "{}", ui.text());

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::Index;
-use crate::app::Mode;
+use crate::components::mode::Mode;
 use crate::draw::layout::Pane;
 use crate::event::Event;
 use crate::terminal::{Incoming, SIGHUP};
@@ -137,7 +137,7 @@ impl<'l> Session<'l> {
         let mut ui = traffic.ui(&options(), (100, 24));
         ui.order = random.fork();
         ui.do_tasks_overlap = true;
-        let (live, folder) = (Arc::clone(&ui.app.index), tempfile::tempdir().unwrap());
+        let (live, folder) = (Arc::clone(ui.app.index()), tempfile::tempdir().unwrap());
         let (wish, promises, held, mark_for_next) = Default::default();
         Self {
             ui,
@@ -166,7 +166,7 @@ impl<'l> Session<'l> {
         self.ui.settle();
         self.check();
         self.check_promises();
-        assert!(self.has_left() || self.ui.app.typeahead.is_empty(), "keys wait for ever:\n{}", self.ui.text());
+        assert!(self.has_left() || self.ui.app.typeahead().is_empty(), "keys wait for ever:\n{}", self.ui.text());
     }
 
     fn step(&mut self) {
@@ -210,7 +210,7 @@ impl<'l> Session<'l> {
 
     fn resize(&mut self) {
         // Until the user moves the cursor, the height of the tree decides where that is.
-        let is_as_opened = self.ui.app.message.view.as_ref().is_none_or(|view| view.tree.start_of_search() == 0);
+        let is_as_opened = self.ui.app.message().view.as_ref().is_none_or(|view| view.tree.start_of_search() == 0);
         if is_as_opened && let Some(held) = &mut self.held {
             held.place = None;
         }
@@ -236,13 +236,13 @@ impl<'l> Session<'l> {
     }
 
     fn is_waiting(&self) -> bool {
-        !self.ui.app.typeahead.is_empty() || self.ui.app.awaited().is_some()
+        !self.ui.app.typeahead().is_empty() || self.ui.app.awaited().is_some()
     }
 
     /// The files of the running save, and of those that wait for it.
     fn unfinished_saves(&self) -> Vec<PathBuf> {
         let apps = self.ui.covered.iter().chain([&self.ui.app]);
-        let targets = apps.flat_map(|app| app.saves.target().into_iter().chain(app.typeahead.targets()));
+        let targets = apps.flat_map(|app| app.screen().saves.target().into_iter().chain(app.typeahead().targets()));
         targets.map(|target| target.to_string().into()).collect()
     }
 
@@ -291,7 +291,7 @@ impl<'l> Session<'l> {
             }
             return;
         }
-        match self.ui.app.mode {
+        match self.ui.app.mode() {
             Mode::Normal => self.browse(),
             Mode::Leave(_) => match self.random.u8(..20) {
                 0 => {
@@ -342,27 +342,27 @@ impl<'l> Session<'l> {
     /// Opens, clicks, searches or saves the selected message.
     fn hold(&mut self) {
         let app = &self.ui.app;
-        let is_about_to_move = app.filter.is_filling
-            || app.sorting.worker.is_busy()
-            || app.search.worker.is_busy()
-            || app.views.shown != action::ViewKind::Messages;
+        let is_about_to_move = app.list().filter().is_filling
+            || app.list().is_sorting()
+            || app.list().search().worker.is_busy()
+            || app.views().shown != action::ViewKind::Messages;
         if is_about_to_move {
             return self.press("1");
         }
-        self.held = app.list.selected().map(|number| Held { number, place: None });
-        let bytes = app.panes.areas.hex;
+        self.held = app.list().selected().map(|number| Held { number, place: None });
+        let bytes = app.panes().areas.hex;
         if self.random.u8(..6) == 0 && !bytes.is_empty() {
             self.log.push("click".to_owned());
             return self.ui.click_at(bytes.x + bytes.width / 2, bytes.y);
         }
-        let opening = if app.panes.focus == Pane::List { ["enter", "tab tab j"] } else { ["j", "l"] };
+        let opening = if app.panes().focus == Pane::List { ["enter", "tab tab j"] } else { ["j", "l"] };
         self.press_one_of(&[opening[0], opening[1], "/", "s", "s"]);
     }
 
     fn open_another(&mut self) {
         // No other mark has this letter.
         let letter = char::from_u32(0x4e00 + self.log.len() as u32).unwrap();
-        self.mark_for_next = Some((letter, Arc::clone(&self.ui.app.index)));
+        self.mark_for_next = Some((letter, Arc::clone(self.ui.app.index())));
         if self.random.bool() {
             self.log.push("paste".to_owned());
             self.ui.paste(PASTE);
@@ -383,14 +383,15 @@ impl<'l> Session<'l> {
             2 => path = self.folder.path().to_owned(),
             3 | 4 => path.push(MISSING),
             _ => {
-                let listed = self.ui.app.list.messages.in_capture_order();
+                let listed = self.ui.app.list().messages().in_capture_order();
                 let numbers = match wish {
                     Wish::Message(number) => vec![number],
                     Wish::Listed => (0..listed.len()).filter_map(|row| listed.number(row)).collect(),
                     Wish::Capture => (1..=listed.total).collect(),
                 };
                 let app = &self.ui.app;
-                let is_all = app.filter.text.is_none() && !app.input.is_paused() && matches!(wish, Wish::Listed);
+                let is_all =
+                    app.list().filter().text.is_none() && !app.input().is_paused() && matches!(wish, Wish::Listed);
                 let sent = is_all.then(|| self.traffic.feed.len());
                 // It is dropped if the save before it fails.
                 let may_be_missing = self.unfinished_saves().iter().any(|path| path.ends_with(MISSING));
@@ -407,7 +408,7 @@ impl<'l> Session<'l> {
     }
 
     fn has_left(&self) -> bool {
-        self.ui.exit.is_some() || !Arc::ptr_eq(&self.ui.covered.as_ref().unwrap_or(&self.ui.app).index, &self.live)
+        self.ui.exit.is_some() || !Arc::ptr_eq(self.ui.covered.as_ref().unwrap_or(&self.ui.app).index(), &self.live)
     }
 
     fn check(&mut self) {
@@ -426,10 +427,10 @@ impl<'l> Session<'l> {
     fn check_held(&mut self) {
         let app = &self.ui.app;
         let Some(held) = &mut self.held else { return };
-        assert_eq!(app.list.selected(), Some(held.number), "the opened message was replaced");
-        let view = app.message.view.as_ref().filter(|view| view.message.number == held.number);
+        assert_eq!(app.list().selected(), Some(held.number), "the opened message was replaced");
+        let view = app.message().view.as_ref().filter(|view| view.message.number == held.number);
         if let Some(view) = view
-            && app.typeahead.is_empty()
+            && app.typeahead().is_empty()
         {
             let place = (view.tree.selected(), view.hex.cursor);
             assert_eq!(*held.place.get_or_insert(place), place, "the cursor has moved by itself:\n{}", self.ui.text());
@@ -438,8 +439,8 @@ impl<'l> Session<'l> {
 
     fn check_mark(&mut self) {
         let Some((letter, previous)) = self.mark_for_next.clone() else { return };
-        let has_mark = |ui: &TestUi| ui.app.navigation.marks.contains_key(&letter);
-        let is_old = Arc::ptr_eq(&self.ui.app.index, &previous) || Arc::ptr_eq(&self.ui.app.index, &self.live);
+        let has_mark = |ui: &TestUi| ui.app.list().marks().contains_key(&letter);
+        let is_old = Arc::ptr_eq(self.ui.app.index(), &previous) || Arc::ptr_eq(self.ui.app.index(), &self.live);
         if is_old {
             assert!(!has_mark(&self.ui), "keys have reached the wrong document");
         } else {

@@ -36,7 +36,7 @@ fn every_row_has_its_offset_at_every_width() {
             for width in 80..=280 {
                 ui.resize(width, 70);
                 ui.settle();
-                let (tree, text) = (ui.app.panes.areas.tree, ui.text());
+                let (tree, text) = (ui.app.panes().areas.tree, ui.text());
                 let rows = text.lines().skip(tree.y.into()).take(20);
                 for row in rows.map(|line| line.chars().take(tree.width.into()).collect::<String>()) {
                     assert!(place.is_match(&row), "{row:?} at {width} columns:\n{text}");

@@ -23,7 +23,7 @@ fn all_views_have_the_same_keys() {
     for (number, (keys, text)) in TABLES.into_iter().enumerate() {
         with_ui(&capture("tour.pcapng"), (120, 30), MONOCHROME, |ui| {
             ui.press(&format!("{keys} G"));
-            let (view, (row, rows)) = (ui.app.views.shown, ui.place());
+            let (view, (row, rows)) = (ui.app.views().shown, ui.place());
             assert!(row == rows && rows > 1, "{}", ui.text());
 
             // The `q` is text in the prompt.
@@ -53,9 +53,9 @@ fn all_views_have_the_same_keys() {
             assert_eq!(ui.copied("c t"), table);
 
             ui.press(r#"f "client_id=nobody" enter"#);
-            assert!(ui.app.views.shown == view && !ui.text().contains(text), "{}", ui.text());
+            assert!(ui.app.views().shown == view && !ui.text().contains(text), "{}", ui.text());
             ui.press("esc");
-            assert_eq!((ui.app.views.shown, ui.app.filter.text.as_deref()), (view, None));
+            assert_eq!((ui.app.views().shown, ui.app.list().filter().text.as_deref()), (view, None));
         });
     }
 }
@@ -144,11 +144,11 @@ fn views_follow_live_traffic_with_a_filter() {
             table(ui)
         });
         with_live_ui(&options(), (&path, 60), (120, 40), |ui, resume| {
-            ui.wait_for(|ui| ui.app.list.len() > 0);
+            ui.wait_for(|ui| ui.app.list().len() > 0);
             ui.press_with(&keys, TestUi::draw);
-            ui.wait_for(|ui| ui.app.typeahead.is_empty());
+            ui.wait_for(|ui| ui.app.typeahead().is_empty());
             drop(resume);
-            ui.wait_for(|ui| ui.app.index.status().finished);
+            ui.wait_for(|ui| ui.app.index().status().finished);
             ui.settle();
             assert_eq!(table(ui), complete, "{keys}");
         });
@@ -160,13 +160,13 @@ fn views_are_updated_before_live_traffic_ends() {
     with_live_ui(&options(), (&capture("44-java-failover.pcap"), 100), (120, 40), |ui, mut traffic| {
         ui.press_with(r#"3 f "produce" enter"#, TestUi::draw);
         ui.wait_for(|ui| ui.text().contains("orders"));
-        let early = ui.app.list.messages.len();
+        let early = ui.app.list().messages().len();
         traffic.send(usize::MAX);
         ui.wait_for(|ui| {
-            let count = ui.app.list.messages.len();
+            let count = ui.app.list().messages().len();
             count > early && ui.text().contains(&format!("═ {count} messages examined"))
         });
-        assert!(!ui.app.index.status().finished);
+        assert!(!ui.app.index().status().finished);
     });
 }
 
@@ -201,10 +201,10 @@ fn findings_lead_to_their_packets() {
     with_ui(&capture("44-java-failover.pcap"), (120, 30), MONOCHROME, |ui| {
         // tshark has the refused SYN in packet 113, and the RST in the next one.
         ui.press("4 enter");
-        assert_eq!((ui.app.views.shown, ui.app.message.packet), (ViewKind::Packets, Some(113)));
+        assert_eq!((ui.app.views().shown, ui.app.message().packet), (ViewKind::Packets, Some(113)));
         assert!(ui.copied("c r").contains("SYN") && ui.copied("j c r").contains("RST"), "{}", ui.text());
         ui.press("esc");
-        assert_eq!(ui.app.views.shown, ViewKind::Findings);
+        assert_eq!(ui.app.views().shown, ViewKind::Findings);
     });
 }
 
@@ -226,10 +226,10 @@ fn one_key_leads_from_a_byte_to_its_packet_and_back() {
     with_ui(&capture("tour.pcapng"), (120, 30), MONOCHROME, |ui| {
         // The cluster id of this response starts with `MkU3`.
         ui.press(r#": "20" enter : "0x12" enter z"#);
-        assert_eq!(ui.app.views.shown, ViewKind::Packets);
+        assert_eq!(ui.app.views().shown, ViewKind::Packets);
         assert!(ui.text().lines().any(|line| line.contains("Kafka") && line.contains("#20 ")), "{}", ui.text());
         assert_eq!(ui.copied("V l l l c h").trim(), "4d 6b 55 33");
         ui.press("z");
-        assert_eq!((ui.app.views.shown, ui.app.message.message_byte()), (ViewKind::Messages, Some((20, 0x15))));
+        assert_eq!((ui.app.views().shown, ui.app.message().message_byte()), (ViewKind::Messages, Some((20, 0x15))));
     });
 }

@@ -14,9 +14,9 @@ const SIZE: (u16, u16) = (120, 40);
 fn slowest_produce_request_of_a_client() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press(r#"3 right / "/^producer-tx-p$/" enter enter enter 3 / "/^Produce$/" enter enter S"#);
-        assert_eq!(ui.app.filter.text.as_deref(), Some("client_id == producer-tx-p api == Produce"));
+        assert_eq!(ui.app.list().filter().text.as_deref(), Some("client_id == producer-tx-p api == Produce"));
         // Its response came 43.1 ms later.
-        assert_eq!(ui.app.list.selected(), Some(227));
+        assert_eq!(ui.app.list().selected(), Some(227));
     });
 }
 
@@ -36,7 +36,7 @@ fn what_failed_and_why() {
 fn first_finding_and_its_evidence() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press("4 enter");
-        assert_eq!(ui.app.list.selected(), Some(324));
+        assert_eq!(ui.app.list().selected(), Some(324));
         ui.assert_shown(&["ErrorCode int16 = 29 (TOPIC_AUTHORIZATION_FAILED)"]);
     });
 }
@@ -94,7 +94,7 @@ fn what_happened_at_a_time() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press(": \"10:00:17\" enter");
         // 17.08 s after the capture started at 10:00:00.
-        assert_eq!(ui.app.list.selected(), Some(215));
+        assert_eq!(ui.app.list().selected(), Some(215));
         ui.assert_shown(&["10:00:17.08"]);
     });
 }

@@ -26,10 +26,10 @@ fn is_bar(letter: char) -> bool {
 
 /// The same from the decoded messages, for intervals of whole seconds.
 fn expected_rows(ui: &TestUi, seconds: i64) -> Vec<String> {
-    let (index, mut buffer) = (&ui.app.index, MessageBuffer::default());
+    let (index, mut buffer) = (ui.app.index(), MessageBuffer::default());
     let (mut rows, mut intervals) =
         (RowBuilder::new(index.catalog()), BTreeMap::<i64, (u64, u64, Option<i64>, u64)>::new());
-    for number in (1..=index.len()).filter(|number| ui.app.list.messages.contains(*number)) {
+    for number in (1..=index.len()).filter(|number| ui.app.list().messages().contains(*number)) {
         let message = index.message(number, &mut buffer).unwrap();
         let elapsed = message.time.since(index.status().first.unwrap()) / 1_000_000_000;
         let (requests, bytes, delay, errors) = intervals.entry(elapsed / seconds * seconds).or_default();
@@ -68,12 +68,12 @@ fn ranges_narrow_the_list() {
             ui.press(&format!("7 {keys} j V j"));
             ui.assert_shown(&["4 s selected, 12 requests"]);
             ui.press("enter");
-            let index = &*std::sync::Arc::clone(&ui.app.index);
+            let index = &*std::sync::Arc::clone(ui.app.index());
             let elapsed = |number| index.entry(number).unwrap().time.since(index.status().first.unwrap());
             let is_inside = |number: &u64| (2_000_000_000..6_000_000_000).contains(&elapsed(*number));
             let expected: Vec<u64> = (1..=index.len()).filter(is_inside).collect();
-            assert_eq!(ui.app.list.selected(), expected.first().copied());
-            assert_eq!(ui.app.list.messages.subset, Some(expected));
+            assert_eq!(ui.app.list().selected(), expected.first().copied());
+            assert_eq!(ui.app.list().messages().subset, Some(expected));
         });
     }
 }
@@ -83,14 +83,14 @@ fn ranges_narrow_the_list() {
 fn exchanges_that_only_span_a_range_are_left_out() {
     with_ui(&production(), (80, 24), MONOCHROME, |ui| {
         ui.press(r#"7 + + : "+5.3s" enter V enter"#);
-        assert_eq!(ui.app.filter.text.as_deref(), Some("time >= +5.3s time < +5.4s"));
-        let index = &*std::sync::Arc::clone(&ui.app.index);
+        assert_eq!(ui.app.list().filter().text.as_deref(), Some("time >= +5.3s time < +5.4s"));
+        let index = &*std::sync::Arc::clone(ui.app.index());
         let elapsed = |number| index.entry(number).unwrap().time.since(index.status().first.unwrap()) / 100_000_000;
         let spans = |number| index.entry(number).unwrap().request.is_some_and(|request| elapsed(request) < 53);
         assert!((1..=index.len()).any(|number| elapsed(number) > 53 && spans(number)));
         let expected: Vec<u64> = (1..=index.len()).filter(|number| elapsed(*number) == 53).collect();
         assert!(!expected.is_empty());
-        assert_eq!(ui.app.list.messages.subset, Some(expected));
+        assert_eq!(ui.app.list().messages().subset, Some(expected));
     });
 }
 
@@ -100,7 +100,7 @@ fn ranges_are_selected_with_the_mouse() {
         ui.press("7");
         ui.drag("18 s", "14 s");
         ui.press("enter");
-        assert_eq!(ui.app.filter.text.as_deref(), Some("time >= +14s time < +20s"));
+        assert_eq!(ui.app.list().filter().text.as_deref(), Some("time >= +14s time < +20s"));
     });
 }
 
@@ -112,11 +112,11 @@ fn zooming_follows_the_traffic_down_to_milliseconds() {
         assert_eq!(ui.notice(), "1 ms is the shortest interval");
         ui.assert_shown(&["1 ms per row"]);
         ui.press("enter");
-        let entry = ui.app.index.entry(ui.app.list.selected().unwrap()).unwrap();
-        let elapsed = entry.time.since(ui.app.index.status().first.unwrap()) / 1_000_000;
+        let entry = ui.app.index().entry(ui.app.list().selected().unwrap()).unwrap();
+        let elapsed = entry.time.since(ui.app.index().status().first.unwrap()) / 1_000_000;
         assert!((18_000..20_000).contains(&elapsed));
         let start = format!("time >= +{}s ", f64::from(elapsed as i32) / 1000.0);
-        assert!(ui.app.filter.text.as_ref().unwrap().starts_with(&start), "{}", ui.text());
+        assert!(ui.app.list().filter().text.as_ref().unwrap().starts_with(&start), "{}", ui.text());
     });
 }
 
@@ -128,10 +128,10 @@ fn arrows_skip_empty_rows() {
         assert_eq!(ui.notice(), "no more traffic");
         assert!(!rows(ui).is_empty());
         let millisecond = |number| {
-            let index = &*std::sync::Arc::clone(&ui.app.index);
+            let index = &*std::sync::Arc::clone(ui.app.index());
             index.entry(number).unwrap().time.since(index.status().first.unwrap()) / 1_000_000
         };
-        let mut busy: Vec<i64> = (1..=ui.app.index.len()).map(millisecond).collect();
+        let mut busy: Vec<i64> = (1..=ui.app.index().len()).map(millisecond).collect();
         busy.dedup();
         for expected in busy.iter().rev().skip(1).take(20) {
             ui.press("left");
@@ -147,12 +147,12 @@ fn follows_live_traffic() {
         with_live_ui(&options, (&production(), 100), (120, 60), |ui, resume| {
             ui.press_with(&format!("{filter} 7"), TestUi::draw);
             ui.wait_for(|ui| !rows(ui).is_empty());
-            let before = ui.app.views.traffic.selected_times().unwrap();
+            let before = ui.app.views().traffic.selected_times().unwrap();
             drop(resume);
-            ui.wait_for(|ui| ui.app.index.status().finished);
+            ui.wait_for(|ui| ui.app.index().status().finished);
             ui.settle();
             let (row, len) = ui.place();
-            assert!(row == len && ui.app.views.traffic.selected_times().unwrap().0 > before.1);
+            assert!(row == len && ui.app.views().traffic.selected_times().unwrap().0 > before.1);
             ui.resize(120, 20);
             ui.settle();
             ui.assert_shown(&["1 s per row"]);

@@ -94,7 +94,7 @@ fn keys_typed_ahead_do_the_same_as_slow_ones() {
                 ui.press_with(keys, if after_each { TestUi::settle } else { |_| {} });
                 ui.settle();
                 // How far the list has scrolled depends on which rows it had meanwhile.
-                let view = ui.app.message.view.as_ref().unwrap();
+                let view = ui.app.message().view.as_ref().unwrap();
                 let selected = (view.message.number, view.tree.selected(), view.hex.cursor, view.hex.anchor);
                 (ui.text().lines().nth(1).unwrap().to_owned(), selected, ui.text().lines().last().unwrap().to_owned())
             })
@@ -109,8 +109,8 @@ fn waiting_keys_are_announced_and_can_be_cancelled() {
         ui.press_with("S j j", TestUi::draw);
         ui.assert_shown(&["your keys are waiting for the sort; ctrl-c cancels"]);
         ui.press("ctrl-c");
-        assert_eq!((ui.exit.take(), ui.app.list.selected()), (None, Some(1)));
-        assert!(ui.app.typeahead.is_empty() && !ui.text().contains("by delay"));
+        assert_eq!((ui.exit.take(), ui.app.list().selected()), (None, Some(1)));
+        assert!(ui.app.typeahead().is_empty() && !ui.text().contains("by delay"));
         ui.press("3 ctrl-c");
         assert!(ui.exit.is_some());
     });
@@ -123,20 +123,20 @@ fn sorting_and_jumping_wait_for_the_rest_of_a_file() {
         ui.press_with(keys, TestUi::draw);
         ui.assert_shown(&["your keys are waiting"]);
         ui.settle();
-        assert_eq!(ui.app.list.selected(), Some(expected), "{keys}");
+        assert_eq!(ui.app.list().selected(), Some(expected), "{keys}");
     }
 }
 
 #[test]
 fn sorted_list_says_that_newer_messages_are_missing() {
     with_live_ui(&options(), (&production(), 200), (120, 24), |ui, resume| {
-        ui.wait_for(|ui| ui.app.list.len() > 0);
+        ui.wait_for(|ui| ui.app.list().len() > 0);
         ui.press_with("S", TestUi::draw);
-        ui.wait_for(|ui| ui.app.list.messages.order.is_some());
+        ui.wait_for(|ui| ui.app.list().messages().order.is_some());
         drop(resume);
-        ui.wait_for(|ui| ui.app.index.status().finished);
+        ui.wait_for(|ui| ui.app.index().status().finished);
         ui.settle();
-        ui.assert_shown(&[&format!("by delay, without {} newer", ui.app.index.len() - ui.app.list.len())]);
+        ui.assert_shown(&[&format!("by delay, without {} newer", ui.app.index().len() - ui.app.list().len())]);
     });
 }
 

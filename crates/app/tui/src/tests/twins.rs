@@ -42,7 +42,7 @@ fn twins_look_the_same_in_every_view() {
             let show = |(view, name): &(ViewKind, &str)| {
                 ui.press(":");
                 ui.enter(name);
-                assert_eq!(ui.app.views.shown, *view);
+                assert_eq!(ui.app.views().shown, *view);
                 ui.text()
             };
             ViewKind::ALL.iter().map(show).collect()

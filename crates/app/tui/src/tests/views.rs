@@ -12,14 +12,14 @@ fn findings_lead_to_their_evidence() {
         assert!(ui.text().contains(finding) && ui.text().contains("#57 #58 #59 #60"), "{}", ui.text());
         for number in [57, 58, 59, 60, 57] {
             ui.press("enter");
-            assert_eq!(ui.app.list.selected(), Some(number));
+            assert_eq!(ui.app.list().selected(), Some(number));
         }
         ui.press("N");
         assert_eq!(ui.notice(), "evidence 4 of 4: #60");
         ui.press("esc");
         assert!(ui.text().contains("This probably follows from broker-outage"), "{}", ui.text());
         ui.press("esc");
-        assert_eq!(ui.app.list.selected(), Some(60));
+        assert_eq!(ui.app.list().selected(), Some(60));
     });
 }
 
@@ -45,13 +45,13 @@ fn rows_of_the_overview_filter_messages() {
         ui.press("end");
         assert!(ui.text().contains("1 refused"), "{}", ui.text());
         ui.press("home enter");
-        assert_eq!(ui.app.filter.text.as_deref(), Some("topic == small"));
+        assert_eq!(ui.app.list().filter().text.as_deref(), Some("topic == small"));
         // Now, the views cover only these messages.
-        let listed = ui.app.list.messages.len();
+        let listed = ui.app.list().messages().len();
         ui.press("3");
         assert!(ui.text().contains(&format!("{listed} messages examined")), "{}", ui.text());
         ui.press("esc esc");
-        assert_eq!(ui.app.filter.text, None);
+        assert_eq!(ui.app.list().filter().text, None);
     });
 }
 
@@ -62,7 +62,7 @@ fn events_lead_to_their_messages() {
         assert!(ui.text().contains("\n! 0.478185  error "), "{}", ui.text());
         assert!(ui.text().contains("denied got TOPIC_AUTHORIZATION_FAILED for \"secret\""), "{}", ui.text());
         ui.press("enter");
-        assert!(ui.app.views.opened.is_some(), "{}", ui.text());
+        assert!(ui.app.views().opened.is_some(), "{}", ui.text());
     });
 }
 
@@ -73,19 +73,19 @@ fn exchanges_have_one_row() {
         // Messages 3 and 4.
         let row = "orders → 3 brokers, orders (1 partition)";
         assert!(ui.text().lines().any(|line| line.starts_with("   3 ") && line.contains(row)), "{}", ui.text());
-        assert_eq!((ui.app.list.len(), ui.app.list.selected()), (58, Some(4)));
+        assert_eq!((ui.app.list().len(), ui.app.list().selected()), (58, Some(4)));
         ui.press("p");
-        assert_eq!(ui.app.list.selected(), Some(3));
+        assert_eq!(ui.app.list().selected(), Some(3));
         ui.press("G");
         assert!(ui.text().contains("from 56, session 84667193 epoch 10, replica 1 → capture ended"), "{}", ui.text());
         // With a filter, an exchange is listed if one of its messages is.
         ui.press("f \"response error\" enter");
-        assert_eq!((ui.app.list.messages.len(), ui.app.list.len()), (1, 1));
+        assert_eq!((ui.app.list().messages().len(), ui.app.list().len()), (1, 1));
         assert!(ui.text().contains("idempotent → COORDINATOR_LOAD_IN_PROGRESS"), "{}", ui.text());
         ui.press("esc");
-        assert_eq!((ui.app.list.len(), ui.app.list.selected()), (58, Some(5)));
+        assert_eq!((ui.app.list().len(), ui.app.list().selected()), (58, Some(5)));
         ui.press("esc");
-        assert_eq!(ui.app.list.len(), 111);
+        assert_eq!(ui.app.list().len(), 111);
     });
 }
 
@@ -94,15 +94,15 @@ fn exchanges_can_be_sorted() {
     with_ui(&capture("44-java-errors-part.pcap"), (80, 24), MONOCHROME, |ui| {
         ui.press("2 S");
         assert!(ui.text().contains("Delay ▼"), "{}", ui.text());
-        let index = &*std::sync::Arc::clone(&ui.app.index);
-        let rows = ui.app.list.exchanges.iter().flatten();
+        let index = &*std::sync::Arc::clone(ui.app.index());
+        let rows = ui.app.list().pane().exchanges.iter().flatten();
         let delays: Vec<i64> = rows.filter_map(|row| index.delay(&index.entry(row.response?)?)).collect();
         assert!(delays.len() > 20 && delays.iter().rev().is_sorted(), "{delays:?}");
         ui.press("j j");
-        let selected = ui.app.list.selected();
+        let selected = ui.app.list().selected();
         ui.press("esc");
-        assert!(ui.app.list.exchanges.iter().flatten().is_sorted_by_key(|row| row.first));
-        assert_eq!(ui.app.list.selected(), selected);
+        assert!(ui.app.list().pane().exchanges.iter().flatten().is_sorted_by_key(|row| row.first));
+        assert_eq!(ui.app.list().selected(), selected);
     });
 }
 
@@ -169,18 +169,21 @@ fn connections_open_first_without_messages() {
             assert!(text.contains(detail), "{text}");
         }
         ui.press("enter");
-        assert_eq!(ui.app.views.shown, ViewKind::Packets);
+        assert_eq!(ui.app.views().shown, ViewKind::Packets);
         ui.press("1");
-        assert_eq!(ui.app.views.shown, ViewKind::Messages);
+        assert_eq!(ui.app.views().shown, ViewKind::Messages);
     });
 }
 
 #[test]
 fn connections_filter_their_messages() {
     with_ui(&capture("44-java-failover.pcap"), (80, 24), MONOCHROME, |ui| {
-        assert_eq!(ui.app.views.shown, ViewKind::Messages);
+        assert_eq!(ui.app.views().shown, ViewKind::Messages);
         ui.press("6 j enter");
-        assert_eq!((ui.app.views.shown, ui.app.filter.text.as_deref()), (ViewKind::Messages, Some("connection == 2")));
+        assert_eq!(
+            (ui.app.views().shown, ui.app.list().filter().text.as_deref()),
+            (ViewKind::Messages, Some("connection == 2"))
+        );
         ui.press("6");
         assert_eq!(ui.place(), (1, 1));
     });

@@ -15,7 +15,7 @@ use kafkascope_query::filter::{Filter, Source};
 
 use self::rows::{RecordRows, Runs};
 use super::{Context, Readiness, View};
-use crate::following::Following;
+use crate::components::request::{Requests, notify};
 use crate::jobs::worker::{Worker, Workers};
 use crate::table::Table;
 
@@ -202,11 +202,12 @@ impl View for Records {
         self.rename();
     }
 
-    fn act(&mut self, action: Action, _: &Context<'_, '_>, _: &mut Following) -> Option<String> {
-        (action == Action::Toggle).then(|| {
-            self.shows_replication = !self.shows_replication;
-            format!("replicated records are {}", if self.shows_replication { "shown" } else { "folded" })
-        })
+    fn act(&mut self, action: Action, _: &Context<'_, '_>) -> Option<Requests> {
+        if action != Action::Toggle {
+            return None;
+        }
+        self.shows_replication = !self.shows_replication;
+        Some(notify(format!("replicated records are {}", if self.shows_replication { "shown" } else { "folded" })))
     }
 
     fn why_empty(&self, context: &Context<'_, '_>) -> Option<String> {

@@ -14,7 +14,7 @@ use kafkascope_index::{Entry, Forgotten, MessageIndex, Step, Wanted};
 use kafkascope_models::stats::round_lengths;
 
 use super::{Context, Readiness, View};
-use crate::following::Following;
+use crate::components::request::{ListRequest, Requests, notify};
 use crate::input::place::message_at;
 use crate::jobs::worker::{JobContext, Worker, Workers};
 use crate::table::Table;
@@ -203,14 +203,8 @@ impl Traffic {
     }
 
     /// Goes to the next interval with a listed message, or with one that has an error.
-    fn next_interval(
-        &mut self,
-        step: Step,
-        with_error: bool,
-        context: &Context<'_, '_>,
-        following: &mut Following,
-    ) -> String {
-        let Some((start, end)) = self.selected_times() else { return String::new() };
+    fn next_interval(&mut self, step: Step, with_error: bool, context: &Context<'_, '_>) -> Requests {
+        let Some((start, end)) = self.selected_times() else { return Requests::none() };
         let (index, listed, is_forward) = (context.index, &context.list.messages, step == Step::Forward);
         let after = message_at(index, if is_forward { end } else { start }).unwrap_or(index.len() + 1);
         let is_beyond = |entry: &Entry| if is_forward { entry.time >= end } else { entry.time < start };
@@ -224,11 +218,10 @@ impl Traffic {
         };
         let Some(entry) = found else {
             let what = if with_error { "errors" } else { "traffic" };
-            return format!("no {} {what}", if is_forward { "more" } else { "earlier" });
+            return notify(format!("no {} {what}", if is_forward { "more" } else { "earlier" }));
         };
         self.select(entry.time);
-        following.stop();
-        String::new()
+        ListRequest::Follow(false).into()
     }
 
     /// Shortens or lengthens the intervals by a step.
@@ -354,34 +347,34 @@ impl View for Traffic {
         self.state = State { zoom, cursor, anchor, ..State::default() };
     }
 
-    fn act(&mut self, action: Action, context: &Context<'_, '_>, following: &mut Following) -> Option<String> {
+    fn act(&mut self, action: Action, context: &Context<'_, '_>) -> Option<Requests> {
         let (times, is_sorted) = (self.state.times?, self.table.sorted_by().is_some());
         match action {
-            Action::Move(Motion::Right) => return Some(self.next_interval(Step::Forward, false, context, following)),
-            Action::Move(Motion::Left) => return Some(self.next_interval(Step::Backward, false, context, following)),
-            Action::NextProblem => return Some(self.next_interval(Step::Forward, true, context, following)),
-            Action::PreviousProblem => return Some(self.next_interval(Step::Backward, true, context, following)),
+            Action::Move(Motion::Right) => return Some(self.next_interval(Step::Forward, false, context)),
+            Action::Move(Motion::Left) => return Some(self.next_interval(Step::Backward, false, context)),
+            Action::NextProblem => return Some(self.next_interval(Step::Forward, true, context)),
+            Action::PreviousProblem => return Some(self.next_interval(Step::Backward, true, context)),
             // The table may not have these rows.
             Action::Move(Motion::First | Motion::LineStart) if !is_sorted => {
                 self.select(times.0);
-                following.stop();
+                return Some(ListRequest::Follow(false).into());
             }
             Action::Move(Motion::Last | Motion::LineEnd) if !is_sorted => {
                 self.select(times.1);
-                following.set(!context.status.finished);
+                return Some(ListRequest::Follow(!context.status.finished).into());
             }
             Action::Taller | Action::Shorter => {
-                return Some(self.zoom(action == Action::Taller).err().unwrap_or_default().to_owned());
+                return Some(self.zoom(action == Action::Taller).err().map_or_else(Requests::none, notify));
             }
             Action::SelectRange | Action::Toggle => {
                 self.set_range(self.state.anchor.is_none());
-                following.stop();
+                return Some(ListRequest::Follow(false).into());
             }
             Action::Escape if self.state.anchor.is_some() => _ = self.set_range(false),
             Action::Escape if !is_sorted => _ = self.state.zoom.take()?,
             _ => return None,
         }
-        Some(String::new())
+        Some(Requests::none())
     }
 
     fn target(&self, Context { list, .. }: &Context<'_, '_>) -> Option<Target> {

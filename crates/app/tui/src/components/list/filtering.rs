@@ -1,0 +1,206 @@
+//! Filtering, and doing it again when the names of topics become known.
+
+use std::time::{Duration, Instant};
+
+use kafkascope_base::units::counted;
+use kafkascope_index::MessageBuffer;
+use kafkascope_query::filter::Filter;
+
+use super::{CursorRule, List};
+use crate::components::context::Context;
+use crate::components::mode::Mode;
+use crate::components::request::{
+    DialogRequest, InspectorRequest, Requests, TablesRequest, fail, nothing_listed, notify,
+};
+use crate::input_progress::InputProgress;
+use crate::jobs::messages::MessageList;
+use crate::message::condition::Condition;
+use crate::panes::help::{self, Help};
+
+/// Which names of topics the screen has.
+#[derive(Debug, Default)]
+pub(super) struct TopicNames {
+    version: u64,
+    /// Newer ones aren't applied before this.
+    not_before: Option<Instant>,
+    /// Number of conflicts with `--topics` that have been reported.
+    contradictions: usize,
+}
+
+/// Minimum interval between two sets of names, which restart filters and pages. It grows with the number of messages.
+const PAUSE: Duration = Duration::from_millis(500);
+const PAUSE_PER_MESSAGE: Duration = Duration::from_micros(5);
+
+impl List {
+    /// Lists only matching messages, or all if there is no filter.
+    pub(crate) fn set_filter(&mut self, filter: Option<Filter>, context: &Context) -> Requests {
+        let selected = self.selected().or(self.navigation.last);
+        self.sorter.cancel();
+        self.forget_order();
+        self.filter.set(filter);
+        if self.filter.parsed.is_some() {
+            self.pane.messages.subset = Some(Vec::new());
+            self.filter.anchor = selected;
+        } else {
+            self.pane.messages.subset = None;
+            self.scroll_to(selected.unwrap_or(1), context);
+        }
+        TablesRequest::CancelScan.into()
+    }
+
+    /// Returns to an earlier filter, and selects a message as soon as that has its row.
+    pub(super) fn restore(&mut self, filter: Option<Filter>, message: Option<u64>, context: &Context) -> Requests {
+        let mut requests = Requests::none();
+        if filter.as_ref().map(|filter| &*filter.text) != self.filter.text.as_deref() {
+            requests = self.set_filter(filter, context);
+            self.filter.anchor = if self.filter.is_filling { message } else { None };
+        }
+        if let Some(number) = message
+            && !self.filter.is_filling
+        {
+            self.scroll_to(number, context);
+        }
+        requests
+    }
+
+    /// Parses a filter and applies it. An invalid one is shown for correction.
+    pub(super) fn enter_filter(&mut self, text: &str, context: &Context) -> Requests {
+        if text == "help" {
+            return Mode::Help(Help::new(help::Subject::FilterFields)).into();
+        }
+        match Filter::parse(text, context.decoding.catalog, &self.pane.zone) {
+            Ok(_) if text.is_empty() => self.set_filter(None, context),
+            Ok(filter) => self.set_filter(Some(filter), context),
+            Err(error) => fail(error.message).and(DialogRequest::CorrectFilter(text.to_owned())),
+        }
+    }
+
+    /// Applies a filter that the user didn't type, which can be recalled like one.
+    pub(super) fn replace_filter(&mut self, text: &str, context: &Context) -> Requests {
+        Requests::from(DialogRequest::RememberFilter(text.to_owned())).and(self.enter_filter(text, context))
+    }
+
+    /// Lists only those of the listed messages that match a filter.
+    pub(super) fn narrow_filter(&mut self, condition: &str, context: &Context) -> Requests {
+        let text = match &self.filter.text {
+            Some(text) if text == condition => return Requests::none(),
+            Some(text) => {
+                let parse = |text: &str| Filter::parse(text, context.decoding.catalog, &self.pane.zone);
+                let both = parse(text).and_then(|filter| Ok(filter.and(parse(condition)?)));
+                both.map_or_else(|_| format!("{text} {condition}"), |filter| filter.text.into())
+            }
+            None => condition.to_owned(),
+        };
+        self.replace_filter(&text, context)
+    }
+
+    pub(super) fn ask_for_condition(&self, is_excluded: bool, context: &Context) -> Requests {
+        let Some(number) = self.selected() else { return nothing_listed() };
+        match context.index.message(number, &mut MessageBuffer::default()) {
+            Ok(message) => {
+                let conditions = Condition::of_message(&message, context.decoding.catalog);
+                Mode::ConditionMenu { conditions, is_excluded }.into()
+            }
+            Err(error) => fail(error.to_string()),
+        }
+    }
+
+    /// The user has done something, so the cursor no longer returns to the message that it had before the filter.
+    pub(crate) fn drop_anchor(&mut self) {
+        self.filter.anchor = None;
+    }
+
+    /// Refreshes rows, the tree, the filter and pages if topics have new names.
+    pub(crate) fn apply_topic_names(&mut self, context: &Context, input: &InputProgress) -> Requests {
+        let mut requests = Requests::none();
+        let topics = context.index.topics();
+        if topics.version() == self.topic_names.version || input.is_paused() {
+            return requests;
+        }
+        if !input.has_ended() && self.topic_names.not_before.is_some_and(|time| !context.clock.has_reached(time)) {
+            return requests;
+        }
+        let pause = PAUSE + PAUSE_PER_MESSAGE.saturating_mul(self.messages().kept().try_into().unwrap_or(u32::MAX));
+        let contradictions = topics.contradictions().len();
+        if contradictions > self.topic_names.contradictions {
+            requests.push(notify("--topics contradicts the capture, which wins"));
+        }
+        let not_before = context.clock.now().checked_add(pause);
+        self.topic_names = TopicNames { version: topics.version(), not_before, contradictions };
+        self.decode_rows_again();
+        requests.push(InspectorRequest::DecodeAgain);
+        let Some(filter) = self.filter.parsed.clone() else { return requests.and(TablesRequest::RenameTopics) };
+        self.filter.again = Some(MessageList { forgotten: self.messages().forgotten, ..MessageList::of(Vec::new()) });
+        self.filter.worker.start(filter);
+        requests
+    }
+
+    pub(crate) fn take_matches(&mut self, rule: CursorRule, context: &Context, input: &InputProgress) -> Requests {
+        let mut requests = Requests::none();
+        for reply in self.filter.worker.replies() {
+            if let Some(again) = &mut self.filter.again {
+                again.update(&reply.changes);
+                if reply.checked < self.filter.progress {
+                    continue;
+                }
+                requests.push(self.finish_filtering_again(rule, context, input));
+            } else {
+                requests.push(self.change_matches(rule, |messages| messages.update(&reply.changes)));
+            }
+            self.filter.progress = reply.checked;
+            if let Some(anchor) = self.filter.anchor.filter(|anchor| *anchor <= reply.checked) {
+                self.scroll_to(anchor, context);
+            }
+            if reply.unreadable > 0 {
+                let unreadable = counted(reply.unreadable, "unreadable message", "unreadable messages");
+                requests.push(fail(format!("{unreadable} not listed")));
+            }
+        }
+        self.filter.is_filling &= self.is_filtering() || self.filter.worker.is_busy() && !input.is_open_ended();
+        requests
+    }
+
+    /// Lists the matches that were found with the new names of topics.
+    fn finish_filtering_again(&mut self, rule: CursorRule, context: &Context, input: &InputProgress) -> Requests {
+        let mut requests = Requests::none();
+        let subset = self.filter.again.take().and_then(|again| again.subset);
+        if subset != self.pane.messages.subset {
+            requests.push(self.change_matches(rule, |messages| messages.subset = subset));
+            self.pairing.stop();
+            // Sorting again would take the selection to the top, so a stream only counts what its order lacks.
+            if self.sort_key.is_some() && !input.is_stream() {
+                requests.push(self.sort(self.sort_key, context));
+            }
+        }
+        requests.and(TablesRequest::RenameTopics)
+    }
+
+    /// Changes the matches of the filter. A late response can add or remove earlier rows, which must not take the
+    /// message from a user who is looking at it.
+    fn change_matches(&mut self, rule: CursorRule, change: impl FnOnce(&mut MessageList)) -> Requests {
+        if rule == CursorRule::MovesToNewest || self.filter.is_filling && self.filter.anchor.is_some() {
+            change(&mut self.pane.messages);
+            self.pane.scroll.cursor = self.pane.scroll.cursor.min(self.len().saturating_sub(1));
+            return Requests::none();
+        }
+        match self.pane.change_around_selection(change, rule == CursorRule::HoldsMessage) {
+            Some(kept) => notify(format!("#{kept} doesn't match the filter any more, but stays listed")),
+            None => Requests::none(),
+        }
+    }
+
+    /// Whether the filter is on its first way through the messages. Afterwards, it is only briefly behind a stream.
+    pub(crate) fn is_filling(&self) -> bool {
+        self.filter.is_filling && self.is_filtering()
+    }
+
+    /// Whether the filter hasn't seen all messages yet.
+    pub(crate) fn is_filtering(&self) -> bool {
+        self.filter.worker.is_busy() && self.filter.progress < self.messages().total
+    }
+
+    /// Whether the filter hasn't reached the message that is to stay selected.
+    pub(crate) fn awaits_anchor(&self) -> bool {
+        self.filter.anchor.is_some_and(|anchor| self.is_filtering() && self.filter.progress < anchor)
+    }
+}
