@@ -8,10 +8,11 @@ use ratatui::layout::{Position, Rect};
 
 use crate::app::App;
 use crate::clock::Clock;
-use crate::departure::{Departure, Next};
+use crate::components::request::notify;
 use crate::document::{Document, FirstInput};
 use crate::draw::theme::Theme;
 use crate::event::{Effect, Event, Exit};
+use crate::leave_request::{LeaveRequest, Next};
 use crate::terminal::{Incoming, SIGHUP};
 use crate::{Index, Options, Subject};
 
@@ -65,12 +66,12 @@ impl Ui {
                 }
                 break;
             }
-            let Some(departure) = self.app.take_departure() else { break };
-            if matches!(departure.next, Next::Nothing) && self.covered.is_none() {
-                effects.extend(self.quit(Exit { saved: departure.saved, ..Exit::default() }));
+            let Some(leave_request) = self.app.take_leave_request() else { break };
+            if matches!(leave_request.next, Next::Nothing) && self.covered.is_none() {
+                effects.extend(self.quit(Exit { saved: leave_request.saved, ..Exit::default() }));
                 return effects;
             }
-            self.change_document(departure, now, &mut effects);
+            self.change_document(leave_request, now, &mut effects);
         }
         let clock = Clock::at(now);
         if self.frames.is_due(self.app.is_loading(), &clock) {
@@ -88,8 +89,8 @@ impl Ui {
 
     /// Draws the window. Returns the position of the text cursor if there is one.
     pub(crate) fn draw(&self, buffer: &mut Buffer) -> Option<Position> {
-        let frame = self.app.draw(buffer);
-        self.app.theme.finish(buffer);
+        let frame = self.app.screen().draw(buffer);
+        self.app.context().theme.finish(buffer);
         frame.cursor
     }
 
@@ -117,7 +118,7 @@ impl Ui {
                     self.internal_error.get_or_insert(panic);
                 }
             }
-            Event::Copied { what, delivery } => self.app.report_copy(&what, delivery),
+            Event::Copied { what, delivery } => self.app.handle(notify(delivery.describe(&what))),
             // Each update looks at the index and at the time.
             Event::Indexed | Event::Timer => {}
         }
@@ -133,7 +134,7 @@ impl Ui {
         let mut lost: Vec<String> =
             self.unfinished_saves().iter().map(|file| format!("cancelled saving to {file}")).collect();
         let mut saved = Vec::new();
-        for outcome in self.apps().flat_map(|app| app.saves.take_outcomes()) {
+        for outcome in self.apps().flat_map(App::take_save_outcomes) {
             match outcome {
                 Ok(text) => saved.push(text),
                 Err(error) => lost.push(error),
@@ -150,20 +151,19 @@ impl Ui {
     }
 
     /// Shows what follows a document that has nothing to lose.
-    fn change_document(&mut self, departure: Departure, now: Instant, effects: &mut Vec<Effect>) {
+    fn change_document(&mut self, leave_request: LeaveRequest, now: Instant, effects: &mut Vec<Effect>) {
         if let Some(mut below) = self.covered.take() {
-            below.has_mouse = self.app.has_mouse;
-            below.theme = self.app.theme;
+            below.uncover(&self.app);
             self.app = below;
-            match departure.next {
-                Next::Nothing => self.app.take_over(departure.typed, departure.saved),
+            match leave_request.next {
+                Next::Nothing => self.app.take_over(leave_request.typed, leave_request.saved),
                 // Only the document below knows whether something would be lost.
-                Next::Instead(_) | Next::Above(_) => self.app.leave(departure),
+                Next::Instead(_) | Next::Above(_) => self.app.leave(leave_request),
             }
             return;
         }
-        let mut notes = Vec::from_iter(departure.saved);
-        match departure.next {
+        let mut notes = Vec::from_iter(leave_request.saved);
+        match leave_request.next {
             Next::Nothing => {}
             Next::Above(document) => {
                 let mut above = self.open(*document, now);
@@ -177,7 +177,7 @@ impl Ui {
                 effects.extend(previous.close());
             }
         }
-        self.app.take_over(departure.typed, (!notes.is_empty()).then(|| notes.join("; ")));
+        self.app.take_over(leave_request.typed, (!notes.is_empty()).then(|| notes.join("; ")));
     }
 
     fn open(&self, document: Document, now: Instant) -> App {
@@ -191,9 +191,9 @@ impl Ui {
             ..Subject::default()
         };
         let mut options = Options { subject, filter: None, ..self.options.clone() };
-        options.config.mouse = self.app.has_mouse;
-        let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.index.jobs()));
-        App::new(&options, self.app.theme, Arc::new(index), FirstInput::Open(document), self.window, now)
+        options.config.mouse = self.app.has_mouse();
+        let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.context().index.jobs()));
+        App::new(&options, self.app.context().theme, Arc::new(index), FirstInput::Open(document), self.window, now)
     }
 }
 

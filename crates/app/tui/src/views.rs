@@ -5,6 +5,7 @@ mod answers;
 mod connections;
 mod description;
 mod events;
+mod facts;
 pub(super) mod findings;
 mod folded;
 pub(super) mod ladder;
@@ -13,7 +14,6 @@ mod pace;
 pub(super) mod packets;
 pub(super) mod records;
 mod reports;
-pub(super) mod target;
 mod traffic;
 mod writer;
 
@@ -23,24 +23,24 @@ pub(super) use kafkascope_config::action::ViewKind;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_index::{Forgotten, MessageIndex, Status};
 
-use self::answers::Examiner;
+use self::facts::Examiner;
 use self::folded::FoldedView;
 use self::ladder::LadderView;
 use self::packets::Packets;
 use self::records::Records;
 use self::reports::Reports;
-use self::target::Target;
 use self::traffic::Traffic;
 use super::clock::Clock;
+use super::components::request::Requests;
 use super::draw::theme::Theme;
-use super::following::Following;
-use super::intake::Intake;
-use super::jobs::exchanges::{self, Pairing};
+use super::input_progress::InputProgress;
 use super::jobs::filter::ActiveFilter;
 use super::jobs::worker::Workers;
 use super::panes::list::ListPane;
 use super::table::Table;
 use super::table::scan::{Reader, Snapshot};
+use super::table::sheet::Line;
+use super::table::target::Target;
 use super::{Index, Options};
 
 /// Fills a table. Moving, searching, sorting, copying and saving are the table's job.
@@ -69,8 +69,8 @@ pub(super) trait View {
     /// The index has forgotten its oldest messages and packets. The view must drop all that it has of them.
     fn forget(&mut self, forgotten: Forgotten);
 
-    /// Runs an action that has a meaning of its own in this view. Returns what to tell the user, which may be empty.
-    fn act(&mut self, _: Action, _: &Context<'_, '_>, _: &mut Following) -> Option<String> {
+    /// Runs an action that has a meaning of its own in this view. Returns `None` for all others.
+    fn act(&mut self, _: Action, _: &Context<'_, '_>) -> Option<Requests> {
         None
     }
 
@@ -103,7 +103,7 @@ pub(super) struct Context<'a, 'p> {
     /// It doesn't change while the display is paused.
     pub(super) status: &'a Status,
     pub(super) forgotten: Forgotten,
-    pub(super) intake: &'a Intake,
+    pub(super) input: &'a InputProgress,
     pub(super) clock: &'a Clock,
     /// The newest row is always selected.
     pub(super) is_following: bool,
@@ -112,10 +112,18 @@ pub(super) struct Context<'a, 'p> {
     pub(super) size: (u16, u16),
 }
 
+/// A title and lines for the space below the table, if a row has more to say.
+pub(super) fn details(target: &Target, width: usize, theme: Theme) -> Option<(String, Vec<Line>)> {
+    match target {
+        Target::Finding(finding) => Some(findings::details(finding, width, theme)),
+        Target::Connection(table, row) => Some(connections::details(table, *row, width, theme)),
+        _ => None,
+    }
+}
+
 /// The views, and which of them is shown.
 pub(super) struct Views {
     pub(super) shown: ViewKind,
-    pub(super) exchanges: Pairing,
     pub(super) reports: Reports,
     folded: FoldedView,
     pub(super) ladder: LadderView,
@@ -155,11 +163,8 @@ impl Views {
                 context.reply(rows.read(&positions, Reader { index, decoding, go_on: &|_| true }));
             }))
         });
-        let pairing =
-            workers.add("pairing messages", |index, messages, context| exchanges::pair(index, &messages, context));
         Self {
             shown: ViewKind::default(),
-            exchanges: Pairing::new(pairing),
             reports: Reports::new(&examiner, workers),
             folded: FoldedView::new(decoding, workers),
             ladder: LadderView::new(decoding, workers),
@@ -226,7 +231,6 @@ impl Views {
 
     /// The index has forgotten its oldest messages and packets.
     pub(super) fn forget(&mut self, forgotten: Forgotten) {
-        self.exchanges.stop();
         for view in self.all() {
             view.forget(forgotten);
         }

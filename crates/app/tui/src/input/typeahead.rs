@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use kafkascope_config::action::Action;
 use kafkascope_config::keys::Keymap;
 
-use crate::departure::{Departure, Typed};
-use crate::intake::CatchingUp;
+use crate::input_progress::CatchingUp;
 use crate::jobs::target::Target;
+use crate::leave_request::{LeaveRequest, Typed};
 use crate::saving::Save;
 
 #[derive(Default)]
@@ -33,9 +33,11 @@ pub(crate) enum Deferred {
     /// It waits for the previous save, and for the messages behind missing bytes.
     Save(Box<Save>, Target, Option<CatchingUp>),
     /// Whether to ask first depends on the messages behind missing bytes.
-    Leave(Box<Departure>, CatchingUp),
+    Leave(Box<LeaveRequest>, CatchingUp),
 }
 
+/// What keys wait for if they are about messages that aren't read yet.
+pub(crate) const REST_OF_FILE: &str = "the rest of the capture";
 /// After this time the user has seen the wait, so keys that close something are meant to end it.
 const REACTION_TIME: Duration = Duration::from_millis(500);
 /// After these, letters may be text or a choice in a menu.

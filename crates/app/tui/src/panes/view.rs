@@ -22,8 +22,8 @@ pub(crate) struct MessagePanes<'p> {
     pub(crate) view: Option<MessageView<'p>>,
     /// The message as it was sent. The view may show a repair or a changed copy of it.
     pub(crate) original: Option<Arc<DecodedMessage<'p>>>,
-    /// Set while the user tries changes.
-    trial: Option<Trial<'p>>,
+    /// Set while the user tries changes in a copy.
+    changed_copy: Option<ChangedCopy<'p>>,
     /// The message to show, which may still be being decoded.
     pub(crate) wanted: Option<u64>,
     /// Why the wanted message can't be read.
@@ -45,7 +45,7 @@ pub(crate) struct MessagePanes<'p> {
 
 /// A changed copy, and the view to return to.
 #[derive(Debug)]
-struct Trial<'p> {
+struct ChangedCopy<'p> {
     copy: Arc<DecodedMessage<'p>>,
     before: MessageView<'p>,
 }
@@ -116,7 +116,11 @@ impl<'p> MessagePanes<'p> {
     }
 
     /// The message with this number, if it's decoded and shown.
-    pub(crate) fn decoded(&mut self, number: u64) -> Option<&mut MessageView<'p>> {
+    pub(crate) fn decoded(&self, number: u64) -> Option<&MessageView<'p>> {
+        self.view.as_ref().filter(|view| view.message.number == number && self.packet.is_none())
+    }
+
+    pub(crate) fn decoded_mut(&mut self, number: u64) -> Option<&mut MessageView<'p>> {
         self.view.as_mut().filter(|view| view.message.number == number && self.packet.is_none())
     }
 
@@ -125,10 +129,10 @@ impl<'p> MessagePanes<'p> {
         let message = Arc::new(message);
         let keeps_view = |shown: &DecodedMessage<'_>| {
             shown.number == message.number
-                && (self.trial.is_some() || shown.tree.nodes().len() == message.tree.nodes().len())
+                && (self.changed_copy.is_some() || shown.tree.nodes().len() == message.tree.nodes().len())
         };
         match &mut self.view {
-            // It was decoded again for the name of a topic, which mustn't move the cursor or end a trial.
+            // It was decoded again for the name of a topic, which mustn't move the cursor or discard a changed copy.
             Some(view) if self.original.as_deref().is_some_and(keeps_view) => {
                 if !view.message.is_as_sent() {
                     return self.go_to_destination(height);
@@ -138,7 +142,7 @@ impl<'p> MessagePanes<'p> {
             view => *view = Some(View::new(Arc::clone(&message), self.field.as_ref(), height)),
         }
         self.original = Some(message);
-        self.trial = None;
+        self.changed_copy = None;
         self.go_to_destination(height);
     }
 
@@ -146,7 +150,7 @@ impl<'p> MessagePanes<'p> {
     pub(crate) fn clear(&mut self) {
         self.view = None;
         self.original = None;
-        self.trial = None;
+        self.changed_copy = None;
     }
 
     /// Whether [`MessagePanes::packet`] has changed since the last call.
@@ -166,11 +170,6 @@ impl<'p> MessagePanes<'p> {
     /// Puts the cursor on a byte of a packet as soon as that is shown.
     pub(crate) fn select_packet_byte(&mut self, packet: u64, offset: u32) {
         self.packet_byte = Some((packet, offset));
-    }
-
-    /// Puts the cursor on a byte of a message's frame as soon as that is decoded.
-    pub(crate) fn select_message_byte(&mut self, message: u64, offset: u32) {
-        self.destination = Some((message, Destination::Byte(offset)));
     }
 
     /// The message at the cursor, and the offset in its frame. Decompressed data stands for the start of the compressed
@@ -201,12 +200,12 @@ impl<'p> MessagePanes<'p> {
 
     /// The message whose repairs can be shown: the changed copy, or else the one that was sent.
     pub(crate) fn unrepaired(&self) -> Option<&Arc<DecodedMessage<'p>>> {
-        self.trial.as_ref().map(|trial| &trial.copy).or(self.original.as_ref())
+        self.changed_copy.as_ref().map(|changed_copy| &changed_copy.copy).or(self.original.as_ref())
     }
 
     /// Whether a changed copy is shown, or a repair of one.
-    pub(crate) fn has_trial(&self) -> bool {
-        self.trial.is_some() && self.packet.is_none()
+    pub(crate) fn has_changed_copy(&self) -> bool {
+        self.changed_copy.is_some() && self.packet.is_none()
     }
 
     /// Shows a changed copy of the shown message, with the cursors where they are. If its nodes are nested in the same
@@ -228,12 +227,13 @@ impl<'p> MessagePanes<'p> {
             any.select_byte(shown.hex.buffer, start, height);
         }
         self.view = Some(view);
-        self.trial = Some(Trial { copy, before: self.trial.take().map_or(shown, |earlier| earlier.before) });
+        self.changed_copy =
+            Some(ChangedCopy { copy, before: self.changed_copy.take().map_or(shown, |earlier| earlier.before) });
     }
 
     /// Returns from a changed copy to the view before the first change.
-    pub(crate) fn end_trial(&mut self) {
-        if let Some(Trial { mut before, .. }) = self.trial.take() {
+    pub(crate) fn end_changed_copy(&mut self) {
+        if let Some(ChangedCopy { mut before, .. }) = self.changed_copy.take() {
             before.hex.anchor = None;
             self.view = Some(before);
         }
@@ -273,7 +273,7 @@ impl<'p> MessagePanes<'p> {
         };
         // Destinations are places in the message as it was sent.
         if !view.message.is_as_sent() {
-            self.trial = None;
+            self.changed_copy = None;
             *view = View::new(Arc::clone(message), self.field.as_ref(), height);
         }
         let view: &mut AnyView<'_> = view;

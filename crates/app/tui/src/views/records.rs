@@ -15,7 +15,7 @@ use kafkascope_query::filter::{Filter, Source};
 
 use self::rows::{RecordRows, Runs};
 use super::{Context, Readiness, View};
-use crate::following::Following;
+use crate::components::request::{Requests, notify};
 use crate::jobs::worker::{Worker, Workers};
 use crate::table::Table;
 
@@ -114,7 +114,7 @@ impl View for Records {
         }
         let selected = self.selected_message();
         let Some(search) = &mut self.search else { return };
-        let is_frozen = context.intake.is_paused() && search.has_caught_up;
+        let is_frozen = context.input.is_paused() && search.has_caught_up;
         let shared = Arc::clone(&search.runs);
         let mut runs = shared.write().unwrap_or_else(PoisonError::into_inner);
         for update in self.finder.replies() {
@@ -122,13 +122,13 @@ impl View for Records {
                 Update::Runs(found) => found.into_iter().for_each(|run| runs.push(run)),
                 Update::Progress { done, unreadable, is_current } => {
                     (search.done, search.unreadable) = (done, unreadable);
-                    search.has_caught_up |= is_current && context.intake.is_open_ended();
+                    search.has_caught_up |= is_current && context.input.is_open_ended();
                 }
                 Update::Limited => search.is_limited = true,
             }
         }
         search.has_caught_up |=
-            !self.finder.is_busy() || context.intake.is_open_ended() && context.list.messages.total == 0;
+            !self.finder.is_busy() || context.input.is_open_ended() && context.list.messages.total == 0;
         // Nothing is gained by folding all there is.
         let has_replication = self.shows_replication || search.has_caught_up && runs.len(false) == 0;
         if std::mem::replace(&mut search.has_replication, has_replication) != has_replication {
@@ -202,11 +202,12 @@ impl View for Records {
         self.rename();
     }
 
-    fn act(&mut self, action: Action, _: &Context<'_, '_>, _: &mut Following) -> Option<String> {
-        (action == Action::Toggle).then(|| {
-            self.shows_replication = !self.shows_replication;
-            format!("replicated records are {}", if self.shows_replication { "shown" } else { "folded" })
-        })
+    fn act(&mut self, action: Action, _: &Context<'_, '_>) -> Option<Requests> {
+        if action != Action::Toggle {
+            return None;
+        }
+        self.shows_replication = !self.shows_replication;
+        Some(notify(format!("replicated records are {}", if self.shows_replication { "shown" } else { "folded" })))
     }
 
     fn why_empty(&self, context: &Context<'_, '_>) -> Option<String> {
