@@ -4,12 +4,11 @@ use std::net::IpAddr;
 
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::civil_date;
+use kafkascope_x509::extension::{Content, KeyUsage};
+use kafkascope_x509::name::text;
+use kafkascope_x509::{X509, oid};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 use rustls::pki_types::UnixTime;
-use x509_parser::certificate::X509Certificate;
-use x509_parser::extensions::{ParsedExtension, X509Extension};
-use x509_parser::oid_registry::{OID_KEY_TYPE_EC_PUBLIC_KEY, OID_X509_EXT_SUBJECT_ALT_NAME, Oid};
-use x509_parser::time::ASN1Time;
 
 use super::der::{Der, OID, SEQUENCE, SET, UTF8_STRING, encode};
 
@@ -23,25 +22,26 @@ pub(super) const IP: u8 = 0x87;
 /// A parsed certificate.
 pub struct Certificate<'a> {
     pub der: &'a [u8],
-    pub x509: X509Certificate<'a>,
+    pub x509: X509<'a>,
     pub(super) canonical_subject: Vec<u8>,
     canonical_issuer: Vec<u8>,
 }
 
 impl<'a> Certificate<'a> {
     pub fn parse(der: &'a [u8]) -> Option<Self> {
-        let (rest, x509) = x509_parser::parse_x509_certificate(der).ok()?;
-        let canonical_subject = canonical(x509.subject().as_raw())?;
-        let canonical_issuer = canonical(x509.issuer().as_raw())?;
+        let mut rest = Der(der);
+        let x509 = X509::read(&mut rest)?;
+        let canonical_subject = canonical(x509.subject.encoded)?;
+        let canonical_issuer = canonical(x509.issuer.encoded)?;
         rest.is_empty().then_some(Self { der, x509, canonical_subject, canonical_issuer })
     }
 
     pub fn subject(&self) -> String {
-        format!("'{}'", shortened(&self.x509.subject().to_string()))
+        format!("'{}'", shortened(&self.x509.subject.to_string()))
     }
 
     pub(super) fn issuer(&self) -> String {
-        format!("'{}'", shortened(&self.x509.issuer().to_string()))
+        format!("'{}'", shortened(&self.x509.issuer.to_string()))
     }
 
     /// Compares only names.
@@ -56,13 +56,13 @@ impl<'a> Certificate<'a> {
     /// Whether its authority key identifier, if it has one, refers to this certificate.
     pub(super) fn fits_identifiers_of(&self, issuer: &Self) -> bool {
         let id = issuer.extensions().find_map(|extension| match extension {
-            ParsedExtension::SubjectKeyIdentifier(id) => Some(id),
+            Content::SubjectKeyIdentifier(id) => Some(*id),
             _ => None,
         });
         self.extensions().all(|extension| match extension {
-            ParsedExtension::AuthorityKeyIdentifier(wanted) => {
-                wanted.key_identifier.as_ref().zip(id).is_none_or(|(wanted, id)| wanted == id)
-                    && wanted.authority_cert_serial.is_none_or(|serial| serial == issuer.x509.raw_serial())
+            Content::AuthorityKeyIdentifier { key, serial } => {
+                key.zip(id).is_none_or(|(key, id)| key == id)
+                    && serial.is_none_or(|serial| serial == issuer.x509.serial)
             }
             _ => true,
         })
@@ -76,41 +76,49 @@ impl<'a> Certificate<'a> {
 
     /// The error continues a sentence about the certificate.
     pub fn check_validity(&self, now: UnixTime) -> Result<(), String> {
-        let (validity, now) = (self.x509.validity(), i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
-        if now > validity.not_after.timestamp() {
-            Err(format!("expired on {}; it must be renewed", date(validity.not_after)))
-        } else if now < validity.not_before.timestamp() {
-            Err(format!("isn't valid before {}; check this computer's clock", date(validity.not_before)))
+        let X509 { not_before, not_after, .. } = self.x509;
+        let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        if now > not_after {
+            Err(format!("expired on {}; it must be renewed", date(not_after)))
+        } else if now < not_before {
+            Err(format!("isn't valid before {}; check this computer's clock", date(not_before)))
         } else {
             Ok(())
         }
     }
 
-    fn extensions(&self) -> impl Iterator<Item = &ParsedExtension<'a>> {
-        self.x509.extensions().iter().map(X509Extension::parsed_extension)
+    fn extensions(&self) -> impl Iterator<Item = &Content<'a>> {
+        self.x509.extensions.iter().map(|extension| &extension.content)
     }
 
     /// The encoded value of an extension.
-    pub(super) fn extension(&self, id: &Oid<'_>) -> Option<&'a [u8]> {
-        self.x509.extensions().iter().find(|extension| extension.oid == *id).map(|extension| extension.value)
+    pub(super) fn extension(&self, id: &[u8]) -> Option<&'a [u8]> {
+        self.x509.extensions.iter().find(|extension| extension.id == id).map(|extension| extension.value)
     }
 
     /// The tags and values in subjectAltName, or `None` if it is invalid.
     pub(super) fn alternative_names(&self) -> Option<Vec<(u8, &'a [u8])>> {
-        let Some(extension) = self.extension(&OID_X509_EXT_SUBJECT_ALT_NAME) else { return Some(Vec::new()) };
+        let Some(extension) = self.extension(oid::SUBJECT_ALT_NAME) else { return Some(Vec::new()) };
         let names = Der(extension).enter(SEQUENCE)?.values()?;
         names.iter().all(|(tag, _)| is_general_name(*tag)).then_some(names)
     }
 
     /// With TLS 1.2, OpenSSL also refuses an EC key that may not sign, although it accepts the chain.
     pub(super) fn may_sign_key_exchange(&self) -> bool {
-        let is_ec = self.x509.public_key().algorithm.algorithm == OID_KEY_TYPE_EC_PUBLIC_KEY;
-        !is_ec || self.x509.key_usage().ok().flatten().is_none_or(|usage| usage.value.digital_signature())
+        let is_ec = self.x509.public_key.algorithm.id == oid::EC_PUBLIC_KEY;
+        !is_ec || self.key_usage().is_none_or(KeyUsage::has_digital_signature)
+    }
+
+    /// `None` unless it has exactly one, which is valid.
+    pub(super) fn key_usage(&self) -> Option<KeyUsage> {
+        match self.x509.only_extension(oid::KEY_USAGE)?.content {
+            Content::KeyUsage(usage) => Some(usage),
+            _ => None,
+        }
     }
 
     pub(super) fn common_names(&self) -> impl Iterator<Item = String> {
-        let names = self.x509.subject().iter_common_name();
-        names.map(|name| text(name.attr_value().tag().0, name.as_slice()).unwrap_or_default())
+        self.x509.subject.attributes(oid::COMMON_NAME).map(|name| name.text().unwrap_or_default())
     }
 }
 
@@ -143,21 +151,6 @@ pub(super) fn canonical(name: &[u8]) -> Option<Vec<u8>> {
     Some(canonical)
 }
 
-/// Decodes the string types of names.
-fn text(tag: u32, bytes: &[u8]) -> Option<String> {
-    match tag {
-        12 => String::from_utf8(bytes.to_vec()).ok(),
-        // PrintableString, T61String, IA5String and VisibleString
-        19 | 20 | 22 | 26 => Some(bytes.iter().copied().map(char::from).collect()),
-        // UniversalString and BMPString
-        28 | 30 => {
-            let number = |unit: &[u8]| unit.iter().fold(0, |sum, byte| sum << 8 | u32::from(*byte));
-            bytes.chunks(if tag == 28 { 4 } else { 2 }).map(|unit| char::from_u32(number(unit))).collect()
-        }
-        _ => None,
-    }
-}
-
 pub(super) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
     <[u8; 4]>::try_from(bytes).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
@@ -166,8 +159,8 @@ pub(super) fn shortened(text: &str) -> String {
     escaped(text.get(..text.floor_char_boundary(255)).unwrap_or_default())
 }
 
-fn date(time: ASN1Time) -> String {
-    let (year, month, day) = civil_date(time.timestamp().div_euclid(86_400));
-    let minutes = time.timestamp().rem_euclid(86_400) / 60;
+fn date(seconds: i64) -> String {
+    let (year, month, day) = civil_date(seconds.div_euclid(86_400));
+    let minutes = seconds.rem_euclid(86_400) / 60;
     format!("{year}-{month:02}-{day:02} {:02}:{:02} UTC", minutes / 60, minutes % 60)
 }

@@ -1,8 +1,6 @@
 //! Checks name constraints (RFC 5280, section 4.2.1.10).
-//!
-//! x509-parser takes subtrees that it can't read for absent ones, so they are parsed here.
 
-use x509_parser::oid_registry::OID_X509_EXT_NAME_CONSTRAINTS;
+use kafkascope_x509::oid;
 
 use super::certificate::{
     Certificate, DIRECTORY, DNS, EMAIL, IP, URI, canonical, ip_address, is_general_name, shortened,
@@ -23,7 +21,7 @@ pub(super) fn check(
     host: Option<&str>,
     rules: Rules,
 ) -> Result<(), String> {
-    let Some(extension) = ca.extension(&OID_X509_EXT_NAME_CONSTRAINTS) else { return Ok(()) };
+    let Some(extension) = ca.extension(oid::NAME_CONSTRAINTS) else { return Ok(()) };
     let [permitted, excluded] = subtrees(extension).ok_or("has invalid name constraints")?;
     for (depth, certificate) in below.iter().enumerate() {
         if depth > 0 && certificate.is_self_issued() {
@@ -70,13 +68,15 @@ fn subtrees(extension: &[u8]) -> Option<[Vec<Name>; 2]> {
 
 fn names(certificate: &Certificate<'_>, may_be_host: bool) -> Option<Vec<Name>> {
     let mut names = certificate.alternative_names()?.into_iter().map(name).collect::<Option<Vec<_>>>()?;
-    let subject = certificate.x509.subject();
+    let subject = &certificate.x509.subject;
     if may_be_host && names.iter().all(|(tag, _)| *tag != DNS) {
         let is_host = |name: &String| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
         names.extend(certificate.common_names().filter(is_host).map(|name| (DNS, name.into())));
     }
-    names.extend(subject.iter_email().map(|email| (EMAIL, email.as_slice().to_vec())));
-    names.extend(subject.iter().next().map(|_| (DIRECTORY, certificate.canonical_subject.clone())));
+    names.extend(subject.attributes(oid::EMAIL_ADDRESS).map(|email| (EMAIL, email.bytes().to_vec())));
+    if !subject.is_empty() {
+        names.push((DIRECTORY, certificate.canonical_subject.clone()));
+    }
     Some(names)
 }
 

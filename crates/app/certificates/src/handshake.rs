@@ -89,7 +89,7 @@ impl ServerCertVerifier for Verifier {
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         let certificate = parse(certificate)?;
-        let key = certificate.x509.public_key().raw.into();
+        let key = certificate.x509.public_key.encoded.into();
         verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
             .map_err(|_| bad_signature(&certificate))
     }

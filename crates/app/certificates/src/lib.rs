@@ -17,7 +17,6 @@
 
 pub mod certificate;
 mod constraints;
-pub mod der;
 mod dialect;
 mod handshake;
 mod host;
@@ -31,6 +30,8 @@ mod tests;
 
 use std::collections::HashSet;
 
+pub use kafkascope_x509::der;
+use kafkascope_x509::oid::{ANY_PURPOSE, SERVER_AUTH};
 use rustls::pki_types::{CertificateDer, UnixTime};
 
 use self::certificate::Certificate;
@@ -133,8 +134,6 @@ pub fn split_settings(bytes: &[u8]) -> Option<(Certificate<'_>, Der<'_>)> {
 
 /// The settings are optional lists of trusted and of rejected purposes.
 fn allows_servers(mut settings: Der<'_>) -> Option<bool> {
-    const SERVER_AUTH: &[u8] = b"\x2b\x06\x01\x05\x05\x07\x03\x01";
-    const ANY_PURPOSE: &[u8] = b"\x55\x1d\x25\x00";
     if settings.is_empty() {
         return Some(true);
     }

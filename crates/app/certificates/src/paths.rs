@@ -116,7 +116,7 @@ impl<'a> Search<'a> {
         is_trusted: bool,
     ) -> String {
         let (name, remedy) = (last.issuer(), &self.roots.remedy);
-        let is_other_root = last.is_self_issued() && last.x509.public_key().raw != issuer.x509.public_key().raw;
+        let is_other_root = last.is_self_issued() && last.x509.public_key.encoded != issuer.x509.public_key.encoded;
         if !is_other_root {
             if let Err(cause) = signature::check_key(issuer) {
                 return format!("{} {cause}", title(issuer, &[last]));

@@ -1,16 +1,25 @@
 //! Checks a path of certificates whose signatures are valid (RFC 5280, section 6.1).
 
+use std::collections::HashSet;
+
+use kafkascope_x509::extension::{Content, Extension, KeyUsage};
+use kafkascope_x509::oid;
 use rustls::pki_types::UnixTime;
-use x509_parser::extensions::{ParsedExtension, X509Extension};
 
 use super::certificate::{Certificate, shortened};
 use super::constraints;
 use super::dialect::Rules;
 
-/// Extensions that can restrict a certificate, and must be understood even if they aren't critical: key usage,
-/// subjectAltName, basic, name and policy constraints, extended key usage, and Netscape's certificate type.
-const RESTRICTIONS: [&str; 7] =
-    ["2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.30", "2.5.29.36", "2.5.29.37", "2.16.840.1.113730.1.1"];
+/// Extensions that can restrict a certificate, and must be understood even if they aren't critical.
+const RESTRICTIONS: [&[u8]; 7] = [
+    oid::KEY_USAGE,
+    oid::SUBJECT_ALT_NAME,
+    oid::BASIC_CONSTRAINTS,
+    oid::NAME_CONSTRAINTS,
+    oid::POLICY_CONSTRAINTS,
+    oid::EXTENDED_KEY_USAGE,
+    oid::NETSCAPE_CERT_TYPE,
+];
 
 /// What a path is checked for.
 #[derive(Clone, Copy)]
@@ -71,35 +80,37 @@ impl Link<'_> {
         if is_exempt {
             return Ok(());
         }
-        self.certificate.x509.extensions().iter().try_for_each(|extension| self.check_extension(extension))
+        self.certificate.x509.extensions.iter().try_for_each(|extension| self.check_extension(extension))
     }
 
     fn check_syntax(&self) -> Result<(), String> {
         let x509 = &self.certificate.x509;
-        if x509.extensions_map().is_err() {
+        let mut seen = HashSet::new();
+        if !x509.extensions.iter().all(|extension| seen.insert(extension.id)) {
             return Err("has duplicate extensions".into());
         }
-        if x509.version().0 > 2 || (x509.version().0 < 2 && !x509.extensions().is_empty()) {
+        if x509.version > 2 || (x509.version < 2 && !x509.extensions.is_empty()) {
             return Err("has a version that is unknown or doesn't allow its extensions".into());
         }
-        let has_critical_names = x509.subject_alternative_name().ok().flatten().is_some_and(|names| names.critical);
-        if self.rules == Rules::Java && x509.subject().iter().next().is_none() && !has_critical_names {
+        let is_invalid = |extension: &Extension<'_>| matches!(extension.content, Content::Invalid);
+        let names = x509.only_extension(oid::SUBJECT_ALT_NAME);
+        let has_critical_names = names.is_some_and(|names| names.is_critical && !is_invalid(names));
+        if self.rules == Rules::Java && x509.subject.is_empty() && !has_critical_names {
             return Err("has neither a subject nor a critical subjectAltName".into());
         }
-        let mut invalid = x509.extensions().iter().filter(|extension| extension.parsed_extension().error().is_some());
-        match invalid.find(|extension| RESTRICTIONS.contains(&&*extension.oid.to_id_string())) {
-            Some(extension) => Err(format!("has an invalid extension ({})", extension.oid)),
+        match x509.extensions.iter().find(|extension| is_invalid(extension) && RESTRICTIONS.contains(&extension.id)) {
+            Some(extension) => Err(format!("has an invalid extension ({})", oid::dotted(extension.id))),
             None => Ok(()),
         }
     }
 
     fn check_may_sign(&self) -> Result<(), &'static str> {
         let x509 = &self.certificate.x509;
-        let signs = x509.key_usage().ok().flatten().map(|usage| usage.value.key_cert_sign());
-        let is_ca = match x509.basic_constraints().ok().flatten() {
-            Some(constraints) => constraints.value.ca,
+        let signs = self.certificate.key_usage().map(KeyUsage::has_key_cert_sign);
+        let is_ca = match x509.only_extension(oid::BASIC_CONSTRAINTS).map(|constraints| &constraints.content) {
+            Some(Content::BasicConstraints { is_ca, .. }) => *is_ca,
             // Old roots have no basic constraints.
-            None => self.is_anchor && (x509.version().0 == 0 || (self.rules == Rules::OpenSsl && signs == Some(true))),
+            _ => self.is_anchor && (x509.version == 0 || (self.rules == Rules::OpenSsl && signs == Some(true))),
         };
         match (is_ca, signs) {
             (false, _) => Err("may not sign certificates: it doesn't have CA:TRUE"),
@@ -108,47 +119,45 @@ impl Link<'_> {
         }
     }
 
-    fn check_extension(&self, extension: &X509Extension<'_>) -> Result<(), String> {
-        use ParsedExtension as Is;
+    fn check_extension(&self, extension: &Extension<'_>) -> Result<(), String> {
         let (is_leaf, is_java) = (self.below.is_empty(), self.rules == Rules::Java);
-        let cause = match extension.parsed_extension() {
-            Is::BasicConstraints(constraints) => {
+        let cause = match extension.content {
+            Content::BasicConstraints { path_length, .. } => {
                 let intermediates = self.below.iter().skip(1).filter(|ca| !ca.is_self_issued()).count();
-                let is_exceeded = constraints.path_len_constraint.is_some_and(|limit| intermediates > limit as usize);
+                let is_exceeded = path_length.is_some_and(|limit| intermediates > limit as usize);
                 is_exceeded.then_some("doesn't allow this many intermediate CAs (pathlen)")
             }
-            Is::KeyUsage(usage) => {
-                let exchanges_keys = usage.key_encipherment() || usage.key_agreement();
-                let serves = usage.digital_signature() || (exchanges_keys && !is_java);
+            Content::KeyUsage(usage) => {
+                let exchanges_keys = usage.has_key_encipherment() || usage.has_key_agreement();
+                let serves = usage.has_digital_signature() || (exchanges_keys && !is_java);
                 (is_leaf && !serves).then_some("isn't for TLS servers: its key usage has no digitalSignature")
             }
-            Is::ExtendedKeyUsage(usage) => {
-                let serves = usage.server_auth || (usage.any && is_java);
+            Content::ExtendedKeyUsage { has_server_auth, has_any_purpose } => {
+                let serves = has_server_auth || (has_any_purpose && is_java);
                 (!serves).then_some("isn't for TLS servers: its extended key usage has no serverAuth")
             }
-            Is::NSCertType(kind) if is_leaf && !kind.ssl_server() => {
+            Content::NetscapeCertType { is_for_servers: false } if is_leaf => {
                 Some("isn't for TLS servers: its nsCertType has no server")
             }
             // librdkafka doesn't evaluate policies. Java does, but only these can make it refuse.
-            Is::PolicyConstraints(constraints) if is_java && constraints.require_explicit_policy.is_some() => {
+            Content::PolicyConstraints { requires_explicit_policy: true } if is_java => {
                 Some("requires an explicit policy, which kafkascope doesn't evaluate")
             }
-            Is::PolicyMappings(_) if is_java => Some("has policy mappings, which kafkascope doesn't evaluate"),
-            Is::CertificatePolicies(policies) if is_java && extension.critical => policies
-                .iter()
-                .any(|policy| policy.policy_qualifiers.is_some())
-                .then_some("has critical policies with qualifiers, which kafkascope doesn't evaluate"),
-            Is::NSCertType(_) | Is::CRLDistributionPoints(_) if !is_java => None,
-            Is::CertificatePolicies(_)
-            | Is::InhibitAnyPolicy(_)
-            | Is::NameConstraints(_)
-            | Is::PolicyConstraints(_)
-            | Is::PolicyMappings(_)
-            | Is::SubjectAlternativeName(_) => None,
-            _ if extension.critical => {
+            Content::PolicyMappings if is_java => Some("has policy mappings, which kafkascope doesn't evaluate"),
+            Content::CertificatePolicies { has_qualifiers: true } if is_java && extension.is_critical => {
+                Some("has critical policies with qualifiers, which kafkascope doesn't evaluate")
+            }
+            Content::NetscapeCertType { .. } | Content::CrlDistributionPoints if !is_java => None,
+            Content::CertificatePolicies { .. }
+            | Content::InhibitAnyPolicy
+            | Content::NameConstraints
+            | Content::PolicyConstraints { .. }
+            | Content::PolicyMappings
+            | Content::SubjectAltName(_) => None,
+            _ if extension.is_critical => {
                 return Err(format!(
                     "has an unsupported critical extension ({})",
-                    shortened(&extension.oid.to_id_string())
+                    shortened(&oid::dotted(extension.id))
                 ));
             }
             _ => None,

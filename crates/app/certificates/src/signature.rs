@@ -1,5 +1,6 @@
 //! Verifies signatures, and names the keys and algorithms that ring doesn't have.
 
+use kafkascope_x509::{X509, oid};
 use rustls::pki_types::{SignatureVerificationAlgorithm, alg_id};
 
 use super::certificate::Certificate;
@@ -11,15 +12,15 @@ pub const SUPPORTED_KEYS: &str = "RSA with 2048 to 8192 bits, ECDSA P-256 or P-3
 
 /// Whether the issuer's key signed a certificate.
 pub(super) fn has_issued(issuer: &Certificate<'_>, certificate: &Certificate<'_>, all: Algorithms<'_>) -> bool {
-    let (signed, signature) = (certificate.x509.tbs_certificate.as_ref(), &certificate.x509.signature_value);
-    signature.unused_bits == 0
-        && certificate.x509.signature_algorithm == certificate.x509.tbs_certificate.signature
-        && is_by(issuer, signed, &signature.data, &algorithms(certificate, all))
+    let X509 { signed, signed_algorithm, signature_algorithm, signature, .. } = &certificate.x509;
+    signature.unused == 0
+        && signature_algorithm == signed_algorithm
+        && is_by(issuer, signed, signature.bytes, &algorithms(certificate, all))
 }
 
 /// Whether the key of a certificate made a signature with one of the algorithms.
 pub(super) fn is_by(signer: &Certificate<'_>, message: &[u8], signature: &[u8], algorithms: Algorithms<'_>) -> bool {
-    let key = &signer.x509.public_key().subject_public_key.data;
+    let key = signer.x509.public_key.key;
     algorithms.iter().any(|algorithm| {
         key_type(signer) == &*algorithm.public_key_alg_id()
             && algorithm.verify_signature(key, message, signature).is_ok()
@@ -28,7 +29,7 @@ pub(super) fn is_by(signer: &Certificate<'_>, message: &[u8], signature: &[u8], 
 
 /// Explains a signature that can't be verified. The error continues a sentence about the certificate.
 pub(super) fn check_key(certificate: &Certificate<'_>) -> Result<(), String> {
-    let key = &*certificate.x509.public_key().subject_public_key.data;
+    let key = certificate.x509.public_key.key;
     let is = |id: alg_id::AlgorithmIdentifier| key_type(certificate) == &*id;
     let name = if is(alg_id::RSA_ENCRYPTION) {
         let modulus = Der(key).enter(SEQUENCE).and_then(|mut numbers| numbers.take(INTEGER)).unwrap_or_default();
@@ -46,7 +47,7 @@ pub(super) fn check_key(certificate: &Certificate<'_>) -> Result<(), String> {
     } else if is(alg_id::ECDSA_P521) {
         "ECDSA P-521".into()
     } else {
-        match &*certificate.x509.public_key().algorithm.algorithm.to_id_string() {
+        match &*oid::dotted(certificate.x509.public_key.algorithm.id) {
             "1.2.840.10045.2.1" => "ECDSA with another curve, or with explicit parameters".into(),
             "1.2.840.10040.4.1" => "DSA".into(),
             "1.2.840.113549.1.1.10" => "RSA-PSS".into(),
@@ -62,7 +63,7 @@ pub(super) fn check_algorithm(certificate: &Certificate<'_>, all: Algorithms<'_>
     if !algorithms(certificate, all).is_empty() {
         return Ok(());
     }
-    let id = certificate.x509.signature_algorithm.algorithm.to_id_string();
+    let id = oid::dotted(certificate.x509.signature_algorithm.id);
     let name = match &*id {
         "1.2.840.113549.1.1.4" => "MD5",
         "1.2.840.113549.1.1.5" | "1.2.840.10045.4.1" => "SHA-1",
@@ -85,6 +86,6 @@ fn algorithms<'s>(certificate: &Certificate<'_>, all: Algorithms<'s>) -> Vec<&'s
 }
 
 fn key_type<'a>(certificate: &Certificate<'a>) -> &'a [u8] {
-    let key = Der(certificate.x509.tbs_certificate.subject_pki.raw).enter(SEQUENCE);
+    let key = Der(certificate.x509.public_key.encoded).enter(SEQUENCE);
     key.and_then(|mut parts| parts.take(SEQUENCE)).unwrap_or_default()
 }

@@ -10,7 +10,6 @@ use ring::rand::SystemRandom;
 use ring::signature::{self as ring_signature, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, alg_id};
-use x509_parser::oid_registry::Oid;
 
 use crate::certificate::{DIRECTORY, DNS, EMAIL, IP, URI};
 use crate::der::{BIT_STRING, EXPLICIT, INTEGER, OCTET_STRING, OID, SEQUENCE, SET, UTF8_STRING, encode};
@@ -248,7 +247,15 @@ fn attribute(id: &str, value: &[u8]) -> Vec<u8> {
 }
 
 fn oid(text: &str) -> Vec<u8> {
-    encode(OID, text.parse::<Oid<'_>>().unwrap().as_bytes())
+    let numbers: Vec<u32> = text.split('.').map(|number| number.parse().unwrap()).collect();
+    let mut content = vec![(40 * numbers[0] + numbers[1]) as u8];
+    for number in &numbers[2..] {
+        // Each byte has seven bits, and its highest bit says that more follow.
+        let leading = [21, 14, 7].map(|shift| number >> shift).into_iter().filter(|bits| *bits > 0);
+        content.extend(leading.map(|bits| 0x80 | bits as u8));
+        content.push(*number as u8 & 0x7f);
+    }
+    encode(OID, &content)
 }
 
 fn number(value: u8) -> Vec<u8> {

@@ -6,8 +6,6 @@ use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, InnerIvInit, KeyInit};
 use kafkascope_certificates::der::{Der, OCTET_STRING, SEQUENCE};
 use md5::{Digest as _, Md5};
-use pkcs5::pbes2::{self, Pbkdf2Prf};
-use pkcs5::{AlgorithmIdentifierRef, ObjectIdentifier};
 use ring::digest::{self, Digest, SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA1_OUTPUT_LEN};
 use ring::pbkdf2;
 
@@ -21,8 +19,16 @@ pub(super) const UNSUPPORTED: StoreError = StoreError::Unsupported(
 const JKS: &[u8] = b"\x2b\x06\x01\x04\x01\x2a\x02\x11\x01\x01";
 /// The start of the object identifiers of PKCS12's schemes. The last byte selects the cipher.
 const PKCS12_SCHEMES: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01";
-/// `pkcs5` only has this identifier together with its own ciphers.
-const DES_EDE3_CBC_OID: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.3.7");
+/// 1.2.840.113549.1.5.13
+const PBES2: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0d";
+/// 1.2.840.113549.1.5.12
+const PBKDF2: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x05\x0c";
+/// The identifiers of HMACs start with 1.2.840.113549.2 (RFC 8018, appendix B.1).
+const HMACS: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x02";
+/// The identifiers of AES start with 2.16.840.1.101.3.4.1 (RFC 8018, appendix C).
+const AES_MODES: &[u8] = b"\x60\x86\x48\x01\x65\x03\x04\x01";
+/// 1.2.840.113549.3.7
+const DES_EDE3_CBC: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x03\x07";
 
 /// The iterations of key derivation that are left, so that no file takes more than seconds.
 #[derive(Clone, Copy)]
@@ -72,7 +78,7 @@ pub(super) fn decrypt(
 ) -> Result<Vec<u8>, StoreError> {
     let cipher = match (scheme, scheme.strip_prefix(PKCS12_SCHEMES)) {
         (JKS, _) => return decrypt_jks(&bytes, password),
-        _ if scheme == pbes2::PBES2_OID.as_bytes() => {
+        (PBES2, _) => {
             return decrypt_pbes2(parameters.enter(SEQUENCE).or_damaged()?, bytes, password, budget);
         }
         (_, Some([3])) => Cipher::TripleDes,
@@ -101,8 +107,7 @@ fn decrypt_jks(bytes: &[u8], password: &str) -> Result<Vec<u8>, StoreError> {
     if hash(&SHA1, &[&password, &key]).as_ref() == checksum { Ok(key) } else { Err(StoreError::Password) }
 }
 
-/// Decrypts with PBES2. The parameters are read here, because `pkcs5` 0.8 rejects BER and salts of more than 32 bytes,
-/// and panics if the IV of Triple DES is too short.
+/// Decrypts with PBES2 (RFC 8018, section 6.2).
 fn decrypt_pbes2(
     mut parameters: Der<'_>,
     bytes: Vec<u8>,
@@ -110,7 +115,7 @@ fn decrypt_pbes2(
     budget: &mut Budget,
 ) -> Result<Vec<u8>, StoreError> {
     let (function, mut derivation) = parameters.identified().or_damaged()?;
-    if function != pbes2::PBKDF2_OID.as_bytes() {
+    if function != PBKDF2 {
         return Err(UNSUPPORTED);
     }
     let mut derivation = derivation.enter(SEQUENCE).or_damaged()?;
@@ -129,22 +134,23 @@ fn decrypt_pbes2(
 }
 
 fn pbkdf2_algorithm(identifier: &[u8]) -> Option<pbkdf2::Algorithm> {
-    let oid = ObjectIdentifier::from_bytes(identifier).ok()?;
-    match Pbkdf2Prf::try_from(AlgorithmIdentifierRef { oid, parameters: None }).ok()? {
-        Pbkdf2Prf::HmacWithSha1 => Some(pbkdf2::PBKDF2_HMAC_SHA1),
-        Pbkdf2Prf::HmacWithSha256 => Some(pbkdf2::PBKDF2_HMAC_SHA256),
-        Pbkdf2Prf::HmacWithSha384 => Some(pbkdf2::PBKDF2_HMAC_SHA384),
-        Pbkdf2Prf::HmacWithSha512 => Some(pbkdf2::PBKDF2_HMAC_SHA512),
+    match identifier.strip_prefix(HMACS)? {
+        [7] => Some(pbkdf2::PBKDF2_HMAC_SHA1),
+        [9] => Some(pbkdf2::PBKDF2_HMAC_SHA256),
+        [10] => Some(pbkdf2::PBKDF2_HMAC_SHA384),
+        [11] => Some(pbkdf2::PBKDF2_HMAC_SHA512),
         _ => None,
     }
 }
 
 fn pbes2_cipher(identifier: &[u8]) -> Option<Cipher> {
-    match ObjectIdentifier::from_bytes(identifier).ok()? {
-        pbes2::AES_128_CBC_OID => Some(Cipher::Aes128),
-        pbes2::AES_192_CBC_OID => Some(Cipher::Aes192),
-        pbes2::AES_256_CBC_OID => Some(Cipher::Aes256),
-        DES_EDE3_CBC_OID => Some(Cipher::TripleDes),
+    if identifier == DES_EDE3_CBC {
+        return Some(Cipher::TripleDes);
+    }
+    match identifier.strip_prefix(AES_MODES)? {
+        [2] => Some(Cipher::Aes128),
+        [22] => Some(Cipher::Aes192),
+        [42] => Some(Cipher::Aes256),
         _ => None,
     }
 }

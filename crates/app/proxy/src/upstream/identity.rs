@@ -53,7 +53,7 @@ impl Identity {
         }
         let pair = certificates.iter().find_map(|certificate| {
             let key = loaded.clone().or_else(|| load(&with_public_key(scalar?, certificate)))?;
-            let matches = *key.public_key()? == *certificate.x509.public_key().raw;
+            let matches = *key.public_key()? == *certificate.x509.public_key.encoded;
             matches.then_some((key, certificate))
         });
         let (key, leaf) = pair.ok_or("the private key doesn't match the certificate")?;
@@ -65,7 +65,7 @@ impl Identity {
         {
             chain.push(issuer);
         }
-        let issuers = chain.iter().map(|link| link.x509.issuer().as_raw().to_vec()).collect();
+        let issuers = chain.iter().map(|link| link.x509.issuer.encoded.to_vec()).collect();
         let chain = chain.iter().map(|link| link.der.to_vec().into()).collect();
         Ok(Self { key: Arc::new(CertifiedKey::new(chain, key)), subject, issuers })
     }
@@ -117,7 +117,7 @@ fn elliptic_curve_scalar(key: &[u8]) -> Option<&[u8]> {
 
 /// Java omits the public part of such keys. ring needs it, and checks that the parts belong together.
 fn with_public_key(scalar: &[u8], certificate: &Certificate<'_>) -> Vec<u8> {
-    let point = der::encode(BIT_STRING, &[&[0], &*certificate.x509.public_key().subject_public_key.data].concat());
+    let point = der::encode(BIT_STRING, &[&[0], certificate.x509.public_key.key].concat());
     let fields = [der::encode(INTEGER, &[1]), der::encode(OCTET_STRING, scalar), der::encode(EXPLICIT + 1, &point)];
     der::encode(SEQUENCE, &fields.concat())
 }

@@ -3,9 +3,10 @@
 use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
-use x509_parser::extensions::GeneralName;
-use x509_parser::time::ASN1Time;
-use x509_parser::x509::X509Name;
+use kafkascope_x509::der::{Der, Value};
+use kafkascope_x509::extension::Content;
+use kafkascope_x509::name::Name;
+use kafkascope_x509::{X509, oid};
 
 const MAX_NAMES: usize = 64;
 const MAX_LENGTH: usize = 255;
@@ -26,27 +27,22 @@ pub struct Certificate {
 impl Certificate {
     /// Reads the first certificate in DER.
     pub(super) fn parse(bytes: &[u8]) -> Option<Self> {
-        let (_, certificate) = x509_parser::parse_x509_certificate(bytes).ok()?;
-        let time = |time: ASN1Time| Time::saturating_from(i128::from(time.timestamp()) * i128::from(Time::SECOND));
-        let text = |text: &str| (text.len() <= MAX_LENGTH).then(|| text.to_owned());
-        let common = |name: &X509Name<'_>| text(name.iter_common_name().next()?.as_str().ok()?);
-        let alternatives = certificate.subject_alternative_name().ok().flatten();
-        let alternatives = alternatives.iter().flat_map(|names| &names.value.general_names);
-        let names = alternatives.filter_map(|name| match *name {
-            GeneralName::DNSName(name) => text(name),
-            GeneralName::IPAddress(bytes) => {
-                let address = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
-                Some(address.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()?.to_string())
-            }
-            _ => None,
-        });
-        let mut names: Vec<String> = names.take(MAX_NAMES).collect();
+        let certificate = X509::read(&mut Der(bytes))?;
+        let alternatives = match certificate.only_extension(oid::SUBJECT_ALT_NAME).map(|names| &names.content) {
+            Some(Content::SubjectAltName(names)) => names.as_slice(),
+            _ => &[],
+        };
+        let mut names: Vec<String> = alternatives.iter().filter_map(host).take(MAX_NAMES).collect();
         if names.is_empty() {
-            names.extend(common(certificate.subject()));
+            names.extend(common_name(&certificate.subject));
         }
-        let validity = certificate.validity();
-        let (not_before, not_after) = (time(validity.not_before), time(validity.not_after));
-        Some(Self { not_before, not_after, names, issuer: common(certificate.issuer()) })
+        let time = |seconds: i64| Time::saturating_from(i128::from(seconds) * i128::from(Time::SECOND));
+        Some(Self {
+            not_before: time(certificate.not_before),
+            not_after: time(certificate.not_after),
+            names,
+            issuer: common_name(&certificate.issuer),
+        })
     }
 
     /// Whether it may be for a host. A wildcard stands for one label (RFC 9525, section 6.3).
@@ -57,4 +53,26 @@ impl Certificate {
         };
         self.names.len() >= MAX_NAMES || self.names.iter().any(matches)
     }
+}
+
+/// The text of a `GeneralName`, if it is a DNS name or an IP address.
+fn host(name: &Value<'_>) -> Option<String> {
+    const DNS_NAME: u32 = 2;
+    const IP_ADDRESS: u32 = 7;
+    match name.tag.number {
+        DNS_NAME => unless_too_long(str::from_utf8(name.content).ok()?),
+        IP_ADDRESS => {
+            let address = <[u8; 4]>::try_from(name.content).map(IpAddr::from);
+            Some(address.or_else(|_| <[u8; 16]>::try_from(name.content).map(IpAddr::from)).ok()?.to_string())
+        }
+        _ => None,
+    }
+}
+
+fn common_name(name: &Name<'_>) -> Option<String> {
+    unless_too_long(name.attributes(oid::COMMON_NAME).next()?.as_str()?)
+}
+
+fn unless_too_long(text: &str) -> Option<String> {
+    (text.len() <= MAX_LENGTH).then(|| text.to_owned())
 }

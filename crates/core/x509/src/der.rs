@@ -1,10 +1,16 @@
 //! Reads ASN.1 values in DER, and the indefinite lengths and split strings of BER that some PKCS12 files have.
 
+mod lenient;
+
+pub use self::lenient::{Tag, Value};
+pub(crate) use self::lenient::{big_endian, unsigned};
+
+pub const BOOLEAN: u8 = 0x01;
 pub const INTEGER: u8 = 0x02;
 pub const BIT_STRING: u8 = 0x03;
 pub const OCTET_STRING: u8 = 0x04;
 pub const OID: u8 = 0x06;
-pub(crate) const UTF8_STRING: u8 = 0x0c;
+pub const UTF8_STRING: u8 = 0x0c;
 pub const SEQUENCE: u8 = 0x30;
 pub const SET: u8 = 0x31;
 /// `[0]`, around another value.
@@ -12,7 +18,9 @@ pub const EXPLICIT: u8 = 0xa0;
 /// `[0]`, instead of the tag of a string.
 pub const IMPLICIT: u8 = 0x80;
 
-const CONSTRUCTED: u8 = 0x20;
+/// The class of the tags `[0]`, `[1]` and so on. Their numbers are added to it.
+pub(crate) const CONTEXT_SPECIFIC: u8 = 0x80;
+pub(crate) const CONSTRUCTED: u8 = 0x20;
 const MAX_DEPTH: usize = 16;
 
 /// A series of values. Methods return `None` if the next one is missing, damaged or of another type.
@@ -39,7 +47,7 @@ impl<'a> Der<'a> {
     }
 
     /// The tags and contents of all values.
-    pub(crate) fn values(mut self) -> Option<Vec<(u8, &'a [u8])>> {
+    pub fn values(mut self) -> Option<Vec<(u8, &'a [u8])>> {
         let mut values = Vec::new();
         while let Some(&tag) = self.0.first() {
             values.push((tag, self.take(tag)?));

@@ -1,0 +1,38 @@
+//! Object identifiers, as they are encoded.
+
+pub const COMMON_NAME: &[u8] = &[0x55, 4, 3];
+/// 1.2.840.113549.1.9.1
+pub const EMAIL_ADDRESS: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x01";
+/// 1.2.840.10045.2.1
+pub const EC_PUBLIC_KEY: &[u8] = b"\x2a\x86\x48\xce\x3d\x02\x01";
+
+// The extensions of RFC 5280, section 4.2.1, are below 2.5.29.
+pub const SUBJECT_KEY_IDENTIFIER: &[u8] = &[0x55, 29, 14];
+pub const KEY_USAGE: &[u8] = &[0x55, 29, 15];
+pub const SUBJECT_ALT_NAME: &[u8] = &[0x55, 29, 17];
+pub const BASIC_CONSTRAINTS: &[u8] = &[0x55, 29, 19];
+pub const NAME_CONSTRAINTS: &[u8] = &[0x55, 29, 30];
+pub const CRL_DISTRIBUTION_POINTS: &[u8] = &[0x55, 29, 31];
+pub const CERTIFICATE_POLICIES: &[u8] = &[0x55, 29, 32];
+pub const POLICY_MAPPINGS: &[u8] = &[0x55, 29, 33];
+pub const AUTHORITY_KEY_IDENTIFIER: &[u8] = &[0x55, 29, 35];
+pub const POLICY_CONSTRAINTS: &[u8] = &[0x55, 29, 36];
+pub const EXTENDED_KEY_USAGE: &[u8] = &[0x55, 29, 37];
+pub const INHIBIT_ANY_POLICY: &[u8] = &[0x55, 29, 54];
+/// 2.16.840.1.113730.1.1
+pub const NETSCAPE_CERT_TYPE: &[u8] = b"\x60\x86\x48\x01\x86\xf8\x42\x01\x01";
+
+/// 1.3.6.1.5.5.7.3.1
+pub const SERVER_AUTH: &[u8] = b"\x2b\x06\x01\x05\x05\x07\x03\x01";
+pub const ANY_PURPOSE: &[u8] = &[0x55, 29, 37, 0];
+
+/// Writes an identifier as numbers with dots between them. Numbers that are larger than a UUID saturate.
+pub fn dotted(id: &[u8]) -> String {
+    // Each byte has seven bits of a number, and its highest bit says that more follow.
+    let append = |number: u128, byte: &u8| number.saturating_mul(128).saturating_add(u128::from(byte & 0x7f));
+    let mut numbers = id.split_inclusive(|byte| *byte < 0x80).map(|bytes| bytes.iter().fold(0, append));
+    let Some(first_two) = numbers.next() else { return String::new() };
+    let first = (first_two / 40).min(2);
+    let all = [first, first_two - 40 * first].into_iter().chain(numbers);
+    all.map(|number| number.to_string()).collect::<Vec<_>>().join(".")
+}
