@@ -13,6 +13,7 @@ mod args;
 mod catalog;
 mod check;
 mod context;
+mod debug;
 mod describe;
 mod diff;
 mod encode;

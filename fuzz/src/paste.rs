@@ -4,6 +4,7 @@ use kafkascope::dissect::{Tree, dissect};
 use kafkascope::explain::{Finding, Hint, conversations, explain};
 use kafkascope::paste;
 use kafkascope::protocol::ApiKey;
+use kafkascope_traffic::decisions::DecisionLog;
 
 use super::check_text;
 use super::frame::{Way, check};
@@ -68,7 +69,7 @@ fn traffic(data: &[u8]) {
         Err(error) => return check_text(&error.to_string()),
     };
     let catalog = super::catalog();
-    let Some(found) = conversations(catalog, &traffic, &Hint::None) else { return };
+    let Some(found) = conversations(catalog, &traffic, &Hint::None, DecisionLog::Off) else { return };
     found.notes.iter().for_each(|note| check_text(note));
     for message in found.messages {
         check(catalog, &Way::Message(message.envelope.layout), &message.frame);

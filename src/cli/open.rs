@@ -18,7 +18,7 @@ use super::exit::{self, End};
 use super::terminal::log;
 
 pub(super) fn run(context: &Context) -> anyhow::Result<End> {
-    tui::prepare();
+    prepare(context)?;
     let input = &context.input;
     let subject = Subject {
         name: Document::name_of(&input.files),
@@ -40,11 +40,21 @@ pub(super) fn run(context: &Context) -> anyhow::Result<End> {
 
 /// Runs the terminal UI over the input of `explain`.
 pub(super) fn bytes(name: &str, input: Vec<u8>, hints: &Hints, context: &Context) -> anyhow::Result<End> {
-    tui::prepare();
+    prepare(context)?;
     let decoding = context.input.decoding;
     let pasted = with_progress(context, || Pasted::find(name, input, hints, decoding, &Arc::default()))?;
     let subject = Subject { inputs: context.output.guards().inputs.clone(), ..Subject::default() };
     show(|| Ok(Document::bytes(pasted)), subject, Timeouts::OPEN, context)
+}
+
+/// Prepares the process for the terminal UI, before any thread or source is started.
+pub(super) fn prepare(context: &Context) -> anyhow::Result<()> {
+    let terminal = context.terminal;
+    if terminal.is_debugging && terminal.is_interactive() && terminal.is_shared_with_stderr() {
+        bail!("--debug would write over the terminal UI; send it to a file with 2>FILE");
+    }
+    tui::prepare();
+    Ok(())
 }
 
 /// Says what the program is doing if examining bytes takes long, because the UI only starts afterwards.

@@ -133,10 +133,12 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
         "slice" => &["color", "follow", "names", "show_secrets", "time", "verbose"],
         "show" | "explain" => &["time"],
         "export" => &["color", "time", "verbose"],
-        "encode" => &["show_secrets", "max_inflate", "config", "verbose", "color"],
-        "layout" => &["show_secrets", "max_inflate", "config", "quiet"],
-        "schema" => &["show_secrets", "max_inflate", "config", "quiet", "verbose"],
-        "completions" | "man" => &["show_secrets", "max_inflate", "config", "quiet", "verbose", "schemas", "color"],
+        "encode" => &["show_secrets", "max_inflate", "config", "verbose", "debug", "color"],
+        "layout" => &["show_secrets", "max_inflate", "config", "quiet", "debug"],
+        "schema" => &["show_secrets", "max_inflate", "config", "quiet", "verbose", "debug"],
+        "completions" | "man" => {
+            &["show_secrets", "max_inflate", "config", "quiet", "verbose", "debug", "schemas", "color"]
+        }
         _ => &[],
     };
     unused.iter().map(|id| (*id).to_owned()).chain(foreign_options(command)).collect()

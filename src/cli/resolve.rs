@@ -23,12 +23,15 @@ use super::input::Input;
 use super::output::{Guards, Output, Style, Target};
 use super::terminal::{Device, Terminal, log};
 use super::topics::TopicSources;
-use super::{catalog, filter, values};
+use super::{catalog, debug, filter, values};
 
 /// Resolves the options. It reports a refused output, and invalid schemas, filters and rules, before a command waits
 /// for any input.
 pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<Context> {
-    let terminal = Terminal { is_quiet: line.common.quiet, ..terminal };
+    let terminal = Terminal { is_quiet: line.common.quiet, is_debugging: line.common.debug, ..terminal };
+    if terminal.is_debugging {
+        debug::start();
+    }
     #[cfg(windows)]
     let named = super::folders::expand_wildcards(&line.files)?;
     #[cfg(not(windows))]

@@ -19,7 +19,7 @@ use kafkascope_report::findings::Watching;
 use kafkascope_report::{describe, events};
 use kafkascope_traffic::capture::{CaptureError, Captures, OpenError, Reread};
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_tui::{self as tui, Document, InputControl, RecordingInfo, Subject};
+use kafkascope_tui::{Document, InputControl, RecordingInfo, Subject};
 
 use super::args::SessionArgs;
 use super::context::Context;
@@ -137,7 +137,7 @@ impl<'a> Session<'a> {
                 bail!("-o needs --list or --export; to save packets, use -w FILE");
             }
             // A source may start threads before the UI does.
-            tui::prepare();
+            open::prepare(context)?;
             return Ok(Self {
                 arguments,
                 context,

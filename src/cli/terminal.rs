@@ -17,6 +17,8 @@ pub(super) struct Terminal {
     pub(super) stderr: Device,
     /// `--quiet` hides notes and progress.
     pub(super) is_quiet: bool,
+    /// `--debug` may write to standard error at any time.
+    pub(super) is_debugging: bool,
 }
 
 /// What a stream is connected to.
@@ -36,12 +38,18 @@ impl Terminal {
             stdout: Device::of(&io::stdout()),
             stderr: Device::of(&io::stderr()),
             is_quiet: false,
+            is_debugging: false,
         }
     }
 
     /// Whether standard output can show the terminal UI.
     pub(super) fn is_interactive(self) -> bool {
         self.stdout == Device::FullTerminal
+    }
+
+    /// Whether standard error leads to the terminal of standard output.
+    pub(super) fn is_shared_with_stderr(self) -> bool {
+        self.stdout.is_terminal() && self.stderr.is_terminal() && !are_outputs_on_different_devices()
     }
 
     /// What the file of `-o` leads to, or else standard output.
@@ -111,6 +119,28 @@ impl Device {
         }
         terminal_size::terminal_size().map(|(_, height)| height.0.into())
     }
+}
+
+/// Whether standard output and standard error are known to be different devices, as after `2>/dev/pts/3`.
+#[cfg(unix)]
+fn are_outputs_on_different_devices() -> bool {
+    use std::os::fd::{AsFd, BorrowedFd};
+    use std::os::unix::fs::MetadataExt;
+
+    let device =
+        |stream: BorrowedFd<'_>| Some(std::fs::File::from(stream.try_clone_to_owned().ok()?).metadata().ok()?.rdev());
+    let (Some(stdout), Some(stderr)) = (device(io::stdout().as_fd()), device(io::stderr().as_fd())) else {
+        return false;
+    };
+    // It has a number of its own, but stands for whichever terminal the process has.
+    let is_alias = Path::new("/dev/tty").metadata().is_ok_and(|alias| [stdout, stderr].contains(&alias.rdev()));
+    stdout != stderr && !is_alias
+}
+
+/// A process has only one console.
+#[cfg(not(unix))]
+fn are_outputs_on_different_devices() -> bool {
+    false
 }
 
 /// Writes a message to standard error, escaped: file names, arguments and captured bytes may be part of it.

@@ -25,6 +25,7 @@ mod config;
 mod connections;
 #[cfg(unix)]
 mod cookbook;
+mod debug;
 mod decode;
 mod describe;
 mod diff;

@@ -191,7 +191,7 @@ fn twins_with_many_mistakes_are_the_same_in_the_longest_outputs() {
         "export",
         "export --table fields",
         "export --table messages",
-        "list",
+        "list --debug",
         "list --fold --format ndjson",
         "show",
         "show --packet 1-",

@@ -31,6 +31,12 @@ pub(crate) struct Common {
     /// Don't wrap notes in trees
     #[arg(short, long)]
     pub(crate) verbose: bool,
+    /// Log each guess and its reason to standard error
+    ///
+    /// It says why a connection is Kafka or not, where a stream was resumed, which TLS secret fitted, and how pasted
+    /// bytes were read. The results stay the same, and the log has no payload or secrets.
+    #[arg(long)]
+    pub(crate) debug: bool,
     #[command(flatten)]
     pub(crate) values: ValueOptions,
     /// Add message schemas from a file or folder

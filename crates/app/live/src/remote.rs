@@ -57,6 +57,7 @@ impl Remote {
             Ok::<_, io::Error>((choose(&mut shell, options)?, exclusion, read_clock(&mut shell)?))
         };
         let (tool, exclusion, clock) = prepare().map_err(|error| failed(error.to_string()))?;
+        log::debug!("using {} on {host}, because it is the first program there that may capture", line(&tool, &[]));
         let options = LiveOptions { filter: filter::both(&exclusion, &options.filter), ..options.clone() };
         Ok(Self { shell, tool, options, clock })
     }

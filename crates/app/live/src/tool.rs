@@ -55,7 +55,16 @@ pub(super) fn try_tools<T>(
     // The first program that can't be started. Its remedy matters if the others may not capture either.
     let mut refusal = None;
     for tool in tools {
-        match attempt(&tool) {
+        let outcome = attempt(&tool);
+        let path = tool.path.display();
+        match &outcome {
+            Ok(_) => log::debug!(
+                "using {path} to {what}, because it is the first that works of {}",
+                KINDS.map(Kind::name).join(", ")
+            ),
+            Err(error) => log::debug!("not using {path} to {what}: {error}"),
+        }
+        match outcome {
             Err(LiveError::Unavailable { message }) => unusable.push(message),
             Err(error @ LiveError::CannotRun { .. }) => refusal = refusal.or(Some(error)),
             Err(LiveError::NotPermitted { remedy, .. })

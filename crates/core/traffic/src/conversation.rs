@@ -46,6 +46,7 @@ mod message;
 mod picker;
 mod pool;
 mod proxy;
+mod reason;
 mod search;
 mod session;
 mod shared;

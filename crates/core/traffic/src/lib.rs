@@ -6,6 +6,7 @@
 
 pub mod capture;
 pub mod conversation;
+pub mod decisions;
 mod holds;
 pub mod other_protocols;
 pub mod packet_tree;

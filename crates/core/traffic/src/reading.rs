@@ -83,6 +83,7 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
     /// Nothing is read before the first step.
     pub fn new(captures: Captures, mut messages: MessageReader<'p, S>) -> Self {
         messages.use_names(captures.names().clone());
+        messages.use_log(captures.log);
         messages.are_slices = captures.have_comment(PacketBuilder::COMMENT);
         Self { backlog: captures.backlog(), captures, messages, state: State::New, clock: Clock::default() }
     }

@@ -10,6 +10,7 @@ mod conversation;
 mod edited;
 mod item;
 mod json;
+mod logging;
 mod requests;
 mod value;
 
@@ -29,6 +30,7 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::log_messages;
 use kafkascope_traffic::capture::{CaptureError, Captures, Reread};
+use kafkascope_traffic::decisions::DecisionLog;
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 
 use self::conversation::Conversation;
@@ -113,8 +115,7 @@ pub fn find<'p>(
     violations: RuleCheck,
     receive: &mut dyn FnMut(Found<'p>) -> io::Result<()>,
 ) -> Result<(), FindError> {
-    let conversation = Conversation::default();
-    Finder { hints, decoding, violations, receive, conversation, repairer: Repairer::default() }.read(input)
+    Finder::new(hints, decoding, violations, receive, DecisionLog::of_main_pass()).read(input)
 }
 
 /// Whether [`find`] has anything to show for a file that was refused as a capture.
@@ -127,8 +128,9 @@ pub fn is_recognized<'p>(input: &[u8], refusal: &CaptureError, hints: &Hints, de
         _ => Ok(()),
     };
     let no_rules: RuleCheck = |_, _| Ok(Vec::new());
-    may_be_input(refusal)
-        && matches!(find(input.to_vec(), hints, decoding, no_rules, &mut stop_at_first), Err(FindError::Receiver(_)))
+    // The pass that shows the input logs the same decisions.
+    let mut finder = Finder::new(hints, decoding, no_rules, &mut stop_at_first, DecisionLog::Off);
+    may_be_input(refusal) && matches!(finder.read(input.to_vec()), Err(FindError::Receiver(_)))
 }
 
 /// Whether a file that was refused as a capture may be input for [`find`]. Damaged captures, archives and key logs are
@@ -148,6 +150,7 @@ struct Finder<'a, 'p> {
     receive: &'a mut dyn FnMut(Found<'p>) -> io::Result<()>,
     conversation: Conversation<'p>,
     repairer: Repairer,
+    log: DecisionLog,
 }
 
 /// Consecutive bytes of the input.
@@ -170,7 +173,18 @@ struct Segment<'a> {
     cut: Option<CutFrame>,
 }
 
-impl<'p> Finder<'_, 'p> {
+impl<'a, 'p> Finder<'a, 'p> {
+    fn new(
+        hints: &'a Hints,
+        decoding: DecodeOptions<'p>,
+        violations: RuleCheck,
+        receive: &'a mut dyn FnMut(Found<'p>) -> io::Result<()>,
+        log: DecisionLog,
+    ) -> Self {
+        let conversation = Conversation::default();
+        Self { hints, decoding, violations, receive, conversation, repairer: Repairer::default(), log }
+    }
+
     fn read(&mut self, original: Vec<u8>) -> Result<(), FindError> {
         let Hints { hint, origin, is_argument, .. } = self.hints;
         let catalog = self.decoding.catalog;
@@ -178,12 +192,14 @@ impl<'p> Finder<'_, 'p> {
             Some(text) => (text.into_bytes(), Some(original)),
             None => (original, None),
         };
-        let find_conversations = |traffic: &Traffic| conversations(catalog, traffic, hint);
+        let find_conversations = |traffic: &Traffic, log| conversations(catalog, traffic, hint, log);
+        // Of a long input, the start is only a trial.
+        let log_of_start = if input.len() > MAX_SEARCHED { DecisionLog::Off } else { self.log };
         let (start, mut skipped) = read_traffic(input.get(..MAX_SEARCHED).unwrap_or(&input))?;
-        if let Some(mut found) = find_conversations(&start) {
+        if let Some(mut found) = find_conversations(&start, log_of_start) {
             if input.len() > MAX_SEARCHED {
                 let (all, skipped_in_all) = read_traffic(&input)?;
-                found = find_conversations(&all).unwrap_or(found);
+                found = find_conversations(&all, self.log).unwrap_or(found);
                 skipped = skipped_in_all;
             }
             self.report_skipped(skipped, None)?;
@@ -208,6 +224,8 @@ impl<'p> Finder<'_, 'p> {
             let notation = log.as_ref().ok().map(|log| log.parts.as_slice()).unwrap_or_default();
             match origin.read_text(&text, notation, self.decoding) {
                 TextReading::Itself => {
+                    self.log
+                        .write(format_args!("the input is read as it is, because it is the text of a key or value"));
                     let raw = PastedBytes { bytes: text, format: PasteFormat::Raw, missing: Some(0) };
                     let hint = Hint::Payload(origin.part.name().to_owned(), None);
                     return self.read_dumps(&[Dump::of(&raw)], &hint);
@@ -226,13 +244,14 @@ impl<'p> Finder<'_, 'p> {
         for error in errors {
             self.note(error)?;
         }
+        logging::notations(self.log, &log.parts);
         self.report_skipped(skipped, log.skipped.as_ref())?;
         if let Some(first) = log.parts.first() {
             refuse_capture(&first.bytes)?;
         }
         // Packets can also be copied as hex or as arrays.
         let packets = Traffic::Packets(log.parts.iter().map(|part| part.bytes.clone()).collect());
-        match find_conversations(&packets) {
+        match find_conversations(&packets, self.log) {
             Some(found) => self.read_traffic(found),
             None => self.read_dumps(&log.parts.iter().map(Dump::of).collect::<Vec<_>>(), hint),
         }
@@ -333,8 +352,17 @@ impl<'p> Finder<'_, 'p> {
         if may_be_value && self.are_batches(segment.bytes, findings.peek()) {
             let remarks = vec!["read as record batches, because the bytes start like one".to_owned()];
             let (start, end, finding) = (0, segment.bytes.len(), Finding::Records);
-            let batches =
-                Explained { start, end, finding, guessed: false, candidates: Vec::new(), remarks, stated: None };
+            let reason = "the bytes start like a batch, and no message is more likely".to_owned();
+            let batches = Explained {
+                start,
+                end,
+                finding,
+                guessed: false,
+                candidates: Vec::new(),
+                remarks,
+                stated: None,
+                reason,
+            };
             return self.add_identified(segment, batches, true);
         }
         if let Some(Paired { call: (key, _), .. }) = segment.paired {
@@ -370,6 +398,7 @@ impl<'p> Finder<'_, 'p> {
         let (start, end) = (segment.start + explained.start, segment.start + explained.end);
         let range = if is_only_item { String::new() } else { format!("bytes {start} to {end}: ") };
         let prefix = format!("{}{range}", segment.name);
+        logging::finding(self.log, &prefix, &explained);
         if matches!(explained.finding, Finding::Unknown) {
             if segment.cut.is_some() {
                 let amount = plural(bytes.len() as u64, "byte(s)");
@@ -403,6 +432,9 @@ impl<'p> Finder<'_, 'p> {
     }
 
     fn add_value(&mut self, segment: &Segment<'_>) -> Result<(), FindError> {
+        let reason =
+            if self.hints.origin.is_certain { "--as says so" } else { "it decodes as one, and is no certain message" };
+        self.log.write(format_args!("{}read as the key or value of a record, because {reason}", segment.name));
         Ok((self.receive)(Found::Item(Box::new(Item {
             heading: segment.dump.description.clone(),
             prefix: segment.name.to_owned(),

@@ -12,6 +12,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::api_and_version;
 use kafkascope_protocol::wire::{self, int16, int32};
 use kafkascope_traffic::conversation::{Envelope, Message, MessageKind, MessageSink};
+use kafkascope_traffic::decisions::DecisionLog;
 use nom::Parser;
 
 use crate::explain::Hint;
@@ -43,12 +44,21 @@ pub struct DumpedMessage<'p> {
 
 /// Reads a dump like a capture. If the user wants a payload, it only has pieces. `None` if it has neither streams nor TCP
 /// packets.
-pub fn conversations<'p>(catalog: &'p Catalog, traffic: &Traffic, hint: &Hint) -> Option<Conversations<'p>> {
+pub fn conversations<'p>(
+    catalog: &'p Catalog,
+    traffic: &Traffic,
+    hint: &Hint,
+    log: DecisionLog,
+) -> Option<Conversations<'p>> {
     let wants_payload = matches!(hint, Hint::Payload(..));
     let mut found = match traffic {
-        Traffic::Packets(packets) => packets::read(catalog, packets, wants_payload)?,
-        Traffic::Streams(streams) if wants_payload => streams::read_data(catalog, streams),
-        Traffic::Streams(streams) => streams::read(catalog, streams),
+        Traffic::Packets(packets) => packets::read(catalog, packets, wants_payload, log)?,
+        Traffic::Streams(streams) => {
+            log.write(format_args!(
+                "the input is read as streams, because its lines say which side has sent the bytes"
+            ));
+            if wants_payload { streams::read_data(catalog, streams) } else { streams::read(catalog, streams) }
+        }
     };
     // Without times, the start of a connection and responses without a request are held back for many packets.
     found.messages.small_code_sort_by_key(|message| message.position);

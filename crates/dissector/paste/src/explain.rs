@@ -6,6 +6,7 @@
 mod frames;
 mod payload_hint;
 mod readings;
+mod reason;
 mod remarks;
 mod score;
 mod secrets;
@@ -86,11 +87,23 @@ pub struct Explained<'p> {
     pub remarks: Vec<String>,
     /// The layout that the message or the hint states, if the bytes don't fit it.
     pub stated: Option<MessageLayout<'p>>,
+    /// Why it is identified so. The text follows the word "because", and has nothing of the input.
+    pub reason: String,
 }
 
 impl<'p> Explained<'p> {
     fn whole(bytes: &[u8], finding: Finding<'p>, remarks: Vec<String>) -> Self {
-        Self { start: 0, end: bytes.len(), finding, guessed: false, candidates: Vec::new(), remarks, stated: None }
+        let reason = reason::without_ranking(&finding);
+        Self {
+            start: 0,
+            end: bytes.len(),
+            finding,
+            guessed: false,
+            candidates: Vec::new(),
+            remarks,
+            stated: None,
+            reason,
+        }
     }
 
     fn is_unknown(&self) -> bool {
@@ -638,7 +651,8 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
         let is_probable = !(is_inferred || may_be_response) || score.is_exact || score.names > 1;
         remarks.push(remarks::guess(&candidates, hint, matches!(finding, Finding::Response(_)), is_probable));
     }
-    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated: None }
+    let reason = reason::of_winner(catalog, hint, ranked);
+    Explained { start: reading.start, end: bytes.len(), finding, guessed, candidates, remarks, stated: None, reason }
 }
 
 /// Parses `API` or `API:VERSION`.

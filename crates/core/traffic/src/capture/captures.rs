@@ -10,19 +10,21 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use kafkascope_base::time::Time;
+use kafkascope_base::units;
 
 use self::input::Input;
 pub use self::opening::{OpenOptions, Opened, open_input};
 use super::arrival::{Arrival, Pace};
 use super::backlog::Backlog;
 use super::clocks::{self, Overlap};
-use super::container::{Input as BoxedReader, unpacked};
+use super::container::{Input as BoxedReader, unpacked_from};
 use super::copies::Copies;
 use super::file::{CaptureFile, Descriptors, Lost};
 use super::pipe::{self, Pipe};
 use super::preview::Previewable;
 use super::source::{FileReader, Source, Spool, Spooled};
 use super::{CaptureError, CaptureReader, InputDescription, Location, Names, Packet, Poll};
+use crate::decisions::DecisionLog;
 use crate::stream::OpenHellos;
 
 mod input;
@@ -70,6 +72,7 @@ pub struct Captures {
     open_hellos: Option<OpenHellos>,
     system_buffer: Option<u64>,
     spool_limit: Option<u64>,
+    pub(crate) log: DecisionLog,
 }
 
 /// How the next packet is chosen.
@@ -174,6 +177,7 @@ impl Captures {
             open_hellos: None,
             system_buffer: None,
             spool_limit: None,
+            log: DecisionLog::Off,
         }
     }
 
@@ -225,8 +229,9 @@ impl Captures {
             return None;
         }
         let files: Vec<Arc<CaptureFile>> = self.inputs.iter().map(|input| input.file.clone()).collect::<Option<_>>()?;
+        let log = self.log.ahead();
         Some(move || {
-            let mut captures = Self::new();
+            let mut captures = Self { log, ..Self::new() };
             for file in files {
                 captures.add_regular("", file, Reread::No).ok()?;
             }
@@ -324,7 +329,7 @@ impl Captures {
     fn read_from_start(&self, name: &str, file: &Arc<CaptureFile>) -> Result<(Previewable, bool), OpenError> {
         file.verify().map_err(cannot_open(name))?;
         let bytes = FileReader::new(Arc::clone(file), self.stop_following.clone());
-        let (reader, is_compressed) = decompress(name, Box::new(bytes))?;
+        let (reader, is_compressed) = decompress(name, Box::new(bytes), self.log)?;
         Ok((Previewable::without_preview(reader), is_compressed))
     }
 
@@ -351,6 +356,7 @@ impl Captures {
         reader: impl Read + Send + 'static,
         reread: Reread,
     ) -> Result<(), OpenError> {
+        self.log = DecisionLog::of_main_pass();
         self.add_arriving(name, Box::new(reader), Arrival::Live, reread)
     }
 
@@ -364,7 +370,7 @@ impl Captures {
         if let Some(pace) = arrival.pace() {
             reader = pace.timing(reader);
         }
-        let (reader, _) = decompress(name, reader)?;
+        let (reader, _) = decompress(name, reader, self.log)?;
         self.add_once(name, reader, reread)?;
         if let Some(pace) = arrival.pace() {
             pace.start();
@@ -394,7 +400,10 @@ impl Captures {
         }
         let reader =
             CaptureReader::new(reader).map_err(|error| OpenError::Capture { name: source.name().to_owned(), error })?;
-        let reader = reader.with_names(self.names.clone(), source.name());
+        let mut reader = reader.with_names(self.names.clone(), source.name());
+        if self.log.is_on() {
+            reader.log_as(source.name());
+        }
         self.pending.push_back(self.inputs.len() as u16);
         self.inputs.push(Input::new(reader, source, file, self.stop_following.clone()));
         self.order = Order::Unknown;
@@ -425,6 +434,13 @@ impl Captures {
         let (alignments, overlap) = clocks::align(count as u16, open);
         for (input, alignment) in self.inputs.iter_mut().zip(alignments) {
             input.alignment = alignment;
+            if alignment.shift != 0 {
+                let direction = if alignment.shift > 0 { "forward" } else { "back" };
+                let (name, shift) = (input.source.name(), units::duration(alignment.shift.saturating_abs()));
+                self.log.write(format_args!(
+                    "{name}: times are moved {direction} by {shift}, because another capture has the same packets then"
+                ));
+            }
         }
         Order::Merged(overlap)
     }
@@ -662,11 +678,15 @@ fn cannot_spool(name: &str) -> impl FnOnce(io::Error) -> OpenError {
 }
 
 /// Decompresses a capture if necessary, and returns whether it was compressed.
-fn decompress(name: &str, reader: BoxedReader) -> Result<(BoxedReader, bool), OpenError> {
-    unpacked(reader).map_err(|source| {
+fn decompress(name: &str, reader: BoxedReader, log: DecisionLog) -> Result<(BoxedReader, bool), OpenError> {
+    let (reader, containers) = unpacked_from(reader).map_err(|source| {
         let error = CaptureError::Io { offset: 0, source };
         OpenError::Capture { name: name.to_owned(), error }
-    })
+    })?;
+    for container in &containers {
+        log.write(format_args!("{name}: decompressed as {}, because of its first bytes", container.name()));
+    }
+    Ok((reader, !containers.is_empty()))
 }
 
 impl Default for Captures {

@@ -49,7 +49,7 @@ impl Container {
         }
     }
 
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Gzip => "gzip",
             Self::Zstd => "zstd",
@@ -79,12 +79,18 @@ fn after_skippable(rest: &[u8]) -> Option<&[u8]> {
 /// # Errors
 /// When the first bytes can't be read.
 pub fn unpacked(reader: Input) -> io::Result<(Input, bool)> {
-    let (mut reader, mut found) = (reader, false);
+    let (reader, containers) = unpacked_from(reader)?;
+    Ok((reader, !containers.is_empty()))
+}
+
+/// Like [`unpacked`], but returns the formats that it was compressed with, the outer one first.
+pub(super) fn unpacked_from(mut reader: Input) -> io::Result<(Input, Vec<Container>)> {
+    let mut found = Vec::new();
     for _ in 0..MAX_DEPTH {
         let (start, whole) = peeked(reader)?;
         reader = whole;
         let Some(container) = Container::of(&start) else { break };
-        found = true;
+        found.push(container);
         reader = container.unpacked(reader)?;
     }
     Ok((reader, found))

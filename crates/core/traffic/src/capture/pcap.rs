@@ -129,6 +129,14 @@ impl Pcap {
         self.drops
     }
 
+    pub(super) fn format_name(&self) -> &'static str {
+        match self.layout {
+            Layout::Pcap => "pcap",
+            Layout::Modified => "modified pcap",
+            Layout::Snoop => "snoop",
+        }
+    }
+
     /// Finds the packet at the start of `bytes` if it is complete and like the last one, as nearly all are.
     #[inline(always)]
     pub(super) fn next_buffered(&mut self, bytes: &[u8]) -> Option<PacketRange> {

@@ -31,6 +31,8 @@ pub struct CaptureReader<R> {
     secrets: Vec<u8>,
     is_finished: bool,
     damage: DamageCounters,
+    /// The name of the capture, if decisions about it are logged.
+    logged_name: Option<Box<str>>,
 }
 
 /// Damaged regions that are reported one by one.
@@ -77,6 +79,7 @@ impl<R: Read> CaptureReader<R> {
             secrets: Vec::new(),
             is_finished: false,
             damage: DamageCounters::default(),
+            logged_name: None,
         })
     }
 
@@ -88,6 +91,26 @@ impl<R: Read> CaptureReader<R> {
             pcapng.use_names(names, capture);
         }
         self
+    }
+
+    /// Logs its format, and from now on where it resumes after damage.
+    pub(super) fn log_as(&mut self, name: &str) {
+        let format = match &self.format {
+            Format::Pcap(pcap) => pcap.format_name(),
+            Format::PcapNg(_) => "pcapng",
+        };
+        log::debug!("{name}: read as {format}, because of the magic number in its header");
+        self.logged_name = Some(name.into());
+    }
+
+    /// Logs that the bytes from `start` up to the window were skipped.
+    fn log_resumption(&self, start: u64, reason: &str) {
+        if let Some(name) = &self.logged_name {
+            let (end, packet) = (self.window.offset(), self.last_number + 1);
+            log::debug!(
+                "{name}: skipped from byte {start} and resumed at byte {end} with packet {packet}, because {reason}"
+            );
+        }
     }
 
     /// The comments on the file as a whole.
@@ -218,6 +241,7 @@ impl<R: Read> CaptureReader<R> {
         let start = self.window.offset();
         let io = |source| CaptureError::Io { offset: start, source };
         if banner::skip_message(&mut self.window).map_err(io)? {
+            self.log_resumption(start, "the bytes between are a message of tcpdump, dumpcap or kubectl");
             self.is_finished = false;
             return Ok(());
         }
@@ -232,6 +256,13 @@ impl<R: Read> CaptureReader<R> {
         let bytes = self.window.offset() - start;
         let is_found = found.map_err(|source| CaptureError::Io { offset: start + bytes, source })?;
         self.is_finished = !is_found;
+        if is_found {
+            let reason = match self.format {
+                Format::Pcap(_) => "a plausible record starts there, and another one or the end of the file follows it",
+                Format::PcapNg(_) => "a block of a known type starts there, and its two lengths agree",
+            };
+            self.log_resumption(start, reason);
+        }
         let error = match error {
             // Nothing follows, so the file is truncated. Otherwise, the length is wrong.
             CaptureError::Truncated { .. } if !is_found && cause.is_none() => return Err(error),

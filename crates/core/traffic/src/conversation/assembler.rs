@@ -1,5 +1,6 @@
 //! The connections of a capture, and what each was identified as.
 
+mod logging;
 mod waiting;
 
 use std::collections::BTreeSet;
@@ -11,6 +12,7 @@ use kafkascope_protocol::protocol::{Catalog, Side};
 
 use super::connection::KafkaConnection;
 use super::connection_event::{TLS, UNKNOWN_PROTOCOL};
+use super::reason::Reason;
 use super::shared::{Counters, MessageSink, Options, Shared};
 use super::stream::Chunk;
 use super::undecided::{Decision, UndecidedConnection};
@@ -105,7 +107,7 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageAssembler<'p, S> {
                 }
                 Some(state) => {
                     self.shared.counters.over_limit += 1;
-                    state.decide(&mut self.shared, Decision::OtherProtocol);
+                    state.decide(&mut self.shared, Decision::OtherProtocol(Reason::OutOfMemory));
                 }
                 None => {}
             }
@@ -118,7 +120,11 @@ impl<'p, S: MessageSink<'p> + ?Sized> StreamSink for MessageAssembler<'p, S> {
         let decode_as = |address| self.shared.options.is_kafka(address);
         let (responder, initiator) = (decode_as(connection.responder), decode_as(connection.initiator));
         let client = if responder.is_some() { Direction::Forward } else { Direction::Backward };
-        let state = match responder.or(initiator) {
+        let declared = responder.or(initiator);
+        if let Some(is_kafka) = declared {
+            self.shared.log_declared(connection, client, is_kafka);
+        }
+        let state = match declared {
             Some(true) => State::Kafka(Box::new(KafkaConnection::open(
                 &mut self.shared,
                 *connection,
@@ -223,12 +229,14 @@ impl State {
                 let since = undecided.held_since();
                 shared.order.holds.set(&mut undecided.hold, since);
             }
-            Decision::OtherProtocol => {
+            Decision::OtherProtocol(reason) => {
                 let name = identify_protocol(undecided.first_bytes()).and_then(OtherProtocol::protocol);
+                shared.log_other(undecided, name, reason);
                 shared.count_other(name.unwrap_or(UNKNOWN_PROTOCOL));
                 *self = Self::OtherProtocol(name);
             }
-            Decision::Kafka { client } => {
+            Decision::Kafka { client, reason } => {
+                shared.log_kafka(undecided, client, reason);
                 *self = Self::Kafka(Box::new(undecided.replay(shared, client)));
             }
         }

@@ -3,9 +3,11 @@
 mod balance;
 mod holding;
 mod learning;
+mod logging;
 mod misframed;
 mod requests;
 mod responses;
+mod searching;
 mod secrets;
 mod stray;
 
@@ -28,7 +30,7 @@ use super::context::ConnectionContext;
 use super::detect::Detection;
 use super::in_flight::{InFlightRequest, InFlightRequests};
 use super::message::{Envelope, Message, MessageKind, Unanswered};
-use super::search::{Found, Search, Searcher, is_close};
+use super::search::{Found, Search};
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::timing::Backlogs;
@@ -365,7 +367,7 @@ impl KafkaConnection {
                     }
                 },
                 Position::Unknown => match self.search(shared, side, (rest, offset), is_end) {
-                    Found::Frame { at: skipped, is_confirmed } => {
+                    Found::Frame { at: skipped, is_confirmed, .. } => {
                         at += skipped;
                         let stream = self.stream(side);
                         (stream.position, stream.resynced, stream.search) = (Position::FrameStart, true, None);
@@ -396,55 +398,6 @@ impl KafkaConnection {
             (Side::Response, None) => Err(Detection::NeedMore(8)),
             (Side::Response, Some(id)) => self.in_flight.find(id).map(|_| length as usize + 4).ok_or(Detection::No),
         }
-    }
-
-    /// Continues the search for the next frame.
-    #[cold]
-    fn search<S: ?Sized>(
-        &mut self,
-        shared: &Shared<'_, S>,
-        side: Side,
-        (bytes, start): (&[u8], u64),
-        is_end: bool,
-    ) -> Found {
-        let pending = self.in_flight.oldest().and_then(InFlightRequest::correlation);
-        let next_request = pending.or(self.last_request.map(|(.., correlation)| correlation));
-        let Self { requests, responses, in_flight, .. } = self;
-        let FrameStream { buffered: BufferedStream { chunks, budget, .. }, search, .. } =
-            if side == Side::Request { requests } else { responses };
-        let detector = &shared.detector;
-        let mut searcher = Searcher { detector, side, bytes, start, chunks, budget, in_flight, next_request, is_end };
-        searcher.run(search.get_or_insert_with(|| Box::new(Search::new(start))))
-    }
-
-    /// Takes back the last guess if the frame after it can't be one, so that its size doesn't swallow real frames.
-    /// Returns the number of bytes that are needed to tell, if there are fewer.
-    #[cold]
-    fn check_guess<S: ?Sized>(
-        &mut self,
-        shared: &Shared<'_, S>,
-        side: Side,
-        bytes: &[u8],
-        offset: u64,
-    ) -> Option<usize> {
-        let (end, guessed) = self.stream(side).guess?;
-        let is_possible = match side {
-            _ if end != offset || self.expects_tokens => true,
-            Side::Request => match shared.detector.request_header(bytes, u32::MAX) {
-                Err(Detection::NeedMore(needed)) => return Some(needed),
-                header => header.is_ok(),
-            },
-            Side::Response => match correlation_id(bytes) {
-                None => return Some(8),
-                Some(id) => self.in_flight.find(id).is_some() || is_close(guessed, id),
-            },
-        };
-        let stream = self.stream(side);
-        stream.guess = None;
-        if !is_possible {
-            stream.position = Position::Unknown;
-        }
-        None
     }
 
     pub(super) fn gap<'p, S: MessageSink<'p> + ?Sized>(
@@ -487,7 +440,8 @@ impl KafkaConnection {
         stream.unproven |= gap.extent == Extent::AtMost;
         stream.unproven &= stream.position != Position::Unknown;
         (stream.needed, stream.search) = (0, None);
-        if !matches!(stream.position, Position::InFrame(_)) {
+        self.log_gap(shared.log, side, &gap);
+        if !matches!(self.stream(side).position, Position::InFrame(_)) {
             self.emit_truncated(shared, side);
         }
         if side == Side::Request && self.requests.position == Position::Unknown {
@@ -710,6 +664,9 @@ impl KafkaConnection {
         let Identity { kind, fit, client_id } = *identity;
         shared.make_room();
         shared.counters.messages += 1;
+        if fit.assumed_version.is_some() {
+            self.log_assumed_version(shared, fit.layout.body);
+        }
         self.learn(shared, &frame, identity, request);
         let is_timed = fit.layout.side == Side::Response && !shared.only_learns_names;
         let exchange = is_timed.then(|| self.answer(shared, &frame, &fit.layout, request)).flatten();

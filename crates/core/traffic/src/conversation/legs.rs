@@ -27,6 +27,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use self::evidence::{Digest, Ends, Head, Relation, Rounds, Routes, Weight};
 use super::context::leading_int;
 use super::message::{Envelope, Message};
+use crate::decisions::{DecisionLog, Place};
 use crate::stream::ConnectionId;
 
 /// How long messages wait for proof: three heartbeats.
@@ -56,6 +57,7 @@ pub(super) struct Legs {
     start: Option<Time>,
     /// Number of messages that were marked.
     pub(super) forwarded: u64,
+    pub(super) log: DecisionLog,
 }
 
 #[derive(Debug)]
@@ -75,6 +77,8 @@ struct Leg {
     deadline: Option<Time>,
     /// Whether its requests are marked, and from which one on. Responses are marked like their requests.
     marked: (bool, u64),
+    /// The last packet of the last message that was compared.
+    last_packet: Option<u64>,
 }
 
 /// A connection that may be the front of another one.
@@ -137,6 +141,7 @@ impl Legs {
     fn compare(&mut self, message: &Message<'_, '_>) -> Option<Examined> {
         let is_at_edge = (0..EDGE).contains(&message.time.since(*self.start.get_or_insert(message.time)));
         let leg = self.connections.entry(message.connection).or_insert_with(|| Leg::new(message, is_at_edge));
+        leg.last_packet = message.packets.last().copied();
         let is_request = message.side() == Side::Request;
         leg.awaits_request &= !is_request || is_at_edge;
         if let Some(left) = leg.attention.as_mut().filter(|_| !message.answers_earlier_request()) {
@@ -270,6 +275,17 @@ impl Legs {
             it.rounds.prove(relation, leg.is_doubted) || is_due && relation == Relation::Known && !leg.is_doubted
         };
         let Some(&Candidate { connection, ends, .. }) = leg.candidates.iter().find(is_proven) else { return };
+        let evidence = match self.routes.relation(ends, leg.ends) {
+            Relation::Known => "it fits that connection's requests, and other connections have proven this route",
+            _ => "it repeats that connection's requests while they wait, and no response contradicts that",
+        };
+        self.log.write_at(
+            Place { packet: leg.last_packet, connection: Some(back), ends: [leg.ends.client, leg.ends.server] },
+            format_args!(
+                "the second leg of connection {} through the proxy {}, because {evidence}",
+                connection.0, ends.server
+            ),
+        );
         self.routes.learn(ends, leg.ends);
         (leg.front, leg.misses, leg.candidates) = (Some((connection, ends.server)), 0, Vec::new());
         (leg.attention, leg.deadline) = (None, None);
@@ -348,6 +364,7 @@ impl Leg {
             is_closed: false,
             deadline: None,
             marked: (false, 0),
+            last_packet: None,
         }
     }
 

@@ -9,6 +9,7 @@ use nom::multi::length_data;
 use nom::number::streaming::{be_u8, be_u16};
 use nom::{Err, Parser};
 
+use crate::decisions::{DecisionLog, Place};
 use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink};
 
 /// Passes streams on without the handshake with a proxy. This happens before TLS decryption, so connections through a
@@ -18,6 +19,7 @@ pub(super) struct ProxyHandshakes<S: ?Sized> {
     states: HashMap<ConnectionId, State>,
     counters: ProxyCounters,
     traces: Option<Vec<HandshakeTrace>>,
+    pub(super) log: DecisionLog,
     sink: S,
 }
 
@@ -60,7 +62,7 @@ impl<S: StreamSink + ?Sized> ProxyHandshakes<S> {
     where
         S: Sized,
     {
-        Self { sink, states: HashMap::new(), counters: ProxyCounters::default(), traces: None }
+        Self { sink, states: HashMap::new(), counters: ProxyCounters::default(), traces: None, log: DecisionLog::Off }
     }
 
     pub(super) fn sink(&self) -> &S {
@@ -92,6 +94,11 @@ impl<S: StreamSink + ?Sized> ProxyHandshakes<S> {
             Err(_) => self.pass_on(connection, [0, 0]),
             Ok((handshake, client_rest, server_rest)) => {
                 let skip = [client.len() - client_rest.len(), server.len() - server_rest.len()];
+                let place = Place::of(connection, segments.last().map(|(_, origin, _)| origin.packet));
+                self.log.write_at(
+                    place,
+                    format_args!("skipped its first bytes, because they are {}", handshake.description()),
+                );
                 if let Some(traces) = &mut self.traces {
                     let mut own = [client, server];
                     own.iter_mut().zip(skip).for_each(|(bytes, length)| bytes.truncate(length));
@@ -192,6 +199,15 @@ impl<S: StreamSink + ?Sized> StreamSink for ProxyHandshakes<S> {
 }
 
 impl Handshake {
+    fn description(&self) -> &'static str {
+        match self {
+            Self::ProxyProtocol(Some(_)) => "a header of the PROXY protocol; its client address is used from here on",
+            Self::ProxyProtocol(None) => "a header of the PROXY protocol",
+            Self::Http => "an HTTP CONNECT exchange",
+            Self::Socks5 => "a handshake of SOCKS5",
+        }
+    }
+
     /// Overwrites what may be a login in the bytes of the client and of the server. They still parse afterwards.
     fn remove_credentials(&self, [client, server]: &mut [Vec<u8>; 2]) {
         match self {

@@ -20,6 +20,8 @@
 //!   other connections
 //! - on an unknown port, those of a connection that starts with more than 2 MiB of one message
 
+use std::fmt;
+
 use kafkascope_protocol::dissect::{DecodeBudget, RequestHead};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
@@ -53,11 +55,41 @@ pub(super) enum Found {
     Frame {
         at: usize,
         is_confirmed: bool,
+        evidence: Evidence,
     },
     /// None yet. This many bytes are no longer needed.
     Nothing {
         useless: usize,
     },
+}
+
+/// What shows that a frame starts at a position.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Evidence {
+    RequestWithClientId,
+    RequestAtSegmentStart,
+    UnconfirmedRequest,
+    PendingCorrelationId,
+    ResponseAtSegmentStart,
+    LeadsToFrame,
+    LeadsToEnd,
+}
+
+/// The text follows the word "because".
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::RequestWithClientId => "a request with a client id decodes there",
+            Self::RequestAtSegmentStart => {
+                "a segment starts there with a request, and what follows can be the next one"
+            }
+            Self::UnconfirmedRequest => "a request decodes there, although nothing confirms it",
+            Self::PendingCorrelationId => "a frame there has the correlation id of a pending request",
+            Self::ResponseAtSegmentStart => "a segment starts there with a response, and the next message confirms it",
+            Self::LeadsToFrame => "the sizes of frames lead from there to a message that was recognized",
+            Self::LeadsToEnd => "the sizes of frames lead from there to the end of the captured bytes",
+        })
+    }
 }
 
 /// The buffered bytes of a stream, and what its connection knows.
@@ -126,7 +158,8 @@ impl Searcher<'_, '_> {
         }
         if let Some((at, is_confirmed)) = self.scan(search) {
             let first = self.go_back(at, self.correlation(at));
-            return Found::Frame { at: first, is_confirmed: is_confirmed || first < at };
+            let evidence = if first < at { Evidence::LeadsToFrame } else { self.evidence(at, is_confirmed) };
+            return Found::Frame { at: first, is_confirmed: is_confirmed || first < at, evidence };
         }
         if self.is_end && self.side == Side::Response {
             let at = self.go_back(length, self.next_request);
@@ -134,6 +167,7 @@ impl Searcher<'_, '_> {
                 return Found::Frame {
                     at,
                     is_confirmed: self.next_request.is_some() || self.offset(at) == search.origin,
+                    evidence: Evidence::LeadsToEnd,
                 };
             }
         }
@@ -141,6 +175,19 @@ impl Searcher<'_, '_> {
         let useless = needed.min(length.saturating_sub(MAX_KEPT));
         // The rest of the buffer has to be moved.
         Found::Nothing { useless: if useless >= length / 4 { useless } else { 0 } }
+    }
+
+    /// What [`Searcher::scan`] has accepted a position for.
+    fn evidence(&mut self, at: usize, is_confirmed: bool) -> Evidence {
+        if self.side == Side::Response {
+            let is_pending = self.correlation(at).is_some_and(|id| self.in_flight.find(id).is_some());
+            return if is_pending { Evidence::PendingCorrelationId } else { Evidence::ResponseAtSegmentStart };
+        }
+        if !is_confirmed {
+            return Evidence::UnconfirmedRequest;
+        }
+        let has_id = RequestHead::read(self.from(at + 4)).is_some_and(|head| has_client_id(&head));
+        if has_id { Evidence::RequestWithClientId } else { Evidence::RequestAtSegmentStart }
     }
 
     /// Checks the open candidates and the new positions. Returns the best frame, and whether it is confirmed.

@@ -11,6 +11,7 @@ use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, PayloadCounters, Segments,
     SkipReason, Spool, UdpPorts, quoted_segment,
 };
+use crate::decisions::DecisionLog;
 use crate::holds::earlier;
 use crate::stream::{self, KeyLog, Limits, Reassembler, Silence, Spans, TlsCounters, TlsDecryptor, Traced, Transport};
 
@@ -223,6 +224,15 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
     /// Adds lines of a key log that don't belong to a packet.
     pub fn learn(&mut self, secrets: &[u8]) {
         self.tls_stage().learn(secrets);
+    }
+
+    /// Sets whether all stages log their decisions. Call this before the first packet.
+    pub fn use_log(&mut self, log: DecisionLog) {
+        self.reassembler.log = log;
+        self.streams.log = log;
+        self.tls_stage().use_log(log);
+        self.shared().log = log;
+        self.shared().order.legs.log = log;
     }
 
     /// Attaches names of hosts and interfaces to messages.

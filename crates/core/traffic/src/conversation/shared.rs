@@ -25,6 +25,7 @@ use super::pool::Pool;
 use super::stream::{Chunk, Origins};
 use super::topics::TopicLearner;
 use crate::capture::Names;
+use crate::decisions::DecisionLog;
 use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::stream::{Close, Connection, Direction, End, FirstClose, Traced};
 
@@ -157,6 +158,9 @@ pub(super) struct Shared<'p, S: ?Sized> {
     /// Time of the current packet.
     pub(super) now: Time,
     pub(super) order: Order<'p>,
+    pub(super) log: DecisionLog,
+    /// The schemas that were logged as standing in for unknown versions.
+    pub(super) logged_versions: HashSet<String>,
     pub(super) sink: S,
 }
 
@@ -169,7 +173,7 @@ pub(super) struct Spare {
 }
 
 /// The port that brokers use by default.
-const KAFKA_PORT: u16 = 9092;
+pub(super) const KAFKA_PORT: u16 = 9092;
 const MAX_BROKERS: usize = 1 << 16;
 
 impl<'p, S: ?Sized> Shared<'p, S> {
@@ -199,6 +203,8 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             outliner: Outliner::new(catalog),
             now: Time::default(),
             order: Order::default(),
+            log: DecisionLog::Off,
+            logged_versions: HashSet::new(),
         }
     }
 

@@ -123,6 +123,14 @@ impl TopicLearner {
         }
     }
 
+    /// The ids whose names were inferred since the last call, each with the evidence in words.
+    pub(super) fn take_inferences(&mut self) -> Vec<(TopicId, &'static str)> {
+        const SAME_BATCH: &str = "the same batch was seen at the same offset under a name and under this id";
+        const COORDINATOR: &str = "it has the record that a coordinator writes for a pending request";
+        let by_batches = self.batches.inferred.drain(..).map(|id| (id, SAME_BATCH));
+        by_batches.chain(self.coordinators.inferred.drain(..).map(|id| (id, COORDINATOR))).collect()
+    }
+
     fn records<'p>(
         &mut self,
         names: &mut TopicNames,
@@ -167,6 +175,13 @@ impl TopicLearner {
         let slot = hash as usize % self.learned.len();
         self.learned.get_mut(slot).is_some_and(|known| std::mem::replace(known, hash) != hash)
     }
+}
+
+/// Learns a name that no message states. Returns whether the id has got its first name by that.
+fn infer_name(names: &mut TopicNames, id: TopicId, name: &[u8], time: Time) -> bool {
+    let was_unnamed = names.known(id).is_none();
+    names.learn(id, name, Evidence::Inferred(time));
+    was_unnamed && names.known(id).is_some()
 }
 
 /// The partitions that have records or an offset for them. None of a damaged message.

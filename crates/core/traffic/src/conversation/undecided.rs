@@ -7,8 +7,10 @@ use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start
 
 use super::connection::KafkaConnection;
 use super::detect::Detection;
+use super::reason::Reason;
 use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
+use crate::decisions::Place;
 use crate::holds::Hold;
 use crate::other_protocols::{OtherProtocol, identify_protocol};
 use crate::stream::{Connection, Direction, Gap, Origin};
@@ -24,6 +26,8 @@ pub(super) struct UndecidedConnection {
     /// All bytes that were captured, whether they are still buffered or not.
     pub(super) captured: u64,
     pub(super) hold: Hold,
+    /// The number of the latest packet with data.
+    last_packet: Option<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -53,8 +57,8 @@ struct Candidate {
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Decision {
     Wait,
-    OtherProtocol,
-    Kafka { client: Direction },
+    OtherProtocol(Reason),
+    Kafka { client: Direction, reason: Reason },
 }
 
 /// Bytes buffered per direction. Unless one side is a broker, the connection is then taken for another protocol.
@@ -73,7 +77,12 @@ impl UndecidedConnection {
             backward: UndecidedStream::default(),
             captured: 0,
             hold: Hold::default(),
+            last_packet: None,
         }
+    }
+
+    pub(super) fn place(&self) -> Place {
+        Place::of(&self.connection, self.last_packet)
     }
 
     pub(super) fn memory(&self) -> usize {
@@ -100,6 +109,7 @@ impl UndecidedConnection {
 
     pub(super) fn data(&mut self, direction: Direction, bytes: &[u8], origin: Origin) {
         self.captured += bytes.len() as u64;
+        self.last_packet = Some(origin.packet);
         let UndecidedStream { stream, requests, .. } = self.side(direction);
         if stream.bytes.is_empty() {
             stream.start = origin.offset;
@@ -119,7 +129,7 @@ impl UndecidedConnection {
         // A further subflow of Multipath TCP is given up before its first byte, so only its address can tell.
         let is_unread = gap.is_given_up() && self.connection.handshake && self.first_bytes().is_empty();
         if is_unread && shared.is_broker(self.connection.responder) {
-            return Decision::Kafka { client: Direction::Forward };
+            return Decision::Kafka { client: Direction::Forward, reason: Reason::OpenedToBroker };
         }
         self.side(direction).is_ended = true;
         let decision = self.decide(shared, true);
@@ -136,7 +146,7 @@ impl UndecidedConnection {
     pub(super) fn close<S: ?Sized>(&mut self, shared: &Shared<'_, S>) -> Decision {
         (self.forward.is_ended, self.backward.is_ended) = (true, true);
         match self.decide(shared, true) {
-            Decision::Wait => Decision::OtherProtocol,
+            Decision::Wait => Decision::OtherProtocol(Reason::NothingUntilEnd),
             decision => decision,
         }
     }
@@ -166,26 +176,23 @@ impl UndecidedConnection {
         self.decoding = Some(decoding);
         let (request, response) = (&self.forward.stream.bytes, &self.backward.stream.bytes);
         let is_broker = shared.is_broker(self.connection.responder);
-        let is_kafka = match decoding {
-            Detection::Message => true,
-            Detection::NeedMore(_) if !request.is_empty() => return Decision::Wait,
+        let kafka = |reason| Decision::Kafka { client: Direction::Forward, reason };
+        match decoding {
+            Detection::Message => kafka(Reason::FirstRequest),
+            Detection::NeedMore(_) if !request.is_empty() => Decision::Wait,
             Detection::NeedMore(_) => match self.starts_with_response(shared, Direction::Backward, is_urgent) {
-                Some(is_kafka) if is_kafka || !is_urgent => is_kafka,
-                _ => return Decision::Wait,
+                Some(true) => kafka(reason_for_responses(is_broker)),
+                Some(false) if !is_urgent => Decision::OtherProtocol(Reason::UnrequestedBytes),
+                _ => Decision::Wait,
             },
             // A damaged first request is recognized on Kafka's own port, or by its response.
-            Detection::HeaderOnly if is_broker || is_answer(response, request) => true,
-            Detection::HeaderOnly if response.len() < 8 && !is_urgent => return Decision::Wait,
-            Detection::HeaderOnly => false,
-            Detection::No => {
-                is_broker
-                    && matches!(
-                        identify_protocol(request),
-                        None | Some(OtherProtocol::LittleEndianSize(_) | OtherProtocol::MissingSize { .. })
-                    )
-            }
-        };
-        if is_kafka { Decision::Kafka { client: Direction::Forward } } else { Decision::OtherProtocol }
+            Detection::HeaderOnly if is_broker => kafka(Reason::DamagedRequestToBroker),
+            Detection::HeaderOnly if is_answer(response, request) => kafka(Reason::DamagedRequestIsAnswered),
+            Detection::HeaderOnly if response.len() < 8 && !is_urgent => Decision::Wait,
+            Detection::HeaderOnly => Decision::OtherProtocol(Reason::DamagedRequestIsUnanswered),
+            Detection::No if is_broker && !is_other_protocol(request) => kafka(Reason::OpenedToBroker),
+            Detection::No => Decision::OtherProtocol(Reason::NoFirstRequest),
+        }
     }
 
     /// Decides by a segment of either side that starts with a request, by any request to a broker, or else by a response.
@@ -196,13 +203,17 @@ impl UndecidedConnection {
             // Short responses may look like requests, but brokers send none to their clients.
             let may_be_client = !sender || receiver;
             let side = self.side(client);
-            if may_be_client && (side.starts_request(shared) || (receiver && side.contains_request(shared))) {
-                return Decision::Kafka { client };
+            if may_be_client && side.starts_request(shared) {
+                return Decision::Kafka { client, reason: Reason::SegmentStartsWithRequest };
+            }
+            if receiver && side.contains_request(shared) {
+                return Decision::Kafka { client, reason: Reason::RequestToBroker };
             }
         }
         for broker in [Direction::Forward, Direction::Backward] {
             if self.starts_with_response(shared, broker, is_urgent) == Some(true) {
-                return Decision::Kafka { client: broker.opposite() };
+                let reason = reason_for_responses(shared.is_broker(self.connection.sender(broker)));
+                return Decision::Kafka { client: broker.opposite(), reason };
             }
         }
         // The capture may start in a large message, and its client waits until that is complete.
@@ -210,7 +221,7 @@ impl UndecidedConnection {
         let limit = MAX_UNDECIDED + if has_broker { shared.options.max_frame as usize } else { 0 };
         for side in [&mut self.forward, &mut self.backward] {
             if side.dropped + side.stream.bytes.len() > limit {
-                return Decision::OtherProtocol;
+                return Decision::OtherProtocol(Reason::NothingWithinLimit);
             }
             side.trim(shared.options.max_frame);
         }
@@ -309,6 +320,19 @@ impl UndecidedStream {
         });
         found
     }
+}
+
+/// Whether bytes are recognized as something else than Kafka with a mistake in its framing.
+fn is_other_protocol(bytes: &[u8]) -> bool {
+    !matches!(
+        identify_protocol(bytes),
+        None | Some(OtherProtocol::LittleEndianSize(_) | OtherProtocol::MissingSize { .. })
+    )
+}
+
+/// What it has taken to recognize responses without requests.
+fn reason_for_responses(is_from_broker: bool) -> Reason {
+    if is_from_broker { Reason::ResponseFromBroker } else { Reason::ConsecutiveResponses }
 }
 
 /// Whether a frame that decodes as a request may be a response as well: the upper half of a small correlation id reads

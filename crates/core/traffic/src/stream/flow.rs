@@ -20,6 +20,7 @@ use super::{
     Anchor, Close, Connection, ConnectionId, Direction, End, FirstClose, GapCause, Silence, StreamSink, Transport,
 };
 use crate::capture::{Segment, StreamNumbers};
+use crate::decisions::DecisionLog;
 
 /// A connection is closed this many packets after a RST.
 const RESET_PACKETS: u64 = 32;
@@ -227,6 +228,10 @@ impl Flow {
     pub(super) fn resume(&mut self) {
         self.notifier.load = 0;
         self.notifier.skipped.iter_mut().for_each(|skipped| skipped.is_skipping = skipped.is_subflow);
+    }
+
+    pub(super) fn use_log(&mut self, log: DecisionLog) {
+        self.notifier.duplicate_log = log;
     }
 
     /// Its number in Wireshark.

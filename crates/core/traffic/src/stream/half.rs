@@ -535,7 +535,7 @@ impl HalfConnection {
         out: &mut StreamOutput<'_, S>,
     ) {
         let old = (self.next - position).min(payload.length());
-        out.counters.retransmitted_bytes += old;
+        out.count_duplicates(old);
         let new = payload.slice(old, payload.length());
         self.deliver_next(new.bytes, new.place, out);
         if new.truncated > 0 {
@@ -547,7 +547,7 @@ impl HalfConnection {
     fn buffer<S: StreamSink + ?Sized>(&mut self, position: u64, payload: Payload<'_>, out: &mut StreamOutput<'_, S>) {
         let end = position + payload.length();
         let mut at = position.max(self.next).min(end);
-        out.counters.retransmitted_bytes += at - position;
+        out.count_duplicates(at - position);
         let early = self.early.get_or_insert_default();
         if early.segments.is_empty() {
             early.since = out.time;
@@ -562,7 +562,7 @@ impl HalfConnection {
                 let old = segment.bytes.get((at - start) as usize..).unwrap_or_default();
                 let both = new.len().min(old.len());
                 out.counters.conflicting_overlaps += u64::from(new.get(..both) != old.get(..both));
-                out.counters.retransmitted_bytes += overlap_end - at;
+                out.count_duplicates(overlap_end - at);
                 if new.len() > both {
                     // The first copy wins, although it was truncated.
                     let beyond_first = (at + both as u64).cast_signed()..(at + new.len() as u64).cast_signed();

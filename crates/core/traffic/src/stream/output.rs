@@ -8,6 +8,7 @@ use kafkascope_base::time::Time;
 use super::transport::{Watch, Watcher};
 use super::{Connection, ConnectionId, Counters, Direction, End, Extent, Gap, GapCause, Limits, Origin, StreamSink};
 use crate::capture::StreamNumbers;
+use crate::decisions::{DecisionLog, Place};
 
 /// The current packet, and where results go.
 pub(super) struct Output<'a, S: ?Sized> {
@@ -61,6 +62,8 @@ pub(super) struct ConnectionNotifier {
     discarded: u64,
     /// Set once the connection was given up.
     pub(super) skipped: Option<Box<Skipped>>,
+    /// It is turned off after the first duplicate, because some captures have every packet twice.
+    pub(super) duplicate_log: DecisionLog,
 }
 
 /// A segment causes as much work as this many bytes.
@@ -90,6 +93,17 @@ impl ConnectionNotifier {
             load: 0,
             discarded: 0,
             skipped: None,
+            duplicate_log: DecisionLog::Off,
+        }
+    }
+
+    fn log_duplicate(&mut self, packet: u64) {
+        let log = std::mem::take(&mut self.duplicate_log);
+        if log.is_on() {
+            let decision = format_args!(
+                "dropped bytes as duplicates, because earlier packets had their sequence numbers; later ones aren't logged"
+            );
+            log.write_at(Place::of(&self.connection, Some(packet)), decision);
         }
     }
 
@@ -178,6 +192,15 @@ impl<S: StreamSink + ?Sized> StreamOutput<'_, S> {
             self.notifier.load += bytes.len() as u64 + SEGMENT_LOAD;
             self.sink.data(&self.notifier.connection, self.direction, bytes, origin);
             self.notifier.is_refused = self.sink.refuses();
+        }
+    }
+
+    /// Counts bytes that the stream already has.
+    #[inline(always)]
+    pub(super) fn count_duplicates(&mut self, bytes: u64) {
+        if bytes > 0 {
+            self.counters.retransmitted_bytes += bytes;
+            self.notifier.log_duplicate(self.packet);
         }
     }
 

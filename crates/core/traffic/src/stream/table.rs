@@ -13,6 +13,7 @@ use super::output::Output;
 use super::transport::Watcher;
 use super::{Anchor, Close, Counters, Limits, Silence, Spans, StreamSink, Transport};
 use crate::capture::{Packet, Segment, Signals, StreamNumbers};
+use crate::decisions::DecisionLog;
 use crate::holds::{Hold, Holds};
 
 mod nat;
@@ -56,6 +57,7 @@ pub struct Reassembler {
     holds: Holds,
     watcher: Watcher,
     anchors: Option<Vec<Anchor>>,
+    pub(crate) log: DecisionLog,
 }
 
 /// An entry of the table, which may be free.
@@ -280,7 +282,9 @@ impl Reassembler {
     #[inline(never)]
     fn place(&mut self, slot: u32, segment: &Segment<'_>) {
         let (key, side) = Key::of(segment);
-        let flow = Flow::new(key, side, segment, self.numbering.count(segment), Arc::clone(&self.numbering.numbers));
+        let mut flow =
+            Flow::new(key, side, segment, self.numbering.count(segment), Arc::clone(&self.numbering.numbers));
+        flow.use_log(self.log);
         if let Some(place) = self.slots.get_mut(slot as usize) {
             place.flow = Some(flow);
         }

@@ -7,6 +7,7 @@ use kafkascope_base::units::plural;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{CaptureReader, LinkType, Packet, segment};
 use kafkascope_traffic::conversation::{MessageReader, Options};
+use kafkascope_traffic::decisions::DecisionLog;
 use kafkascope_traffic::pcapng;
 use kafkascope_traffic::pcapng::{Resolution, WrittenPacket};
 use kafkascope_traffic::stream::{
@@ -20,7 +21,12 @@ const LINKS: [LinkType; 5] =
     [LinkType::ETHERNET, LinkType::LINUX_SLL, LinkType::LINUX_SLL2, LinkType::NULL, LinkType::RAW];
 
 /// Finds the messages, or only joins the TCP data. `None` if no dump is a TCP packet.
-pub(super) fn read<'p>(catalog: &'p Catalog, dumps: &[Vec<u8>], wants_data: bool) -> Option<Conversations<'p>> {
+pub(super) fn read<'p>(
+    catalog: &'p Catalog,
+    dumps: &[Vec<u8>],
+    wants_data: bool,
+    log: DecisionLog,
+) -> Option<Conversations<'p>> {
     let file = blank_capture();
     let mut capture = CaptureReader::new(file.as_slice()).ok()?;
     let blank = capture.next().ok()??;
@@ -38,11 +44,13 @@ pub(super) fn read<'p>(catalog: &'p Catalog, dumps: &[Vec<u8>], wants_data: bool
         Packet { link, ..packet }
     });
 
+    log.write(format_args!("the input is read as a dump of packets, because it has the headers of IP and TCP"));
     let mut notes = vec![format!("read as a dump of {}", plural(dumps.len() as u64, "packet(s)"))];
     if wants_data {
         return Some(Conversations { notes, pieces: pieces(packets), ..Conversations::default() });
     }
     let mut reader = MessageReader::new(catalog, Options::default(), Collector::default());
+    reader.use_log(log);
     packets.clone().for_each(|packet| reader.packet(&packet));
     reader.finish();
     let collector = std::mem::take(reader.sink());

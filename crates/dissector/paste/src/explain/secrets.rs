@@ -147,7 +147,8 @@ fn damaged_response<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Explained<'p> {
     let header = if has_size { catalog.header(Side::Response, 0) } else { None };
     let mut layout = MessageLayout { header, has_size, ..MessageLayout::unknown(Side::Response) };
     layout.context.may_hold_secrets = true;
-    Explained { guessed: true, ..Explained::whole(bytes, Finding::Response(layout), vec![REMARK.to_owned()]) }
+    let reason = "the bytes resemble a response with a secret".to_owned();
+    Explained { guessed: true, reason, ..Explained::whole(bytes, Finding::Response(layout), vec![REMARK.to_owned()]) }
 }
 
 /// The request that the bytes say they are, if they have a plausible header.
@@ -189,5 +190,6 @@ fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>
     };
     let plan = catalog.plan("SaslToken", 0)?;
     let whole = Explained::whole(bytes, Finding::Payload(plan), vec![remark.to_owned()]);
-    Some(Explained { start: if starts_with_size(bytes) { 4 } else { 0 }, guessed: true, ..whole })
+    let reason = "the bytes have the form of a SASL token".to_owned();
+    Some(Explained { start: if starts_with_size(bytes) { 4 } else { 0 }, guessed: true, reason, ..whole })
 }

@@ -10,6 +10,7 @@ use super::{BoxedReader, Captures, OpenError, Reread, cannot_open, check_standar
 use crate::capture::arrival::Arrival;
 use crate::capture::pipe::{self, Pipe};
 use crate::capture::{CaptureError, Flow, InputDescription, expand_folders};
+use crate::decisions::DecisionLog;
 
 /// How [`open_input`] reads.
 #[derive(Debug, Clone)]
@@ -46,11 +47,15 @@ pub fn open_input(paths: &[PathBuf], options: &OpenOptions) -> Result<Opened, Op
     check_standard_input(&files)?;
     let may_be_other = !options.follow && files.len() == 1 && files == paths;
     let mut captures = if options.follow { Captures::following(Arc::clone(&options.stop)) } else { Captures::new() };
+    captures.log = DecisionLog::of_main_pass();
     for path in &files {
         match captures.add_path(path, options)? {
             Addition::Accepted => {}
             Addition::Stopped(description) => captures.stopped_before_header.push(description),
-            Addition::Refused(refusal, bytes) if may_be_other => return Ok(Opened::Other { refusal, bytes }),
+            Addition::Refused(refusal, bytes) if may_be_other => {
+                captures.log.write(format_args!("{refusal}"));
+                return Ok(Opened::Other { refusal, bytes });
+            }
             Addition::Refused(refusal, _) => return Err(refusal),
         }
     }

@@ -68,6 +68,7 @@ impl KafkaConnection {
             topics.select_cluster(ClusterKey::FIRST);
             if topics.version() != version {
                 topics.note_source(server, version);
+                self.log_inferred_names(shared);
             }
         }
     }

@@ -95,6 +95,9 @@ impl KafkaConnection {
         if !is_size || !is_start {
             return None;
         }
+        let decision =
+            format_args!("the size is taken to be too high, because another frame starts after the last field");
+        self.log_at(shared.log, side, offset, decision);
         self.stream(side).marks = Marks::MISFRAMED;
         self.emit(shared, side, message, offset, (message.len() as u64, 0));
         Some(message.len())
@@ -110,6 +113,9 @@ impl KafkaConnection {
     ) -> bool {
         let fits = |start: &usize| bytes.len() >= 8 && self.fits(shared.catalog, side, bytes.split_at(*start).1);
         let Some(start) = [4, 0].into_iter().find(fits) else { return false };
+        let mistake = if start == 0 { "missing" } else { "wrong" };
+        let decision = format_args!("the size is taken to be {mistake}, because the bytes are exactly one message");
+        self.log_at(shared.log, side, offset, decision);
         self.stream(side).marks = Marks::MISFRAMED.with(Marks::UNSIZED, start == 0);
         self.emit(shared, side, bytes, offset, (bytes.len() as u64, 0));
         true

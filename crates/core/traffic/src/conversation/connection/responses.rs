@@ -198,6 +198,12 @@ impl KafkaConnection {
     /// Emits a response whose request was not captured. Unless its API is identified, just the header is decoded.
     fn unmatched_response<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
         if self.expects_tokens {
+            self.log_message(
+                shared,
+                format_args!(
+                    "a frame without a request is taken for a raw SASL token, because the client sends tokens"
+                ),
+            );
             shared.counters.unmatched += 1;
             self.token(shared, frame, Side::Response, self.context.token(), None);
             return;
@@ -238,11 +244,23 @@ impl KafkaConnection {
             let fit = fit_response(shared.catalog, ApiKey::FETCH, session.version, frame.bytes, true, frame.missing());
             session.includes(&fit.layout, frame.bytes).then_some(fit.layout.body).flatten()
         });
-        if fetch.is_some() || frame.gap > 0 {
-            return fetch.map(|plan| (plan, true));
+        if let Some(plan) = fetch {
+            self.log_unmatched(shared, fetch, "it has the id of this connection's fetch session");
+            return Some((plan, true));
+        }
+        if frame.gap > 0 {
+            self.log_unmatched(shared, None, "a part of it is missing");
+            return None;
         }
         let used = self.last_request.map(|(key, version, _)| (key, version));
-        shared.detector.identify_response(frame.bytes, used, &mut self.responses.buffered.budget)
+        let identified = shared.detector.identify_response(frame.bytes, used, &mut self.responses.buffered.budget);
+        let reason = match identified {
+            Some((_, true)) => "it fits no other API",
+            Some((_, false)) => "it fits no other API, and this is the newest of the versions that decode it alike",
+            None => "it can't be narrowed down to one API and layout",
+        };
+        self.log_unmatched(shared, identified.map(|(plan, _)| plan), reason);
+        identified
     }
 
     /// The correlation id that an unmatched response should have. `None` if its request may not have been captured.

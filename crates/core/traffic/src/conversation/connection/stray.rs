@@ -47,6 +47,8 @@ impl KafkaConnection {
             message.is_some_and(|message| self.has_usual_header(side, rest) && self.fits(shared.catalog, side, message))
         };
         let count = (1..length.min(MAX_STRAY)).find(is_message_at)?;
+        let decision = format_args!("bytes are skipped as stray, because a valid message starts inside their frame");
+        self.log_at(shared.log, side, offset, decision);
         shared.counters.invalid_lengths += 1;
         self.report_at(shared, side, offset);
         self.stream(side).position = Position::Unknown;
@@ -72,6 +74,12 @@ impl KafkaConnection {
         (bytes, offset): (&[u8], u64),
     ) {
         shared.counters.invalid_lengths += 1;
+        self.log_at(
+            shared.log,
+            side,
+            offset,
+            format_args!("the next frame has to be searched for, because the size is invalid"),
+        );
         let stream = self.stream(side);
         stream.position = Position::Unknown;
         let is_start_guessed = stream.resynced || stream.guess.is_some();

@@ -12,11 +12,11 @@ use std::sync::Arc;
 use foldhash::HashMap;
 use foldhash::quality::RandomState;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{BatchInfo, Evidence, TopicId, TopicNames};
+use kafkascope_protocol::dissect::{BatchInfo, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Side;
 use kafkascope_protocol::wire::{self, batch::batch_header};
 
-use super::{Carried, Lesson, TopicRef};
+use super::{Carried, Lesson, TopicRef, infer_name};
 
 /// The latest batches, by a hash of their broker's host, partition number and header.
 #[derive(Debug, Default)]
@@ -26,6 +26,8 @@ pub(super) struct Batches {
     old: HashMap<u64, Seen>,
     /// Produced batches without an offset yet, by [`Batches::exchange`].
     pending: HashMap<u64, u64>,
+    /// The ids that it has named, until the learner takes them.
+    pub(super) inferred: Vec<TopicId>,
 }
 
 /// Where a batch was seen, and at which offset if that is known.
@@ -73,7 +75,8 @@ impl Batches {
         }
         // Only now, because the message may have the batch in another topic too.
         for key in proofs {
-            self.entry(key).prove(names, lesson);
+            let named = self.entry(key).prove(names, lesson);
+            self.inferred.extend(named);
         }
     }
 
@@ -89,7 +92,8 @@ impl Batches {
                 && let seen = self.entry(key)
                 && seen.add(carried.topic, Some(carried.base_offset))
             {
-                seen.prove(names, lesson);
+                let named = seen.prove(names, lesson);
+                self.inferred.extend(named);
             }
         }
     }
@@ -146,10 +150,12 @@ impl Seen {
         matches!((&self.name, &self.id), (Some((_, Some(one))), Some((_, Some(other)))) if one == other && !self.is_spent)
     }
 
-    fn prove(&mut self, names: &mut TopicNames, lesson: &Lesson<'_, '_>) {
-        if let Self { name: Some((name, _)), id: Some((id, _)), is_spent: is_spent @ false, .. } = self {
-            names.learn(*id, name, Evidence::Inferred(lesson.time));
-            *is_spent = true;
-        }
+    /// Returns the id if it had no name before.
+    fn prove(&mut self, names: &mut TopicNames, lesson: &Lesson<'_, '_>) -> Option<TopicId> {
+        let Self { name: Some((name, _)), id: Some((id, _)), is_spent: is_spent @ false, .. } = self else {
+            return None;
+        };
+        *is_spent = true;
+        infer_name(names, *id, name, lesson.time).then_some(*id)
     }
 }

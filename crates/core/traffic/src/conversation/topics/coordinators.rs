@@ -12,7 +12,7 @@ use kafkascope_protocol::wire;
 use memchr::memmem;
 
 use super::pairs::Pairs;
-use super::{Carried, Lesson, TopicRef};
+use super::{Carried, Lesson, TopicRef, infer_name};
 use crate::stream::ConnectionId;
 
 const OFFSETS: &str = "__consumer_offsets";
@@ -41,6 +41,8 @@ static WRITTEN: [Written; 2] = [
 pub(super) struct Coordinators {
     /// Requests without a response so far, the oldest first.
     pending: Vec<Pending>,
+    /// The ids that it has named, until the learner takes them.
+    pub(super) inferred: Vec<TopicId>,
 }
 
 #[derive(Debug)]
@@ -79,7 +81,7 @@ impl Coordinators {
 
     /// Learns from fetched records.
     pub(super) fn records(
-        &self,
+        &mut self,
         names: &mut TopicNames,
         catalog: &Catalog,
         lesson: &Lesson<'_, '_>,
@@ -91,8 +93,9 @@ impl Coordinators {
                 if !self.pending.is_empty()
                     && names.known(id).is_none()
                     && let Some(topic) = self.recognize(names, catalog, carried.records)
+                    && infer_name(names, id, topic.as_bytes(), lesson.time)
                 {
-                    names.learn(id, topic.as_bytes(), Evidence::Inferred(lesson.time));
+                    self.inferred.push(id);
                 }
                 names.known(id).is_some_and(|topic| *topic.name == *OFFSETS)
             }

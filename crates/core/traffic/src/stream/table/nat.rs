@@ -13,6 +13,7 @@ use foldhash::HashMap;
 
 use super::Reassembler;
 use crate::capture::{Fingerprint, Packet, Segment, Viewpoint};
+use crate::decisions::Place;
 use crate::stream::flow::{Endpoint, Flow, Key};
 use crate::stream::{Close, StreamSink};
 
@@ -191,6 +192,13 @@ impl Reassembler {
             let stream = self.numbering.count(copy);
             self.numbering.numbers.add_copy(flow.stream(), stream);
         }
+        self.log.write_at(
+            Place { packet: Some(copy.packet), connection: None, ends: [copy.source, copy.destination] },
+            format_args!(
+                "taken for {} <-> {} on the other side of NAT, because their packets match apart from the addresses",
+                original.source, original.destination
+            ),
+        );
         let endpoints = oriented((original.source, original.destination), side);
         self.nat.originals.insert(key, (slot, endpoints));
         let ends = [(copy.source, original.source), (copy.destination, original.destination)];

@@ -1,5 +1,7 @@
 //! One TLS connection: queues its data until the secrets are known, then decrypts it.
 
+mod logging;
+
 use kafkascope_base::time::Time;
 
 use super::context::{Context, Failure};
@@ -13,6 +15,7 @@ use super::records::{Plaintext, RecordReader};
 use super::search::Found;
 use super::suite::{Tls, TlsVersion};
 use crate::capture::Spool;
+use crate::decisions::Place;
 use crate::stream::{Close, Connection, ConnectionId, Direction, End, Gap, GapCause, Origin, StreamSink, TlsTrace};
 
 /// Maximum length of the queue of one connection.
@@ -41,6 +44,8 @@ pub(super) struct TlsConnection {
     progress: Progress,
     /// Captured bytes that are neither in a record that was read nor reported as discarded.
     unaccounted: u64,
+    /// The number of the last packet that had to wait for the secrets.
+    last_queued: Option<u64>,
 }
 
 /// What is known about the hello messages of a connection, and what was tried without them.
@@ -79,6 +84,7 @@ impl TlsConnection {
             counted: None,
             progress: Progress::default(),
             unaccounted: 0,
+            last_queued: None,
         }
     }
 
@@ -150,6 +156,7 @@ impl TlsConnection {
             }
             return;
         }
+        self.last_queued = Some(origin.packet);
         of(&mut self.hellos, direction).push(bytes);
         self.enqueue(context, direction, Event::Data(origin, bytes.to_vec()));
     }
@@ -232,6 +239,12 @@ impl TlsConnection {
         let decryptors = Decryptor::new(&context.keys, &random, &hello);
         let count = decryptors.iter().flatten().count();
         if count == 2 || (count == 1 && is_last) {
+            let evidence = if own.is_some() {
+                "the key log has an entry for its hello messages"
+            } else {
+                "the key log has an entry for the hello messages that the capture has kept for its endpoints"
+            };
+            self.log_secrets(context, &random, hello.tls(), evidence);
             self.start(context, client, decryptors, hello.tls());
         } else {
             self.wait(context);
@@ -242,7 +255,14 @@ impl TlsConnection {
     pub(super) fn adopt<S: StreamSink + ?Sized>(&mut self, context: &mut Context<S>, found: Found) {
         if self.needs_search() {
             let decryptors = Decryptor::of_1_3(&context.keys, &found.random, found.suite);
-            self.start(context, found.client, decryptors, Tls { version: TlsVersion::TLS_1_3, suite: found.suite });
+            let tls = Tls { version: TlsVersion::TLS_1_3, suite: found.suite };
+            self.log_secrets(
+                context,
+                &found.random,
+                tls,
+                "a search of the key log has found that one of them fits a record",
+            );
+            self.start(context, found.client, decryptors, tls);
         }
     }
 
@@ -317,6 +337,11 @@ impl TlsConnection {
     }
 
     fn count_as<S: ?Sized>(&mut self, context: &mut Context<S>, failure: Option<Failure>) {
+        if let Some(failure) = failure
+            && self.counted != Some(failure)
+        {
+            self.log_failure(context, failure);
+        }
         if let Some(before) = std::mem::replace(&mut self.counted, failure) {
             context.count_failure(before, -1);
         }
@@ -368,6 +393,10 @@ impl TlsConnection {
                 }
                 self.is_open = true;
                 context.counters.decrypted += 1;
+                let place = Place::of(&self.connection, Some(origin.packet));
+                context
+                    .log
+                    .write_at(place, format_args!("decrypted, because a record authenticates with these secrets"));
                 context.sink.open(&self.connection);
             }
             if let Some(gap) = gap {

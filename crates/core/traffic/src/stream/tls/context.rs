@@ -10,6 +10,7 @@ use super::keys::Budget;
 use super::outline::Alert;
 use super::suite::Tls;
 use crate::capture::Spool;
+use crate::decisions::DecisionLog;
 use crate::stream::{ConnectionId, TlsTrace};
 
 /// TLS connections by outcome, for the closing summary.
@@ -79,6 +80,7 @@ pub(super) struct Context<S: ?Sized> {
     pub(super) open_hellos: Option<(OpenHellos, HashMap<ConnectionId, u64>)>,
     /// News for an index, if they are needed.
     pub(super) traces: Option<Vec<(ConnectionId, TlsTrace)>>,
+    pub(super) log: DecisionLog,
     pub(super) sink: S,
 }
 

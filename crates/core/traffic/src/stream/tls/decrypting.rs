@@ -16,6 +16,7 @@ use super::matching::Matching;
 use super::outline::Alert;
 use super::recognition::{self, starts_connection, starts_frame};
 use crate::capture::Spool;
+use crate::decisions::{DecisionLog, Place};
 use crate::stream::{Connection, ConnectionId, Direction, End, Gap, Origin, StreamSink, TlsTrace};
 
 /// Maximum memory for data that waits for secrets.
@@ -63,6 +64,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             alerts: None,
             open_hellos: None,
             traces: None,
+            log: DecisionLog::Off,
         };
         Self {
             context,
@@ -80,6 +82,10 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
     /// [`Location`](crate::capture::Location).
     pub fn keep(&mut self, spool: Spool, source: u16) {
         self.context.spool = Some((spool, source));
+    }
+
+    pub(crate) fn use_log(&mut self, log: DecisionLog) {
+        self.context.log = log;
     }
 
     /// Replaces the key log.
@@ -204,6 +210,7 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
             self.held.remove(&(time, connection.id));
         }
         if is_tls {
+            self.log_recognition(connection, &events);
             self.context.trace(connection.id, TlsTrace::Recognized);
             self.connections.insert(connection.id, State::Tls(Box::new(TlsConnection::new(*connection))));
         } else {
@@ -221,6 +228,19 @@ impl<S: StreamSink + ?Sized> TlsDecryptor<S> {
                 break;
             }
         }
+    }
+
+    /// The last event is the one that has shown TLS.
+    fn log_recognition(&self, connection: &Connection, events: &[(Direction, Event)]) {
+        let Some((_, Event::Data(origin, bytes))) = events.last() else { return };
+        let reason = if connection.handshake && origin.offset == 0 {
+            "its first bytes are the header of a TLS record"
+        } else if recognition::starts_record(bytes) {
+            "a segment starts with the header of a TLS record"
+        } else {
+            "its bytes contain a whole TLS record"
+        };
+        self.context.log.write_at(Place::of(connection, Some(origin.packet)), format_args!("TLS, because {reason}"));
     }
 
     /// Enforces the limits, drops a connection that can't be decrypted, and notes one that needs a search.

@@ -37,7 +37,7 @@ pub(super) enum Label {
     Server,
 }
 
-const LABELS: [(&str, Label); 6] = [
+pub(super) const LABELS: [(&str, Label); 6] = [
     ("CLIENT_RANDOM", Label::Master),
     ("CLIENT_EARLY_TRAFFIC_SECRET", Label::ClientEarly),
     ("CLIENT_HANDSHAKE_TRAFFIC_SECRET", Label::ClientHandshake),
