@@ -4,9 +4,9 @@ use std::net::IpAddr;
 
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::civil_date;
-use kafkascope_x509::extension::{Content, KeyUsage};
-use kafkascope_x509::name::text;
-use kafkascope_x509::{X509, oid};
+use kafkascope_traffic::x509::extension::{Content, KeyUsage};
+use kafkascope_traffic::x509::name::text;
+use kafkascope_traffic::x509::{X509, oid};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 use rustls::pki_types::UnixTime;
 

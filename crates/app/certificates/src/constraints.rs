@@ -1,6 +1,6 @@
 //! Checks name constraints (RFC 5280, section 4.2.1.10).
 
-use kafkascope_x509::oid;
+use kafkascope_traffic::x509::oid;
 
 use super::certificate::{
     Certificate, DIRECTORY, DNS, EMAIL, IP, URI, canonical, ip_address, is_general_name, shortened,

@@ -30,8 +30,8 @@ mod tests;
 
 use std::collections::HashSet;
 
-pub use kafkascope_x509::der;
-use kafkascope_x509::oid::{ANY_PURPOSE, SERVER_AUTH};
+pub use kafkascope_traffic::x509::der;
+use kafkascope_traffic::x509::oid::{ANY_PURPOSE, SERVER_AUTH};
 use rustls::pki_types::{CertificateDer, UnixTime};
 
 use self::certificate::Certificate;

@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
-use kafkascope_x509::extension::{Content, Extension, KeyUsage};
-use kafkascope_x509::oid;
+use kafkascope_traffic::x509::extension::{Content, Extension, KeyUsage};
+use kafkascope_traffic::x509::oid;
 use rustls::pki_types::UnixTime;
 
 use super::certificate::{Certificate, shortened};

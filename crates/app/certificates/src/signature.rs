@@ -1,6 +1,6 @@
 //! Verifies signatures, and names the keys and algorithms that ring doesn't have.
 
-use kafkascope_x509::{X509, oid};
+use kafkascope_traffic::x509::{X509, oid};
 use rustls::pki_types::{SignatureVerificationAlgorithm, alg_id};
 
 use super::certificate::Certificate;

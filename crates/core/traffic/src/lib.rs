@@ -95,3 +95,4 @@ pub mod pcapng;
 pub mod reading;
 pub mod stream;
 pub mod topic_sources;
+pub mod x509;

@@ -2,11 +2,11 @@
 
 use std::net::IpAddr;
 
+use crate::x509::der::{Der, Value};
+use crate::x509::extension::Content;
+use crate::x509::name::Name;
+use crate::x509::{X509, oid};
 use kafkascope_base::time::Time;
-use kafkascope_x509::der::{Der, Value};
-use kafkascope_x509::extension::Content;
-use kafkascope_x509::name::Name;
-use kafkascope_x509::{X509, oid};
 
 const MAX_NAMES: usize = 64;
 const MAX_LENGTH: usize = 255;

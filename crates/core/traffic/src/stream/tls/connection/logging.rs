@@ -5,7 +5,8 @@ use std::fmt;
 use super::TlsConnection;
 use crate::decisions::Place;
 use crate::stream::tls::context::{Context, Failure};
-use crate::stream::tls::keylog::{KeyLog, LABELS, Label, Random};
+use crate::stream::tls::key_material::Random;
+use crate::stream::tls::keylog::{KeyLog, LABELS, Label};
 use crate::stream::tls::suite::{Tls, TlsVersion};
 
 impl TlsConnection {

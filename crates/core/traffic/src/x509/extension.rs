@@ -1,9 +1,9 @@
 //! The extensions of a certificate (RFC 5280, section 4.2), as far as they decide whether a TLS server may use it.
 
-use crate::der::{
+use crate::x509::der::{
     BIT_STRING, BOOLEAN, CONTEXT_SPECIFIC, Der, INTEGER, OCTET_STRING, SEQUENCE, Value, big_endian, unsigned,
 };
-use crate::oid;
+use crate::x509::oid;
 
 pub struct Extension<'a> {
     pub id: &'a [u8],
@@ -79,7 +79,7 @@ impl KeyUsage {
 }
 
 impl<'a> Extension<'a> {
-    pub(crate) fn read(input: &mut Der<'a>) -> Option<Self> {
+    pub(super) fn read(input: &mut Der<'a>) -> Option<Self> {
         let mut fields = input.container(SEQUENCE)?;
         let id = fields.identifier()?;
         let is_critical = match fields.value_of(BOOLEAN) {

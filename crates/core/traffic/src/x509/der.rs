@@ -3,7 +3,7 @@
 mod lenient;
 
 pub use self::lenient::{Tag, Value};
-pub(crate) use self::lenient::{big_endian, unsigned};
+pub(super) use self::lenient::{big_endian, unsigned};
 
 pub const BOOLEAN: u8 = 0x01;
 pub const INTEGER: u8 = 0x02;
@@ -19,8 +19,8 @@ pub const EXPLICIT: u8 = 0xa0;
 pub const IMPLICIT: u8 = 0x80;
 
 /// The class of the tags `[0]`, `[1]` and so on. Their numbers are added to it.
-pub(crate) const CONTEXT_SPECIFIC: u8 = 0x80;
-pub(crate) const CONSTRUCTED: u8 = 0x20;
+pub(super) const CONTEXT_SPECIFIC: u8 = 0x80;
+pub(super) const CONSTRUCTED: u8 = 0x20;
 const MAX_DEPTH: usize = 16;
 
 /// A series of values. Methods return `None` if the next one is missing, damaged or of another type.

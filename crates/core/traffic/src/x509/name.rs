@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use crate::der::{Der, SEQUENCE, SET, Value};
-use crate::oid;
+use crate::x509::der::{Der, SEQUENCE, SET, Value};
+use crate::x509::oid;
 
 // The numbers of the string types.
 const OBJECT_DESCRIPTOR: u32 = 7;
@@ -34,7 +34,7 @@ pub struct Attribute<'a> {
 }
 
 impl<'a> Name<'a> {
-    pub(crate) fn read(input: &mut Der<'a>) -> Option<Self> {
+    pub(super) fn read(input: &mut Der<'a>) -> Option<Self> {
         let start = *input;
         let mut list = input.container(SEQUENCE)?;
         let parts = std::iter::from_fn(|| list.attempt(read_part)).collect();

@@ -1,6 +1,6 @@
 //! The times of a certificate's validity.
 
-use crate::der::Der;
+use crate::x509::der::Der;
 
 const UTC_TIME: u8 = 23;
 const GENERALIZED_TIME: u8 = 24;
@@ -8,7 +8,7 @@ const GENERALIZED_TIME: u8 = 24;
 /// Reads a `UTCTime` or `GeneralizedTime`, and returns seconds since 1970.
 ///
 /// Beyond what RFC 5280 allows, the seconds may be missing, the first may have an offset, and the second milliseconds.
-pub(crate) fn read(input: &mut Der<'_>) -> Option<i64> {
+pub(super) fn read(input: &mut Der<'_>) -> Option<i64> {
     if let Some(time) = input.value_of(UTC_TIME) {
         return utc_time(Digits(time.content));
     }
