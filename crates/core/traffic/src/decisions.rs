@@ -1,6 +1,6 @@
 //! Logs guesses and their reasons, for `--debug`.
 //!
-//! A line has addresses, numbers and our own words. It never has captured text, so there is nothing to withhold from it.
+//! A line has addresses, numbers and our own words. It never has captured text, so nothing has to be withheld.
 
 use std::fmt;
 use std::net::SocketAddr;

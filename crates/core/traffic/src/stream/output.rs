@@ -101,7 +101,8 @@ impl ConnectionNotifier {
         let log = std::mem::take(&mut self.duplicate_log);
         if log.is_on() {
             let decision = format_args!(
-                "dropped bytes as duplicates, because earlier packets had their sequence numbers; later ones aren't logged"
+                "dropped bytes as duplicates, because earlier packets had their sequence numbers; \
+                 later ones aren't logged"
             );
             log.write_at(Place::of(&self.connection, Some(packet)), decision);
         }

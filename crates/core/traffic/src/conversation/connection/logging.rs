@@ -34,8 +34,7 @@ impl KafkaConnection {
     }
 
     /// Logs a decision about the message that is being passed on.
-    #[cold]
-    pub(super) fn log_message<S: ?Sized>(&self, shared: &Shared<'_, S>, decision: fmt::Arguments<'_>) {
+    fn log_message<S: ?Sized>(&self, shared: &Shared<'_, S>, decision: fmt::Arguments<'_>) {
         shared.log.write_at(self.message_place(shared), decision);
     }
 
@@ -66,6 +65,11 @@ impl KafkaConnection {
         let decision =
             format_args!("at byte {offset} of the {side}s, there is a gap of {amount} ({cause}); {next_step}");
         log.write_at(Place::of(&self.connection, Some(gap.packet)), decision);
+    }
+
+    #[cold]
+    pub(super) fn log_token<S: ?Sized>(&self, shared: &Shared<'_, S>, reason: &str) {
+        self.log_message(shared, format_args!("a frame is taken for a raw SASL token, because {reason}"));
     }
 
     /// Logs how a response without a request is decoded.

@@ -32,7 +32,7 @@ impl KafkaConnection {
                 Detection::No | Detection::NeedMore(_) => true,
             };
             if self.expects_tokens {
-                self.log_message(shared, format_args!("a frame is taken for a raw SASL token, because it is no request, and follows a SaslHandshake v0 or a token"));
+                self.log_token(shared, "it is no request, and follows a SaslHandshake v0 or a token");
                 self.token_request(shared, frame);
                 return;
             }
@@ -48,7 +48,7 @@ impl KafkaConnection {
         fit.layout.marks = frame.marks;
         let evidence = self.evidence(catalog, &fit.layout, frame.bytes);
         if evidence == Some(SecretEvidence::BareToken) {
-            self.log_message(shared, format_args!("a frame is taken for a raw SASL token, because it has no request header, and looks like a token or one is due"));
+            self.log_token(shared, "it has no request header, and looks like a token or one is due");
             self.expects_tokens = true;
             self.token_request(shared, frame);
             return;

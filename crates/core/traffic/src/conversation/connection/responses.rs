@@ -198,12 +198,7 @@ impl KafkaConnection {
     /// Emits a response whose request was not captured. Unless its API is identified, just the header is decoded.
     fn unmatched_response<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
         if self.expects_tokens {
-            self.log_message(
-                shared,
-                format_args!(
-                    "a frame without a request is taken for a raw SASL token, because the client sends tokens"
-                ),
-            );
+            self.log_token(shared, "it comes from the broker while the client sends tokens");
             shared.counters.unmatched += 1;
             self.token(shared, frame, Side::Response, self.context.token(), None);
             return;
