@@ -1,4 +1,4 @@
-//! Checks whether `kafkascope-capture` can be linked with libpcap.
+//! Checks whether `kafkascope-capture` can be linked with libpcap, and lets development builds start faster.
 //!
 //! `LIBPCAP_LIBDIR` names the folder of the library. `cargo build` builds that program, but `cargo run` doesn't.
 
@@ -9,6 +9,7 @@ fn main() -> io::Result<()> {
     let out = env::var("OUT_DIR").unwrap_or_default();
     println!("cargo:rerun-if-changed=build.rs");
     println!("cargo:rustc-check-cfg=cfg(libpcap)");
+    link_development_build_at_fixed_address();
     if env::var_os("CARGO_FEATURE_LIVE").is_some() {
         watch_for_libpcap();
         if links_libpcap(Path::new(&out))? {
@@ -18,6 +19,15 @@ fn main() -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// The unoptimized program has 250,000 addresses to relocate, and the tests start it thousands of times.
+fn link_development_build_at_fixed_address() {
+    let is = |name: &str, value: &str| env::var(name).is_ok_and(|own| own == value);
+    let is_static = env::var("CARGO_CFG_TARGET_FEATURE").is_ok_and(|features| features.contains("crt-static"));
+    if is("OPT_LEVEL", "0") && is("CARGO_CFG_TARGET_OS", "linux") && is("CARGO_CFG_TARGET_ENV", "gnu") && !is_static {
+        println!("cargo:rustc-link-arg-bin=kafkascope=-no-pie");
+    }
 }
 
 /// Checks for libpcap by linking a program with the linker and flags of this build. This works on all systems, unlike

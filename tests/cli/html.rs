@@ -219,10 +219,10 @@ fn reports_have_records_only_on_request() {
     {
         let (plain, full) = (page(&["check", capture]), page(&["check", "--show-records", capture]));
         let values = stdout(&["records", "-q", "--format", "value", capture]);
-        let cited: BTreeSet<&str> =
-            values.lines().filter(|value| value.len() > 4 && text(&full).contains(value)).collect();
+        let full = text(&full);
+        let cited: BTreeSet<&str> = values.lines().filter(|value| value.len() > 4 && full.contains(value)).collect();
         assert!(cited.iter().all(|value| !reveals(&plain, value)), "{capture}");
-        assert!(text(&plain).contains("<not shown: ") && !text(&full).contains("<not shown: "), "{capture}");
+        assert!(text(&plain).contains("<not shown: ") && !full.contains("<not shown: "), "{capture}");
         count += cited.len();
     }
     assert!(count >= 4, "{count}");

@@ -116,7 +116,10 @@ mod viewers;
 #[cfg(windows)]
 mod windows;
 
+use std::sync::LazyLock;
+
 use assert_cmd::Command;
+use regex::Regex;
 
 /// Creates a command that doesn't depend on the terminal.
 fn kafkascope(arguments: &[&str]) -> Command {
@@ -146,5 +149,6 @@ fn frame(parts: &[&[u8]]) -> Vec<u8> {
 
 /// Removes the notes from a tree: what follows the byte range in each line.
 fn without_notes(tree: &str) -> String {
-    regex::Regex::new(r"(\[0x\w+, \d+B\]).*").unwrap().replace_all(tree, "$1").into_owned()
+    static NOTE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"(\[0x[0-9a-f]+, [0-9]+B\]).*").unwrap());
+    NOTE.replace_all(tree, "$1").into_owned()
 }

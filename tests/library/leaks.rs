@@ -7,8 +7,6 @@ use std::collections::HashSet;
 use std::io::Cursor;
 use std::path::{Path, PathBuf};
 
-use base64::engine::{GeneralPurpose, GeneralPurposeConfig};
-use base64::{Engine, alphabet};
 use fastrand::Rng;
 use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
@@ -22,34 +20,7 @@ use kafkascope::output::tree_text::{TreeOptions, heading, write_tree};
 use kafkascope::output::zone::Zone;
 use kafkascope::protocol::Catalog;
 use kafkascope_testing::encapsulation::pcap_records;
-
-/// A part of a secret that may not be shown.
-const LEAK: usize = 8;
-
-/// The parts of all secrets in a capture.
-struct Leaks {
-    parts: HashSet<[u8; LEAK]>,
-    /// Whether a part starts with these two bytes. Rules out most text without a hash.
-    starts: Vec<bool>,
-}
-
-impl Leaks {
-    fn new(parts: HashSet<[u8; LEAK]>) -> Self {
-        let mut starts = vec![false; 1 << 16];
-        for part in &parts {
-            starts[Self::start(*part)] = true;
-        }
-        Self { parts, starts }
-    }
-
-    fn start(part: [u8; LEAK]) -> usize {
-        usize::from(part[0]) << 8 | usize::from(part[1])
-    }
-
-    fn find(&self, bytes: &[u8]) -> Option<[u8; LEAK]> {
-        bytes.array_windows().find(|part| self.starts[Self::start(**part)] && self.parts.contains(*part)).copied()
-    }
-}
+use kafkascope_testing::leaks::{LEAK, Leaks};
 
 /// Reads a capture, passes each message to a sink, and returns a part of the sink.
 fn read<'p, S: MessageSink<'p>, T: Default>(
@@ -137,7 +108,9 @@ impl<'p> MessageSink<'p> for Outputs<'p> {
         show("bytes", buffers.concat());
 
         let mut explained = Vec::new();
+        let mut remarks = Vec::new();
         for found in explain(decoding.catalog, message.frame, &Hint::None).unwrap() {
+            remarks.extend(found.remarks.concat().bytes());
             let bytes = &message.frame[found.start..found.end];
             let layout = match &found.finding {
                 Finding::Message { fit, .. } => fit.layout,
@@ -147,8 +120,7 @@ impl<'p> MessageSink<'p> for Outputs<'p> {
             ndjson::write_pasted(&mut explained, decoding, ndjson::PastedMessage::default(), &layout, bytes);
         }
         show("explain", explained);
-        let explained = explain(decoding.catalog, message.frame, &Hint::None).unwrap();
-        show("remarks", explained.flat_map(|explained| explained.remarks.concat().into_bytes()).collect());
+        show("remarks", remarks);
     }
 }
 
@@ -176,39 +148,6 @@ fn slice(decoding: DecodeOptions<'_>, capture: &[u8], options: &str) -> Result<V
     bytes.extend(read(decoding.catalog, &bytes, Contents(decoding, Vec::new()), |sink| &mut sink.1));
     Ok(bytes)
 }
-
-/// Finds a part of a secret as text, hex or base64.
-fn find_leak(text: &[u8], leaks: &Leaks) -> Option<[u8; LEAK]> {
-    let is_leak = |bytes: &[u8]| leaks.find(bytes);
-    is_leak(text).or_else(|| {
-        // Hex may be in groups.
-        let digit = |byte: &u8| char::from(*byte).to_digit(16);
-        let hex = text.split(|byte| digit(byte).is_none() && *byte != b' ').find_map(|run| {
-            let digits: Vec<u8> = run.iter().filter_map(digit).map(|digit| digit as u8).collect();
-            let decode = |digits: &[u8]| -> Vec<u8> { digits.as_chunks().0.iter().map(|[a, b]| a << 4 | b).collect() };
-            is_leak(&decode(&digits)).or_else(|| is_leak(&decode(digits.get(1..)?)))
-        });
-        let is_base64 = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'-' | b'_');
-        hex.or_else(|| {
-            text.split(|byte| !is_base64(byte)).filter(|run| run.len() > LEAK).find_map(|run| {
-                let run: Vec<u8> = run
-                    .iter()
-                    .map(|byte| match byte {
-                        b'-' => b'+',
-                        b'_' => b'/',
-                        _ => *byte,
-                    })
-                    .collect();
-                (0..4).find_map(|skip| {
-                    let run = run.get(skip..)?;
-                    is_leak(&BASE64.decode(&run[..run.len() / 4 * 4]).unwrap())
-                })
-            })
-        })
-    })
-}
-
-const BASE64: GeneralPurpose = GeneralPurpose::new(&alphabet::STANDARD, GeneralPurposeConfig::new());
 
 /// Bytes before a TCP payload: record header, Ethernet, IPv4, TCP with timestamps.
 const HEADERS: usize = 16 + 14 + 20 + 32;
@@ -297,7 +236,7 @@ fn secrets_stay_hidden_in_damaged_captures() {
         }
         // Anything that is shown for the undamaged capture isn't secret: a name can be part of a password.
         for (_, _, text) in read(&catalog, &pcap, Outputs::new(decoding), |sink| &mut sink.shown) {
-            while let Some(shown) = find_leak(&text, &leaks) {
+            while let Some(shown) = leaks.find_in_any_notation(&text) {
                 eprintln!("{}: {:?} is not secret", path.display(), String::from_utf8_lossy(&shown));
                 leaks.parts.remove(&shown);
             }
@@ -306,7 +245,7 @@ fn secrets_stay_hidden_in_damaged_captures() {
         for case in seed..seed + cases {
             let (damaged, how) = damage(&pcap, &mut Rng::with_seed(case));
             for (output, number, text) in read(&catalog, &damaged, Outputs::new(decoding), |sink| &mut sink.shown) {
-                if let Some(leak) = find_leak(&text, &leaks) {
+                if let Some(leak) = leaks.find_in_any_notation(&text) {
                     let leak = String::from_utf8_lossy(&leak).into_owned();
                     found.push(format!("{name}, seed {case}, {how}: #{number} in {output}: {leak:?}"));
                 }

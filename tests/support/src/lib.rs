@@ -17,6 +17,7 @@ mod export;
 pub mod heartbeats;
 pub mod http_server;
 pub mod json;
+pub mod leaks;
 pub mod metrics;
 mod recordings;
 mod trials;

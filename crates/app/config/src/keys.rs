@@ -210,8 +210,18 @@ impl Keymap {
             let is_taken = || chosen.iter().any(|other| other.0.starts_with(&keys.0));
             !entry.action.yields_keys() || is_changed(entry) || !is_taken()
         });
-        for (at, (keys, entry)) in bindings.iter().enumerate() {
-            for (_, (other, other_entry)) in bindings.iter().enumerate().filter(|(other, _)| *other != at) {
+        let keymap = Self { bindings, pending: Vec::new() };
+        // Every command gets the defaults, and a test has checked them.
+        if !changes.is_empty() {
+            keymap.check()?;
+        }
+        Ok(keymap)
+    }
+
+    /// Fails if a key has two meanings, or if no key quits.
+    fn check(&self) -> Result<(), KeysError> {
+        for (at, (keys, entry)) in self.bindings.iter().enumerate() {
+            for (_, (other, other_entry)) in self.bindings.iter().enumerate().filter(|(other, _)| *other != at) {
                 let actions = [entry.name, other_entry.name];
                 if keys == other && entry.action != other_entry.action {
                     return Err(KeysError::Duplicate { keys: keys.to_string(), actions });
@@ -221,10 +231,10 @@ impl Keymap {
                 }
             }
         }
-        if bindings.iter().all(|(_, entry)| !matches!(entry.action, Action::Quit | Action::Cancel)) {
+        if self.bindings.iter().all(|(_, entry)| !matches!(entry.action, Action::Quit | Action::Cancel)) {
             return Err(KeysError::NoQuit);
         }
-        Ok(Self { bindings, pending: Vec::new() })
+        Ok(())
     }
 
     pub fn press(&mut self, key: Key) -> Pressed {
@@ -282,6 +292,7 @@ mod tests {
     #[test]
     fn default_bindings_are_valid() {
         let keymap = Keymap::new(&[]).unwrap();
+        keymap.check().unwrap();
         for entry in action::all() {
             let is_typed_by_name = matches!(entry.name, "set" | "theme");
             assert_eq!(entry.keys.is_empty(), is_typed_by_name, "{}", entry.name);

@@ -14,9 +14,16 @@ use kafkascope_testing::{capture_path, listed_captures, read, report};
 use super::{Link, Scenario, analyze_files};
 use crate::{Severity, Thresholds};
 
-/// The names of warnings and errors, and the numbers of acknowledged, duplicated, lost and skipped records.
+/// What an analysis says about a capture.
 #[derive(Debug, PartialEq)]
-struct Said(BTreeSet<String>, [u64; 4]);
+struct Said {
+    /// The names of warnings and errors.
+    warnings: BTreeSet<String>,
+    /// The numbers of acknowledged, duplicated, lost and skipped records.
+    records: [u64; 4],
+    /// Three percentiles for each broker.
+    delays: Vec<[Option<i64>; 3]>,
+}
 
 fn said(files: Vec<Vec<u8>>) -> Said {
     analyze_files(files, &Decoders::default(), None, |analysis| {
@@ -31,7 +38,9 @@ fn said(files: Vec<Vec<u8>>) -> Said {
             accounts().filter_map(|it| it.lost).sum(),
             accounts().flat_map(|it| &it.readers).filter_map(|it| it.skipped).sum(),
         ];
-        Said(warnings.collect(), records)
+        let delays = analysis.models().nodes.servers().map(|(_, server)| &server.delays().other);
+        let delays = delays.map(|delays| [50, 95, 100].map(|percent| delays.percentile(percent)));
+        Said { warnings: warnings.collect(), records, delays: delays.collect() }
     })
 }
 
@@ -94,7 +103,7 @@ fn compare(
 }
 
 fn is_the_same(_: &Path, whole: &Said, changed: &Said) -> bool {
-    whole == changed
+    whole.warnings == changed.warnings && whole.records == changed.records
 }
 
 /// The warnings that a part of a capture may have although the whole doesn't: the capture, the finding, and why it is
@@ -108,7 +117,8 @@ const NEW_WARNINGS: &[(&str, &str, &str)] = &[(
 fn claims_no_more(capture: &Path, whole: &Said, part: &Said) -> bool {
     let is_permitted =
         |warning: &String| NEW_WARNINGS.iter().any(|(file, name, _)| capture.ends_with(file) && name == warning);
-    part.0.difference(&whole.0).all(is_permitted) && part.1.iter().zip(whole.1).all(|(part, whole)| *part <= whole)
+    part.warnings.difference(&whole.warnings).all(is_permitted)
+        && part.records.iter().zip(whole.records).all(|(part, whole)| *part <= whole)
 }
 
 #[test]
@@ -134,7 +144,7 @@ fn a_missing_middle_adds_no_claim() {
 fn a_response_in_a_gap_is_not_missing() {
     let bytes = read(&capture_path("advertised-unreachable-java-client.pcap.gz"));
     let part = Pcap::new(&bytes).with(|at| (!(12..=21).contains(&(at + 1))).into());
-    assert!(!said(vec![part]).0.contains("unanswered-requests"));
+    assert!(!said(vec![part]).warnings.contains("unanswered-requests"));
 }
 
 #[test]
@@ -145,20 +155,14 @@ fn mirrored_packets_change_nothing() {
 /// Five minutes ahead or behind. The timestamps of records stay as they are.
 #[test]
 fn another_clock_changes_nothing() {
-    let delays = |file: &[u8]| {
-        analyze_files(vec![file.to_vec()], &Decoders::default(), None, |analysis| {
-            let all = analysis.models().nodes.servers().map(|(_, server)| &server.delays().other);
-            all.map(|delays| [50, 95, 100].map(|percent| delays.percentile(percent))).collect::<Vec<_>>()
-        })
-    };
+    let is_the_same_with_delays = |_: &Path, whole: &Said, changed: &Said| whole == changed;
     for shift in [300, -300] {
-        compare(is_the_same, |pcap, _| {
+        compare(is_the_same_with_delays, |pcap, _| {
             let mut file = pcap.header.to_vec();
             for packet in &pcap.packets {
                 file.extend(word(packet).wrapping_add_signed(shift).to_le_bytes());
                 file.extend(&packet[4..]);
             }
-            assert_eq!(delays(&file), delays(&pcap.with(|_| 1)));
             vec![file]
         });
     }
@@ -201,7 +205,7 @@ fn a_request_waits_until_the_end_of_the_files_that_continue_its_own() {
             scenario.exchange(Link("report", port, 1), ApiKey::METADATA, 7, &[], &[]);
         }
         assert_eq!(
-            said(vec![first, scenario.capture]).0.contains("unanswered-requests"),
+            said(vec![first, scenario.capture]).warnings.contains("unanswered-requests"),
             is_continued,
             "{pause} {port}"
         );
@@ -216,7 +220,7 @@ fn a_lost_exchange_of_another_client_hides_no_unanswered_request() {
         scenario.missed_if(round == 1, |it| it.exchange(Link("report", 2, 2), ApiKey::LIST_OFFSETS, 5, &[], &[]));
         scenario.wait(3000);
     }
-    assert!(said(vec![scenario.capture]).0.contains("unanswered-requests"));
+    assert!(said(vec![scenario.capture]).warnings.contains("unanswered-requests"));
 }
 
 #[test]
