@@ -153,6 +153,7 @@ pub(crate) enum InspectorRequest {
     CloseOverlay,
 }
 
+#[derive(Clone, Copy)]
 pub(crate) enum TablesRequest {
     Show(ViewKind),
     /// Go to a table of the overview, by the title of its first column.

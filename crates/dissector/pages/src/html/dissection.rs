@@ -82,14 +82,14 @@ impl Row {
         if role == Role::Derived {
             line.name = format!("[{}]", line.name);
         }
-        let mark = match role {
+        let role_class = match role {
             Role::Field => "",
             Role::Fault => FAULT,
             Role::Bits => BITS,
             Role::Derived => " derived",
         };
         let mask = tree.mask(node).unwrap_or_default();
-        Some(Self { mask, ..Self::new(line, span, [color, mark].concat(), depth) })
+        Some(Self { mask, ..Self::new(line, span, [color, role_class].concat(), depth) })
     }
 
     fn new(line: NodeLine, span: Span, class: String, depth: u16) -> Self {

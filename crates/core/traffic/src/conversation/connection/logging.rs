@@ -78,7 +78,7 @@ impl KafkaConnection {
         let subject = "a response without a request";
         match body {
             Some(Plan { name, version, .. }) => {
-                self.log_message(shared, format_args!("{subject} is decoded as {name} v{version}, because {reason}"))
+                self.log_message(shared, format_args!("{subject} is decoded as {name} v{version}, because {reason}"));
             }
             None => self.log_message(shared, format_args!("only the header of {subject} is decoded, because {reason}")),
         }

@@ -75,8 +75,8 @@ impl Batches {
         }
         // Only now, because the message may have the batch in another topic too.
         for key in proofs {
-            let named = self.entry(key).prove(names, lesson);
-            self.inferred.extend(named);
+            let inferred = self.entry(key).prove(names, lesson);
+            self.inferred.extend(inferred);
         }
     }
 
@@ -92,8 +92,8 @@ impl Batches {
                 && let seen = self.entry(key)
                 && seen.add(carried.topic, Some(carried.base_offset))
             {
-                let named = seen.prove(names, lesson);
-                self.inferred.extend(named);
+                let inferred = seen.prove(names, lesson);
+                self.inferred.extend(inferred);
             }
         }
     }
