@@ -134,6 +134,12 @@ fn says_how_a_paste_was_read() {
     assert!(!lines.concat().contains("hidden") && !lines.concat().contains("6869"), "{lines:#?}");
 }
 
+#[test]
+fn says_why_the_rest_of_a_paste_is_not_decoded() {
+    let lines = decisions(&["explain", "0000000a001200000000000100000000000a00120000000000020000000000200012"]);
+    assert_has(&lines, "not decoded, because the last frame is truncated");
+}
+
 /// Topics by id make `list` read ahead, HTML reads the capture again, and `slice` checks its result.
 #[test]
 fn further_passes_repeat_no_decision() {

@@ -202,6 +202,8 @@ fn report_has_the_findings_and_the_description_of_the_program() {
 /// Each is taken out of its connection, so rules that need the rest must not fire.
 #[test]
 fn exchanges_of_real_clients_and_brokers_conform() {
+    let without_id = |frame: &[u8], at: usize| [&frame[..at], &frame[at + 4..]].concat();
+    let mut checked = HashSet::new();
     let mut seen = HashSet::new();
     let mut found = BTreeSet::new();
     for entry in std::fs::read_dir(project_path("captures")).unwrap() {
@@ -216,7 +218,10 @@ fn exchanges_of_real_clients_and_brokers_conform() {
             };
             seen.insert((request.decoded.api(), request.decoded.version()));
             for answer in [Some(response.decoded.frame()), None] {
-                if let Err(violations) = check_exchange(request.decoded.frame(), answer) {
+                // Clients repeat most of their exchanges.
+                let is_new =
+                    checked.insert((without_id(request.decoded.frame(), 8), answer.map(|frame| without_id(frame, 4))));
+                if is_new && let Err(violations) = check_exchange(request.decoded.frame(), answer) {
                     let capture = path.file_name().unwrap().display();
                     let names: Vec<_> = violations.findings.iter().map(|finding| finding.name).collect();
                     found.insert(format!("{capture} #{}: {}", request.number, names.join(", ")));

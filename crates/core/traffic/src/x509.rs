@@ -165,6 +165,7 @@ fn read_extensions(mut fields: Der<'_>) -> Option<Vec<Extension<'_>>> {
     if fields.is_empty() {
         return Some(extensions);
     }
+    // The length of the outer tag is ignored: the list has its own, and nothing may follow it.
     let (tag, _) = fields.header()?;
     let mut list = fields.container(SEQUENCE)?;
     if !tag.has_number_of(CONTEXT_SPECIFIC + 3) || !fields.is_empty() {

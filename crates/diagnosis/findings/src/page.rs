@@ -5,22 +5,26 @@ use crate::info::{Area, Inference, Info, Link, PossibleCause, Severity, Threshol
 
 /// What isn't understood is left out, and returned for the tests.
 pub(crate) fn parse(page: &'static str, area: Area) -> (Info, Vec<&'static str>) {
-    let (mut info, mut heading, mut ignored) = (Info::new(area), "", Vec::new());
+    let mut info = Info::new(area);
+    let mut ignored = Vec::new();
+    let (mut section, mut variant) = ("", "");
     let mut rows = 0;
     for line in page.lines().filter(|line| !line.is_empty()) {
-        rows = if line.starts_with('|') && !heading.starts_with("Summary") { rows + 1 } else { 0 };
-        if let Some(next) = line.strip_prefix("## ") {
-            heading = next;
-        } else if !matches!(rows, 1 | 2) && !line.starts_with("```") && read(&mut info, heading, line).is_none() {
+        rows = if line.starts_with('|') && section != "Summary" { rows + 1 } else { 0 };
+        if let Some(heading) = line.strip_prefix("## ") {
+            (section, variant) = heading.split_once(": ").unwrap_or((heading, ""));
+        } else if !matches!(rows, 1 | 2)
+            && !line.starts_with("```")
+            && read(&mut info, section, variant, line).is_none()
+        {
             ignored.push(line);
         }
     }
     (info, ignored)
 }
 
-fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()> {
-    let (section, variant) = heading.split_once(": ").unwrap_or((heading, ""));
-    let mut cells = line.split('|').skip(1).map(str::trim);
+fn read(info: &mut Info, section: &str, variant: &'static str, line: &'static str) -> Option<()> {
+    let cells = || line.split('|').skip(1).map(str::trim);
     match section {
         "" => match line.split_once(": ") {
             Some(("- Severity", name)) => info.severity = Severity::from_name(name)?,
@@ -55,6 +59,7 @@ fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()
             }
         }
         "Thresholds" => {
+            let mut cells = cells();
             info.thresholds.push(Threshold {
                 name: cells.next()?,
                 default: cells.next()?.parse().ok()?,
@@ -63,6 +68,7 @@ fn read(info: &mut Info, heading: &'static str, line: &'static str) -> Option<()
             });
         }
         "Follows from" => {
+            let mut cells = cells();
             let (name, text) = (link_text(cells.next()?)?, cells.next()?);
             let common = text.strip_suffix("; replaces this finding");
             let replaces = common.is_some();

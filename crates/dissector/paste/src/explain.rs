@@ -217,7 +217,13 @@ impl<'p> Iterator for Messages<'p, '_> {
         if self.searches == 0 {
             self.at = self.bytes.len();
             let remark = format!("stopped after {MAX_SEARCHES} messages that had to be guessed; use --response-of");
-            return Some(Explained { start, end: self.at, ..Explained::whole(rest, Finding::Unknown, vec![remark]) });
+            let reason = "the limit on guesses is reached".to_owned();
+            return Some(Explained {
+                start,
+                end: self.at,
+                reason,
+                ..Explained::whole(rest, Finding::Unknown, vec![remark])
+            });
         }
         let mut explained = match self.frames.cut {
             Some(cut) if start == self.frames.end => self.identify_cut(rest, cut),
@@ -256,7 +262,10 @@ impl<'p> Messages<'p, '_> {
 
     /// Identifies the last frame. Those before it have shown that it starts with its size.
     fn identify_cut(&self, bytes: &[u8], cut: CutFrame) -> Explained<'p> {
-        let unknown = || Explained::whole(bytes, Finding::Unknown, vec!["the last frame is truncated".to_owned()]);
+        let unknown = || {
+            let reason = "the last frame is truncated".to_owned();
+            Explained { reason: reason.clone(), ..Explained::whole(bytes, Finding::Unknown, vec![reason]) }
+        };
         let hint = match (cut, self.hint) {
             (CutFrame::Stub, _) => return unknown(),
             (CutFrame::Request, Hint::None) => &Hint::Request,

@@ -124,6 +124,7 @@ impl App {
         if !has_row && place.is_some() {
             self.uncover_panes();
         }
+        // This moves the cursor at once, so the rows of a table can follow it.
         let requests = self.list.go_to_place(&text, place, &self.context);
         if has_row
             && !is_ahead
@@ -186,12 +187,21 @@ impl App {
             self.inspector.cancel_comparison();
         } else if self.list.is_sorting() {
             return Some(self.list.unsort(&self.context));
-        } else if !self.tables.cancel_scan() {
-            if self.list.is_filling() {
-                return Some(self.list.set_filter(None, &self.context));
-            }
-            return self.tables.cancel_view(around!(self));
+        } else {
+            return self.cancel_reading();
         }
         Some(Requests::none())
+    }
+
+    /// Stops the first work that reads all messages: a scan, the filter, or that of a view.
+    fn cancel_reading(&mut self) -> Option<Requests> {
+        let was_scanning = self.tables.cancel_scan();
+        if was_scanning {
+            return Some(Requests::none());
+        }
+        if self.list.is_filling() {
+            return Some(self.list.set_filter(None, &self.context));
+        }
+        self.tables.cancel_view(around!(self))
     }
 }

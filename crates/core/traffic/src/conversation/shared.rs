@@ -159,8 +159,8 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) now: Time,
     pub(super) order: Order<'p>,
     pub(super) log: DecisionLog,
-    /// The schemas that were logged as standing in for unknown versions.
-    pub(super) logged_versions: HashSet<String>,
+    /// The decisions that are only logged the first time. The schemas limit their number.
+    pub(super) logged_once: HashSet<String>,
     pub(super) sink: S,
 }
 
@@ -204,7 +204,7 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             now: Time::default(),
             order: Order::default(),
             log: DecisionLog::Off,
-            logged_versions: HashSet::new(),
+            logged_once: HashSet::new(),
         }
     }
 

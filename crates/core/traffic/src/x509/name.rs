@@ -38,6 +38,7 @@ impl<'a> Name<'a> {
         let start = *input;
         let mut list = input.container(SEQUENCE)?;
         let parts = std::iter::from_fn(|| list.attempt(read_part)).collect();
+        // Leaving out what is unreadable makes the encoding invalid, so that a verifier refuses the name.
         Some(Self { encoded: input.read_since(start).strip_suffix(list.0)?, parts })
     }
 

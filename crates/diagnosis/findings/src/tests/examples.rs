@@ -6,8 +6,8 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::NOT_COORDINATOR;
 use kafkascope_testing::capture_path;
 
-use super::scenario::{Link, Scenario, analyze, check, check_with, int, summaries, text};
-use crate::{Thresholds, infos};
+use super::scenario::{Link, Scenario, analyze, check_with, int, summaries, text};
+use crate::{Finding, Thresholds, infos};
 
 /// The captures in which a rule fires and nearly fires, unless they are `NAME.pcap` and `NAME.near.pcap`.
 const CAPTURES: &[(&str, &str, &str)] = &[
@@ -159,13 +159,22 @@ fn outage() -> Vec<u8> {
     scenario.capture
 }
 
+/// One analysis of each example serves all checks of its rule.
 #[test]
 fn every_rule_fires_and_has_a_near_miss() {
     let mut decoders = Decoders::default();
     decoders.add("json:value=json").unwrap();
-    let fires = |rule, capture| !summaries(&check_with(capture, &decoders).0, rule).is_empty();
-    let results = infos().iter().map(|info| (info.name, examples(info.name).map(|capture| fires(info.name, capture))));
-    assert_eq!(results.filter(|(_, results)| *results != [true, false]).collect::<Vec<_>>(), []);
+    let mut wrong = Vec::new();
+    for info in infos() {
+        let [firing, near] = examples(info.name);
+        let all = check_with(firing.clone(), &decoders).0;
+        let fires = [&all, &check_with(near, &decoders).0].map(|findings| !summaries(findings, info.name).is_empty());
+        if fires != [true, false] {
+            wrong.push((info.name, fires));
+        }
+        assert_filters_select_without_changing(info.name, &firing, &decoders, &all);
+    }
+    assert_eq!(wrong, []);
 }
 
 #[test]
@@ -190,21 +199,14 @@ fn every_threshold_has_an_effect() {
 }
 
 /// The filter of a finding hides most of the messages that its rule depends on.
-#[test]
-fn a_filter_selects_findings_without_changing_them() {
-    for info in infos() {
-        let [capture, _] = examples(info.name);
-        let all = check(capture.clone());
-        let Some(own) = all.iter().find(|it| it.info.name == info.name && !it.evidence.is_empty()) else { continue };
-        let filtered = |filter| {
-            analyze(capture.clone(), &Decoders::default(), Some(filter), |it| {
-                crate::check(it, &Thresholds::default()).findings
-            })
-        };
-        let [all, selected] = [&all, &filtered(&own.filter)]
-            .map(|findings| findings.iter().map(|it| (it.summary.clone(), it.caused_by, it.count)).collect::<Vec<_>>());
-        assert!(selected.iter().any(|(summary, ..)| *summary == own.summary), "{}: {selected:#?}", own.summary);
-        assert!(selected.iter().all(|finding| all.contains(finding)), "{}: {selected:#?}", own.filter);
-        assert!(filtered("client_id=nobody").is_empty(), "{}", info.name);
-    }
+fn assert_filters_select_without_changing(rule: &str, capture: &[u8], decoders: &Decoders, all: &[Finding]) {
+    let Some(own) = all.iter().find(|it| it.info.name == rule && !it.evidence.is_empty()) else { return };
+    let filtered = |filter| {
+        analyze(capture.to_vec(), decoders, Some(filter), |it| crate::check(it, &Thresholds::default()).findings)
+    };
+    let [all, selected] = [all, &filtered(&own.filter)]
+        .map(|findings| findings.iter().map(|it| (it.summary.clone(), it.caused_by, it.count)).collect::<Vec<_>>());
+    assert!(selected.iter().any(|(summary, ..)| *summary == own.summary), "{}: {selected:#?}", own.summary);
+    assert!(selected.iter().all(|finding| all.contains(finding)), "{}: {selected:#?}", own.filter);
+    assert!(filtered("client_id=nobody").is_empty(), "{rule}");
 }

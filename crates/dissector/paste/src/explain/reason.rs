@@ -30,7 +30,11 @@ pub(super) fn of_winner(catalog: &Catalog, hint: &Hint, ranked: &[Ranked<'_>]) -
         (false, true) => "and it fits as far as the bytes go",
         (false, false) => "although some bytes contradict it",
     };
-    let Some((second, second_score)) = others.first() else { return format!("{source}, {fit}") };
+    // One schema may have been tried with several framings.
+    let name_of = |reading| Candidate::new(catalog, reading).name;
+    let Some((second, second_score)) = others.iter().find(|(other, _)| name_of(other) != name_of(winner)) else {
+        return format!("{source}, {fit}");
+    };
     let second_fit = if second_score.is_exact { "fits too" } else { "doesn't fit exactly" };
-    format!("{source}, {fit}; the next best is {}, which {second_fit}", Candidate::new(catalog, second).name)
+    format!("{source}, {fit}; the next best is {}, which {second_fit}", name_of(second))
 }

@@ -223,7 +223,12 @@ impl Tables {
         }
         let requests = self.descend(ViewKind::Packets, around);
         self.views.packets.show(Some(packet), true);
-        requests.and(ListRequest::Follow(false)).and(Request::Focus(around.context.panes.focus)).and(then)
+        requests.and(ListRequest::Follow(false)).and(Self::restore_focus(around)).and(then)
+    }
+
+    /// Another view asks for the focus on the list. A request after that gives it back to the pane that has it now.
+    fn restore_focus(around: Around<'_>) -> Request {
+        Request::Focus(around.context.panes.focus)
     }
 
     fn go_to_message_of_packet(&mut self, around: Around<'_>) -> Requests {
@@ -239,7 +244,7 @@ impl Tables {
         requests
             .and(ListRequest::Jump(message))
             .and(InspectorRequest::SetDestination(Some((message, Destination::Byte(offset)))))
-            .and(Request::Focus(around.context.panes.focus))
+            .and(Self::restore_focus(around))
     }
 
     /// Opens the message of the selected row, and then runs an action on it.

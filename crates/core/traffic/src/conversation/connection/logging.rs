@@ -72,29 +72,29 @@ impl KafkaConnection {
         self.log_message(shared, format_args!("a frame is taken for a raw SASL token, because {reason}"));
     }
 
-    /// Logs how a response without a request is decoded.
-    #[cold]
-    pub(super) fn log_unmatched<S: ?Sized>(&self, shared: &Shared<'_, S>, body: Option<&Plan>, reason: &str) {
-        let subject = "a response without a request";
-        match body {
-            Some(Plan { name, version, .. }) => {
-                self.log_message(shared, format_args!("{subject} is decoded as {name} v{version}, because {reason}"));
-            }
-            None => self.log_message(shared, format_args!("only the header of {subject} is decoded, because {reason}")),
+    /// Logs a decision that can be made for every message, the first time that it is made.
+    fn log_once<S: ?Sized>(&self, shared: &mut Shared<'_, S>, decision: fmt::Arguments<'_>) {
+        if shared.log.is_on() && shared.logged_once.insert(decision.to_string()) {
+            self.log_message(shared, format_args!("{decision}; later ones aren't logged"));
         }
     }
 
-    /// Logs the version that stands in for an unknown one, the first time that it is used for an API.
+    /// Logs how a response without a request is decoded.
+    #[cold]
+    pub(super) fn log_unmatched<S: ?Sized>(&self, shared: &mut Shared<'_, S>, body: Option<&Plan>, reason: &str) {
+        let subject = "a response without a request";
+        let Some(Plan { name, version, .. }) = body else {
+            return self.log_once(shared, format_args!("only the header of {subject} is decoded, because {reason}"));
+        };
+        self.log_once(shared, format_args!("{subject} is decoded as {name} v{version}, because {reason}"));
+    }
+
+    /// Logs the version that stands in for an unknown one.
     #[cold]
     pub(super) fn log_assumed_version<S: ?Sized>(&self, shared: &mut Shared<'_, S>, body: Option<&Plan>) {
         let Some(Plan { name, version, .. }) = body else { return };
-        if shared.log.is_on() && shared.logged_versions.insert(format!("{name} {version}")) {
-            let decision = format_args!(
-                "{name} of an unknown version is decoded as version {version}, the newest one that fits it exactly; \
-                 later ones aren't logged"
-            );
-            self.log_message(shared, decision);
-        }
+        let reason = "the newest one that fits it exactly";
+        self.log_once(shared, format_args!("{name} of an unknown version is decoded as version {version}, {reason}"));
     }
 
     /// Logs the names that the current message has let the learner infer. The names themselves are left out, because a

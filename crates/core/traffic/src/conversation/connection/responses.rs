@@ -234,7 +234,7 @@ impl KafkaConnection {
 
     /// The API of a response without a request: that of the connection's fetch session, or the only one that it decodes
     /// as. The flag says whether the version is certain.
-    fn identify<'p, S: ?Sized>(&mut self, shared: &Shared<'p, S>, frame: &Frame<'_>) -> Option<(&'p Plan, bool)> {
+    fn identify<'p, S: ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: &Frame<'_>) -> Option<(&'p Plan, bool)> {
         let fetch = self.context.fetch_session().and_then(|session| {
             let fit = fit_response(shared.catalog, ApiKey::FETCH, session.version, frame.bytes, true, frame.missing());
             session.includes(&fit.layout, frame.bytes).then_some(fit.layout.body).flatten()
