@@ -95,17 +95,18 @@ impl Line {
         let fits = |foreign: &'static ForeignOption| {
             Some((foreign, if foreign.values.is_empty() { "" } else { foreign.capture(value?)? }))
         };
-        let has_value =
-            if let Some((foreign, captured)) = foreign_options(tool, name).filter(|_| may_be_foreign).find_map(fits) {
-                self.apply(name, value.filter(|_| !foreign.values.is_empty()), foreign, captured);
-                !foreign.values.is_empty()
-            } else {
-                let mut commands = [root].into_iter().chain(root.get_subcommands());
-                let own = of_command.or_else(|| commands.find_map(|command| definition(command, name)))?;
-                let has_value = own.get_action().takes_values() && (attached.is_some() || !own.is_require_equals_set());
-                self.add(name, if has_value { Some(value?.to_owned()) } else { None });
-                has_value
-            };
+        let fitting = if may_be_foreign { foreign_options(tool, name).find_map(fits) } else { None };
+        let has_value = if let Some((foreign, captured)) = fitting {
+            let takes_value = !foreign.values.is_empty();
+            self.apply(name, if takes_value { value } else { None }, foreign, captured);
+            takes_value
+        } else {
+            let mut commands = [root].into_iter().chain(root.get_subcommands());
+            let own = of_command.or_else(|| commands.find_map(|command| definition(command, name)))?;
+            let has_value = own.get_action().takes_values() && (attached.is_some() || !own.is_require_equals_set());
+            self.add(name, if has_value { Some(value?.to_owned()) } else { None });
+            has_value
+        };
         if has_value && attached.is_none() {
             words.next();
         }

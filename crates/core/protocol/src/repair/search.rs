@@ -9,8 +9,9 @@ use super::deviation::{Deviation, Habit, Reach, Shape, UNUSUAL};
 use super::walk::{Step, Target, Trace, walk};
 
 const OTHER_VERSION: u32 = 5;
-/// The same code writes all elements of an array, so a deviation in only one is unusual. So is a second deviation.
+/// The added cost, in bits, of a deviation in one element only. An encoder writes all elements of an array alike.
 const ONLY_ONCE: u32 = 5;
+/// The added cost, in bits, of a second deviation. Most malformed messages have only one.
 const SECOND: u32 = 4;
 /// Nearly any bytes that are shorter fit after two changes.
 const MIN_BYTES_FOR_TWO: usize = 12;

@@ -28,12 +28,11 @@ pub struct Counters {
     pub without_handshake: u64,
     /// Connections with an incomplete handshake that no secret fits.
     pub incomplete_handshakes: u64,
-    /// Of each of these two: those that are known to use TLS 1.2, whose keys depend on the handshake.
-    /// [`Counters::opened_before`] and [`Counters::incomplete`] have this pair and the next two by name.
+    /// [`WithoutHellos::needing_handshake`] of [`Counters::opened_before`] and of [`Counters::incomplete`].
     pub needing_handshake: [u64; 2],
-    /// Of each: those without a whole record, on which secrets could be tried.
+    /// [`WithoutHellos::without_records`] of [`Counters::opened_before`] and of [`Counters::incomplete`].
     pub without_records: [u64; 2],
-    /// Of each: those on which not all keys were tried, because too many searches had failed.
+    /// [`WithoutHellos::skipped_searches`] of [`Counters::opened_before`] and of [`Counters::incomplete`].
     pub skipped_searches: [u64; 2],
     /// Connections with an unsupported version or cipher suite.
     pub unsupported: BTreeMap<Tls, u64>,
@@ -76,18 +75,18 @@ impl Counters {
 /// Connections that weren't decrypted, and whose hello messages are missing.
 #[derive(Clone, Copy, Debug)]
 pub struct WithoutHellos {
-    /// All of them.
+    /// The number of such connections. The other fields count parts of it.
     pub total: u64,
-    /// Those that are known to use TLS 1.2, whose keys depend on the handshake.
+    /// Connections that are known to use TLS 1.2, whose keys depend on the handshake.
     pub needing_handshake: u64,
-    /// Those without a whole record, on which secrets could be tried.
+    /// Connections with no whole record to try a secret on.
     pub without_records: u64,
-    /// Those on which not all keys were tried, because too many searches had failed.
+    /// Connections on which not all keys were tried, because too many searches had failed.
     pub skipped_searches: u64,
 }
 
 impl WithoutHellos {
-    /// Those on which all secrets were tried in vain.
+    /// The number of connections on which every secret was tried, and none fitted.
     pub fn without_fitting_secret(self) -> u64 {
         self.total.saturating_sub(self.needing_handshake + self.without_records + self.skipped_searches)
     }
