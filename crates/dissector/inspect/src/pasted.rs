@@ -350,18 +350,8 @@ impl<'a, 'p> Finder<'a, 'p> {
         }
         if may_be_value && self.are_batches(segment.bytes, findings.peek()) {
             let remarks = vec!["read as record batches, because the bytes start like one".to_owned()];
-            let (start, end, finding) = (0, segment.bytes.len(), Finding::Records);
             let reason = "the bytes start like a batch, and no message is more likely".to_owned();
-            let batches = Explained {
-                start,
-                end,
-                finding,
-                guessed: false,
-                candidates: Vec::new(),
-                remarks,
-                stated: None,
-                reason,
-            };
+            let batches = Explained { reason, ..Explained::whole(segment.bytes, Finding::Records, remarks) };
             return self.add_identified(segment, batches, true);
         }
         if let Some(Paired { call: (key, _), .. }) = segment.paired {
