@@ -32,6 +32,7 @@ mod layout;
 mod list;
 mod live;
 mod manual;
+mod near_filter;
 mod normalize;
 mod open;
 mod output;

@@ -16,11 +16,10 @@ mod values;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 use kafkascope_base::quantity::DURATIONS;
 use kafkascope_findings::Severity;
-use kafkascope_formats::fold::FoldFormat;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::records::RecordsFormat;
 use kafkascope_formats::slice::Level;
@@ -40,9 +39,9 @@ pub(crate) use self::proxy::ProxyArgs;
 pub(crate) use self::schema::{FetchArgs, SchemaCommand};
 pub(crate) use self::session::SessionArgs;
 pub(crate) use self::shared::Files;
-use self::shared::{SelectionArgs, severity};
+use self::shared::severity;
 pub(crate) use self::values::ValueOptions;
-use super::formats::{ExplainFormat, LayoutFormat, ShowFormat};
+use super::formats::{ExplainFormat, LayoutFormat, ListFormat, ShowFormat};
 
 /// A parsed command line, which has yet to be [resolved](super::resolve).
 #[derive(Debug)]
@@ -53,13 +52,15 @@ pub(crate) struct CommandLine {
     pub(super) files: Vec<PathBuf>,
     /// The user has named the format `json`, which this command only has as lines.
     pub(super) names_json: bool,
+    /// The options that were given although they have no effect on the command.
+    pub(super) idle_options: Vec<String>,
 }
 
 impl CommandLine {
     pub(super) fn new(mut command: Command, mut common: Common) -> Self {
         let mut files = std::mem::take(&mut common.capture.files);
         files.extend(command.take_captures());
-        Self { command, common, files, names_json: false }
+        Self { command, common, files, names_json: false, idle_options: Vec::new() }
     }
 
     /// Whether `-f help` asks for the fields of filters instead of the command's results.
@@ -76,17 +77,10 @@ impl CommandLine {
         }
     }
 
-    /// Whether the command accepts `-r` only because options can precede any command.
-    pub(super) fn ignores_files(&self) -> bool {
-        matches!(
-            self.command,
-            Command::Live(_)
-                | Command::Proxy(_)
-                | Command::Layout(_)
-                | Command::Schema(_)
-                | Command::Completions { .. }
-                | Command::Man(_)
-        )
+    /// Whether `--json` has yet to be replaced by the command or format that writes JSON.
+    pub(super) fn asks_for_json(&self) -> bool {
+        let is_own = matches!(self.command, Command::Schema(SchemaCommand::Show { .. } | SchemaCommand::Error { .. }));
+        self.common.json && !is_own
     }
 }
 
@@ -204,34 +198,32 @@ const MAN_EXAMPLES: &str = "Examples:
 
 /// Arguments of `list`.
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("has_formats").args(["fold", "fields"]).multiple(true))]
 pub(crate) struct ListArgs {
     #[command(flatten)]
     pub(super) files: Files,
-    #[command(flatten)]
-    selection: SelectionArgs,
     /// Print one line per request and response
-    #[arg(long, conflicts_with = "message")]
+    #[arg(long)]
     pub(crate) exchanges: bool,
     /// Print one line per change, such as a new leader
     ///
     /// Changes are those of leaders, brokers, topics and errors.
-    #[arg(long, conflicts_with_all = ["exchanges", "message"])]
+    #[arg(long, conflicts_with = "exchanges")]
     pub(crate) events: bool,
     /// Print a few lines per client: what it repeats
     ///
     /// A line stands for a client's exchanges of one API, subject and outcome. Clients with errors, loops, changes or
     /// silence come first. With --fields, each line also shows what those fields did.
-    #[arg(long, conflicts_with_all = ["exchanges", "events", "message"])]
+    #[arg(long, conflicts_with_all = ["exchanges", "events"])]
     pub(crate) fold: bool,
-    /// Format of --fold [default: text]
-    #[arg(long, value_enum, hide_short_help = true, requires = "fold",
-          conflicts_with_all = ["exchanges", "events", "message"])]
-    pub(crate) format: Option<FoldFormat>,
+    /// Format of --fields or --fold [default: text]
+    #[arg(long, value_name = "FORMAT", hide_short_help = true, requires = "has_formats", conflicts_with = "events")]
+    pub(crate) format: Option<ListFormat>,
     /// Print these fields of each message: time,api,topic,records.key
     ///
     /// They are those of filters; `-f help` lists them. In files and pipes, tabs separate the fields, and there is no
-    /// heading. Commas separate the values of one field.
-    #[arg(long, value_name = "FIELD,...", value_delimiter = ',', conflicts_with_all = ["exchanges", "events"])]
+    /// heading. Commas separate the values of one field. CSV has a heading, and JSON has arrays for fields that can repeat.
+    #[arg(long, value_name = "FIELD,...", value_delimiter = ',', conflicts_with = "events")]
     pub(crate) fields: Vec<String>,
 }
 
@@ -250,26 +242,15 @@ impl ListArgs {
 impl Command {
     /// `kafkascope list FILE...`
     pub(crate) fn list(files: Files) -> Self {
-        Self::List(ListArgs {
-            files,
-            selection: SelectionArgs::default(),
-            exchanges: false,
-            events: false,
-            fold: false,
-            format: None,
-            fields: Vec::new(),
-        })
+        Self::List(ListArgs { files, exchanges: false, events: false, fold: false, format: None, fields: Vec::new() })
     }
 
-    /// The messages that `-m` selects; empty for all.
-    pub(super) fn message_numbers(&self) -> &[Numbers] {
+    /// Whether it picks the messages of `-m` itself. For all others, `-m` is a filter on `index`.
+    pub(super) fn picks_messages(&self) -> bool {
         match self {
-            Self::List(ListArgs { selection, .. })
-            | Self::Show(ShowArgs { selection, .. })
-            | Self::Records(RecordsArgs { selection, .. })
-            | Self::Export(ExportArgs { selection, .. })
-            | Self::Slice(SliceArgs { selection, .. }) => &selection.message,
-            _ => &[],
+            Self::List(list) => !list.fold && !list.events,
+            Self::Show(_) | Self::Records(_) | Self::Export(_) | Self::Slice(_) | Self::Diff(_) => true,
+            _ => false,
         }
     }
 
@@ -302,8 +283,6 @@ impl Command {
 pub(crate) struct ShowArgs {
     #[command(flatten)]
     pub(super) files: Files,
-    #[command(flatten)]
-    selection: SelectionArgs,
     /// Packets with these numbers instead of messages: 5, 5-9, 5-, or 1,5-9
     ///
     /// Numbers are those of `packets` and of Wireshark. The formats are text, dump and json.
@@ -325,8 +304,6 @@ fn packet_numbers(text: &str) -> Result<Numbers, String> {
 pub(crate) struct RecordsArgs {
     #[command(flatten)]
     pub(super) files: Files,
-    #[command(flatten)]
-    selection: SelectionArgs,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(crate) format: RecordsFormat,
@@ -448,8 +425,6 @@ fn threshold(text: &str) -> Result<(String, i64), &'static str> {
 pub(crate) struct SliceArgs {
     #[command(flatten)]
     pub(super) files: Files,
-    #[command(flatten)]
-    selection: SelectionArgs,
     /// Include all messages of the connections that have a match
     #[arg(long)]
     pub(crate) connections: bool,

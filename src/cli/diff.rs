@@ -19,7 +19,8 @@ use super::input::Input;
 use super::{interruption, reading};
 
 pub(super) fn run(arguments: &DiffArgs, context: &Context) -> anyhow::Result<End> {
-    let files = files(arguments, &context.input)?;
+    let numbers = single_numbers(&context.input.numbers)?;
+    let files = files(&numbers, &context.input)?;
     let options = &DiffOptions {
         format: arguments.format,
         names: files.each_ref().map(|path| name(path)),
@@ -30,7 +31,7 @@ pub(super) fn run(arguments: &DiffArgs, context: &Context) -> anyhow::Result<End
     };
     interruption::listen(InputDescription::before_opening(&files, false), context.input.follow)?;
     let mut output = context.output.open()?;
-    let (text, end) = match arguments.message[..] {
+    let (text, end) = match numbers[..] {
         [first, second] => messages(&files, [first, second], options, context)?,
         _ => captures(&files, options, context)?,
     };
@@ -40,11 +41,21 @@ pub(super) fn run(arguments: &DiffArgs, context: &Context) -> anyhow::Result<End
     Ok(end)
 }
 
+/// The messages of `-m`.
+fn single_numbers(ranges: &[Numbers]) -> anyhow::Result<Vec<u64>> {
+    if ranges.iter().any(|range| *range != Numbers::one(range.first())) {
+        bail!(
+            "diff compares two messages, as in -m 5 -m 9; to compare parts of two captures, use -f 'index in {{5..9}}'"
+        );
+    }
+    Ok(ranges.iter().map(|range| range.first()).collect())
+}
+
 /// The files before and after, if the options fit together.
-fn files(arguments: &DiffArgs, input: &Input) -> anyhow::Result<[PathBuf; 2]> {
+fn files(numbers: &[u64], input: &Input) -> anyhow::Result<[PathBuf; 2]> {
     let Input { files, follow, selecting_options, .. } = input;
     let selects = !selecting_options.is_empty();
-    match (arguments.message.len(), &files[..]) {
+    match (numbers.len(), &files[..]) {
         _ if *follow => bail!("diff needs complete captures; --follow can't be used"),
         (1 | 3.., _) => bail!("diff compares two messages, as in -m 5 -m 9"),
         (2, _) if selects => bail!("-m selects the messages; --filter, --from, --to and --count can't be used"),

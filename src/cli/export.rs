@@ -1,9 +1,13 @@
 //! `kafkascope export`: messages as JSON, or as tables.
 
+use std::io;
+
 use anyhow::{Context as _, bail};
 use kafkascope_formats::exchanges;
+use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::json_document::JsonDocument;
-use kafkascope_formats::tables::{self, FieldColumn, Table, TableFormat, TableLayout};
+use kafkascope_formats::tables::{self, Precedence, Table, TableFormat, TableLayout};
+use kafkascope_pipeline::{Input, Summary};
 
 use super::args::{ExportArgs, ExportFormat};
 use super::context::Context;
@@ -12,7 +16,7 @@ use super::formats::Format as _;
 use super::reading::{self, FormatTraits};
 
 pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<End> {
-    let is_table = arguments.table.is_some() || !arguments.columns.is_empty();
+    let is_table = arguments.table.is_some() || !arguments.columns.is_empty() || !arguments.fields.is_empty();
     let format = match arguments.format_for(context.output.file())? {
         ExportFormat::Messages(format) if !is_table => {
             let format = if arguments.exchanges { exchanges::json_format(format) } else { format };
@@ -23,25 +27,60 @@ pub(super) fn run(arguments: &ExportArgs, context: &Context) -> anyhow::Result<E
         ExportFormat::Table(_) if arguments.pretty => bail!("--pretty indents JSON; leave it out for CSV and Parquet"),
         ExportFormat::Table(format) => format,
     };
-    let table = arguments.table.unwrap_or(if arguments.exchanges { Table::Exchanges } else { Table::Messages });
-    let catalog = context.input.catalog;
-    let mut fields: Vec<FieldColumn> = Vec::new();
-    for path in &arguments.columns {
-        let field = FieldColumn::parse(path, table, catalog).map_err(anyhow::Error::msg);
-        let field = field.with_context(|| format!("--columns {path}"))?;
-        if fields.iter().all(|known| known.name != field.name) {
-            fields.push(field);
-        }
+    let table = arguments.table.unwrap_or_else(|| table_for(arguments.exchanges, &arguments.fields, context));
+    // A chosen column keeps the value that the command writes without --fields.
+    let replaces_json = arguments.table.is_none() && format == TableFormat::Ndjson;
+    let precedence = if replaces_json { Precedence::Fields } else { Precedence::Table };
+    let mut layout = choose(TableLayout::new(table, format), &arguments.fields, precedence, context)?;
+    for name in &arguments.columns {
+        let added = layout.add_column(name, context.input.catalog).map_err(anyhow::Error::msg);
+        added.with_context(|| format!("--columns {name}"))?;
     }
-    let layout = TableLayout { table, format, fields, sources: Vec::new() };
-    let traits = FormatTraits {
-        has_exchanges: table == Table::Exchanges,
-        selects_records: table.has_records(),
-        is_whole: format.file_type().is_binary(),
+    write(arguments, traits_of(&layout), &|input, options, out| write_table(&layout, input, options, out), context)
+}
+
+/// The table of messages, unless exchanges or their properties are asked for.
+pub(super) fn table_for(has_exchanges: bool, fields: &[String], context: &Context) -> Table {
+    if has_exchanges {
+        return Table::Exchanges;
+    }
+    let table = TableLayout::table_for(fields);
+    if table == Table::Exchanges {
+        context.terminal.note("each row is a request with its response, because a field is a property of exchanges");
+    }
+    table
+}
+
+/// The table with only the columns of `--fields`, if there are any.
+pub(super) fn choose(
+    layout: TableLayout,
+    names: &[String],
+    precedence: Precedence,
+    context: &Context,
+) -> anyhow::Result<TableLayout> {
+    if names.is_empty() {
+        return Ok(layout);
+    }
+    layout.chosen(names, precedence, context.input.catalog).map_err(anyhow::Error::msg).context("invalid --fields")
+}
+
+pub(super) fn traits_of(layout: &TableLayout) -> FormatTraits {
+    FormatTraits {
+        has_exchanges: layout.table == Table::Exchanges,
+        selects_records: layout.table.has_records(),
+        is_whole: layout.format.file_type().is_binary(),
         ..FormatTraits::default()
-    };
-    let write_table = if traits.has_exchanges { exchanges::write_table } else { tables::write };
-    write(arguments, traits, &|input, options, out| write_table(input, layout.clone(), options, out), context)
+    }
+}
+
+pub(super) fn write_table(
+    layout: &TableLayout,
+    input: Input<'_, 'static>,
+    options: &FormatOptions<'static>,
+    out: &mut dyn io::Write,
+) -> io::Result<Summary> {
+    let write = if layout.table == Table::Exchanges { exchanges::write_table } else { tables::write };
+    write(input, layout.clone(), options, out)
 }
 
 /// Writes the selected messages. With `--pretty`, their lines become one document.

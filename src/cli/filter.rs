@@ -1,28 +1,64 @@
-//! The filter of `--filter`, `--from` and `--to`.
+//! The filter of `--filter`, `--from`, `--to` and `--message`, and the names of fields.
 
-use anyhow::{Context, bail};
+use anyhow::{Context as _, bail};
+use kafkascope_base::table::wrap;
 use kafkascope_formats::grouping::FieldColumns;
+use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{FIELDS, Filter, WIRESHARK_FIELDS};
+use kafkascope_query::filter::{FIELDS, Field, FieldInfo, Filter, WIRESHARK_FIELDS};
 use kafkascope_query::zone::Zone;
 
-use super::args::CaptureOptions;
+use super::args::{CaptureOptions, HELP_WIDTH};
+use super::context::Context;
 
-/// Parses the filter, if there is one.
-pub(super) fn parse(options: &CaptureOptions, catalog: &Catalog) -> anyhow::Result<Option<Filter>> {
-    let zone = &options.time_zone;
-    let filter = options.filter.as_deref().filter(|text| !text.trim().is_empty());
-    let mut filter = filter.map(|text| Filter::parse(text, catalog, zone)).transpose()?;
-    for (option, operator, time) in [("--from", ">=", &options.from), ("--to", "<", &options.to)] {
-        if let Some(time) = time {
-            let bound = bound(operator, time, catalog, zone).with_context(|| format!("invalid {option}"))?;
-            filter = Some(match filter {
-                Some(filter) => filter.and(bound),
-                None => bound,
-            });
+/// The options that select messages by their properties, each as a filter.
+#[derive(Default)]
+pub(super) struct FilterOptions {
+    /// That of `--filter`.
+    pub(super) typed: Option<Filter>,
+    /// Those of the other options.
+    ranges: Vec<Filter>,
+}
+
+impl FilterOptions {
+    /// `numbers` are those of `--message`, if they become a filter.
+    pub(super) fn parse(options: &CaptureOptions, numbers: &[Numbers], catalog: &Catalog) -> anyhow::Result<Self> {
+        let zone = &options.time_zone;
+        let text = options.filter.as_deref().filter(|text| !text.trim().is_empty());
+        let typed = text.map(|text| Filter::parse(text, catalog, zone)).transpose()?;
+        let mut ranges = Vec::new();
+        for (option, operator, time) in [("--from", ">=", &options.from), ("--to", "<", &options.to)] {
+            if let Some(time) = time {
+                ranges.push(bound(operator, time, catalog, zone).with_context(|| format!("invalid {option}"))?);
+            }
         }
+        if !numbers.is_empty() {
+            ranges.push(Filter::parse(&on_index(numbers), catalog, zone).context("invalid --message")?);
+        }
+        Ok(Self { typed, ranges })
     }
-    Ok(filter)
+
+    /// The filter of all options together.
+    pub(super) fn combined(&self) -> Option<Filter> {
+        self.with(self.typed.clone())
+    }
+
+    /// Like [`FilterOptions::combined`], with another filter for `--filter`.
+    pub(super) fn with(&self, typed: Option<Filter>) -> Option<Filter> {
+        typed.into_iter().chain(self.ranges.iter().cloned()).reduce(Filter::and)
+    }
+}
+
+/// The condition that a message has one of some numbers.
+fn on_index(numbers: &[Numbers]) -> String {
+    let range = |numbers: &Numbers| match numbers.last() {
+        Some(last) if last == numbers.first() => last.to_string(),
+        last => format!("{}..{}", numbers.first(), last.unwrap_or(i64::MAX.cast_unsigned())),
+    };
+    match numbers {
+        [open] if open.last().is_none() => format!("index>={}", open.first()),
+        _ => format!("index in {{{}}}", numbers.iter().map(range).collect::<Vec<_>>().join(", ")),
+    }
 }
 
 fn bound(operator: &str, time: &str, catalog: &Catalog, zone: &Zone) -> anyhow::Result<Filter> {
@@ -33,17 +69,32 @@ fn bound(operator: &str, time: &str, catalog: &Catalog, zone: &Zone) -> anyhow::
 }
 
 /// Parses the names of `--fields`, if there are any.
-pub(super) fn columns(names: &[String], catalog: &Catalog) -> anyhow::Result<Option<FieldColumns>> {
+pub(super) fn columns(names: &[String], context: &Context) -> anyhow::Result<Option<FieldColumns>> {
     if names.is_empty() {
         return Ok(None);
     }
-    FieldColumns::new(names, catalog).map(Some).map_err(anyhow::Error::msg).context("invalid --fields")
+    if names.iter().any(|name| name == "topics") {
+        context.terminal.note("topics is an array in messages, and is printed as its length; their names are in topic");
+    }
+    FieldColumns::new(names, context.input.catalog).map(Some).map_err(anyhow::Error::msg).context("invalid --fields")
+}
+
+/// The lines about a field in `--filter help`.
+fn help_of(info: &FieldInfo) -> String {
+    const NAME_WIDTH: usize = 16;
+    let others: Vec<&str> = info.other_names().collect();
+    let text =
+        if others.is_empty() { info.about.to_owned() } else { format!("{}; also {}", info.about, others.join(", ")) };
+    let lines = wrap(&text, HELP_WIDTH - NAME_WIDTH, 0).join(&format!("\n{:NAME_WIDTH$}", ""));
+    format!("{:1$}  {lines}", info.name, NAME_WIDTH - 2)
 }
 
 /// The fields that filters can name, for `--filter help`.
 pub(super) fn fields() -> String {
-    let fields: Vec<String> = FIELDS.iter().map(|info| format!("{:<15} {}", info.name, info.about)).collect();
+    let fields: Vec<String> = FIELDS.iter().filter(|info| info.field != Field::Summary).map(help_of).collect();
     let more = "\
+The name decides the unit: latency_ms is a number of milliseconds, and api_key is the number of the API.
+summary is the text for people at the end of a line of `list`.
 Name any other field by the end of its path in the JSON output: records.key, minBytes.
 The value of a header is records.headers.NAME. Conditions bind: topic=a partition=4 is partition 4 of a.
 

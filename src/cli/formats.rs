@@ -5,7 +5,6 @@
 //! declared here unless another crate has its writers.
 
 use clap::ValueEnum;
-use kafkascope_formats::fold::FoldFormat;
 use kafkascope_formats::packets::list::PacketsFormat;
 use kafkascope_formats::records::RecordsFormat;
 use kafkascope_formats::tables::TableFormat;
@@ -19,6 +18,29 @@ use super::file_type::FileType;
 /// The formats of one command.
 pub(super) trait Format: ValueEnum + Copy {
     fn file_type(self) -> FileType;
+}
+
+/// Output formats of `list`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ListFormat {
+    /// Columns
+    #[default]
+    Text,
+    /// One line of JSON for each line; with --fold, it has the filter that selects its messages
+    #[value(alias = "json")]
+    Ndjson,
+    /// Comma-separated values; not for --fold
+    Csv,
+}
+
+impl Format for ListFormat {
+    fn file_type(self) -> FileType {
+        match self {
+            Self::Text => FileType::Text,
+            Self::Ndjson => FileType::Json,
+            Self::Csv => FileType::Csv,
+        }
+    }
 }
 
 /// Output formats of `show`.
@@ -163,15 +185,6 @@ impl Format for TableFormat {
             Self::Ndjson => FileType::Json,
             #[cfg(feature = "parquet")]
             Self::Parquet => FileType::Parquet,
-        }
-    }
-}
-
-impl Format for FoldFormat {
-    fn file_type(self) -> FileType {
-        match self {
-            Self::Text => FileType::Text,
-            Self::Ndjson => FileType::Json,
         }
     }
 }

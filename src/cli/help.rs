@@ -37,8 +37,10 @@ fn common_in_brief(command: &str) -> &'static [&'static str] {
     match command {
         "open" => &["filter", "from", "to", "follow", "keylog", "topics", "registry"],
         "live" | "proxy" => &["filter"],
-        "list" | "packets" => &["filter", "count", "from", "to", "keylog"],
-        "records" => &["filter", "count", "verbose", "keylog", "registry"],
+        "list" => &["message", "filter", "count", "from", "to", "keylog"],
+        "packets" => &["filter", "count", "from", "to", "keylog"],
+        "records" => &["message", "filter", "count", "verbose", "keylog", "registry"],
+        "show" | "export" | "diff" | "slice" => &["message", "filter", "output", "keylog"],
         "explain" => &["output", "show_secrets"],
         "encode" | "layout" | "schema" | "completions" | "man" => &["output"],
         _ => &["filter", "output", "keylog"],

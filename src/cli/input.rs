@@ -20,6 +20,7 @@ use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::Pairs;
 
+use super::filter::FilterOptions;
 use super::terminal::Terminal;
 use super::topics::TopicSources;
 
@@ -36,10 +37,11 @@ pub(super) struct Input {
     pub(super) key_logs: Vec<PathBuf>,
     pub(super) topics: TopicSources,
 
-    /// The messages of `-m`; empty for all.
+    /// The messages of `-m`, if the command picks them itself; empty for all.
     pub(super) numbers: Vec<Numbers>,
-    /// The conditions of `--filter`, `--from` and `--to`.
+    /// The conditions of `--filter`, `--from`, `--to` and otherwise `-m`: together, and each by itself.
     pub(super) filter: Option<Filter>,
+    pub(super) filter_options: FilterOptions,
     pub(super) count: Option<u64>,
     /// The options behind `filter` and `count`, as reports quote them.
     pub(super) selecting_options: Vec<String>,
@@ -103,8 +105,13 @@ impl Input {
         Ok(keys)
     }
 
-    /// Leads to `explain` if a command has failed because its input has bytes instead of packets.
+    /// Leads to `-m` or `explain` if a command has failed because its input is a number, or has bytes instead of packets.
     pub(super) fn with_advice(&self, error: anyhow::Error) -> anyhow::Error {
+        let missing = self.files.iter().filter(|path| !path.exists()).filter_map(|path| path.to_str());
+        let mut numbers = missing.filter(|name| name.split(',').all(|part| part.parse::<Numbers>().is_ok()));
+        if let Some(numbers) = numbers.next().filter(|name| format!("{error:#}").contains(name)) {
+            return anyhow!("{error:#}\nhint: to select messages by number, use: -m {numbers}");
+        }
         let Some(OpenError::Capture { name, error: refusal }) = error.downcast_ref() else { return error };
         if !pasted::may_be_input(refusal) || refusal.to_string().contains("kafkascope explain") {
             return error;

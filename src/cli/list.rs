@@ -1,26 +1,57 @@
 //! `kafkascope list` and `kafkascope records`: a line for each message, exchange, change or record.
 
+use anyhow::bail;
+use kafkascope_formats::fold::{self, FoldFormat};
 use kafkascope_formats::list::fields;
-use kafkascope_formats::{fold, records};
+use kafkascope_formats::records;
+use kafkascope_formats::tables::{Precedence, TableFormat, TableLayout};
 use kafkascope_query::filter::Field;
 
 use super::args::{ListArgs, RecordsArgs};
 use super::context::Context;
 use super::exit::End;
-use super::filter;
+use super::formats::ListFormat;
 use super::reading::{self, FormatTraits, Write};
+use super::{export, filter};
 
 pub(super) fn run(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
-    let columns = filter::columns(&arguments.fields, context.input.catalog)?;
     if arguments.fold {
-        let format = arguments.format.unwrap_or_default();
-        let write: Write<'_> = &|input, options, out| fold::write(input, format, columns.as_ref(), options, out);
-        let traits = FormatTraits { has_exchanges: true, is_whole: true, ..FormatTraits::default() };
-        return reading::read_as(traits, write, context);
+        return folded(arguments, context);
     }
-    let Some(columns) = columns else { return reading::read(arguments.format(), context) };
+    let format = match arguments.format.unwrap_or_default() {
+        ListFormat::Text => return lines(arguments, context),
+        ListFormat::Ndjson => TableFormat::Ndjson,
+        ListFormat::Csv => TableFormat::Csv,
+    };
+    let table = export::table_for(arguments.exchanges, &arguments.fields, context);
+    let layout = export::choose(TableLayout::new(table, format), &arguments.fields, Precedence::Fields, context)?;
+    let write: Write<'_> = &|input, options, out| export::write_table(&layout, input, options, out);
+    reading::read_as(export::traits_of(&layout), write, context)
+}
+
+fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
+    let columns = filter::columns(&arguments.fields, context)?;
+    let format = match arguments.format.unwrap_or_default() {
+        ListFormat::Text => FoldFormat::Text,
+        ListFormat::Ndjson => FoldFormat::Ndjson,
+        ListFormat::Csv => {
+            bail!("--fold has no CSV; use --format ndjson, or `kafkascope stats --by FIELD --format csv`")
+        }
+    };
+    let write: Write<'_> = &|input, options, out| fold::write(input, format, columns.as_ref(), options, out);
+    let traits = FormatTraits { has_exchanges: true, is_whole: true, ..FormatTraits::default() };
+    reading::read_as(traits, write, context)
+}
+
+fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
+    if arguments.exchanges && !arguments.fields.is_empty() {
+        bail!("the fields of exchanges are a table; add --format csv or --format ndjson");
+    }
+    let Some(columns) = filter::columns(&arguments.fields, context)? else {
+        return reading::read(arguments.format(), context);
+    };
     // An id in the place of a topic's name is still true, but a cluster that is guessed from a part may be wrong.
-    let traits = FormatTraits { is_browsed: !columns.has(&Field::Cluster), ..FormatTraits::default() };
+    let traits = FormatTraits { is_browsed: !columns.fields().any(Field::is_proven_late), ..FormatTraits::default() };
     reading::read_as(traits, &|input, options, out| fields::write(input, &columns, options, out), context)
 }
 

@@ -94,13 +94,22 @@ fn split(root: &Command, arguments: impl Iterator<Item = OsString>) -> Vec<Item>
         if let Some(definition) = definition.filter(|_| item.value.is_none()) {
             let is_option =
                 |word: &OsString| matches!(word.as_encoded_bytes(), [b'-', next, ..] if !next.is_ascii_digit());
-            let value = arguments.next_if(|word| definition.is_allow_hyphen_values_set() || !is_option(word));
+            let is_value = |word: &OsString| {
+                (definition.is_allow_hyphen_values_set() || !is_option(word)) && !has_flag(root, word, definition)
+            };
+            let value = arguments.next_if(is_value);
             item.value = value.as_ref().map(|value| value.to_string_lossy().into_owned());
             item.words.extend(value);
         }
         items.push(item);
     }
     items
+}
+
+/// Whether a word names a command in which an option of another command has no value, as in `--all check`.
+fn has_flag(root: &Command, word: &OsString, option: &Arg) -> bool {
+    let is_flag = |own: &Arg| own.get_long() == option.get_long() && !own.get_action().takes_values();
+    root.find_subcommand(word).is_some_and(|command| command.get_arguments().any(is_flag))
 }
 
 #[cfg(test)]
@@ -140,6 +149,10 @@ mod tests {
             ("-i eth0 live", "live -i eth0"),
             ("-i --list eth0", "live --list eth0"),
             ("-i", "live"),
+            ("--all check a.pcap", "check --all a.pcap"),
+            ("--all pages man", "man --all pages"),
+            ("--packets slice a.pcap", "slice --packets a.pcap"),
+            ("--packets 5 live lo", "live lo --packets 5"),
         ] {
             assert_eq!(parsed(typed), parsed(meant), "{typed}");
         }

@@ -8,13 +8,15 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use kafkascope_index::MessageIndex;
 use kafkascope_inspect::pasted::{Hints, Origin};
-use kafkascope_pipeline::Summary;
+use kafkascope_pipeline::{Count, Summary};
+use kafkascope_query::filter::Source;
 use kafkascope_traffic::capture::{InputDescription, Reread};
 use kafkascope_tui::{self as tui, Document, Exit, FirstInput, InputOptions, Pasted, ProxyInfo, Subject};
 
 use super::args::Color;
 use super::context::Context;
 use super::exit::{self, End};
+use super::input::Input;
 use super::terminal::log;
 
 pub(super) fn run(context: &Context) -> anyhow::Result<End> {
@@ -171,6 +173,7 @@ fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> 
             topics: given.clone(),
             has_host_names: input.has_host_names,
             hints: hints(context),
+            count: count(input)?,
         },
         decoding: input.decoding,
         colored: context.output.style.color != Color::Never,
@@ -178,6 +181,15 @@ fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> 
         config,
         zone: context.output.style.zone.clone(),
     })
+}
+
+/// Where `--count` ends the input.
+fn count(input: &Input) -> anyhow::Result<Option<Count<'static>>> {
+    let Some(messages) = input.count else { return Ok(None) };
+    if input.filter.as_ref().is_some_and(|filter| filter.conditions_from(Source::Exchange) != 0) {
+        bail!("the terminal UI can't count exchanges; use --count with `kafkascope list --exchanges`");
+    }
+    Ok(Some(Count { messages, filter: input.filter.clone(), decoding: input.decoding }))
 }
 
 /// Reports a last save, damaged captures and the notes of a proxy, and returns how the command ended.

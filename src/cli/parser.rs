@@ -22,7 +22,8 @@ pub(crate) fn parse(
     let arguments = normalize(&root, arguments);
     let parse = |arguments: &[OsString]| parse_normalized(&mut root.clone(), arguments, default_command);
     let parsed = parse(&arguments);
-    let is_accepted = !parsed.as_ref().is_err_and(clap::Error::use_stderr);
+    let asks_for_json = parsed.as_ref().is_ok_and(CommandLine::asks_for_json);
+    let is_accepted = !asks_for_json && !parsed.as_ref().is_err_and(clap::Error::use_stderr);
     match foreign_options::rewrite(&root, &arguments, is_accepted, |rewrite: &Rewrite| {
         parse(&rewrite.arguments()).is_ok()
     }) {
@@ -30,6 +31,10 @@ pub(crate) fn parse(
             Ok(CommandLine { names_json: rewrite.names_json, ..parse(&rewrite.arguments())? })
         }
         Some(rewrite) => Err(rewrite.error(&arguments.first().map(|it| it.to_string_lossy()).unwrap_or_default())),
+        None if asks_for_json => Err(clap::Error::raw(
+            ErrorKind::ArgumentConflict,
+            "--json doesn't work with this command, or with these options\n",
+        )),
         None => parsed.map_err(|error| help::own_page(tips::correct(error, &root, &arguments), &root, &arguments)),
     }
 }
@@ -56,6 +61,10 @@ fn parse_normalized(
             return Err(parser.error(ErrorKind::UnknownArgument, text));
         }
     }
+    let given: Vec<String> = parser.get_arguments().map(|option| option.get_id().to_string()).collect();
+    let given: Vec<String> =
+        given.into_iter().filter(|id| matches.value_source(id) == Some(ValueSource::CommandLine)).collect();
+    let named = matches.subcommand_name().map(str::to_owned);
     let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
     let Arguments { command, files, common } = parsed;
     if command.is_none()
@@ -66,7 +75,13 @@ fn parse_normalized(
     }
     // The terminal UI would write nothing.
     let default_command = if common.output.is_some() { Command::list } else { default_command };
-    Ok(CommandLine::new(command.unwrap_or_else(|| default_command(files)), common))
+    let command = command.unwrap_or_else(|| default_command(files));
+    let default_name = if matches!(command, Command::Open(_)) { "open" } else { "list" };
+    let idle = idle_options(named.as_deref().unwrap_or(default_name))
+        .iter()
+        .filter(|id| given.iter().any(|given| given == *id));
+    let idle_options = idle.map(|id| format!("--{}", id.replace('_', "-"))).collect();
+    Ok(CommandLine { idle_options, ..CommandLine::new(command, common) })
 }
 
 /// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
@@ -106,6 +121,10 @@ fn show_options(command: clap::Command) -> clap::Command {
 fn own_help(command: &str, option: &str) -> Option<&'static str> {
     match (command, option) {
         ("packets", "count") => Some("Stop after COUNT packets"),
+        ("packets", "message") => Some("Only the connections of these messages: 5, 5-9"),
+        ("diff", "message") => Some("Compare two messages: -m 5 -m 9"),
+        ("list" | "show" | "open", "json") => Some("Write lines of JSON, as `export` does"),
+        ("live" | "proxy", "json") => Some("The same as --export"),
         ("packets", "filter") => Some("Only connections that match FILTER: packet=35"),
         ("packets", "from") => Some("Only packets at or after TIME: 18:49:31, +5s"),
         ("packets", "to") => Some("Only packets before TIME"),
@@ -119,29 +138,43 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
     }
 }
 
-/// The ids of the common options without an effect on a command.
+/// The ids of the common options that the help of a command leaves out.
 pub(super) fn unused_options(command: &str) -> Vec<String> {
-    let unused: &[&str] = match command {
-        "open" => &["count", "jobs", "output", "summary", "verbose"],
-        "live" => &["read", "follow"],
-        "proxy" => &["read", "follow", "keylog", "check_checksums"],
-        "list" => &["max_inflate", "verbose"],
-        "packets" => &["follow", "max_inflate", "names", "verbose"],
-        "records" => &["color", "names"],
-        "stats" | "check" | "describe" => &["time", "verbose"],
-        "diff" => &["follow", "time", "verbose"],
-        "slice" => &["color", "follow", "names", "show_secrets", "time", "verbose"],
-        "show" | "explain" => &["time"],
-        "export" => &["color", "time", "verbose"],
-        "encode" => &["show_secrets", "max_inflate", "config", "verbose", "debug", "color"],
-        "layout" => &["show_secrets", "max_inflate", "config", "quiet", "debug"],
-        "schema" => &["show_secrets", "max_inflate", "config", "quiet", "verbose", "debug"],
-        "completions" | "man" => {
-            &["show_secrets", "max_inflate", "config", "quiet", "verbose", "debug", "schemas", "color"]
-        }
+    // A command that has no notes, guesses, colors or settings can't fail to honor these, and they are often in an alias.
+    // `--json` and `-o` explain themselves where they don't apply.
+    let without_note: &[&str] = match command {
+        "open" => &["output"],
+        "records" => &["color"],
+        "export" => &["color", "json"],
+        "slice" => &["color", "json"],
+        "encode" => &["config", "debug", "color", "json"],
+        "layout" | "schema" => &["config", "quiet", "debug", "json"],
+        "completions" | "man" => &["config", "quiet", "debug", "color", "json"],
         _ => &[],
     };
-    unused.iter().map(|id| (*id).to_owned()).chain(rejected_options(command)).collect()
+    let refused: &[&str] = if matches!(command, "packets" | "diff" | "slice") { &["follow"] } else { &[] };
+    let unused = idle_options(command).iter().chain(without_note).chain(refused);
+    unused.map(|id| (*id).to_owned()).chain(rejected_options(command)).collect()
+}
+
+/// The ids of the common options that have no effect on a command. Scripts may have them, so they only get a note.
+fn idle_options(command: &str) -> &'static [&'static str] {
+    match command {
+        "open" => &["summary", "verbose"],
+        "live" => &["read", "follow"],
+        "proxy" => &["read", "follow", "keylog", "check_checksums"],
+        "list" => &["verbose"],
+        "packets" => &["names", "verbose"],
+        "records" => &["names"],
+        "stats" | "check" | "describe" | "diff" | "export" => &["time", "verbose"],
+        "slice" => &["names", "show_secrets", "time", "verbose"],
+        "show" => &["time"],
+        "encode" => &["show_secrets", "max_inflate", "verbose"],
+        "layout" => &["read", "show_secrets", "max_inflate"],
+        "schema" => &["read", "show_secrets", "max_inflate", "verbose"],
+        "completions" | "man" => &["read", "show_secrets", "max_inflate", "verbose", "schemas"],
+        _ => &[],
+    }
 }
 
 fn reads_captures(command: &str) -> bool {

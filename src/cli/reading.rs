@@ -23,6 +23,7 @@ use kafkascope_traffic::{conversation, topic_sources};
 
 use super::context::Context;
 use super::exit::End;
+use super::near_filter::Rereading;
 use super::terminal::log;
 use super::{interruption, summary, topics};
 
@@ -151,13 +152,15 @@ fn process(
     }
     let topics = topics::known(input.given_topics(&keys)?, &captures);
     let limit = look_ahead_limit(traits, filter.as_ref(), context);
-    let all = all_messages(captures, input.catalog, &input.conversation, keys, &topics, limit);
+    let opener = captures.opener();
+    let all = all_messages(captures, input.catalog, &input.conversation, keys.clone(), &topics, limit);
     let topics = all.topics.clone();
     let filter = filter.map(Arc::new);
+    let matcher = filter.clone().map(|filter| Matcher::new(filter, format_options.decoding));
     let selected = CaptureInput {
         early_damage,
         selection: Selection::new(numbers.to_vec(), input.count),
-        filter: filter.clone().map(|filter| Matcher::new(filter, format_options.decoding)),
+        filter: matcher.as_ref().map(Matcher::for_thread),
         jobs: input.jobs.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN),
         on_damage: Box::new(|damage| match RecordingError::find_in(&damage.error) {
             Some(error) => log(&error.to_string()),
@@ -181,13 +184,20 @@ fn process(
     let no_match =
         summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
     let look_ahead = topics::look_ahead_note(&topics, &summary);
-    for text in text.iter().chain(&no_match).chain(&summary.empty_fields).chain(&look_ahead) {
+    let meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();
+    for text in text.iter().chain(&no_match).chain(&meanings).chain(&summary.empty_fields).chain(&look_ahead) {
         terminal.note(&format!("{prefix}{text}"));
     }
     if collected.is_none() {
         input.report_values();
     }
     input.report_topics(&topics, hint.is_some());
+    // This comes after the counts of keys and values, which its trials would raise.
+    if no_match.is_some() && collected.is_none() && !terminal.is_quiet {
+        let captures = opener.and_then(|open| open());
+        let rereading = Rereading { captures, keys, topics: &topics, selects_records: traits.selects_records };
+        rereading.advice(context).iter().for_each(|advice| terminal.note(advice));
+    }
     if is_json {
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&summary));

@@ -10,6 +10,7 @@ use std::io;
 use std::path::PathBuf;
 
 use anyhow::anyhow;
+use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::Filter;
@@ -19,11 +20,12 @@ use self::results::Results;
 use super::args::{CaptureOptions, Command, CommandLine, Common, SessionArgs, SummaryFormat};
 use super::context::Context;
 use super::file_type::{FileType, missing_compression};
+use super::filter::FilterOptions;
 use super::input::Input;
 use super::output::{Guards, Output, Style, Target};
 use super::terminal::{Device, Terminal, log};
 use super::topics::TopicSources;
-use super::{catalog, debug, filter, values};
+use super::{catalog, debug, values};
 
 /// Resolves the options. It reports a refused output, and invalid schemas, filters and rules, before a command waits
 /// for any input.
@@ -41,8 +43,8 @@ pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<
     if line.common.capture.follow && captures != named {
         terminal.note("--follow doesn't read files that are added to a folder later");
     }
-    if !named.is_empty() && line.ignores_files() {
-        terminal.note("this command reads no file, so -r has no effect");
+    for option in &line.idle_options {
+        terminal.note(&format!("{option} has no effect on this command"));
     }
     // For `diff`, each folder is one side.
     let files = if matches!(line.command, Command::Diff(_)) { named } else { captures };
@@ -110,7 +112,14 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let schemas = if prints_documentation { &[] } else { line.common.schemas.as_slice() };
     // Threads that aren't joined borrow the catalog and the decoders, so both last as long as the process.
     let catalog: &Catalog = Box::leak(Box::new(catalog::load(schemas, terminal)?));
-    let filter = if prints_documentation { None } else { filter::parse(capture, catalog)? };
+    let (numbers, numbers_in_filter): (&[Numbers], &[Numbers]) =
+        if line.command.picks_messages() { (&capture.message, &[]) } else { (&[], &capture.message) };
+    let filter_options = if prints_documentation {
+        FilterOptions::default()
+    } else {
+        FilterOptions::parse(capture, numbers_in_filter, catalog)?
+    };
+    let filter = filter_options.combined();
     let reads_records = shows_records(line, terminal) || filter.as_ref().is_some_and(Filter::looks_into_records);
     let decoders = if prints_documentation {
         Decoders::default()
@@ -126,10 +135,11 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         has_host_names: capture.names,
         key_logs: capture.keylog.clone(),
         topics: TopicSources::new(capture.topics.clone(), config.clone(), terminal),
-        numbers: line.command.message_numbers().to_vec(),
+        numbers: numbers.to_vec(),
         filter,
+        filter_options,
         count: capture.count,
-        selecting_options: selecting_options(capture),
+        selecting_options: selecting_options(capture, numbers_in_filter),
         catalog,
         decoders,
         decoding: DecodeOptions {
@@ -145,10 +155,11 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     })
 }
 
-fn selecting_options(options: &CaptureOptions) -> Vec<String> {
+fn selecting_options(options: &CaptureOptions, numbers: &[Numbers]) -> Vec<String> {
     let CaptureOptions { filter, from, to, count, .. } = options;
     let count = count.map(|count| count.to_string());
-    let options = [("--filter", filter), ("--from", from), ("--to", to), ("--count", &count)];
+    let numbers = numbers.iter().map(ToString::to_string).reduce(|all, next| format!("{all},{next}"));
+    let options = [("--filter", filter), ("--from", from), ("--to", to), ("--message", &numbers), ("--count", &count)];
     options.iter().filter_map(|(name, value)| Some(format!("{name} '{}'", value.as_ref()?))).collect()
 }
 

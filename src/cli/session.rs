@@ -11,6 +11,7 @@ use anyhow::bail;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_formats::records::{self, RecordsFormat};
+use kafkascope_formats::tables::{Precedence, Table, TableFormat, TableLayout};
 use kafkascope_formats::{exchanges, list, ndjson};
 use kafkascope_live::{Clock, Relay, RelayState};
 use kafkascope_pipeline::Summary;
@@ -28,7 +29,7 @@ use super::open::Timeouts;
 use super::reading::{self, FormatTraits, Write};
 use super::recording::{self, DEFAULT_BACKLOG, Recording};
 use super::terminal::log;
-use super::{check, filter, interruption, open};
+use super::{check, export, filter, interruption, open};
 
 /// How often to check whether the session has to end.
 const TICK: Duration = Duration::from_millis(50);
@@ -52,7 +53,9 @@ pub(super) struct Session<'a> {
 
 struct Printing {
     watching: Watching,
+    /// The fields of `--fields`, as text or as JSON.
     columns: Option<FieldColumns>,
+    table: Option<TableLayout>,
     keys: KeyLog,
     is_interrupted: Arc<AtomicBool>,
 }
@@ -120,15 +123,10 @@ impl<C: Control> InputControl for ShownSource<C> {
 impl<'a> Session<'a> {
     /// Reports invalid options before anything is started. From here on, a signal ends a session that prints.
     pub(super) fn prepare(arguments: &'a SessionArgs, context: &'a Context) -> anyhow::Result<Self> {
-        if arguments.records
-            && let Some(format) = arguments.export
-            && format.name != ndjson::FORMAT.name
-        {
-            bail!("records can't be written as {}; use --export without a format", format.name);
-        }
+        let table = table(arguments, context)?;
         let recording = Recording::prepare(arguments, context)?;
         let SessionArgs { check, describe, events, list, records, exchanges, export, .. } = *arguments;
-        let columns = filter::columns(&arguments.fields, context.input.catalog)?;
+        let columns = if table.is_some() { None } else { filter::columns(&arguments.fields, context)? };
         let list = list || columns.is_some();
         if !(check || describe || events || list || records || exchanges || export.is_some())
             && context.terminal.is_interactive()
@@ -159,7 +157,7 @@ impl<'a> Session<'a> {
             watching.baseline = check::baseline(arguments.baseline.as_deref())?;
         }
         let keys = reading::prepare(traits(arguments), context)?;
-        let printing = Printing { watching, columns, keys, is_interrupted: Arc::default() };
+        let printing = Printing { watching, columns, table, keys, is_interrupted: Arc::default() };
         interruption::handle_signals(Some(Arc::clone(&printing.is_interrupted)))?;
         Ok(Self {
             arguments,
@@ -306,18 +304,19 @@ impl<'a> Session<'a> {
     ) -> anyhow::Result<End> {
         let Self { arguments, context, .. } = *self;
         let recording = self.recording.as_ref();
-        let Printing { watching, columns, keys, .. } = printing;
+        let Printing { watching, columns, table, keys, .. } = printing;
         let check: Write<'_> = &|input, options, out| recording::watch(recording, &watching, input, options, out);
         let records_format = if arguments.export.is_some() { RecordsFormat::Ndjson } else { RecordsFormat::Text };
         let records: Write<'_> = &|input, options, out| records::write(input, records_format, options, out);
         let describe: Write<'_> = &|input, options, out| describe::watch(input, &watching.thresholds, options, out);
-        let lines: Write<'_> = &|input, options, out| match &columns {
-            Some(columns) => list::fields::write(input, columns, options, out),
-            None => (lines(arguments).write)(input, options, out),
+        let lines: Write<'_> = &|input, options, out| match (&table, &columns) {
+            (Some(layout), _) => export::write_table(layout, input, options, out),
+            (None, Some(columns)) => list::fields::write(input, columns, options, out),
+            (None, None) => (lines(arguments).write)(input, options, out),
         };
         let format: Write<'_> = match (arguments.check, arguments.records) {
             (true, _) => check,
-            (_, true) => records,
+            (_, true) if table.is_none() => records,
             _ if arguments.describe => describe,
             _ => lines,
         };
@@ -364,6 +363,28 @@ fn complete(relay: &Relay, control: &impl Control) {
 /// Whether the bytes of a capture couldn't be read or copied, as opposed to not being a capture.
 fn is_read_error(error: &OpenError) -> bool {
     matches!(error, OpenError::Spool { .. } | OpenError::Capture { error: CaptureError::Io { .. }, .. })
+}
+
+/// The table for `--export` with `--fields`. Fails for formats that records and fields don't have.
+fn table(arguments: &SessionArgs, context: &Context) -> anyhow::Result<Option<TableLayout>> {
+    let has_fields = !arguments.fields.is_empty();
+    match arguments.export {
+        Some(format) if format.name != ndjson::FORMAT.name && (arguments.records || has_fields) => {
+            let what = if arguments.records { "records" } else { "fields" };
+            bail!("{what} can't be written as {}; use --export without a format", format.name)
+        }
+        None if has_fields && (arguments.records || arguments.exchanges) => {
+            bail!("the fields of exchanges and records are a table; add --export")
+        }
+        Some(_) if has_fields => {}
+        _ => return Ok(None),
+    }
+    let (table, precedence) = match (arguments.records, arguments.exchanges) {
+        (true, _) => (Table::Records, Precedence::Table),
+        (_, true) => (Table::Exchanges, Precedence::Fields),
+        _ => (Table::Messages, Precedence::Fields),
+    };
+    export::choose(TableLayout::new(table, TableFormat::Ndjson), &arguments.fields, precedence, context).map(Some)
 }
 
 /// The format of messages, unless findings or records are printed.

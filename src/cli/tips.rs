@@ -11,12 +11,34 @@ use super::help::commands_named;
 
 /// Replaces the tips in an error about normalized arguments.
 pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsString]) -> clap::Error {
+    let words = arguments.get(1..).unwrap_or_default();
+    if let Some(tip) = missing_word(&error, words) {
+        error.remove(ContextKind::SuggestedValue);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        return error;
+    }
     match error.kind() {
-        ErrorKind::UnknownArgument => correct_option(&mut error, root, arguments.get(1..).unwrap_or_default()),
+        ErrorKind::UnknownArgument => correct_option(&mut error, root, words),
         ErrorKind::InvalidValue => correct_value(&mut error),
         _ => {}
     }
     error
+}
+
+/// The tip for an argument that needs a subcommand or an option before it.
+fn missing_word(error: &clap::Error, words: &[OsString]) -> Option<String> {
+    match (words.first()?.to_str()?, error.kind()) {
+        ("schema", ErrorKind::InvalidSubcommand) if error.get(ContextKind::SuggestedSubcommand).is_none() => {
+            let name = text(error, ContextKind::InvalidSubcommand)?;
+            Some(format!("to look up a message or a code, use: kafkascope schema show {name}"))
+        }
+        ("layout", ErrorKind::InvalidValue | ErrorKind::UnknownArgument) => {
+            let typed = text(error, ContextKind::InvalidValue).or_else(|| text(error, ContextKind::InvalidArg))?;
+            let version: u16 = typed.trim_start_matches('v').parse().ok()?;
+            Some(format!("for a version of the API, use: --version {version}"))
+        }
+        _ => None,
+    }
 }
 
 fn text(error: &clap::Error, kind: ContextKind) -> Option<String> {
@@ -48,8 +70,6 @@ fn correct_option(error: &mut clap::Error, root: &Command, words: &[OsString]) {
     let owners = owners(&root, &typed);
     let tip = if Path::new(&typed).exists() {
         format!("for the file of this name, write ./{typed}")
-    } else if named.is_empty() && matches!(&*typed, "-m" | "--message") {
-        "'-m N' needs a command: kafkascope show -m N FILE".to_owned()
     } else if !typed.starts_with("--") && used.iter().any(|command| command.get_name() == "proxy") {
         "the client's command line goes after `--`: kafkascope proxy -- kcat -L".to_owned()
     } else if let Some((last, others)) = owners.split_last() {
@@ -125,7 +145,9 @@ mod tests {
         for (line, expected) in [
             ("list --sort latency", "'--sort' is an option of `stats`"),
             ("check --pretty", "'--pretty' is an option of `export`"),
-            ("stats -m 5", "'-m' is an option of `list`, `show`, `records`, `export`, `diff` and `slice`"),
+            ("schema Metadata", "to look up a message or a code, use: kafkascope schema show Metadata"),
+            ("layout Metadata 9", "for a version of the API, use: --version 9"),
+            ("layout Metadata request v9", "for a version of the API, use: --version 9"),
             ("list --descriptions", "'--descriptions' is an option of `schema diff`"),
             ("proxy ./client -k", "the client's command line goes after `--`: kafkascope proxy -- kcat -L"),
             ("list --filtr x", "a similar argument exists: '--filter'"),

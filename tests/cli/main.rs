@@ -74,8 +74,11 @@ mod look_ahead;
 mod manual;
 mod midstream;
 mod mistakes;
+mod names;
 mod network;
 mod offsets;
+#[cfg(unix)]
+mod options;
 mod order;
 #[cfg(unix)]
 mod packages;
@@ -113,6 +116,7 @@ mod values;
 #[cfg(unix)]
 mod verdicts;
 mod viewers;
+mod who;
 #[cfg(windows)]
 mod windows;
 

@@ -52,7 +52,7 @@ fn uses_of(command: &str, option: &Arg) -> Vec<String> {
         (_, "help" | "read") | ("check", "explain" | "list" | "fail-on" | "set") | ("explain", "open") => Vec::new(),
         _ if !option.get_action().takes_values() => return vec![format!("--{name}")],
         _ if !declared.is_empty() => declared.iter().map(|value| value.get_name().to_owned()).collect(),
-        ("list", "fields") => {
+        ("list" | "export", "fields") => {
             // Only filters have these.
             let names =
                 FIELDS.iter().map(|field| field.name).filter(|name| !["frame", "resent", "unanswered"].contains(name));

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use kafkascope_formats::list::TimeFormat;
+use kafkascope_pipeline::Numbers;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::{Endpoint, EndpointError, Options};
 
@@ -22,6 +23,9 @@ pub(crate) struct Common {
     /// An existing file is replaced when the command has finished. After an error or ctrl-c it is unchanged.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
+    /// Write JSON
+    #[arg(long)]
+    pub(crate) json: bool,
     /// Overwrite a file even if it is a capture or a key log
     #[arg(long)]
     pub(crate) force: bool,
@@ -70,6 +74,11 @@ pub(crate) struct CaptureOptions {
     #[arg(short, long, value_name = "COUNT", allow_negative_numbers = true,
           value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) count: Option<u64>,
+    /// Only messages with these numbers: 5, 5-9, 5-, or 1,5-9
+    ///
+    /// Numbers are those of `list`. `5-` selects all messages from 5 on.
+    #[arg(short, long, value_name = "N", allow_hyphen_values = true, value_delimiter = ',')]
+    pub(crate) message: Vec<Numbers>,
     /// Only messages that match FILTER: topic=orders
     ///
     /// For example, `kafkascope list -f 'api=Produce latency>100ms'` lists slow writes. Responses also match conditions

@@ -15,7 +15,7 @@ pub(crate) struct DescribeArgs {
     #[command(flatten)]
     pub(crate) scope: ScopeArgs,
     /// Also show idle topics, working clients, healthy followers and routine events
-    #[arg(long)]
+    #[arg(short, long)]
     pub(crate) all: bool,
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]

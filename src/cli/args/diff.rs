@@ -12,11 +12,6 @@ pub(crate) struct DiffArgs {
     /// The captures before and after; `-` reads one from standard input
     #[arg(value_name = "FILE", required_unless_present = "read")]
     pub(super) files: Vec<PathBuf>,
-    /// Compare two messages: -m 5 -m 9
-    ///
-    /// Numbers are those of `list`. With two files, the second message is in the second one.
-    #[arg(short, long, value_name = "N", allow_negative_numbers = true, value_delimiter = ',', value_parser = number)]
-    pub(crate) message: Vec<u64>,
     /// Print all differences, not just the first ones
     #[arg(short, long)]
     pub(crate) all: bool,
@@ -34,7 +29,3 @@ Examples:
   kafkascope diff old.pcap new.pcap                       what is different since the upgrade?
   kafkascope diff old.pcap new.pcap -f client_id=billing  compare one client
   kafkascope diff -m 5 -m 9 shop.pcap                     compare two messages field by field";
-
-fn number(text: &str) -> Result<u64, &'static str> {
-    text.parse().ok().filter(|number| *number > 0).ok_or("expected the number of one message, from 1")
-}

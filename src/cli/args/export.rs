@@ -8,7 +8,7 @@ use kafkascope_formats::format::Format;
 use kafkascope_formats::tables::{Table, TableFormat};
 use kafkascope_formats::{EXPORT_FORMATS, ndjson};
 
-use super::shared::{Files, SelectionArgs};
+use super::shared::Files;
 use crate::cli::file_type::FileType;
 use crate::cli::formats::Format as _;
 
@@ -18,8 +18,6 @@ use crate::cli::formats::Format as _;
 pub(crate) struct ExportArgs {
     #[command(flatten)]
     pub(super) files: Files,
-    #[command(flatten)]
-    pub(super) selection: SelectionArgs,
     /// Output format: ndjson, tree, csv or parquet
     ///
     /// ndjson is one line of JSON per message, structured like Kafka's own JSON. tree has nested nodes with byte ranges
@@ -37,16 +35,25 @@ pub(crate) struct ExportArgs {
     /// messages. With CSV and Parquet, this is the same as --table exchanges.
     #[arg(long, conflicts_with_all = ["table", "columns"])]
     pub(crate) exchanges: bool,
+    /// The same as --table records
+    #[arg(long, conflicts_with_all = ["table", "exchanges"], hide_short_help = true)]
+    records: bool,
     /// Rows of messages, exchanges, batches, records or fields
     ///
     /// For jq, databases and spreadsheets: the columns are the same for every capture. A row of fields has message, api,
     /// path, type, buffer, offset, length, hex, value and label. Its value is always text.
-    #[arg(long, value_name = "TABLE", hide_possible_values = true)]
+    #[arg(long, value_name = "TABLE", hide_possible_values = true, default_value_if("records", "true", "records"))]
     pub(crate) table: Option<Table>,
+    /// Write only these columns: time,api,latency_ms
+    ///
+    /// They are columns of the table, fields of filters, or paths in the JSON output. In the table of exchanges, `request.`
+    /// or `response.` before a field chooses the message.
+    #[arg(long, value_name = "FIELD,...", value_delimiter = ',', conflicts_with = "columns")]
+    pub(crate) fields: Vec<String>,
     /// Add columns to the table: body.timeoutMs,mechanism
     ///
-    /// A column is named by the path of a field in the JSON output. In the table of exchanges, the path starts with
-    /// `request` or `response`.
+    /// A column is named by a field of filters, or by its path in the JSON output. In the table of exchanges, a path starts
+    /// with `request` or `response`.
     #[arg(long, value_name = "PATH", value_delimiter = ',')]
     pub(crate) columns: Vec<String>,
 }

@@ -28,7 +28,7 @@ pub(crate) struct SessionArgs {
     pub(crate) list: bool,
     /// Print these fields of each message: time,api,topic,records.key
     #[arg(long, value_name = "FIELD,...", value_delimiter = ',',
-          conflicts_with_all = ["export", "exchanges", "records", "check", "describe", "events"])]
+          conflicts_with_all = ["check", "describe", "events"])]
     pub(crate) fields: Vec<String>,
     /// Print one line per request and response
     #[arg(long)]

@@ -7,7 +7,6 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kafkascope_base::quantity::SIZES;
 use kafkascope_findings::Severity;
-use kafkascope_pipeline::Numbers;
 
 // Headings in the help.
 pub(super) const DECODING: &str = "Decoding";
@@ -21,16 +20,6 @@ pub(crate) struct Files {
     /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time.
     #[arg(value_name = "FILE", required_unless_present = "read")]
     pub(crate) files: Vec<PathBuf>,
-}
-
-/// Selection of messages by number.
-#[derive(Debug, Default, Args)]
-pub(crate) struct SelectionArgs {
-    /// Only messages with these numbers: 5, 5-9, 5-, or 1,5-9
-    ///
-    /// Numbers are those of `list`. `5-` selects all messages from 5 on.
-    #[arg(short, long, value_name = "N", allow_hyphen_values = true, value_delimiter = ',')]
-    pub(crate) message: Vec<Numbers>,
 }
 
 /// Parses a number of bytes: `500`, `100M`, `2GiB`.

@@ -220,10 +220,6 @@ impl Line {
             self.positional.push("FILE".to_owned());
             self.remarks.push("FILE is your capture".to_owned());
         }
-        let is_export = (self.has(&["--json"]) && !self.has(&["--fold"])) || self.wanted == Some("export");
-        if is_export && self.take(&["--fields"]).is_some() {
-            self.remarks.push("the fields are left out; `kafkascope list --fields` prints only those".to_owned());
-        }
         let command = if self.is_live() { Some(self.live_command()) } else { self.file_command() };
         let mut words = Vec::from_iter(command);
         let filter = conjunction(&self.filters).map(|filter| ("-Y".to_owned(), Some(filter)));
@@ -309,6 +305,7 @@ impl Line {
         }
         let (mut format, mut table) = (None, None);
         match command {
+            Some("list") if self.has(&["--fields"]) => format = Some("ndjson"),
             None | Some("list") if self.take(&["--events"]).is_some() => {
                 (command, format) = (Some("describe"), Some("json"));
             }

@@ -6,7 +6,7 @@ use kafkascope_formats::tables::TableFormat;
 
 use crate::cli::args::{Command, SchemaCommand, SessionArgs};
 use crate::cli::file_type::{FileType, content_extension};
-use crate::cli::formats::{EncodeFormat, Format};
+use crate::cli::formats::{EncodeFormat, Format, ListFormat};
 use crate::cli::output::Origin;
 
 /// What a command writes, and what it could write.
@@ -38,8 +38,15 @@ impl Results {
     /// `file` is that of `-o`, whose name can choose the format of `export`.
     pub(super) fn of(command: &Command, file: Option<&Path>) -> anyhow::Result<Self> {
         Ok(match command {
-            Command::List(list) if list.fold => Self::chosen(list.format.unwrap_or_default()),
-            Command::List(list) => Self::only(type_of_lines(&list.fields)),
+            Command::List(list) if list.fold => {
+                let file_type = list.format.unwrap_or_default().file_type();
+                Self::only(file_type).or(FileType::Json, "use --format ndjson").or(FileType::Text, "use --format text")
+            }
+            Command::List(list) if list.fields.is_empty() => Self::only(FileType::Text),
+            Command::List(list) => match list.format.unwrap_or_default() {
+                ListFormat::Text => Self { file_type: FileType::Tsv, ..Self::chosen(ListFormat::Text) },
+                format => Self::chosen(format),
+            },
             Command::Slice(_) => Self { origin: Origin::Sliced, ..Self::only(FileType::Capture) },
             Command::Live(live) => Self::of_session(&live.session, true),
             Command::Proxy(proxy) => {

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::Context;
 use kafkascope_index::{Indexer, MessageIndex};
 use kafkascope_inspect::pasted::{Hints, MAX_INPUT, may_be_input};
+use kafkascope_pipeline::Count;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::capture::{Captures, OpenError, OpenOptions, Opened, Reread, expand_folders, open_input};
 use kafkascope_traffic::conversation;
@@ -71,6 +72,8 @@ pub struct InputOptions {
     pub has_host_names: bool,
     /// How bytes without a capture are read.
     pub hints: Hints,
+    /// Where the first input ends.
+    pub count: Option<Count<'static>>,
 }
 
 impl InputOptions {
@@ -84,6 +87,7 @@ impl InputOptions {
         Indexer::new(index, captures, self.conversation.clone())
             .with_keys(self.keys.clone())
             .with_topics(&topics)
+            .with_count(self.count.clone())
             .run(stop);
     }
 }

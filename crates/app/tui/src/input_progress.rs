@@ -115,6 +115,13 @@ impl InputProgress {
         if has_just_ended && !self.index.status().finished {
             self.index.fail("the rest of the input wasn't read because of an internal error".to_owned());
         }
+        // The source and its recording would go on.
+        if has_just_ended
+            && self.index.status().stopped_early
+            && let Some(control) = &self.control
+        {
+            control.drain();
+        }
         let mut news = News::default();
         let changes = self.watcher.replies();
         let has_changed = has_just_ended || self.is_snapshot_due(clock);

@@ -145,7 +145,7 @@ impl<'p> Pasted<'p> {
 impl Entry<'_> {
     /// Whether it is malformed or truncated, or reports an error.
     pub(crate) fn has_problem(&self) -> bool {
-        self.flaw.is_some() || !self.row.get(Cell::Errors).is_empty()
+        [Cell::Notes, Cell::Errors].iter().any(|cell| !self.row.get(*cell).is_empty())
     }
 }
 

@@ -191,6 +191,7 @@ impl Ui {
             ..Subject::default()
         };
         let mut options = Options { subject, filter: None, ..self.options.clone() };
+        options.input.count = None;
         options.config.mouse = self.app.has_mouse();
         let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.context().index.jobs()));
         App::new(&options, self.app.context().theme, Arc::new(index), FirstInput::Open(document), self.window, now)

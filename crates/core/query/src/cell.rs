@@ -64,6 +64,8 @@ pub enum CellRef<'c> {
     Texts(&'c [Arc<str>]),
     Names(&'c [Arc<str>]),
     Headers(&'c [Header]),
+    /// The values of a field, which only JSON has a notation for.
+    List(&'c [Cell]),
 }
 
 /// A header of a record.

@@ -22,6 +22,7 @@ pub use self::link::has_acks_0;
 pub use self::link::{BatchIdentity, Link, LinkReader};
 pub use self::resends::Resend;
 use self::resends::{Fate, Resends};
+use crate::filter::ExchangeFacts;
 
 /// A request or response. It is passed around in a box, because moving it would take longer than examining it.
 #[derive(Debug, Clone)]
@@ -123,6 +124,11 @@ impl<T> Exchange<T> {
     /// The number of its first message.
     pub fn number(&self) -> u64 {
         self.halves().next().map_or(0, |half| half.link.number)
+    }
+
+    /// What the fields of filters ask about it.
+    pub fn facts(&self) -> ExchangeFacts {
+        ExchangeFacts { is_unanswered: self.is_unanswered(), is_resent: self.resends.is_some() }
     }
 
     /// Whether the client got no response, or gave up waiting for one.

@@ -17,6 +17,8 @@ mod field;
 mod key;
 pub mod lookup;
 mod matcher;
+mod meanings;
+mod near;
 mod packets;
 mod parser;
 pub mod record;
@@ -38,8 +40,8 @@ pub use error::FilterError;
 pub use field::paths::is_known as is_known_path;
 pub use field::wireshark::WIRESHARK_FIELDS;
 pub use field::{
-    AppliesTo, BatchValue, Ends, EnvelopeGetter, ExchangeFacts, Extent, FIELDS, Field, FieldType, Getter, RecordGetter,
-    Source, WiresharkField, entity_field, find as find_field, is_header_name,
+    AppliesTo, BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, FIELDS, Field, FieldInfo,
+    FieldType, Getter, RecordGetter, Source, UNKNOWN, WiresharkField, entity_field, find as find_field, is_header_name,
 };
 pub use matcher::Matcher;
 pub use packets::StreamFacts;
@@ -49,8 +51,10 @@ pub use rows::{RowBits, RowFilter, RowValues};
 pub use time::TimeRange;
 pub use value::{Pattern, Value};
 
+use std::ops::Range;
+
 use kafkascope_base::dev_assert;
-use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 
 use self::binding::Binding;
@@ -66,7 +70,11 @@ pub struct Filter {
     pub conditions: Vec<Condition>,
     /// Conditions on fields in records and payloads, as bits.
     in_contents: u64,
+    /// Conditions on a name that can mean several fields, as bits.
+    ambiguous: u64,
     binding: Binding,
+    /// Other conditions for places in the text, in case that nothing matches.
+    near: Vec<(Range<usize>, String)>,
     /// Words that are searched for as text, although something else may have been meant.
     searched: Vec<String>,
     /// About fields that may not mean what was expected.
@@ -124,6 +132,8 @@ pub struct Known {
     pub conditions: Conditions,
     /// For a response: where its request meets the bound conditions that it inherits.
     pub request: Option<Box<Elements>>,
+    /// It isn't selected, and only read for what later messages inherit.
+    pub is_left_out: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -178,6 +188,9 @@ impl Filter {
             self.keys.push(key);
         }
         self.in_contents |= other.in_contents << first;
+        self.ambiguous |= other.ambiguous << first;
+        // Their places have moved.
+        self.near.clear();
         self.expression = Expression::And(vec![self.expression, other.expression.renumbered(first as u8)]);
         self.binding = Binding::new(&self.expression, &self.conditions);
         self
@@ -244,13 +257,23 @@ impl Filter {
             )
     }
 
-    /// Whether it may select other messages if topic ids have no names, or clusters no ids. Names also choose the decoders
-    /// of records.
+    /// Whether it may select other messages if the capture isn't read ahead.
     pub fn depends_on_names(&self) -> bool {
-        use Field::{Cluster, Fault, Header, Line, Path, Topic, Wireshark};
-        self.bits(|condition| {
-            matches!(condition.field, Topic | Cluster | Line | Fault | Header(_) | Path(_) | Wireshark(_))
-        }) != 0
+        self.conditions.iter().any(|condition| condition.field.depends_on_names())
+    }
+
+    /// Texts of filters that differ in one condition, and may have been meant. The likeliest come first. Not all are valid.
+    pub fn near_filters(&self) -> Vec<String> {
+        let replace = |(place, condition): &(Range<usize>, String)| {
+            Some(format!("{}{condition}{}", self.text.get(..place.start)?, self.text.get(place.end..)?))
+        };
+        self.near.iter().filter_map(replace).collect()
+    }
+
+    /// If it asks for faults: how to decode records, so that the lines of the selected messages have all of theirs.
+    pub fn record_check<'p>(&self, decoding: DecodeOptions<'p>) -> Option<DecodeOptions<'p>> {
+        // Keys and values don't make a message malformed, so no registry needs to be asked.
+        (self.conditions_on(&Field::Fault) != 0).then_some(DecodeOptions { decoders: None, ..decoding })
     }
 
     /// Whether the filter only selects clients: it matches all of their messages or none.

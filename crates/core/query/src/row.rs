@@ -165,6 +165,17 @@ impl Row {
         size_of::<Self>() + self.text.capacity()
     }
 
+    /// The errors, the summary and the notes, as a line of the list has them.
+    pub fn whole_summary(&self) -> String {
+        let texts = [Cell::Errors, Cell::Summary].map(|cell| self.get(cell));
+        let summary = texts.into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ");
+        match self.get(Cell::Notes) {
+            "" => summary,
+            notes if summary.is_empty() => format!("! {notes}"),
+            notes => format!("{summary}; ! {notes}"),
+        }
+    }
+
     /// Everything that the row shows, in lower case, for searching.
     pub(crate) fn searchable(&self) -> String {
         let side = self.side.map_or("", Side::as_str);
@@ -235,6 +246,12 @@ impl<'p> RowBuilder<'p> {
     #[must_use]
     pub fn with_short_members(self) -> Self {
         Self { summarizer: self.summarizer.with_short_members(), ..self }
+    }
+
+    /// See [`Summarizer::with_record_check`].
+    #[must_use]
+    pub fn with_record_check(self, record_check: Option<DecodeOptions<'p>>) -> Self {
+        Self { summarizer: self.summarizer.with_record_check(record_check), ..self }
     }
 
     /// Chooses whether to fill [`Row::topic_ids`], so that a terminal can shorten them.

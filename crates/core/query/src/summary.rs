@@ -60,6 +60,8 @@ pub struct Summarizer<'p> {
     faulty_field: String,
     is_within_group: bool,
     has_short_members: bool,
+    /// How to decode records for their faults. Without it, they are skipped.
+    record_check: Option<DecodeOptions<'p>>,
 }
 
 /// The summary of a message. All texts can be empty and are safe to print.
@@ -91,6 +93,7 @@ impl<'p> Summarizer<'p> {
             faulty_field: String::new(),
             is_within_group: false,
             has_short_members: false,
+            record_check: None,
         }
     }
 
@@ -106,6 +109,19 @@ impl<'p> Summarizer<'p> {
         Self { has_short_members: true, ..self }
     }
 
+    /// Also reports the faults in records, if there are options for decoding them. That takes much longer.
+    #[must_use]
+    pub fn with_record_check(self, record_check: Option<DecodeOptions<'p>>) -> Self {
+        Self { record_check, ..self }
+    }
+
+    /// The options for finding the faults in the records of a message, if that is wanted.
+    #[inline]
+    fn record_check_for(&self, message: &Message<'_, 'p>) -> Option<DecodeOptions<'p>> {
+        let options = self.record_check?;
+        message.layout.body.is_some_and(Plan::has_records).then_some(options)
+    }
+
     /// Summarizes a message.
     pub fn summarize(&mut self, message: &Message<'_, 'p>) -> Summary<'_> {
         self.errors.clear();
@@ -115,6 +131,9 @@ impl<'p> Summarizer<'p> {
         match message.layout.body {
             Some(plan) => self.summarize_body(message, plan),
             None => drop(dissect::<dyn Visitor>(&message.layout, message.frame, &mut self.collected.state.anomalies)),
+        }
+        if let Some(options) = self.record_check_for(message) {
+            self.collected.state.anomalies.check_records(options, message);
         }
         let anomalies = &self.collected.state.anomalies;
         notes(&mut self.notes, message, anomalies);

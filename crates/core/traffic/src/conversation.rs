@@ -31,6 +31,7 @@
 //! - **Secrets**: a request with evidence of one in an unknown place is sealed (see `connection::secrets`).
 
 mod assembler;
+mod brokers;
 mod buffers;
 mod client_id;
 mod clusters;

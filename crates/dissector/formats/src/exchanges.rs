@@ -181,14 +181,15 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
     }
 
     fn renderer(&self) -> ExchangeRenderer<'p> {
+        let record_check = self.filter.as_ref().and_then(|(matcher, _)| matcher.record_check());
         let reader = match &self.destination {
             Destination::Lines(lines) => {
                 let rows = RowBuilder::with_options(self.decoding).with_topic_ids(lines.table.is_for_terminal());
-                HalfReader::Row(Box::new(rows))
+                HalfReader::Row(Box::new(rows.with_record_check(record_check)))
             }
-            Destination::Table(table) => {
-                HalfReader::Cells(Box::new(RowReader::new(Arc::clone(&table.layout), self.decoding)))
-            }
+            Destination::Table(table) => HalfReader::Cells(Box::new(
+                RowReader::new(Arc::clone(&table.layout), self.decoding).with_record_check(record_check),
+            )),
             Destination::Json(shape) => HalfReader::Object(Box::new(ObjectWriter::new(*shape, self.decoding))),
         };
         ExchangeRenderer {

@@ -17,13 +17,11 @@ use crate::list::{Line, ListOptions};
 use crate::time_format::{TimeFormat, interval_label};
 
 /// How folded traffic is written.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FoldFormat {
-    /// Aligned columns
-    #[default]
+    /// Aligned columns.
     Text,
-    /// One line of JSON for each line, with the filter that selects its messages
-    #[value(alias = "json")]
+    /// One line of JSON for each line, with the filter that selects its messages.
     Ndjson,
 }
 

@@ -14,6 +14,7 @@ use kafkascope_base::width::{start, width};
 use kafkascope_pipeline::{self as pipeline, Part, Renderer, Report};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::Matcher;
 use kafkascope_query::row::{Cell, Row, RowBuilder};
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
@@ -34,7 +35,8 @@ pub static FORMAT: Format = Format {
         let FormatOptions { decoding, width, color, time, is_live, .. } = *options;
         let options = ListOptions { width, color, time, zone: options.zone.clone() };
         let writer = ListWriter::new(decoding.catalog, options);
-        pipeline::run(input, &mut ListReport { decoding, writer, held: Lookahead::new(is_live), out })
+        let record_check = input.filter().and_then(Matcher::record_check);
+        pipeline::run(input, &mut ListReport { decoding, record_check, writer, held: Lookahead::new(is_live), out })
     },
 };
 
@@ -245,6 +247,7 @@ impl Table {
 struct ListReport<'o, 'p> {
     out: &'o mut dyn Write,
     decoding: DecodeOptions<'p>,
+    record_check: Option<DecodeOptions<'p>>,
     writer: ListWriter<'p>,
     held: Lookahead<Entry>,
 }
@@ -297,7 +300,7 @@ impl<'p> Report<'p> for ListReport<'_, 'p> {
     fn renderer(&self) -> ListRenderer<'p> {
         let table = self.writer.table.clone();
         let rows = RowBuilder::with_options(self.decoding).with_topic_ids(table.is_for_terminal());
-        ListRenderer { table, rows }
+        ListRenderer { table, rows: rows.with_record_check(self.record_check) }
     }
 
     fn merge(&mut self, part: &mut Lines) -> io::Result<()> {

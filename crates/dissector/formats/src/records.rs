@@ -45,8 +45,7 @@ pub fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let layout =
-        TableLayout { table: Table::Records, format: TableFormat::Ndjson, fields: Vec::new(), sources: Vec::new() };
+    let layout = TableLayout::new(Table::Records, TableFormat::Ndjson);
     let count = input.take_count();
     let without_records = if input.is_filtered() {
         NO_RECORD

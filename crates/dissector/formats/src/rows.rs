@@ -9,8 +9,7 @@ use crate::escape;
 
 /// Appends the names of the columns as the first line of CSV.
 pub(crate) fn csv_header<'n>(out: &mut Vec<u8>, names: impl Iterator<Item = &'n str>) {
-    out.extend_from_slice(names.collect::<Vec<_>>().join(",").as_bytes());
-    out.push(b'\n');
+    csv(out, names.map(|name| CellRef::Text(name.into())));
 }
 
 /// Appends a row as comma-separated values (RFC 4180).
@@ -99,6 +98,14 @@ pub(crate) fn write_json(out: &mut Vec<u8>, cell: &CellRef<'_>) {
             out.push(b'[');
             for text in *texts {
                 string(out, text);
+                out.push(b',');
+            }
+            close_bracket(out, b']');
+        }
+        CellRef::List(cells) => {
+            out.push(b'[');
+            for cell in *cells {
+                write_json(out, &cell.into());
                 out.push(b',');
             }
             close_bracket(out, b']');

@@ -1,14 +1,18 @@
 //! Tables with one row per message, exchange, record batch, record or field, for databases and spreadsheets.
 //!
-//! The columns are the same for every capture. To add one, add it to the table in `schema`.
+//! The columns are the same for every capture. `schema` has those of each table, and `layout` those that users name.
 
-mod field;
+mod added;
+mod column;
+mod json_column;
 mod json_path;
+mod layout;
 mod lines;
 mod message;
 #[cfg(feature = "parquet")]
 mod parquet;
 mod reader;
+mod row;
 mod schema;
 mod stored;
 
@@ -18,18 +22,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::ValueEnum;
-pub(crate) use kafkascope_document::{CellRef, ColumnType};
+use kafkascope_base::time::Time;
+pub(crate) use kafkascope_document::CellRef;
 use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_query::filter::Matcher;
+use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
-pub use self::field::FieldColumn;
+use self::added::AddedValue;
+pub(crate) use self::column::Source;
+pub use self::layout::{Precedence, TableLayout};
 pub(crate) use self::lines::LineWriter;
 pub(crate) use self::reader::RowReader;
-use self::schema::Row;
+use self::row::Row;
 pub use self::schema::Table;
 pub(crate) use self::stored::{StoredCell, StoredRow};
 use super::format::FormatOptions;
+use super::grouping::{Heir, Inheritance};
 use super::rows;
 
 /// File formats of tables.
@@ -47,34 +57,6 @@ pub enum TableFormat {
 impl TableFormat {
     pub fn is_binary(self) -> bool {
         !matches!(self, Self::Csv | Self::Ndjson)
-    }
-}
-
-/// A table with the columns that the user wants.
-#[derive(Debug, Clone)]
-pub struct TableLayout {
-    pub table: Table,
-    pub format: TableFormat,
-    /// Further columns.
-    pub fields: Vec<FieldColumn>,
-    /// Names of the captures.
-    pub sources: Vec<Arc<str>>,
-}
-
-impl TableLayout {
-    /// The layout with the names of the captures that are read.
-    pub(crate) fn for_input(mut self, input: &Input<'_, '_>) -> Arc<Self> {
-        if let Input::Captures(input) = input {
-            self.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
-        }
-        Arc::new(self)
-    }
-
-    /// Names and types of all columns.
-    pub(crate) fn columns(&self) -> impl Iterator<Item = (&str, ColumnType)> + Clone {
-        let columns = self.table.columns().iter().map(|column| (column.name, column.ty));
-        let fields = self.fields.iter().map(|field| (field.name.as_str(), ColumnType::Text));
-        columns.chain(fields)
     }
 }
 
@@ -102,9 +84,20 @@ pub fn write_only<'p>(
     let layout = layout.for_input(&input);
     let writer = TableWriter::new(Arc::clone(&layout), input.jobs())?;
     let explains = input.is_filtered() && layout.table.has_records();
-    let mut report =
-        TableReport { layout, decoding: options.decoding, only: only.as_ref(), writer, has_rows: false, out };
+    let mut report = TableReport {
+        inheritance: Inheritance::new(layout.inherited()),
+        layout,
+        decoding: options.decoding,
+        record_check: input.filter().and_then(Matcher::record_check),
+        start: Time::default(),
+        zone: &options.zone,
+        only: only.as_ref(),
+        writer,
+        has_rows: false,
+        out,
+    };
     let mut summary = pipeline::run(input, &mut report)?;
+    summary.limits.extend(report.inheritance.limit());
     if explains && !report.has_rows && summary.messages.messages > 0 {
         summary.no_match = Some(NO_RECORD.to_owned());
     }
@@ -123,15 +116,42 @@ struct TableReport<'o, 'p> {
     out: &'o mut dyn Write,
     layout: Arc<TableLayout>,
     decoding: DecodeOptions<'p>,
+    record_check: Option<DecodeOptions<'p>>,
+    /// Time of the first packet.
+    start: Time,
+    zone: &'o Zone,
+    inheritance: Inheritance<AddedValue>,
     writer: TableWriter,
     has_rows: bool,
+}
+
+impl TableReport<'_, '_> {
+    /// Gives the rows that have waited for it the values of earlier messages, and adds them.
+    fn complete(&mut self, part: &mut Rows) {
+        part.incomplete_size = 0;
+        for (heir, mut row) in std::mem::take(&mut part.incomplete) {
+            let is_kept = |value: &&AddedValue| !value.is_null() && value.size() <= Inheritance::<AddedValue>::MAX_SIZE;
+            let inherited = self.inheritance.pass(heir, |column| row.added.get(column).filter(is_kept).cloned());
+            if !heir.is_listed {
+                continue;
+            }
+            for (column, value) in row.added.iter_mut().enumerate().filter(|(_, value)| value.is_null()) {
+                *value = inherited.get(column).cloned().unwrap_or(AddedValue::NULL);
+            }
+            part.add_stored(&self.layout, (0..self.layout.columns.len()).map(|column| row.get(column)));
+        }
+    }
 }
 
 impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
     type Renderer = TableRenderer<'o, 'p>;
 
+    fn start(&mut self, time: Time) {
+        self.start = time;
+    }
+
     fn unit(&self) -> Unit {
-        if self.layout.table.has_records() { Unit::Records } else { Unit::Messages }
+        if self.layout.table.has_records() { Unit::Records } else { self.inheritance.unit() }
     }
 
     fn searches_repairs(&self) -> bool {
@@ -139,16 +159,18 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
     }
 
     fn renderer(&self) -> TableRenderer<'o, 'p> {
-        let reader = RowReader::new(Arc::clone(&self.layout), self.decoding);
+        let reader = RowReader::with_clock(Arc::clone(&self.layout), self.decoding, (self.start, self.zone));
         TableRenderer {
             layout: Arc::clone(&self.layout),
             lines: LineWriter::new(&self.layout),
-            reader,
+            reader: reader.with_record_check(self.record_check),
+            inherits: self.inheritance.is_needed(),
             only: self.only,
         }
     }
 
     fn merge(&mut self, part: &mut Rows) -> io::Result<()> {
+        self.complete(part);
         self.has_rows |= part.size() > 0;
         self.writer.write(part, self.out)
     }
@@ -171,6 +193,8 @@ struct TableRenderer<'o, 'p> {
     layout: Arc<TableLayout>,
     lines: LineWriter,
     reader: RowReader<'p>,
+    /// Rows need values of earlier messages.
+    inherits: bool,
 }
 
 impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
@@ -182,7 +206,7 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
         part: &mut Rows,
         flush: &mut dyn FnMut(&mut Rows),
     ) -> FaultSummary {
-        self.rows(message, pipeline::Rows::default(), part, flush)
+        self.rows(message, pipeline::Rows { is_match: true, ..pipeline::Rows::default() }, part, flush)
     }
 
     fn rows(
@@ -198,6 +222,9 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
                 return FaultSummary::default();
             }
         }
+        if self.inherits {
+            return part.add_incomplete(&mut self.reader, message, rows.is_match);
+        }
         self.reader.read(message, rows, &mut |row| {
             row.tallies.iter().for_each(|tally| tally.add());
             part.add_row(&self.layout, &mut self.lines, row);
@@ -210,6 +237,9 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
 #[derive(Debug, Default)]
 pub(crate) struct Rows {
     text: Vec<u8>,
+    /// The rows that still lack the values of earlier messages, and their size in memory.
+    incomplete: Vec<(Heir, StoredRow)>,
+    incomplete_size: usize,
     #[cfg(feature = "parquet")]
     columns: parquet::Columns,
     /// The columns that can change in rows that continue the last one.
@@ -218,6 +248,19 @@ pub(crate) struct Rows {
 }
 
 impl Rows {
+    fn add_incomplete<'p>(
+        &mut self,
+        reader: &mut RowReader<'p>,
+        message: &Message<'_, 'p>,
+        is_listed: bool,
+    ) -> FaultSummary {
+        let heir = Heir::new(message, is_listed);
+        let (row, faults) = if is_listed || heir.is_request { reader.stored(message) } else { Default::default() };
+        self.incomplete_size += size_of::<(Heir, StoredRow)>() + row.size();
+        self.incomplete.push((heir, row));
+        if is_listed { faults } else { FaultSummary::default() }
+    }
+
     fn add_row(&mut self, layout: &TableLayout, lines: &mut LineWriter, row: &Row<'_, '_>) {
         if !layout.format.is_binary() {
             lines.write(&mut self.text, row);
@@ -225,10 +268,12 @@ impl Rows {
         }
         #[cfg(feature = "parquet")]
         if row.continues_last && self.columns.size() > 0 {
-            return self.columns.add(self.varying.iter().map(|column| (*column, row.cell(*column))));
+            let cell = |number: &usize| Some((*number, row.cell(layout.columns.get(*number)?)));
+            return self.columns.add(self.varying.iter().filter_map(cell));
         } else if matches!(layout.table, Table::Records | Table::Fields) {
             self.varying.clear();
-            self.varying.extend((0..layout.table.columns().len()).filter(|column| row.varying(*column).is_some()));
+            let varying = layout.columns.iter().enumerate().filter(|(_, column)| column.varies(row.is_plain));
+            self.varying.extend(varying.map(|(number, _)| number));
         }
         self.add(layout, row.cells());
     }
@@ -245,7 +290,7 @@ impl Rows {
         match layout.format {
             TableFormat::Csv => rows::csv(&mut self.text, cells),
             TableFormat::Ndjson => {
-                rows::json(&mut self.text, layout.columns().map(|(name, _)| name).zip(cells));
+                rows::json(&mut self.text, layout.headings().map(|(name, _)| name).zip(cells));
                 self.text.push(b'\n');
             }
             #[cfg(feature = "parquet")]
@@ -256,7 +301,7 @@ impl Rows {
 
 impl Part for Rows {
     fn size(&self) -> usize {
-        let size = self.text.len();
+        let size = self.text.len() + self.incomplete_size;
         #[cfg(feature = "parquet")]
         let size = size + self.columns.size();
         size
@@ -278,7 +323,7 @@ impl TableWriter {
             #[cfg(feature = "parquet")]
             parquet: match layout.format {
                 TableFormat::Parquet => {
-                    Some(parquet::ParquetWriter::new(layout.columns(), parquet::encoders(layout.table, jobs))?)
+                    Some(parquet::ParquetWriter::new(layout.headings(), parquet::encoders(layout.table, jobs))?)
                 }
                 _ => None,
             },
@@ -290,7 +335,7 @@ impl TableWriter {
     pub(crate) fn write(&mut self, rows: &mut Rows, out: &mut dyn Write) -> io::Result<()> {
         if !std::mem::replace(&mut self.has_header, true) {
             let mut header = Vec::new();
-            rows::csv_header(&mut header, self.layout.columns().map(|(name, _)| name));
+            rows::csv_header(&mut header, self.layout.headings().map(|(name, _)| name));
             out.write_all(&header)?;
         }
         #[cfg(feature = "parquet")]

@@ -10,6 +10,7 @@ use std::time::Duration;
 use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::pool::{Feeder, Pool};
+use kafkascope_pipeline::{Count, Countdown};
 use kafkascope_protocol::dissect::{DecodeContext, Marks, MessageLayout, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_query::exchange::has_acks_0;
@@ -95,6 +96,13 @@ impl<'i, 'p> Indexer<'i, 'p> {
         self
     }
 
+    /// Ends the input after some messages.
+    #[must_use]
+    pub fn with_count(mut self, count: Option<Count<'p>>) -> Self {
+        self.reading.messages.sink().count = count;
+        self
+    }
+
     /// Runs until the captures end or `stop` is set. A pipe without data delays the latter, unless it was opened with the
     /// same flag.
     pub fn run(mut self, stop: &AtomicBool) {
@@ -136,6 +144,10 @@ impl<'i, 'p> Indexer<'i, 'p> {
                 self.end_part();
             }
             packets += 1;
+            if self.reading.messages.sink().has_reached_count() {
+                index.state_mut().status.stopped_early = true;
+                break;
+            }
         }
         self.reading.finish();
         let spans = self.reading.messages.take_spans();
@@ -243,6 +255,9 @@ struct Writer<'i, 'p> {
     connections: HashMap<ConnectionId, u64>,
     /// Streams with a message in the current page.
     marked: HashSet<(ConnectionId, Side)>,
+    /// It becomes the countdown with the first packet.
+    count: Option<Count<'p>>,
+    countdown: Option<Box<Countdown<'p>>>,
     /// Packets whose comments wait for earlier messages.
     comments: VecDeque<(u64, CommentsAt)>,
     has_packets: bool,
@@ -262,6 +277,8 @@ impl<'i, 'p> Writer<'i, 'p> {
             types,
             connections,
             marked: HashSet::new(),
+            count: None,
+            countdown: None,
             comments: VecDeque::new(),
             has_packets: false,
         }
@@ -339,6 +356,10 @@ impl<'i, 'p> Writer<'i, 'p> {
         self.pool.as_ref().is_some_and(|pool| pool.has_failed())
     }
 
+    fn has_reached_count(&self) -> bool {
+        self.countdown.as_ref().is_some_and(|countdown| countdown.is_done())
+    }
+
     fn message_type(&mut self, message: &Message<'_, 'p>) -> u32 {
         let MessageLayout { side, header, body, has_size: sized, truncated: _, ref context, marks } = message.layout;
         let marks = marks.with_proxy_time(None);
@@ -362,6 +383,7 @@ impl<'p> PacketSink<'p> for Writer<'_, 'p> {
         if !self.has_packets {
             self.has_packets = true;
             self.index.state_mut().status.first = Some(packet.time);
+            self.countdown = self.count.take().map(|count| Box::new(Countdown::new(count, packet.time)));
         }
         self.comments.extend(packet.comments_at().map(|place| (packet.number, place)));
     }
@@ -369,6 +391,12 @@ impl<'p> PacketSink<'p> for Writer<'_, 'p> {
 
 impl<'p> MessageSink<'p> for Writer<'_, 'p> {
     fn message(&mut self, message: &Message<'_, 'p>) {
+        if let Some(countdown) = &mut self.countdown {
+            if countdown.is_done() {
+                return;
+            }
+            countdown.add(message);
+        }
         let Envelope { connection, client, broker, tls, .. } = message.envelope;
         let is_first_in_page = self.marked.insert((connection, message.side()));
         if is_first_in_page && self.connections.insert(connection, message.index).is_none() {
@@ -421,7 +449,15 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
         }
     }
 
+    fn request_tag(&mut self) -> u64 {
+        self.countdown.as_ref().map_or(0, |countdown| countdown.request_tag())
+    }
+
     fn unanswered(&mut self, request: u64, reason: Unanswered, time: Time) {
+        // The packet that has reached the count may have further requests, which were left out.
+        if self.has_reached_count() && request >= self.current.page.end() {
+            return;
+        }
         let mut state = self.index.state_mut();
         state.set_unanswered(request, reason);
         state.events.push(self.current.page.end(), Event::Unanswered(request, reason, time));

@@ -170,7 +170,7 @@ fn is_excluded(filter: &Filter, entry: &Entry, needs_resends: bool) -> bool {
         _ => None,
     };
     let conditions = Conditions {
-        evaluated: filter.bits(|condition| known(&condition.field).is_some()),
+        evaluated: filter.bits(|condition| known(&condition.field).is_some() && !condition.has_text()),
         met: filter.bits(|condition| known(&condition.field).is_some_and(|value| condition.accepts_number(value))),
     };
     filter.evaluate(conditions) == Some(false)

@@ -128,6 +128,8 @@ pub struct Status {
     pub interrupted_pipes: u64,
     /// Reading may have to wait for another program, as with pipes and interfaces.
     pub may_wait: bool,
+    /// The input was ended because it had reached the [count](crate::Indexer::with_count).
+    pub stopped_early: bool,
     /// No more messages will be added.
     pub finished: bool,
     /// Errors and warnings, one sentence each. They can contain any characters, including control characters.
@@ -148,6 +150,7 @@ impl Status {
             undecided: self.undecided,
             payloads: self.payloads,
             interrupted_pipes: self.interrupted_pipes,
+            stopped_early: self.stopped_early,
             input_errors: self.errors.len() as u64,
             ..Summary::default()
         }

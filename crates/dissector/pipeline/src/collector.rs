@@ -4,7 +4,7 @@ use std::io;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Marks;
-use kafkascope_protocol::protocol::{Catalog, Plan};
+use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use kafkascope_protocol::repair::RepairBudget;
 use kafkascope_query::filter::{Known, Matcher};
 use kafkascope_query::history::{BatchOutcomes, History, NewBatchOutcomes, Patience};
@@ -278,7 +278,10 @@ impl<'p> MessageSink<'p> for Collector<'_, 'p> {
         if !self.wants_more() {
             return;
         }
-        let known = self.select(message);
+        let mut known = self.select(message);
+        if known.is_none() && self.demands.unit == Unit::MessagesAndRequests && message.side() == Side::Request {
+            known = Some(Known { is_left_out: true, ..Known::default() });
+        }
         if let Some(batch_outcomes) = &mut self.batch_outcomes {
             batch_outcomes.message(message, self.buffer.as_ref(), known);
             self.release(self.patience());

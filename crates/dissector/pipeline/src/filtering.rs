@@ -87,7 +87,7 @@ impl<'p> Tracker<'p> {
                 known = known | own;
             }
         }
-        Known { conditions: known, request }
+        Known { conditions: known, request, is_left_out: false }
     }
 
     /// Evaluates the conditions that a response inherits.

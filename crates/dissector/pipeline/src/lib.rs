@@ -11,6 +11,7 @@
 
 mod batch;
 mod collector;
+mod countdown;
 mod coverage;
 mod feed;
 mod filtering;
@@ -25,6 +26,7 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+pub use countdown::{Count, Countdown};
 pub use coverage::Limit;
 pub use feed::{Feed, run_fed};
 use kafkascope_base::time::Time;
@@ -130,6 +132,8 @@ pub trait Report<'p> {
 pub enum Unit {
     /// It gets the messages that match the filter.
     Messages,
+    /// It gets these and all requests, because messages inherit values from requests that aren't selected.
+    MessagesAndRequests,
     /// It gets the messages in which records may match, with their history.
     Records,
     /// It gets all messages, because its models also learn from those that don't match. They have their history if

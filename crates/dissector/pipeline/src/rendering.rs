@@ -63,8 +63,10 @@ pub(super) fn run<'p, R: Report<'p>>(
 ) -> io::Result<Summary> {
     let (pool, unit) = (&PoolOf::<'p, R>::new(jobs, Feeder::Busy), report.unit());
     let filter = if unit == Unit::Records { filter.map(Matcher::for_records) } else { filter };
-    let bits = filter.as_ref().filter(|_| unit != Unit::Messages).map(|filter| RowBits::new(filter.filter()));
-    let bits = bits.unwrap_or_default();
+    let bits = match (&filter, unit) {
+        (None, _) | (_, Unit::Messages | Unit::MessagesAndRequests) => RowBits::default(),
+        (Some(matcher), _) => RowBits::new(matcher.filter()),
+    };
     let worker =
         || Worker { renderer: report.renderer(), filter: filter.as_ref().map(Matcher::for_thread), unit, bits };
     let (own, mut workers) = (worker(), Vec::new());
@@ -125,22 +127,38 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         part: &mut R::Part,
         flush: &mut dyn FnMut(&mut R::Part),
     ) -> FaultSummary {
-        if self.unit == Unit::Messages {
-            let Known { conditions, request } = known;
-            let is_match =
-                self.filter.as_mut().is_none_or(|filter| filter.matches(message, *conditions, request.as_deref()));
-            return if is_match { self.renderer.message(message, part, flush) } else { FaultSummary::default() };
+        let request = known.request.as_deref();
+        let is_match = |filter: &mut Matcher<'p>, conditions| filter.matches(message, conditions, request);
+        let (is_match, mut faults) = match (self.unit, &mut self.filter) {
+            (Unit::Messages, None) => return self.renderer.message(message, part, flush),
+            (Unit::Messages, Some(filter)) => {
+                if !is_match(filter, known.conditions) {
+                    return FaultSummary::default();
+                }
+                (true, self.renderer.message(message, part, flush))
+            }
+            (Unit::MessagesAndRequests, filter) | (_, filter @ None) => {
+                let is_match =
+                    !known.is_left_out && filter.as_mut().is_none_or(|filter| is_match(filter, known.conditions));
+                (is_match, self.renderer.rows(message, Rows { is_match, history, ..Rows::default() }, part, flush))
+            }
+            (unit, Some(filter)) => {
+                let conditions = filter.for_rows(message, known.conditions, self.bits);
+                let is_match = unit != Unit::Records && is_match(filter, conditions);
+                let partitions = filter.partitions(message, conditions, self.bits);
+                let filter = RowFilter::new(filter.filter(), self.bits, message, conditions)
+                    .with_partitions(partitions.as_ref());
+                (is_match, self.renderer.rows(message, Rows { is_match, filter, history }, part, flush))
+            }
+        };
+        // Most reports skip records, but a message that was selected for a fault counts in all of them.
+        if is_match
+            && !faults.faulty
+            && let Some(filter) = &mut self.filter
+        {
+            faults.faulty = filter.finds_fault(message);
         }
-        let mut rows = Rows { is_match: true, filter: RowFilter::default(), history };
-        let partitions;
-        if let Some(filter) = &mut self.filter {
-            let conditions = filter.for_rows(message, known.conditions, self.bits);
-            rows.is_match = self.unit != Unit::Records && filter.matches(message, conditions, known.request.as_deref());
-            partitions = filter.partitions(message, conditions, self.bits);
-            rows.filter =
-                RowFilter::new(filter.filter(), self.bits, message, conditions).with_partitions(partitions.as_ref());
-        }
-        self.renderer.rows(message, rows, part, flush)
+        faults
     }
 
     fn batch(

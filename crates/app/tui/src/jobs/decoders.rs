@@ -37,6 +37,6 @@ pub(crate) fn for_rows(options: &Options, source: &Source, workers: &Workers) ->
     let mut builder = rows::Builder::new(options.decoding, options.zone.clone());
     source.worker(workers, "listing messages", move |source, job: rows::Job, context| match source {
         Source::Capture(index) => rows::decode(index, &mut builder, job, context),
-        Source::Pasted(pasted) => context.reply(pasted::rows(pasted, &job.0)),
+        Source::Pasted(pasted) => context.reply(pasted::rows(pasted, &job.numbers)),
     })
 }

@@ -4,7 +4,7 @@ use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::messages::MessageList;
 use super::pasted;
-use super::problem::{ProblemJob, find_in_records};
+use super::problem::{ProblemJob, find_marked};
 use super::search::{CountJob, CountReply, Extent, SearchJob, SearchReply, count, search, search_shown};
 use super::source::Source;
 use super::worker::{Worker, Workers};
@@ -28,11 +28,11 @@ impl Search {
             (Sought::Match(job), Source::Capture(index)) => search(index, decoding, &job, context),
             (Sought::Match(job), Source::Pasted(bytes)) => pasted::search(bytes, decoding, &job, context),
             (Sought::Problem(job), source) => {
-                let in_records = match source {
-                    Source::Capture(index) => find_in_records(index, decoding, &job, context),
+                let marked = match source {
+                    Source::Capture(index) => find_marked(index, decoding, &job, context),
                     Source::Pasted(_) => None,
                 };
-                context.reply(SearchReply::Problem { message: in_records.or(job.known), step: job.step });
+                context.reply(SearchReply::Problem { message: marked.or(job.known), step: job.step });
             }
         });
         let counter = source.worker(workers, "counting matches", move |source, job, context| match source {

@@ -1,7 +1,7 @@
-//! Finds the next message with a fault or an error code.
+//! Finds the next message with a mark, a fault or an error code.
 //!
-//! The index knows all of them except faults in records, which would slow down the opening of every capture. So records
-//! are decoded when the user asks, up to the next problem that the index knows.
+//! The index knows error codes and most faults. Other marks and faults in records would slow down the opening of every
+//! capture, so they are looked for when the user asks, up to the next problem that is known.
 
 use std::io;
 use std::iter::successors;
@@ -9,8 +9,9 @@ use std::iter::successors;
 use kafkascope_index::scan::scan;
 use kafkascope_index::{MessageIndex, Step};
 use kafkascope_pipeline::{Part, Renderer, Report};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Verdict};
-use kafkascope_protocol::protocol::Plan;
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::Message;
 
 use super::messages::MessageList;
@@ -22,13 +23,13 @@ use super::worker::JobContext;
 pub(crate) struct ProblemJob {
     pub(crate) from: u64,
     pub(crate) step: Step,
-    /// The next problem that is known without decoding records.
+    /// The next problem that is known without decoding.
     pub(crate) known: Option<u64>,
     pub(crate) messages: MessageList,
 }
 
-/// The first message with malformed records before the known problem.
-pub(crate) fn find_in_records<'p>(
+/// The first message before the known problem whose row has a mark, or whose records are malformed.
+pub(crate) fn find_marked<'p>(
     index: &MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
     job: &ProblemJob,
@@ -37,27 +38,28 @@ pub(crate) fn find_in_records<'p>(
     let listed = successors(Some(job.from), |number| job.messages.next(*number, job.step)).skip(1);
     let numbers = listed.take_while(|number| Some(*number) != job.known);
     // Keys and values don't make a message malformed, so no registry needs to be asked.
-    let checker = RecordChecker(DecodeOptions { decoders: None, ..decoding });
-    let mut report = ProblemReport { checker, first: None };
+    let mut report = ProblemReport { index, decoding: DecodeOptions { decoders: None, ..decoding }, first: None };
     scan(index, numbers, &context.cancelled, &mut report, |progress| {
         context.report_progress(|| SearchReply::Progress(progress.done));
     });
     report.first
 }
 
-struct ProblemReport<'p> {
-    checker: RecordChecker<'p>,
+struct ProblemReport<'i, 'p> {
+    index: &'i MessageIndex<'p>,
+    decoding: DecodeOptions<'p>,
     first: Option<u64>,
 }
 
-impl<'p> Report<'p> for ProblemReport<'p> {
-    type Renderer = RecordChecker<'p>;
+impl<'i, 'p> Report<'p> for ProblemReport<'i, 'p> {
+    type Renderer = MarkFinder<'i, 'p>;
 
     fn renderer(&self) -> Self::Renderer {
-        self.checker
+        let summarizer = Summarizer::new(self.decoding.catalog).with_record_check(Some(self.decoding));
+        MarkFinder { index: self.index, summarizer }
     }
 
-    fn merge(&mut self, part: &mut FirstMalformed) -> io::Result<()> {
+    fn merge(&mut self, part: &mut FirstMarked) -> io::Result<()> {
         self.first = self.first.or(part.0.take());
         Ok(())
     }
@@ -68,28 +70,33 @@ impl<'p> Report<'p> for ProblemReport<'p> {
 }
 
 #[derive(Default)]
-struct FirstMalformed(Option<u64>);
+struct FirstMarked(Option<u64>);
 
-impl Part for FirstMalformed {
+impl Part for FirstMarked {
     fn size(&self) -> usize {
         0
     }
 }
 
-#[derive(Clone, Copy)]
-struct RecordChecker<'p>(DecodeOptions<'p>);
+struct MarkFinder<'i, 'p> {
+    index: &'i MessageIndex<'p>,
+    summarizer: Summarizer<'p>,
+}
 
-impl<'p> Renderer<'p> for RecordChecker<'p> {
-    type Part = FirstMalformed;
+impl<'p> Renderer<'p> for MarkFinder<'_, 'p> {
+    type Part = FirstMarked;
 
     fn message(
         &mut self,
         message: &Message<'_, 'p>,
-        part: &mut FirstMalformed,
-        _: &mut dyn FnMut(&mut FirstMalformed),
+        part: &mut FirstMarked,
+        _: &mut dyn FnMut(&mut FirstMarked),
     ) -> FaultSummary {
-        let is_wanted = part.0.is_none() && message.layout.body.is_some_and(Plan::has_records);
-        if is_wanted && Verdict::of_message(self.0, &message.layout, message.frame).is_malformed() {
+        if part.0.is_some() {
+            return FaultSummary::default();
+        }
+        let is_lost = message.side() == Side::Request && self.index.outcome(message.index).is_lost();
+        if is_lost || !self.summarizer.summarize(message).notes.is_empty() {
             part.0 = Some(message.index);
         }
         FaultSummary::default()

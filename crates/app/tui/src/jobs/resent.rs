@@ -41,6 +41,11 @@ impl Resent {
         self.requests.contains(&request)
     }
 
+    /// The requests that were found, in any order.
+    pub(crate) fn requests(&self) -> impl Iterator<Item = u64> {
+        self.requests.iter().copied()
+    }
+
     /// Drops the messages up to a number.
     pub(crate) fn forget(&mut self, last: u64) {
         self.requests.retain(|number| *number > last);

@@ -20,8 +20,14 @@ const INTERVAL: Duration = Duration::from_millis(4);
 /// Bytes of a field's text, which is more than any column has room for.
 const MAX_TEXT: usize = 1024;
 
-/// The numbers of messages, and the fields that are columns.
-pub(crate) type Job = (Vec<u64>, Option<Arc<FieldColumns>>);
+/// The rows to decode.
+pub(crate) struct Job {
+    pub(crate) numbers: Vec<u64>,
+    /// The fields that are columns.
+    pub(crate) columns: Option<Arc<FieldColumns>>,
+    /// Set if the filter asks for faults, so that a row shows those in its records.
+    pub(crate) record_check: Option<DecodeOptions<'static>>,
+}
 
 /// A row with short member ids.
 pub(crate) struct ListedRow {
@@ -36,14 +42,25 @@ pub(crate) struct ListedRow {
 pub(crate) struct Builder<'p> {
     short: RowBuilder<'p>,
     full: RowBuilder<'p>,
+    checks_records: bool,
     decoding: DecodeOptions<'p>,
     zone: Zone,
 }
 
 impl<'p> Builder<'p> {
     pub(crate) fn new(decoding: DecodeOptions<'p>, zone: Zone) -> Self {
+        Self::with_record_check(decoding, zone, None)
+    }
+
+    fn with_record_check(decoding: DecodeOptions<'p>, zone: Zone, record_check: Option<DecodeOptions<'p>>) -> Self {
         let short = RowBuilder::with_options(decoding).with_short_members().with_topic_ids(true);
-        Self { short, full: RowBuilder::with_options(decoding), decoding, zone }
+        Self {
+            short: short.with_record_check(record_check),
+            full: RowBuilder::with_options(decoding),
+            checks_records: record_check.is_some(),
+            decoding,
+            zone,
+        }
     }
 
     /// The row of a message, with the comments of the packets before it.
@@ -60,12 +77,15 @@ impl<'p> Builder<'p> {
 }
 
 /// Creates the rows of some messages.
-pub(crate) fn decode<'p>(
-    index: &MessageIndex<'p>,
-    builder: &mut Builder<'p>,
-    (numbers, columns): Job,
+pub(crate) fn decode(
+    index: &MessageIndex<'static>,
+    builder: &mut Builder<'static>,
+    Job { numbers, columns, record_check }: Job,
     context: &JobContext<'_, Vec<ListedRow>>,
 ) {
+    if builder.checks_records != record_check.is_some() {
+        *builder = Builder::with_record_check(builder.decoding, builder.zone.clone(), record_check);
+    }
     let mut buffer = MessageBuffer::default();
     let mut rows = Vec::new();
     let mut last_reply = context.now();
@@ -96,7 +116,7 @@ pub(crate) fn decode<'p>(
 fn texts<'p>(
     message: &Message<'_, 'p>,
     columns: &FieldColumns,
-    reader: &mut FieldReader<'_, 'p>,
+    reader: &mut FieldReader<'p>,
     index: &MessageIndex<'p>,
 ) -> Vec<String> {
     reader.read(message);

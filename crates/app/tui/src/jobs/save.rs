@@ -216,7 +216,8 @@ impl<'p> Saver<'_, 'p> {
         file: &mut Output,
         context: &Context<'_>,
     ) -> Result<(), String> {
-        let layout = TableLayout { table, format, fields: Vec::new(), sources: self.index.capture_names() };
+        let mut layout = TableLayout::new(table, format);
+        layout.sources = self.index.capture_names();
         match (table, &messages.subset) {
             (Table::Exchanges, _) => self.write_report(&self.whole_exchanges(messages), context, |input, options| {
                 exchanges::write_table(input, layout, options, file)

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use kafkascope_index::{MessageBuffer, Step};
 
-use super::{MONOCHROME, TestUi, capture, with_ui};
+use super::{MONOCHROME, TestUi, capture, root, with_ui};
 use crate::message::pattern::{Pattern, Spot};
 
 /// Runs a test with a copy of a capture that can be modified.
@@ -176,5 +176,41 @@ fn errors_are_visited() {
         ui.press("e");
         let selected = ui.app.message().view.as_ref().map(|view| view.message.name(view.tree.selected()));
         assert!(selected.is_some_and(|name| name.contains("ErrorCode")), "{}", ui.text());
+    });
+}
+
+#[test]
+fn the_key_for_problems_stops_at_every_row_with_a_mark() {
+    // Responses without their requests, truncated messages, and a request that isn't answered.
+    for path in [
+        "captures/44-java-txn-lost.pcap",
+        "tests/data/capture-files/responses-only.pcap",
+        "tests/data/malformed/malformed-request.pcap",
+    ] {
+        with_ui(&root().join(path), (160, 200), MONOCHROME, |ui| {
+            let text = ui.text();
+            let is_number = |word: &str| word.parse::<u64>().ok();
+            let marked =
+                text.lines().filter_map(|line| is_number(line.split_once('!')?.0.rsplit([' ', '│', '▶', '>']).next()?));
+            let marked: Vec<u64> = marked.filter(|number| *number > 1).collect();
+            assert!(!marked.is_empty(), "{path}:\n{text}");
+            let mut visited = Vec::new();
+            while !ui.notice().starts_with("no later") {
+                ui.press("e");
+                visited.push(ui.shown().message.envelope.index);
+            }
+            assert!(marked.iter().all(|number| visited.contains(number)), "{path}: {marked:?} in {visited:?}");
+        });
+    }
+}
+
+#[test]
+fn rows_that_are_selected_for_faults_in_records_show_them() {
+    with_ui(&root().join("tests/data/malformed/crc.pcap"), (200, 50), MONOCHROME, |ui| {
+        let marks = |ui: &TestUi| ui.text().matches("! fault at 0x0044").count();
+        assert_eq!(marks(ui), 0);
+        ui.press("f");
+        ui.enter("fault");
+        assert_eq!(marks(ui), 3, "{}", ui.text());
     });
 }

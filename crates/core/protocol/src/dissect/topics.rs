@@ -1,5 +1,6 @@
 //! The identity of topics, which messages give by name, by id (KIP-516) or both.
 
+mod brokers;
 mod clusters;
 mod history;
 mod table;
@@ -13,6 +14,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use foldhash::HashSet;
 use kafkascope_base::time::Time;
 
+pub use self::brokers::BrokerIdentity;
 pub use self::clusters::ClusterKey;
 pub use self::history::NameHistory;
 use self::table::Table;

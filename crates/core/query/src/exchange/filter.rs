@@ -73,7 +73,7 @@ impl<'f> ExchangeFilter<'f> {
     }
 
     fn conditions<T>(&self, exchange: &Exchange<T>) -> Conditions {
-        let facts = ExchangeFacts { is_unanswered: exchange.is_unanswered(), is_resent: exchange.resends.is_some() };
+        let facts = exchange.facts();
         let mut own = Conditions::default();
         for flag in &self.flags {
             own.evaluated |= flag.bit;

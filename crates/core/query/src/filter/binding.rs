@@ -73,17 +73,18 @@ impl Binding {
 
     /// Completes a tree with the conditions that its message meets. Those in `placed` were evaluated for each element.
     pub(super) fn finish(&self, tree: &mut Tree, conditions: &[Condition], met: u64, placed: u64) {
+        let is_counted = tree.is_counted;
         let counted = |node: &Node| {
             let wanted = match node.level {
                 Level::Topic => self.counts & !self.per_partition,
                 Level::Partition => self.per_partition,
                 Level::Other => 0,
             };
-            let wanted = if node.records > 0 { wanted & placed } else { 0 };
+            let wanted = if node.records > 0 || is_counted { wanted & placed } else { 0 };
             if wanted == 0 {
                 return 0;
             }
-            wanted & super::bits(conditions, |condition| condition.accepts_number(node.records.cast_signed()))
+            wanted & super::bits(conditions, |condition| condition.accepts_count(node.records.cast_signed()))
         };
         // A condition whose element isn't known applies to all of them. An offset may just have been compacted away.
         let whole = met & !(placed & (tree.met() | self.counts | self.offsets));

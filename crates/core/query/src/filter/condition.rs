@@ -12,6 +12,11 @@ impl Condition {
         self.accepts_range(number, number)
     }
 
+    /// A count of none is 0, but it doesn't meet the name of its field alone.
+    pub(super) fn accepts_count(&self, count: i64) -> bool {
+        (count > 0 || self.operator != Operator::Exists) && self.accepts_number(count)
+    }
+
     /// Whether a number from `first` to `last` is accepted.
     pub(super) fn accepts_range(&self, first: i64, last: i64) -> bool {
         let accepts = |expected: i64| match self.operator {
@@ -62,6 +67,11 @@ impl Condition {
         })
     }
 
+    /// Whether one of the values is a text.
+    pub fn has_text(&self) -> bool {
+        self.values.iter().any(|value| matches!(value, Value::Text(_)))
+    }
+
     /// Whether the condition is `= null`.
     pub(super) fn accepts_null(&self) -> bool {
         self.values.iter().any(|value| matches!(value, Value::Any(Pattern::Exact(text), _) if **text == *b"null"))
@@ -73,6 +83,7 @@ impl Condition {
 
     pub(super) fn accepts_address(&self, address: SocketAddr) -> bool {
         self.accepts(|value| matches!(value, Value::Address(range) if range.contains(address)))
+            || self.accepts_number(address.port().into())
     }
 
     /// Whether the text of the condition is in a line.

@@ -185,8 +185,10 @@ impl<'m, 'p> Contents<'m, 'p> {
         let evaluate =
             |evaluation: &mut Evaluation<'m, 'p>, number, condition: &Condition| match condition.field.getter() {
                 Getter::Path(path) => {
-                    if cursor.is_at(path, key) {
+                    let is_empty = is_length && matches!(value, Value::Int(0));
+                    if cursor.is_at(path, key) && !(is_empty && condition.operator == Operator::Exists) {
                         evaluation.note_any(number, member, value);
+                        evaluation.note_meaning(number, cursor, key);
                     }
                 }
                 Getter::Wireshark(wanted) => {
@@ -213,7 +215,8 @@ impl<'m, 'p> Contents<'m, 'p> {
                 | Getter::Envelope(_)
                 | Getter::Exchange(_)
                 | Getter::ErrorCodes
-                | Getter::Line => {}
+                | Getter::Line
+                | Getter::Summary => {}
             };
         self.evaluation.at_place((member, meaning), value, |evaluation| each(evaluation, evaluate));
     }
@@ -256,7 +259,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         }
         self.cursor.enter(&scope);
         match scope {
-            Scope::Array(member, _, Some(count @ 1..)) => self.value_of(None, member, Value::Int(count.into())),
+            Scope::Array(member, _, Some(count)) => self.value_of(None, member, Value::Int(count.into())),
             Scope::Array(member, _, None) => self.value_of(None, member, Value::NullStruct),
             _ => {}
         }

@@ -13,6 +13,8 @@ pub struct Elements {
     list: Vec<Element>,
     /// Position of the innermost struct that hasn't ended.
     open: Option<u32>,
+    /// The records of the message were counted, so an element without any has 0.
+    pub(super) is_counted: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -117,6 +119,8 @@ pub struct Tree {
     /// The message comes first, and each node after its parent.
     pub(super) nodes: Vec<Node>,
     children: HashMap<(usize, Child), usize>,
+    /// See [`Elements::is_counted`].
+    pub(super) is_counted: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -152,12 +156,13 @@ const ROOT: usize = 0;
 impl Tree {
     /// Merges elements. `on_topics` are the conditions on the field `topic`.
     pub(super) fn new<'e>(parts: impl IntoIterator<Item = &'e Elements>, on_topics: u64) -> Self {
-        let mut tree = Self { nodes: Vec::new(), children: HashMap::default() };
+        let mut tree = Self { nodes: Vec::new(), children: HashMap::default(), is_counted: false };
         tree.add(ROOT, Level::Other);
         // The node of each element.
         let mut nodes = Vec::new();
         for part in parts {
             nodes.clear();
+            tree.is_counted |= part.is_counted;
             for element in &part.list {
                 let parent = element.parent.and_then(|parent| nodes.get(parent as usize)).copied().unwrap_or(ROOT);
                 nodes.push(tree.merge(parent, element, on_topics));

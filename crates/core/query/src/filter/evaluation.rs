@@ -7,8 +7,10 @@ use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
 
 use super::Condition;
+use super::cursor::Cursor;
 use super::elements::{Elements, Kind};
 use super::field::Getter;
+use super::meanings::Meanings;
 use super::role::{BatchRole, Candidate, Reading, Role, Topic, topic_in};
 use super::topic::Topics;
 use crate::filter;
@@ -95,6 +97,8 @@ pub(super) struct Evaluation<'m, 'p> {
     counting: Option<u8>,
     /// Name of the client library.
     software: Vec<u8>,
+    /// If this is set, no condition stays met. Instead, each field that meets one is added here.
+    pub(super) meanings: Option<Meanings>,
 }
 
 impl<'m, 'p> Evaluation<'m, 'p> {
@@ -118,6 +122,7 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             records: None,
             counting: None,
             software: Vec::new(),
+            meanings: None,
         }
     }
 
@@ -182,12 +187,17 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         self.end();
     }
 
-    /// Evaluates conditions that depend on all values of a field.
-    pub(super) fn finish(&mut self) {
-        let Some(records) = self.records.map(u64::cast_signed) else { return };
+    /// Evaluates conditions that depend on all values of a field. `may_have_records` says that the message has none if
+    /// none were found.
+    pub(super) fn finish(&mut self, may_have_records: bool) {
+        if self.records.is_none() && !may_have_records {
+            return;
+        }
+        self.elements.is_counted = true;
+        let records = self.records.unwrap_or(0).cast_signed();
         for (number, condition) in (0..).zip(self.conditions) {
             if condition.field == filter::Field::Records {
-                self.note(number, records > 0, |condition| condition.accepts_number(records));
+                self.note(number, true, |condition| condition.accepts_count(records));
             }
         }
     }
@@ -235,6 +245,17 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             Value::Withheld(_) | Value::Records(Some(_)) => condition.operator == filter::Operator::Exists,
             Value::String(None) | Value::Bytes(None) | Value::Records(None) | Value::NullStruct => true,
         });
+    }
+
+    /// If [`Evaluation::meanings`] are wanted, adds the field at the cursor if it has just met a condition.
+    #[inline]
+    pub(super) fn note_meaning(&mut self, number: u8, cursor: &Cursor<'_>, key: Option<&str>) {
+        if let Some(meanings) = &mut self.meanings
+            && self.met & 1 << number != 0
+        {
+            self.met &= !(1 << number);
+            meanings.add(cursor.keys().iter().copied().chain(key));
+        }
     }
 
     /// Evaluates a condition on a field of Wireshark.
@@ -366,7 +387,7 @@ impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
             FieldValue::Array(None) if role == Role::Any => Value::NullStruct,
             FieldValue::Array(count) => {
                 let count = i64::from(count.unwrap_or(0));
-                self.note(number, role == Role::Any && count > 0, |condition| condition.accepts_number(count));
+                self.note(number, role == Role::Any, |condition| condition.accepts_count(count));
                 return;
             }
         };

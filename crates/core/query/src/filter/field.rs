@@ -11,8 +11,11 @@ pub(super) mod wireshark;
 
 use kafkascope_protocol::protocol::{self, Catalog, Meaning};
 
+pub(super) use self::definitions::SASL_TOKEN;
 pub use self::definitions::{FIELDS, Field};
-pub use self::getter::{AppliesTo, BatchValue, Ends, EnvelopeGetter, ExchangeFacts, Extent, Getter, RecordGetter};
+pub use self::getter::{
+    AppliesTo, BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, Getter, RecordGetter, UNKNOWN,
+};
 use super::role::{Candidate, Role};
 
 /// Type of a field's values.
@@ -25,8 +28,12 @@ pub enum FieldType {
     Size,
     /// Nanoseconds, with units such as `ms`.
     Duration,
+    /// A duration whose numbers are milliseconds.
+    DurationInMilliseconds,
     /// A point in time or a time of day.
     Time,
+    /// A point in time as nanoseconds since 1970.
+    EpochNanoseconds,
     Text,
     /// The name or id of a topic.
     Topic,
@@ -34,10 +41,16 @@ pub enum FieldType {
     Side,
     /// A name or key.
     Api,
+    /// An API that is printed as its key.
+    ApiKey,
     /// A code of an enumeration, by name or number.
     Code(&'static str),
     /// An IP address, network or port.
     Address,
+    /// Only the IP address of an end of a connection.
+    Host,
+    /// Only the port of an end of a connection.
+    Port,
     /// An integer in a message, which may be a code with a name.
     Integer,
     /// An integer in a message that is a time in milliseconds.
@@ -66,12 +79,42 @@ pub enum Source {
 }
 
 /// What the parser, the help and completion know about a field with a name.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct FieldInfo {
     pub name: &'static str,
+    /// Other names.
+    pub also: &'static [&'static str],
+    /// Other names that are plain words, so that they are no condition by themselves.
+    pub headings: &'static [&'static str],
+    pub forms: &'static [Form],
     pub field: Field,
     pub ty: FieldType,
     pub about: &'static str,
+}
+
+/// Names that give the value of a field another type or unit.
+#[derive(Debug)]
+pub struct Form {
+    pub ty: FieldType,
+    pub names: &'static [&'static str],
+}
+
+impl FieldInfo {
+    /// All names but the main one.
+    pub fn other_names(&self) -> impl Iterator<Item = &'static str> + use<> {
+        let of_forms = self.forms.iter().flat_map(|form| form.names);
+        of_forms.chain(self.also).chain(self.headings).copied()
+    }
+
+    /// The field as one of its names has it: the name of a form replaces the main name and the type.
+    fn named(&self, name: &str) -> Option<Self> {
+        let has_name = |names: &[&str]| names.iter().any(|own| own.eq_ignore_ascii_case(name));
+        if has_name(&[self.name]) || has_name(self.also) || has_name(self.headings) {
+            return Some(self.clone());
+        }
+        let form = self.forms.iter().find(|form| has_name(form.names))?;
+        Some(Self { name: form.names.first()?, ty: form.ty, ..self.clone() })
+    }
 }
 
 /// A field of Wireshark.
@@ -90,20 +133,18 @@ impl WiresharkField {
     }
 }
 
-/// Other names of fields.
-static ALIASES: &str = include_str!("../../data/filter-aliases.tsv");
-
-/// Finds a field by its name or an alias, ignoring case. For a field of Wireshark, it is the closest of ours.
-pub fn find(name: &str) -> Option<&'static FieldInfo> {
+/// Finds a field by any of its names, ignoring case. For a field of Wireshark, it is the closest of ours.
+pub fn find(name: &str) -> Option<FieldInfo> {
     if let Some(field) = wireshark::find(name) {
-        return FIELDS.iter().find(|info| Some(&info.field) == field.own.as_ref());
+        return FIELDS.iter().find(|info| Some(&info.field) == field.own.as_ref()).cloned();
     }
-    let name = aliases().find(|(alias, _)| alias.eq_ignore_ascii_case(name)).map_or(name, |(_, name)| name);
-    FIELDS.iter().find(|info| info.name.eq_ignore_ascii_case(name))
+    FIELDS.iter().find_map(|info| info.named(name))
 }
 
-fn aliases() -> impl Iterator<Item = (&'static str, &'static str)> {
-    ALIASES.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('\t'))
+/// Like [`find`], for a word without an operator, where plain words are text.
+pub(super) fn find_alone(word: &str) -> Option<FieldInfo> {
+    let is_heading = |info: &FieldInfo| info.headings.iter().any(|heading| heading.eq_ignore_ascii_case(word));
+    find(word).filter(|info| !is_heading(info) && info.field != Field::Summary)
 }
 
 /// Returns the name of the filter field for a message field that names a topic, group, transaction or producer.
@@ -135,7 +176,8 @@ impl Field {
             | Getter::Faults
             | Getter::Record(_)
             | Getter::Path(_)
-            | Getter::Line => Source::Body,
+            | Getter::Line
+            | Getter::Summary => Source::Body,
             Getter::Wireshark(field) => field.source(),
         }
     }
@@ -152,7 +194,8 @@ impl Field {
             | Getter::ErrorCodes
             | Getter::Faults
             | Getter::SaslUser
-            | Getter::Line => false,
+            | Getter::Line
+            | Getter::Summary => false,
         }
     }
 
@@ -168,13 +211,46 @@ impl Field {
             | Getter::Faults
             | Getter::SaslUser
             | Getter::Record(_)
-            | Getter::Line => None,
+            | Getter::Line
+            | Getter::Summary => None,
         }
     }
 
     /// The field itself or, for a field of Wireshark, the one of ours that stands in for it.
     pub fn own(&self) -> &Self {
         if let Self::Wireshark(WiresharkField { own: Some(own), .. }) = self { own } else { self }
+    }
+
+    /// Whether one message can have several values of the field, apart from the rare requests about several groups.
+    pub fn is_repeated(&self, catalog: &Catalog) -> bool {
+        match self.getter() {
+            Getter::Envelope(getter) => matches!(getter, EnvelopeGetter::Packets | EnvelopeGetter::BothAddresses),
+            Getter::Path(path) => paths::is_repeated(path, catalog),
+            _ => self.extent().is_within_message(),
+        }
+    }
+
+    /// Whether its values may differ if the capture isn't read ahead. Names of topics also choose the decoders of records.
+    pub fn depends_on_names(&self) -> bool {
+        use Field::{Fault, Header, Line, Path, Summary, Topic, Wireshark};
+        self.is_proven_late() || matches!(self, Topic | Line | Summary | Fault | Header(_) | Path(_) | Wireshark(_))
+    }
+
+    /// Whether a value from a part of the capture may be wrong, because a later message can contradict it.
+    pub fn is_proven_late(&self) -> bool {
+        matches!(self, Self::Cluster | Self::BrokerId | Self::BrokerName)
+    }
+
+    /// What a capture needs for the field to have values, if most captures can lack that.
+    pub fn requirement(&self) -> Option<&'static str> {
+        match self {
+            Self::BrokerId | Self::BrokerName => Some("a broker is only known if a Metadata response proves it"),
+            Self::Pid | Self::Process | Self::Pod => {
+                Some("processes are only known if ptcpdump, rustnet, PKTAP or etl2pcapng has recorded them")
+            }
+            Self::ClientHostName | Self::BrokerHostName => Some("see also broker_name and client_id"),
+            _ => None,
+        }
     }
 
     /// Whether the field separates a message that a proxy forwarded from the one that the proxy received.

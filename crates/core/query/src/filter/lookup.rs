@@ -10,6 +10,9 @@ use super::wireshark::hints;
 
 /// Like [`field`], with all fields of Wireshark that have values.
 pub fn column(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
+    if name.eq_ignore_ascii_case("key") {
+        return Err("key is ambiguous: use api, or records.key".to_owned());
+    }
     match wireshark::find(name) {
         Some(field) if field.is_whole_message() || field.ty == FieldType::Flag => {
             Err(format!("{name} only works in filters; for the bytes of messages, use `kafkascope show --format hex`"))
@@ -22,7 +25,7 @@ pub fn column(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), Strin
 /// The error suggests a similar name.
 pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String> {
     if let Some(info) = field::find(name) {
-        return Ok((info.field.clone(), info.ty));
+        return Ok((info.field, info.ty));
     }
     if let Some(field) = wireshark::find(name) {
         return match field.kind {
@@ -44,7 +47,9 @@ pub fn field(name: &str, catalog: &Catalog) -> Result<(Field, FieldType), String
         return Err(problem);
     }
     let last = name.rsplit('.').next().unwrap_or(name);
-    let named = field::FIELDS.iter().map(|info| info.name).chain(["records.key", "records.value", "records.timestamp"]);
+    let of_forms = field::FIELDS.iter().flat_map(|info| info.forms).filter_map(|form| form.names.first().copied());
+    let of_records = ["records.key", "records.value", "records.timestamp"];
+    let named = field::FIELDS.iter().map(|info| info.name).chain(of_forms).chain(of_records);
     let mut hint = did_you_mean(name, named.filter(|other| other.contains('.') == name.contains('.')));
     if hint.is_empty() {
         hint = did_you_mean(last, field::paths::all_keys(catalog).iter().map(String::as_str));
@@ -62,7 +67,20 @@ pub(super) fn path(name: &str, catalog: &Catalog) -> Option<Field> {
     {
         return Some(Field::Header(header.into()));
     }
-    path_in_record(name, catalog).or_else(|| path_in_message(name, catalog)).map(Field::Path)
+    let path = path_in_record(name, catalog).or_else(|| path_in_message(name, catalog));
+    path.or_else(|| path_in_message(&camel_case(name), catalog)).map(Field::Path)
+}
+
+/// Tables write `base_offset` for the `baseOffset` of messages.
+fn camel_case(name: &str) -> String {
+    let mut words = name.split('_');
+    let mut camel = words.next().unwrap_or_default().to_owned();
+    for word in words {
+        let mut letters = word.chars();
+        camel.extend(letters.next().map(|first| first.to_ascii_uppercase()));
+        camel.extend(letters);
+    }
+    camel
 }
 
 /// Parses a path into the key or value of a record. Their names are the user's, so any of them is accepted.

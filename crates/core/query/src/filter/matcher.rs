@@ -1,7 +1,7 @@
 //! Evaluates filters on messages, in stages from cheap to expensive.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use kafkascope_protocol::dissect::{DecodeOptions, Visitor, dissect};
 use kafkascope_protocol::select::PlanMap;
@@ -9,7 +9,8 @@ use kafkascope_traffic::conversation::Message;
 
 use super::contents::Contents;
 use super::evaluation::{Evaluation, Program};
-use super::field::{Ends, EnvelopeGetter, Getter};
+use super::field::{Ends, EnvelopeGetter, Getter, UNKNOWN};
+use super::meanings::Meanings;
 use super::record_reader::{self, Decoding};
 use super::topic::Topics;
 use super::wireshark::bytes;
@@ -42,10 +43,12 @@ struct Stages {
     places: u64,
     /// The conditions in `body` that search the bytes of the message.
     bytes: u64,
+    /// The conditions in `body` on faults.
+    faults: u64,
     line: u64,
 }
 
-/// Shared by all threads, to explain why nothing matched.
+/// Shared by all threads, to explain what has matched, or why nothing has.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     has_matched: AtomicBool,
@@ -53,12 +56,13 @@ pub(super) struct Findings {
     present: AtomicU64,
     /// Conditions that weren't evaluated for all messages, because others already decided the result.
     skipped: AtomicU64,
+    meanings: Mutex<Meanings>,
 }
 
 impl<'p> Matcher<'p> {
     /// Creates a matcher. Secrets are compared only if `decoding` shows them.
     pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
-        let line = filter.conditions_on(&Field::Line);
+        let line = filter.conditions_on(&Field::Line) | filter.conditions_on(&Field::Summary);
         let body = filter.conditions_from(Source::Subject)
             | filter.conditions_from(Source::Body)
             | filter.conditions_from(Source::Connection);
@@ -71,13 +75,14 @@ impl<'p> Matcher<'p> {
             places: filter.bits(|condition| condition.field.extent().is_place()),
             bytes: filter
                 .bits(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message())),
+            faults: filter.conditions_on(&Field::Fault),
             line,
         };
         Self {
+            rows: RowBuilder::with_options(decoding).with_record_check(filter.record_check(decoding)),
             filter,
             decoding,
             programs: Default::default(),
-            rows: RowBuilder::with_options(decoding),
             stages,
             findings: Arc::default(),
             added: (0, 0),
@@ -93,11 +98,23 @@ impl<'p> Matcher<'p> {
     /// A matcher for [`Filter::for_records`].
     #[must_use]
     pub fn for_records(self) -> Self {
-        Self::new(Arc::new(Filter::clone(&self.filter).for_records()), self.decoding)
+        let filter = Arc::new(Filter::clone(&self.filter).for_records());
+        Self { findings: self.findings, ..Self::new(filter, self.decoding) }
     }
 
     pub fn filter(&self) -> &Filter {
         &self.filter
+    }
+
+    /// See [`Filter::record_check`].
+    pub fn record_check(&self) -> Option<DecodeOptions<'p>> {
+        self.filter.record_check(self.decoding)
+    }
+
+    /// Whether the filter asks for faults, and a message has one.
+    #[inline]
+    pub fn finds_fault(&mut self, message: &Message<'_, 'p>) -> bool {
+        self.stages.faults != 0 && self.evaluate(message, self.stages.faults).met != 0
     }
 
     /// Evaluates the conditions that don't need the body, which is cheap.
@@ -121,6 +138,12 @@ impl<'p> Matcher<'p> {
         match getter {
             EnvelopeGetter::Flag(get) => get(message),
             EnvelopeGetter::TimeSpent(get) if condition.operator == Operator::Exists => get(message) > Some(0),
+            EnvelopeGetter::Named { name, .. }
+                if condition.has_text()
+                    && condition.accepts_text(name(message, self.decoding.catalog).unwrap_or(UNKNOWN).as_bytes()) =>
+            {
+                true
+            }
             EnvelopeGetter::Number(get)
             | EnvelopeGetter::TimeSpent(get)
             | EnvelopeGetter::Named { number: get, .. } => {
@@ -169,8 +192,35 @@ impl<'p> Matcher<'p> {
         });
         if matches {
             self.note_match();
+            self.note_meanings(message, conditions.met);
         }
         matches
+    }
+
+    /// Notes which fields meet those of some conditions whose names can mean several.
+    #[inline]
+    fn note_meanings(&self, message: &Message<'_, 'p>, conditions: u64) {
+        if conditions & self.filter.ambiguous != 0 {
+            self.find_meanings(message, conditions & self.filter.ambiguous);
+        }
+    }
+
+    #[cold]
+    fn find_meanings(&self, message: &Message<'_, 'p>, wanted: u64) {
+        let internal_only = wanted & self.filter.in_contents == 0;
+        // Without decoders, no key or value is counted as undecodable a second time.
+        let decoding = DecodeOptions { internal_only, decoders: None, ..self.decoding.with_topics(message.topics) };
+        let mut evaluation = Evaluation::new(&self.filter.conditions, decoding, Topics::of(message), wanted, 0);
+        evaluation.meanings = Some(Meanings::default());
+        let mut contents = Contents::new(evaluation);
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut contents);
+        let found = contents.evaluation.meanings.unwrap_or_default();
+        self.findings.meanings.lock().unwrap_or_else(PoisonError::into_inner).merge(found);
+    }
+
+    /// Says which fields have matched the names that can mean several. Call it after all other threads have finished.
+    pub fn notes_on_meanings(&self) -> Vec<String> {
+        self.findings.meanings.lock().unwrap_or_else(PoisonError::into_inner).notes()
     }
 
     /// Notes that something has matched, so that there is nothing to explain.
@@ -189,6 +239,9 @@ impl<'p> Matcher<'p> {
             known = known | self.evaluate(message, stage & !known.evaluated & !rows.contents);
         }
         self.skip(known);
+        if self.filter.ambiguous != 0 && self.filter.expression.evaluate(rows.loosen(known)) != Some(false) {
+            self.note_meanings(message, known.met | rows.contents);
+        }
         known
     }
 
@@ -221,7 +274,9 @@ impl<'p> Matcher<'p> {
     /// half of its exchange.
     pub fn all(&mut self, message: &Message<'_, 'p>) -> (Conditions, Elements) {
         let Stages { envelope, body, line, .. } = self.stages;
-        self.with_elements(message, envelope | body | line)
+        let (conditions, elements) = self.with_elements(message, envelope | body | line);
+        self.note_meanings(message, conditions.met);
+        (conditions, elements)
     }
 
     /// Evaluates the wanted conditions, and finds the elements that meet those of them that are bound.
@@ -244,9 +299,14 @@ impl<'p> Matcher<'p> {
             met |= self.decode(message, wanted & self.stages.body, placed);
         }
         if wanted & self.stages.line != 0 {
-            let line = self.rows.row(message).searchable();
-            let contains = |condition: &Condition| condition.field == Field::Line && condition.is_in(&line);
-            met |= self.filter.bits(contains) & wanted;
+            let row = self.rows.row(message);
+            let line = row.searchable();
+            let is_met = |condition: &Condition| match condition.field {
+                Field::Line => condition.is_in(&line),
+                Field::Summary => condition.accepts_text(row.whole_summary().as_bytes()),
+                _ => false,
+            };
+            met |= self.filter.bits(is_met) & wanted;
         }
         Conditions { evaluated: wanted, met }
     }
@@ -272,7 +332,7 @@ impl<'p> Matcher<'p> {
             }
             if program.selected & wanted != 0 {
                 program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
-                evaluation.finish();
+                evaluation.finish(plan.has_records() && message.missing == 0);
             }
         }
         if stages.topics & evaluation.open() != 0
@@ -326,12 +386,13 @@ impl<'p> Matcher<'p> {
             .map(|(_, condition)| condition.field.to_string())
             .collect();
         names.dedup();
-        Some(match names.as_slice() {
-            [] if !self.filter.searched.is_empty() => {
-                "no message matches the filter; to search in records, use records.value contains TEXT".to_owned()
-            }
-            [] => "no message matches the filter".to_owned(),
-            _ => format!("no message matches the filter; none has the field {}", names.join(" or ")),
-        })
+        let mut text = "no message matches the filter".to_owned();
+        if !names.is_empty() {
+            text.extend(["; none has the field ", &names.join(" or ")]);
+        }
+        if let Some(requirement) = self.filter.conditions.iter().find_map(|condition| condition.field.requirement()) {
+            text.extend(["; ", requirement]);
+        }
+        Some(text)
     }
 }

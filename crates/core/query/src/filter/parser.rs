@@ -10,6 +10,8 @@
 //! Wireshark's `eq`, `ne`, `lt`, `le`, `gt`, `ge` and `~` work with all fields. An address with a port, such as
 //! `10.0.0.7:9092`, is a condition by itself.
 
+mod columns;
+
 use std::mem;
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -26,12 +28,12 @@ use nom::{IResult, Parser as _};
 
 use super::binding::Binding;
 use super::field::wireshark::{self, Kind};
-use super::field::{self, Field, FieldType, WiresharkField};
+use super::field::{self, Field, FieldType, WiresharkField, paths};
 use super::key::KeyMeaning;
 use super::value::{Names, Pattern, Value, convert};
 use super::wireshark::hints;
 use super::words::{self, After, is_lookalike};
-use super::{Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup};
+use super::{Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup, near};
 use crate::zone::Zone;
 
 /// Characters that end a word, apart from spaces.
@@ -65,6 +67,15 @@ enum Comparison {
 }
 
 impl Token<'_> {
+    /// The text of a value.
+    fn text(&self) -> Option<&str> {
+        match self {
+            Self::Word(word) => Some(word),
+            Self::Quoted(text) => Some(text),
+            _ => None,
+        }
+    }
+
     /// The comparison that the token stands for after a field. Elsewhere, Wireshark's `eq` and `lt` are plain words.
     fn comparison(&self) -> Option<Comparison> {
         Some(match self {
@@ -101,6 +112,7 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         searched: Vec::new(),
         notes: Vec::new(),
         keys: Vec::new(),
+        near: Vec::new(),
     };
     let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
     if parser.peek().is_some() {
@@ -112,6 +124,8 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         expression,
         conditions: parser.conditions,
         in_contents: 0,
+        ambiguous: 0,
+        near: parser.near,
         searched: parser.searched,
         notes: parser.notes,
         keys: parser.keys,
@@ -119,14 +133,17 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         zone: zone.clone(),
     };
     filter.in_contents = filter.bits(|condition| condition.field.is_in_contents(catalog));
+    filter.ambiguous =
+        filter.bits(|condition| matches!(&condition.field, Field::Path(path) if paths::is_ambiguous(path, catalog)));
     Ok(filter)
 }
 
 /// Whether a text compares a field, so that it is a filter itself.
 fn has_comparison(text: &str) -> bool {
     tokens(text).unwrap_or_default().array_windows().any(|[(name, _), (operator, _)]| {
-        let is_field =
-            |name: &str| field::find(name).is_some() || wireshark::find(name).is_some() || name.starts_with("records.");
+        let is_field = |name: &str| {
+            field::find_alone(name).is_some() || wireshark::find(name).is_some() || name.starts_with("records.")
+        };
         matches!((name, operator), (Token::Word(name), Token::Compare(_)) if is_field(name))
     }) && text.contains(['=', '<', '>', '{', '≠', '≤', '≥'])
 }
@@ -263,6 +280,7 @@ struct Parser<'t> {
     searched: Vec<String>,
     notes: Vec<String>,
     keys: Vec<KeyMeaning>,
+    near: Vec<(Range<usize>, String)>,
 }
 
 impl<'t> Parser<'t> {
@@ -353,7 +371,7 @@ impl<'t> Parser<'t> {
                 }
                 Some(comparison) => {
                     self.next += 1;
-                    self.comparison(word, place, comparison)?
+                    self.column_comparison(word, place, comparison)?
                 }
                 _ => self.bare_word(word, place)?,
             },
@@ -450,6 +468,10 @@ impl<'t> Parser<'t> {
             }
             None => lookup::field(name, self.names.catalog).map_err(|message| self.error_at(place.clone(), message))?,
         };
+        // Tables have counts where filters have flags.
+        if ty == FieldType::Flag && comparison == Comparison::Is(Operator::Greater) && self.accept(&Token::Word("0")) {
+            return self.presence(field, place);
+        }
         let operator = if let Comparison::Is(operator) | Comparison::IsNot(operator) = comparison {
             operator
         } else {
@@ -457,7 +479,7 @@ impl<'t> Parser<'t> {
         };
         if !foreign.map_or(ty.allows(operator), |foreign| foreign.allows(operator)) {
             let hint = match ty {
-                FieldType::Address => "; use = with a network such as 10.0.0.0/8",
+                FieldType::Address | FieldType::Host => "; use = with a network such as 10.0.0.0/8",
                 FieldType::Text | FieldType::Topic => "; use contains or matches",
                 _ => "",
             };
@@ -490,7 +512,11 @@ impl<'t> Parser<'t> {
                 _ => return Err(self.error_at(self.place(self.next - 1), "expected true or false".to_owned())),
             }
         } else {
+            let text = self.peek_text().unwrap_or_default().to_owned();
             values = self.value(name, ty, operator)?;
+            if !is_negated && foreign.is_none() {
+                self.add_near(place.start, near::of_comparison(name, &field, operator, &text));
+            }
         }
         let is_zero = |value: &Value| matches!(value, Value::Number(0));
         if field == Field::Error && operator == Operator::Equal && values.iter().any(is_zero) {
@@ -593,7 +619,9 @@ impl<'t> Parser<'t> {
         let mut literal = self.literal()?;
         let units = match ty {
             FieldType::Size => Some(SIZES),
-            FieldType::Duration | FieldType::Milliseconds | FieldType::Time => Some(DURATIONS),
+            FieldType::Duration | FieldType::DurationInMilliseconds | FieldType::Milliseconds | FieldType::Time => {
+                Some(DURATIONS)
+            }
             _ => None,
         };
         // A unit, or a smaller amount: `1 min 30 s`.
@@ -622,13 +650,21 @@ impl<'t> Parser<'t> {
 
     /// The text of a value.
     fn literal(&mut self) -> Result<String, FilterError> {
-        let text = match self.peek() {
-            Some(Token::Word(word)) => (*word).to_owned(),
-            Some(Token::Quoted(text)) => text.clone(),
-            _ => return Err(self.error("expected a value; quote it if it has special characters".to_owned())),
+        let Some(text) = self.peek_text().map(str::to_owned) else {
+            return Err(self.error("expected a value; quote it if it has special characters".to_owned()));
         };
         self.next += 1;
         Ok(text)
+    }
+
+    fn peek_text(&self) -> Option<&str> {
+        self.peek()?.text()
+    }
+
+    /// Keeps candidates for the condition that starts at a position, and has just been read.
+    fn add_near(&mut self, start: usize, conditions: Vec<String>) {
+        let place = start..self.place(self.next - 1).end;
+        self.near.extend(conditions.into_iter().map(|condition| (place.clone(), condition)));
     }
 
     /// A word on its own: a field that is present, a direction, an API, or text.
@@ -671,20 +707,20 @@ impl<'t> Parser<'t> {
             // Simple words such as `key` are more likely text.
             _ if word.contains(|letter: char| letter == '.' || letter.is_uppercase())
                 && word.starts_with(|letter: char| !letter.is_uppercase())
-                && field::find(word).is_none()
+                && field::find_alone(word).is_none()
                 && let Some(field) = lookup::path(word, self.names.catalog) =>
             {
                 self.after = After::Field(word);
                 Condition { field, operator: Operator::Exists, values: Vec::new() }
             }
-            _ => match (field::find(&lower), self.names.catalog.api_by_name(word)) {
+            _ => match (field::find_alone(&lower), self.names.catalog.api_by_name(word)) {
                 (Some(info), _) => {
                     let is_flag = info.ty == FieldType::Flag || info.field == Field::Error;
                     self.after = if is_flag { After::Flag } else { After::Field(word) };
-                    Condition { field: info.field.clone(), operator: Operator::Exists, values: Vec::new() }
+                    Condition { field: info.field, operator: Operator::Exists, values: Vec::new() }
                 }
                 _ if let Some((name, _)) = word.split_once([':', '~'])
-                    && field::find(name).is_some() =>
+                    && field::find_alone(name).is_some() =>
                 {
                     return Err(self.error_at(place, format!("use {name}=…, or quote the text")));
                 }
@@ -707,6 +743,7 @@ impl<'t> Parser<'t> {
 
     /// Text anywhere in the line of a message.
     fn line(&mut self, text: &str, place: Range<usize>) -> Result<Expression, FilterError> {
+        self.add_near(place.start, near::of_text(text));
         // Lines are compared in lower case.
         let values = vec![Value::Text(Pattern::Exact(text.to_lowercase().into_bytes().into()))];
         self.condition(Condition { field: Field::Line, operator: Operator::Contains, values }, place)
@@ -724,42 +761,6 @@ impl<'t> Parser<'t> {
 /// Combines operands, unless there is only one.
 fn joined(mut operands: Vec<Expression>, join: fn(Vec<Expression>) -> Expression) -> Expression {
     if operands.len() == 1 { operands.remove(0) } else { join(operands) }
-}
-
-impl FieldType {
-    pub(super) fn allows(self, operator: Operator) -> bool {
-        match operator {
-            Operator::Exists | Operator::Equal => true,
-            _ if operator.is_ordering() => {
-                matches!(
-                    self,
-                    Self::Number
-                        | Self::Size
-                        | Self::Duration
-                        | Self::Time
-                        | Self::Code(_)
-                        | Self::Integer
-                        | Self::Milliseconds
-                        | Self::Timestamp
-                        | Self::Any
-                        | Self::Datum
-                )
-            }
-            _ => {
-                matches!(
-                    self,
-                    Self::Text
-                        | Self::Topic
-                        | Self::Api
-                        | Self::Code(_)
-                        | Self::Integer
-                        | Self::Timestamp
-                        | Self::Any
-                        | Self::Datum
-                )
-            }
-        }
-    }
 }
 
 #[cfg(test)]

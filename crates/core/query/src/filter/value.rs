@@ -10,7 +10,7 @@ use kafkascope_protocol::protocol::Catalog;
 use regex::bytes::{Regex, RegexBuilder};
 
 use super::Operator;
-use super::field::FieldType;
+use super::field::{FieldType, SASL_TOKEN, UNKNOWN};
 use super::time::TimeRange;
 use crate::zone::Zone;
 
@@ -54,6 +54,30 @@ pub(super) struct Names<'c> {
     pub(super) catalog: &'c Catalog,
     /// Time zone of the times.
     pub(super) zone: &'c Zone,
+}
+
+impl FieldType {
+    /// Whether its values can be compared in this way.
+    pub(super) fn allows(self, operator: Operator) -> bool {
+        let (is_ordered, has_text) = match self {
+            Self::Flag | Self::Side | Self::Address | Self::Host => (false, false),
+            Self::Text | Self::Topic | Self::Api => (false, true),
+            Self::Number
+            | Self::Port
+            | Self::Size
+            | Self::Duration
+            | Self::DurationInMilliseconds
+            | Self::Time
+            | Self::EpochNanoseconds
+            | Self::Milliseconds => (true, false),
+            Self::ApiKey | Self::Code(_) | Self::Integer | Self::Timestamp | Self::Any | Self::Datum => (true, true),
+        };
+        match operator {
+            Operator::Exists | Operator::Equal => true,
+            Operator::Less | Operator::LessOrEqual | Operator::Greater | Operator::GreaterOrEqual => is_ordered,
+            Operator::Contains | Operator::Matches => has_text,
+        }
+    }
 }
 
 impl Pattern {
@@ -153,10 +177,16 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             one(SIZES.parse(text, Some(1)).map(Value::Number).or(number()), "expected a size such as 500 or 20kB")
         }
         FieldType::Duration => {
-            // A record from the future has a negative age.
-            let (sign, length) = text.strip_prefix('-').map_or((1, text), |length| (-1, length));
-            let time = DURATIONS.parse(length, (length == "0").then_some(1)).map(|time| Value::Number(sign * time));
-            one(time, "expected a duration with a unit, such as 100ms or 2s")
+            one(DURATIONS.parse(text, None).map(Value::Number), "expected a duration with a unit, such as 100ms or 2s")
+        }
+        FieldType::DurationInMilliseconds => {
+            one(DURATIONS.parse(text, Some(Time::MILLISECOND)).map(Value::Number), "expected a number of milliseconds")
+        }
+        FieldType::EpochNanoseconds => {
+            let nanoseconds = integer(text).filter(|nanoseconds| *nanoseconds >= 0);
+            let time =
+                nanoseconds.and_then(|all| TimeRange::parse(&Time::from_nanoseconds(all).to_string(), names.zone));
+            one(time.map(Value::Time), "expected nanoseconds since 1970")
         }
         FieldType::Time => one(
             TimeRange::parse(text, names.zone).map(Value::Time),
@@ -169,9 +199,20 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
         },
         FieldType::Address => one(
             AddressRange::parse(text).map(Value::Address),
-            "expected an address such as 10.0.0.7, 10.0.0.7:9092, :9092 or 10.0.0.0/8; client ids are in client_id",
+            "expected an address such as 10.0.0.7, 10.0.0.7:9092, :9092 or 10.0.0.0/8; names are in client_id and broker_name",
         ),
-        FieldType::Api => {
+        FieldType::Host => one(
+            AddressRange::parse(text).filter(|range| range.port.is_none()).map(Value::Address),
+            "expected an address such as 10.0.0.7 or 10.0.0.0/8",
+        ),
+        FieldType::Port => one(
+            text.trim_start_matches(':').parse::<u16>().ok().map(|port| Value::Number(port.into())),
+            "expected a port",
+        ),
+        FieldType::Api | FieldType::ApiKey => {
+            if let Some(name) = [SASL_TOKEN, UNKNOWN].into_iter().find(|name| name.eq_ignore_ascii_case(text)) {
+                return Ok(vec![Value::Text(Pattern::Exact(name.as_bytes().into()))]);
+            }
             let apis = names.catalog.apis();
             let keys = apis.iter().map(|api| (i64::from(api.key.0), api.name.as_str()));
             codes(text, operator, keys, "API")

@@ -1,6 +1,7 @@
 //! Counts the faults of a message, and the bytes that weren't decoded.
 
-use kafkascope_protocol::dissect::{Fault, Part, Span, Visitor};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, Part, Span, Visitor, dissect};
+use kafkascope_traffic::conversation::Message;
 
 /// What is wrong with the bytes of a message.
 #[derive(Debug, Default)]
@@ -24,6 +25,29 @@ impl Anomalies {
         self.is_incomplete = false;
         self.trailing = 0;
         self.undecoded = 0;
+    }
+
+    /// Counts the faults again, with those in records.
+    #[cold]
+    pub(super) fn check_records<'p>(&mut self, options: DecodeOptions<'p>, message: &Message<'_, 'p>) {
+        self.fault.clear();
+        self.faults = 0;
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut RecordCheck { options, anomalies: self });
+    }
+}
+
+struct RecordCheck<'a, 'p> {
+    options: DecodeOptions<'p>,
+    anomalies: &'a mut Anomalies,
+}
+
+impl<'p> Visitor<'p> for RecordCheck<'_, 'p> {
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.options)
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        self.anomalies.fault(fault);
     }
 }
 

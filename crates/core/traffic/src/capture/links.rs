@@ -7,17 +7,22 @@ use super::{LinkType, SkipReason};
 
 /// Strips Apple's PKTAP header, version 1 or 2. Returns the link type of the frame after it.
 pub(super) fn pktap(bytes: &[u8]) -> Result<(LinkType, &[u8]), SkipReason> {
-    const VERSION_2: u32 = 0x0008_0000;
     const PACKET: u32 = 1;
 
-    let [first, second, third, .., flags] = ByteOrder::Little.words::<10>(bytes).ok_or(SkipReason::InvalidHeaders)?;
+    let [first, second, third, ..] = ByteOrder::Little.words::<10>(bytes).ok_or(SkipReason::InvalidHeaders)?;
     let (length, min_length, link) = match second {
-        _ if flags & VERSION_2 != 0 => (first & 0xff, 40, second >> 16),
+        _ if is_pktap_version_2(bytes) => (first & 0xff, 40, second >> 16),
         PACKET => (first, 108, third),
         _ => return Err(SkipReason::NotTcp),
     };
     let frame = bytes.get(length as usize..).filter(|_| length >= min_length);
     u16::try_from(link).ok().map(LinkType).zip(frame).ok_or(SkipReason::InvalidHeaders)
+}
+
+/// Both versions have their flags at the same offset.
+pub(super) fn is_pktap_version_2(header: &[u8]) -> bool {
+    const VERSION_2: u32 = 0x0008_0000;
+    ByteOrder::Little.words::<10>(header).is_some_and(|[.., flags]| flags & VERSION_2 != 0)
 }
 
 /// Finds the IP packet among the attributes of a message from Linux's packet filter.

@@ -8,7 +8,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 use foldhash::HashMap;
 
-use super::{Extras, StreamNumbers};
+use super::{Extras, Processes, StreamNumbers};
 
 /// Maximum number of hosts, and of interfaces.
 const MAX_NAMES: usize = 65_536;
@@ -40,6 +40,7 @@ struct Shared {
     extras: AtomicU8,
     names: RwLock<Tables>,
     streams: Arc<StreamNumbers>,
+    processes: Processes,
 }
 
 #[derive(Debug, Default)]
@@ -107,6 +108,11 @@ impl Names {
     /// What Wireshark calls the connections that were read so far.
     pub fn streams(&self) -> &Arc<StreamNumbers> {
         &self.shared.streams
+    }
+
+    /// The processes of the connections that were read so far.
+    pub fn processes(&self) -> &Processes {
+        &self.shared.processes
     }
 
     /// Number of hosts with a name so far.

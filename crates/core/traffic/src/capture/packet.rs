@@ -153,6 +153,12 @@ impl<'a> Packet<'a> {
         Self { number: 0, time, interface: 0, link, data, place, original_length, comments, secrets: &[] }
     }
 
+    /// Whether it has a place for its process: options, or Apple's header.
+    #[inline]
+    pub(crate) fn may_name_process(&self) -> bool {
+        !self.comments.options.options.is_empty() || matches!(self.link, LinkType::PKTAP | LinkType::USER2)
+    }
+
     /// Position of the packet's comments, if it has any.
     pub fn comments_at(&self) -> Option<CommentsAt> {
         self.comments.clone().next()?;
@@ -166,6 +172,15 @@ impl<'a> Comments<'a> {
     pub(super) fn new(options: &'a [u8], order: ByteOrder, offset: u64) -> Self {
         let options = Options { options, order };
         Self { options, offset }
+    }
+
+    /// Whether the flags beside the comments say that the capturing host has received the packet.
+    pub(super) fn is_inbound(&self) -> bool {
+        const FLAGS: u16 = 2;
+        const DIRECTION: u32 = 0b11;
+        const INBOUND: u32 = 0b01;
+        let flags = self.options.clone().find(|(code, _)| *code == FLAGS);
+        flags.and_then(|(_, value)| self.options.order.words(value)).is_some_and(|[flags]| flags & DIRECTION == INBOUND)
     }
 }
 

@@ -9,6 +9,7 @@ mod ties;
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{ClusterKey, MessageLayout, TopicNames};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
@@ -40,6 +41,7 @@ pub(super) struct Attachment {
 pub(super) struct Sighting<'a, 'p> {
     pub(super) layout: &'a MessageLayout<'p>,
     pub(super) frame: &'a [u8],
+    pub(super) time: Time,
     pub(super) connection: u64,
     pub(super) server: SocketAddr,
     pub(super) host: IpAddr,

@@ -23,12 +23,13 @@ use self::misframed::may_follow;
 use self::responses::{EarlyResponse, LastResponse};
 use self::secrets::Preceding;
 use self::stray::has_second_size;
+use super::brokers::LeaderTrials;
 use super::buffers::{MIN_SHARED, SharedBuffer};
 use super::client_id::{ClientIds, StoredId};
 use super::clusters::Attachment;
 use super::context::ConnectionContext;
 use super::detect::Detection;
-use super::in_flight::{InFlightRequest, InFlightRequests};
+use super::in_flight::{InFlightRequest, InFlightRequests, Unpairable};
 use super::message::{Envelope, Message, MessageKind, Unanswered};
 use super::search::{Found, Search};
 use super::shared::{MessageSink, Shared};
@@ -55,6 +56,8 @@ pub(super) struct KafkaConnection {
     context: ConnectionContext,
     client_ids: ClientIds,
     attachment: Attachment,
+    leader_trials: LeaderTrials,
+    unpairable: Vec<Unpairable>,
     /// Whether the last request that could have a replica id was that of a broker or controller.
     is_replica: bool,
     /// Whether the streams are complete from their first byte.
@@ -210,6 +213,8 @@ impl KafkaConnection {
             context: ConnectionContext::default(),
             client_ids: ClientIds::default(),
             attachment: Attachment::default(),
+            leader_trials: LeaderTrials::default(),
+            unpairable: Vec::new(),
             is_replica: false,
             has_start,
             first_request: FirstRequest::Awaited,
@@ -507,6 +512,10 @@ impl KafkaConnection {
         let until = |sent: Time| end.first.map(|first| first.time).filter(|closed| *closed >= sent).unwrap_or(until);
         while let Some((request, reason, time)) = self.in_flight.give_up(reason, until) {
             shared.unanswered(self.connection.id, request, reason, time);
+        }
+        for request in self.unpairable.drain(..) {
+            let reason = if request.is_cut { Unanswered::NotCaptured } else { reason };
+            shared.unanswered(self.connection.id, request.index, reason, until(request.time));
         }
         self.remove_holds(shared);
         shared.end_connection(self.connection.id);

@@ -87,6 +87,16 @@ pub(super) struct InFlightRequest {
     pub(super) is_skipped: bool,
 }
 
+/// A request without a correlation id, so that no response can be paired with it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Unpairable {
+    /// Message number.
+    pub(super) index: u64,
+    pub(super) time: Time,
+    /// The capture lacks the header. The broker has got it, and may have answered.
+    pub(super) is_cut: bool,
+}
+
 /// What determines the layout of a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Call {

@@ -7,12 +7,14 @@ use std::ops::{Deref, Range};
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{ClientId, ClusterKey, Framed, Marks, MessageLayout, TopicList, TopicNames};
+use kafkascope_protocol::dissect::{
+    BrokerIdentity, ClientId, ClusterKey, Framed, Marks, MessageLayout, TopicList, TopicNames,
+};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
 use super::timing::{Timing, Wait};
 use super::{Chunk, SharedBuffer};
-use crate::capture::Names;
+use crate::capture::{Names, Process};
 use crate::stream::{ConnectionId, Tls};
 
 /// A request or response, borrowed from the buffers of its connection.
@@ -264,6 +266,19 @@ impl<'a> Message<'a, '_> {
     /// The id of that cluster, if the capture has it.
     pub fn cluster_id(&self) -> Option<Arc<[u8]>> {
         self.topics.cluster_id(self.cluster())
+    }
+
+    /// The node id and advertised host of its broker. Finding them takes a pass over the capture.
+    pub fn broker_identity(&self) -> BrokerIdentity {
+        self.topics.broker(self.broker)
+    }
+
+    /// The process that the capturing tool has recorded for its connection: the client, or in a capture of the broker's
+    /// host the broker.
+    pub fn process(&self) -> Option<Arc<Process>> {
+        let processes = self.names.processes();
+        let packet = *self.packets.last()?;
+        processes.of(self.client, self.broker, packet).or_else(|| processes.of(self.broker, self.client, packet))
     }
 
     /// Request or response.

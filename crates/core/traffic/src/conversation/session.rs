@@ -351,6 +351,9 @@ impl DynamicReader<'_, '_> {
             } else {
                 self.payloads.empty += u64::from(segment.payload.is_empty());
             }
+            if segment.syn || packet.may_name_process() {
+                self.streams.sink().sink().shared.names.processes().add(packet, segment);
+            }
             self.reassembler.push_captured(segment, Some(packet), &mut self.streams);
         } else if outcome == Err(SkipReason::NotTcp) {
             if let Some(quoted) = quoted_segment(packet) {

@@ -12,6 +12,7 @@ use kafkascope_protocol::dissect::{NameHistory, TopicNames};
 use kafkascope_protocol::protocol::{Catalog, Side};
 
 use self::order::Order;
+use super::brokers::BrokerLearner;
 use super::buffers::{Buffers, SharedBuffer};
 use super::clusters::ClusterLearner;
 use super::connection_event::{ConnectionEvent, ConnectionEventKind, TLS};
@@ -148,6 +149,7 @@ pub(super) struct Shared<'p, S: ?Sized> {
     pub(super) names: Names,
     pub(super) topic_learner: TopicLearner,
     pub(super) cluster_learner: ClusterLearner,
+    pub(super) broker_learner: BrokerLearner,
     /// Replaces both learners once the whole capture has been read ahead.
     pub(super) history: Option<NameHistory>,
     /// See [`MessageReader::only_learn_names`](super::MessageReader::only_learn_names).
@@ -196,6 +198,7 @@ impl<'p, S: ?Sized> Shared<'p, S> {
             names: Names::default(),
             topic_learner: TopicLearner::default(),
             cluster_learner: ClusterLearner::default(),
+            broker_learner: BrokerLearner::default(),
             history: None,
             only_learns_names: false,
             picker: Picker::default(),

@@ -8,7 +8,7 @@ use kafkascope_pipeline::{LARGE, Part};
 use kafkascope_query::exchange::{Exchange, Listed};
 
 use super::Summarized;
-use crate::tables::{CellRef, Rows, StoredCell, TableLayout, TableWriter};
+use crate::tables::{CellRef, Rows, Source, StoredCell, TableLayout, TableWriter};
 
 pub(super) struct ExchangeTable {
     pub(super) layout: Arc<TableLayout>,
@@ -38,19 +38,20 @@ impl ExchangeTable {
 /// value, it is that of the request.
 fn cells<'e>(exchange: &'e Exchange<Summarized>, layout: &'e TableLayout) -> impl Iterator<Item = StoredCell<'e>> {
     let [request, response] = [exchange.request(), exchange.response()].map(|half| half.map(|half| &half.cells));
-    let columns = layout.table.columns();
+    let columns = &layout.columns;
     let cell = move |column: usize| {
         let own = request.map_or(StoredCell::Plain(CellRef::Null), |request| request.get(column));
         if !matches!(own, StoredCell::Plain(CellRef::Null | CellRef::Texts([]))) {
             return own;
         }
-        let of_exchange = match columns.get(column).map(|column| column.name) {
-            Some("outcome") if exchange.request.is_none() => CellRef::Text(exchange.instead_of_request().into()),
-            Some("outcome") => CellRef::Text(exchange.outcome.name().into()),
-            Some("resends") => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
+        let of_exchange = match columns.get(column).map(|column| &column.source) {
+            Some(Source::Outcome) if exchange.request.is_none() => CellRef::Text(exchange.instead_of_request().into()),
+            Some(Source::Outcome) => CellRef::Text(exchange.outcome.name().into()),
+            Some(Source::Exchange(get)) => CellRef::Flag(get(exchange.facts())),
+            Some(Source::Resends) => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
             _ => return response.map_or(own, |response| response.get(column)),
         };
         StoredCell::Plain(of_exchange)
     };
-    (0..columns.len() + layout.fields.len()).map(cell)
+    (0..columns.len()).map(cell)
 }

@@ -1,4 +1,4 @@
-//! The values of a message as text, with a cell for each field.
+//! The values of a message, with a cell for each field.
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use kafkascope_base::text::display_text;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{exact_milliseconds, integer};
+use kafkascope_document::Cell;
 use kafkascope_query::zone::Zone;
 
 use super::key::Atom;
@@ -13,6 +14,8 @@ use super::key::Atom;
 #[derive(Debug)]
 pub(super) struct Cells {
     pub(super) texts: Vec<String>,
+    /// If these are wanted, they get the values with their types, and the texts stay empty.
+    pub(super) typed: Option<Vec<Vec<Cell>>>,
     /// The fields that have a value, as bits. It may be null.
     filled: u64,
     /// The fields that come in two forms, such as the name and the id of a topic. Only the first one in a node counts.
@@ -26,11 +29,12 @@ pub(super) struct Cells {
 
 impl Cells {
     pub(super) fn new(count: usize, twofold: u64, limit: usize, zone: Zone) -> Self {
-        Self { texts: vec![String::new(); count], filled: 0, twofold, limit, zone, separator: ',' }
+        Self { texts: vec![String::new(); count], typed: None, filled: 0, twofold, limit, zone, separator: ',' }
     }
 
     pub(super) fn clear(&mut self) {
         self.texts.iter_mut().for_each(String::clear);
+        self.typed.iter_mut().flatten().for_each(Vec::clear);
         self.filled = 0;
     }
 
@@ -43,6 +47,9 @@ impl Cells {
             return;
         }
         *in_node |= bit;
+        if let Some(values) = self.typed.as_mut().and_then(|typed| typed.get_mut(field)) {
+            return values.push(atom.to_cell());
+        }
         // Null keeps its place, so that the values of several fields can be paired.
         if self.filled & bit != 0 {
             text.push(self.separator);

@@ -1,14 +1,19 @@
 //! Any fields of filters as columns: all of their values in each message.
 
+use std::sync::Arc;
+
 use kafkascope_base::time::Time;
+use kafkascope_document::Cell;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{Field, Source, lookup, record};
+use kafkascope_query::row::RowBuilder;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
 use super::cells::Cells;
 use super::dimension::{Dimension, Grouping, Origin};
+use super::key::Atom;
 use super::nest::Nest;
 use super::reader;
 
@@ -16,9 +21,9 @@ use super::reader;
 const MAX_COLUMNS: usize = 64;
 
 /// The fields to show.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct FieldColumns {
-    grouping: Grouping,
+    grouping: Arc<Grouping>,
     /// The name of each column as typed, and its dimension. Several names can stand for one field.
     columns: Vec<(String, usize)>,
 }
@@ -32,7 +37,9 @@ impl FieldColumns {
         for name in names.iter().map(|name| name.trim()) {
             let new = dimension(name, catalog)?;
             let is_same = |known: &Dimension| {
-                known.field == new.field || matches!(known.origin, Origin::Part(_)) && known.origin == new.origin
+                // Only the envelope has values whose type depends on the name.
+                known.field == new.field && (known.ty == new.ty || new.origin != Origin::Envelope)
+                    || matches!(known.origin, Origin::Part(_)) && known.origin == new.origin
             };
             let position = dimensions.iter().position(is_same);
             columns.push((name.to_owned(), position.unwrap_or(dimensions.len())));
@@ -40,11 +47,12 @@ impl FieldColumns {
                 dimensions.push(new);
             }
         }
-        Ok(Self { grouping: Grouping { lists: true, ..Grouping::of(dimensions, catalog) }, columns })
+        Ok(Self { grouping: Arc::new(Grouping { lists: true, ..Grouping::of(dimensions, catalog) }), columns })
     }
 
-    pub fn has(&self, field: &Field) -> bool {
-        self.grouping.dimensions.iter().any(|dimension| dimension.field == *field)
+    /// The field of each column.
+    pub fn fields(&self) -> impl Iterator<Item = &Field> {
+        self.columns.iter().filter_map(|(_, at)| Some(&self.grouping.dimensions.get(*at)?.field))
     }
 
     pub fn names(&self) -> impl Iterator<Item = &str> {
@@ -59,9 +67,6 @@ impl FieldColumns {
 }
 
 fn dimension(name: &str, catalog: &Catalog) -> Result<Dimension, String> {
-    if name.eq_ignore_ascii_case("key") {
-        return Err("key is ambiguous: use api, or records.key".to_owned());
-    }
     let (field, ty) = lookup::column(name, catalog)?;
     let mut dimension = Dimension::of(field, ty)?;
     match &dimension.field {
@@ -76,18 +81,20 @@ fn dimension(name: &str, catalog: &Catalog) -> Result<Dimension, String> {
 
 /// Reads the values of columns on one thread.
 #[derive(Debug)]
-pub struct FieldReader<'c, 'p> {
-    columns: &'c FieldColumns,
+pub struct FieldReader<'p> {
+    columns: FieldColumns,
+    /// The dimension of the field `summary`, and what writes it.
+    summaries: Option<(usize, Box<RowBuilder<'p>>)>,
     decoding: DecodeOptions<'p>,
     /// Time of the first packet.
     start: Time,
     nest: Nest,
 }
 
-impl<'c, 'p> FieldReader<'c, 'p> {
+impl<'p> FieldReader<'p> {
     /// A text that has reached `limit` bytes is incomplete.
     pub fn new(
-        columns: &'c FieldColumns,
+        columns: &FieldColumns,
         decoding: DecodeOptions<'p>,
         (start, zone): (Time, &Zone),
         limit: usize,
@@ -99,7 +106,25 @@ impl<'c, 'p> FieldReader<'c, 'p> {
         };
         let twofold = dimensions.iter().rev().fold(0, |bits, dimension| bits << 1 | u64::from(is_twofold(dimension)));
         let nest = Nest::listing(Cells::new(dimensions.len(), twofold, limit, zone.clone()));
-        Self { columns, decoding, start, nest }
+        let summary = dimensions.iter().position(|dimension| dimension.field == Field::Summary);
+        let summaries = summary.map(|dimension| (dimension, Box::new(RowBuilder::with_options(decoding))));
+        Self { columns: columns.clone(), summaries, decoding, start, nest }
+    }
+
+    /// Fills [`FieldReader::values`] instead of [`FieldReader::texts`].
+    #[must_use]
+    pub(crate) fn typed(mut self) -> Self {
+        if let Some(cells) = &mut self.nest.cells {
+            cells.typed = Some(vec![Vec::new(); cells.texts.len()]);
+        }
+        self
+    }
+
+    /// See [`RowBuilder::with_record_check`].
+    #[must_use]
+    pub(crate) fn with_record_check(mut self, check: Option<DecodeOptions<'p>>) -> Self {
+        self.summaries = self.summaries.map(|(dimension, rows)| (dimension, Box::new(rows.with_record_check(check))));
+        self
     }
 
     /// Separates values by tabs. Unlike commas, these are escaped in the values themselves.
@@ -113,7 +138,20 @@ impl<'c, 'p> FieldReader<'c, 'p> {
 
     /// Reads the values that a message has itself.
     pub fn read(&mut self, message: &Message<'_, 'p>) -> FaultSummary {
-        reader::list(&self.columns.grouping, message, (self.decoding, self.start), &mut self.nest)
+        let faults = reader::list(&self.columns.grouping, message, (self.decoding, self.start), &mut self.nest);
+        if let (Some((dimension, rows)), Some(cells)) = (&mut self.summaries, &mut self.nest.cells) {
+            let summary = rows.row(message).whole_summary();
+            if !summary.is_empty() {
+                cells.add(*dimension, Atom::text(&summary), &mut 0);
+            }
+        }
+        faults
+    }
+
+    /// The values that the last message has in a column.
+    pub(crate) fn values(&self, column: usize) -> &[Cell] {
+        let values = || self.nest.cells.as_ref()?.typed.as_ref()?.get(self.columns.columns.get(column)?.1);
+        values().map_or(&[], Vec::as_slice)
     }
 
     /// The text of each column for the last message: its values, escaped and separated by commas.

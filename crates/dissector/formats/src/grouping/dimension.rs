@@ -5,7 +5,7 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::select::FieldPath;
 use kafkascope_protocol::values::framing::RecordPart;
 use kafkascope_query::filter::datum::Target;
-use kafkascope_query::filter::{Extent, Field, FieldType, Getter, Source, lookup, record};
+use kafkascope_query::filter::{Extent, Field, FieldType, Getter, Source, find_field, lookup, record};
 
 use super::measure::Measure;
 
@@ -51,7 +51,6 @@ pub(super) struct Dimension {
 pub(super) enum Origin {
     /// The interval that the message falls into, with its length in nanoseconds.
     Interval(i64),
-    Host,
     Envelope,
     Body,
     /// A whole key or value.
@@ -158,13 +157,23 @@ impl Dimension {
 
     fn parse(name: &str, catalog: &Catalog) -> Result<Self, String> {
         let (field, ty) = match name.to_ascii_lowercase().as_str() {
-            "host" => return Ok(Self::new("host", Field::Client, FieldType::Address, Origin::Host)),
+            "host" => return Ok(Self::new("host", Field::Client, FieldType::Host, Origin::Envelope)),
             // As in the table of clients.
             "client" => (Field::ClientId, FieldType::Text),
             "key" => return Err("key is ambiguous: group by api, or by records.key".to_owned()),
+            // Scripts read the results of these under the main name.
+            "apikey" => (Field::Api, FieldType::Api),
+            "latencyms" => (Field::Latency, FieldType::Duration),
             _ => lookup::field(name, catalog)?,
         };
-        Self::of(field, ty)
+        if field == Field::Summary {
+            return Err("summaries hardly repeat; to count what does, use `kafkascope list --fold`".to_owned());
+        }
+        let mut dimension = Self::of(field, ty)?;
+        if let Some(form) = find_field(name).filter(|info| info.ty == ty && info.field.to_string() != info.name) {
+            form.name.clone_into(&mut dimension.name);
+        }
+        Ok(dimension)
     }
 
     pub(super) fn of(field: Field, ty: FieldType) -> Result<Self, String> {
@@ -182,7 +191,8 @@ impl Dimension {
             | Getter::Faults
             | Getter::SaslUser
             | Getter::Wireshark(_)
-            | Getter::Line => Origin::Body,
+            | Getter::Line
+            | Getter::Summary => Origin::Body,
         };
         // Rows have a column `records` of their own.
         let name = if field.to_string() == "records" { "records_per_message".to_owned() } else { field.to_string() };

@@ -53,6 +53,16 @@ impl<'a> Atom<'a> {
         text.parse().ok().map(Self::Int).or_else(|| float().map(Self::Float)).unwrap_or(Self::Text(digits))
     }
 
+    /// The value for a table. Unlike a key, it keeps all of a long text.
+    pub(super) fn to_cell(self) -> Cell {
+        if let Self::Text(bytes) = self {
+            return str::from_utf8(bytes).map_or_else(|_| Cell::text(&hex(bytes)), Cell::text);
+        }
+        let mut value = Vec::new();
+        self.write(&mut value);
+        cell(&value)
+    }
+
     #[inline]
     pub(super) fn write(self, out: &mut Vec<u8>) {
         let mut put = |tag: u8, first: &[u8], second: &[u8]| {
@@ -144,16 +154,21 @@ fn text(bytes: &[u8]) -> String {
         Err(error) if !hash.is_empty() && error.error_len().is_none() => {
             start.utf8_chunks().map(|chunk| chunk.valid()).collect()
         }
-        Err(_) => start.iter().fold("0x".to_owned(), |mut text, byte| {
-            // Writing to a string can't fail.
-            let _ = write!(text, "{byte:02x}");
-            text
-        }),
+        Err(_) => hex(start),
     };
     if !hash.is_empty() {
         text.push('…');
     }
     text
+}
+
+/// Bytes that are no text.
+pub(crate) fn hex(bytes: &[u8]) -> String {
+    bytes.iter().fold("0x".to_owned(), |mut text, byte| {
+        // Writing to a string can't fail.
+        let _ = write!(text, "{byte:02x}");
+        text
+    })
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 
 use kafkascope_render::json::{integer, string};
 
-use super::schema::{Getter, Row};
+use super::row::Row;
 use super::{CellRef, TableFormat, TableLayout};
 use crate::rows::{write_csv, write_json};
 
@@ -13,9 +13,9 @@ pub(crate) struct LineWriter {
     is_json: bool,
     /// What comes before the value of each column.
     labels: Vec<Vec<u8>>,
-    /// The last row without the values that vary, and for each of these its position there and how to read it.
+    /// The last row without the values that vary, and for each of these its position there and its column.
     common: Vec<u8>,
-    gaps: Vec<(usize, Getter)>,
+    gaps: Vec<(usize, usize)>,
 }
 
 impl LineWriter {
@@ -31,7 +31,7 @@ impl LineWriter {
         };
         Self {
             is_json,
-            labels: layout.columns().enumerate().map(label).collect(),
+            labels: layout.headings().enumerate().map(label).collect(),
             common: Vec::new(),
             gaps: Vec::new(),
         }
@@ -44,20 +44,22 @@ impl LineWriter {
             common.clear();
             gaps.clear();
             // A row with a whole message may be large, and isn't needed again.
-            let target = if row.table.splits_messages() { &mut *common } else { &mut *out };
-            for (column, label) in labels.iter().enumerate() {
+            let target = if row.layout.table.splits_messages() { &mut *common } else { &mut *out };
+            for (number, (column, label)) in row.layout.columns.iter().zip(&*labels).enumerate() {
                 target.extend_from_slice(label);
-                match row.varying(column) {
-                    Some(get) => gaps.push((target.len(), get)),
-                    None => write_cell(target, *is_json, &row.cell(column)),
+                if column.varies(row.is_plain) {
+                    gaps.push((target.len(), number));
+                } else {
+                    write_cell(target, *is_json, &row.cell(column));
                 }
             }
             target.extend(is_json.then_some(b'}'));
         }
         let mut copied = 0;
-        for (position, get) in gaps.iter() {
+        for (position, number) in gaps.iter() {
+            let Some(column) = row.layout.columns.get(*number) else { continue };
             out.extend_from_slice(common.get(copied..*position).unwrap_or_default());
-            write_cell(out, *is_json, &get(row));
+            write_cell(out, *is_json, &row.cell(column));
             copied = *position;
         }
         out.extend_from_slice(common.get(copied..).unwrap_or_default());

@@ -5,19 +5,23 @@ use std::sync::{Arc, LazyLock};
 
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::dev_assert;
-use kafkascope_document::Cell;
+use kafkascope_base::time::Time;
 use kafkascope_pipeline::Rows;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::records::{self, Batch, Decoding, Found, Record};
-use kafkascope_render::fields::{FieldReader, FieldRow};
+use kafkascope_query::zone::Zone;
+use kafkascope_render::fields::{self, FieldRow};
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::ConnectionId;
 use memchr::memmem::Finder;
 
+use super::added::{Added, AddedValue};
+use super::column::Source;
 use super::message::{ReferenceReader, References};
-use super::schema::{Addresses, Row, Table};
-use super::{StoredRow, TableLayout, json_path};
+use super::row::{Addresses, Row};
+use super::{StoredRow, Table, TableLayout, json_path};
+use crate::grouping::FieldReader;
 use crate::ndjson::NdjsonWriter;
 
 /// Connections whose names are cached.
@@ -29,7 +33,12 @@ pub(crate) struct RowReader<'p> {
     decoding: DecodeOptions<'p>,
     references: ReferenceReader<'p>,
     json: NdjsonWriter<'p>,
-    leaves: FieldReader,
+    /// A column is named by a path in the JSON of the message.
+    needs_json: bool,
+    /// A column has its body, or what is found by decoding all of that.
+    needs_body: bool,
+    fields: Option<FieldReader<'p>>,
+    leaves: fields::FieldReader,
     repairer: Repairer,
     /// The message as a line of JSON.
     line: Vec<u8>,
@@ -37,23 +46,41 @@ pub(crate) struct RowReader<'p> {
 }
 
 impl<'p> RowReader<'p> {
+    /// A reader for a table in which no column depends on the start of the capture or on the time zone.
     pub(crate) fn new(layout: Arc<TableLayout>, decoding: DecodeOptions<'p>) -> Self {
+        Self::with_clock(layout, decoding, (Time::default(), &Zone::utc()))
+    }
+
+    /// `clock` has the time of the first packet, and the time zone.
+    pub(super) fn with_clock(layout: Arc<TableLayout>, decoding: DecodeOptions<'p>, clock: (Time, &Zone)) -> Self {
         // Exchanges have no keys or values unless a column asks for them, so nothing there counts as undecoded.
-        let has_no_values = layout.table == Table::Exchanges && layout.fields.is_empty();
+        let has_no_values = layout.table == Table::Exchanges && layout.added.is_empty();
         let decoding = if has_no_values { DecodeOptions { decoders: None, ..decoding } } else { decoding };
         Self {
+            needs_json: layout.added.iter().any(|added| matches!(added, Added::Json(_))),
+            needs_body: layout.columns.iter().any(|column| matches!(column.source, Source::Decoded(_))),
+            fields: layout
+                .fields
+                .as_ref()
+                .map(|columns| FieldReader::new(columns, decoding, clock, usize::MAX).typed()),
             layout,
             decoding,
             references: ReferenceReader::new(decoding.catalog),
             json: NdjsonWriter::new(decoding).without_repairs(),
-            leaves: FieldReader::default(),
+            leaves: fields::FieldReader::default(),
             repairer: Repairer::default(),
             line: Vec::new(),
             connections: HashMap::new(),
         }
     }
 
-    /// The values of a message in the table of exchanges.
+    /// See [`FieldReader::with_record_check`].
+    #[must_use]
+    pub(crate) fn with_record_check(self, check: Option<DecodeOptions<'p>>) -> Self {
+        Self { fields: self.fields.map(|fields| fields.with_record_check(check)), ..self }
+    }
+
+    /// The values of a message, for a row that is completed later.
     pub(crate) fn stored(&mut self, message: &Message<'_, 'p>) -> (StoredRow, FaultSummary) {
         let mut stored = StoredRow::default();
         let faults = self.read(message, Rows::default(), &mut |row| stored = StoredRow::new(row));
@@ -69,12 +96,24 @@ impl<'p> RowReader<'p> {
         rows: Rows<'_>,
         add: &mut dyn FnMut(&Row<'_, 'p>),
     ) -> FaultSummary {
-        let Self { layout, decoding, references, json, leaves, repairer, line, connections } = self;
-        let mut faults = FaultSummary::default();
+        let Self {
+            layout,
+            decoding,
+            references,
+            json,
+            needs_json,
+            needs_body,
+            fields,
+            leaves,
+            repairer,
+            line,
+            connections,
+        } = self;
+        let mut faults = fields.as_mut().map(|fields| fields.read(message)).unwrap_or_default();
         line.clear();
-        if !layout.fields.is_empty() {
+        if *needs_json {
             faults = json.message(line, message);
-        } else if !layout.table.splits_messages() {
+        } else if *needs_body {
             line.push(b'{');
             faults = json.rest(line, message, None, &mut |_| ());
         }
@@ -83,16 +122,12 @@ impl<'p> RowReader<'p> {
         }
         let connection = connections.entry(message.connection).or_insert_with(|| Addresses::of(message));
         let source = message.chunks.last().map_or(0, |chunk| chunk.place.capture);
-        let client_id = message.client_id().map(|id| id.text(decoding.show_secrets));
-        let fields: Vec<Cell> = layout
-            .fields
-            .iter()
-            .map(|field| if layout.table.takes(field.side, message) { field.read(line) } else { Cell::Null })
-            .collect();
+        let added: Vec<AddedValue> =
+            layout.added.iter().map(|added| added.read(line, fields.as_ref(), layout.format)).collect();
         let mut row = Row {
+            layout,
             message,
-            catalog: decoding.catalog,
-            client_id: client_id.as_deref(),
+            decoding,
             source: layout.sources.get(usize::from(source)).map(|name| &**name),
             connection,
             references: &References::default(),
@@ -106,8 +141,7 @@ impl<'p> RowReader<'p> {
             tallies: &[],
             continues_last: false,
             is_plain: false,
-            table: layout.table,
-            fields: &fields,
+            added: &added,
         };
         if layout.table == Table::Fields {
             let decoding = decoding.with_topics(message.topics);
@@ -132,6 +166,10 @@ impl<'p> RowReader<'p> {
                 }
                 _ => {}
             });
+        }
+        if !*needs_body {
+            add(&row);
+            return faults;
         }
         let body = body(line);
         row.references = references.read(message);

@@ -7,9 +7,11 @@ use kafkascope_base::dev_assert;
 use kafkascope_document::CellRef;
 use kafkascope_pipeline::LARGE;
 
-use super::schema::Row;
+use super::added::AddedValue;
+use super::column::{Column, Source};
+use super::row::Row;
 
-/// The values of a message in the table of exchanges.
+/// The values of a message whose row also needs those of other messages.
 #[derive(Debug, Default)]
 pub(crate) struct StoredRow {
     cells: Vec<Stored>,
@@ -17,6 +19,7 @@ pub(crate) struct StoredRow {
     text: String,
     large_body: Option<Box<SharedText>>,
     topics: Vec<Arc<str>>,
+    pub(super) added: Vec<AddedValue>,
 }
 
 /// A value of a stored row.
@@ -61,6 +64,8 @@ enum Stored {
     Text(u32, u32),
     LargeBody,
     Topics,
+    /// A position in [`StoredRow::added`].
+    Added(u32),
 }
 
 /// Bytes of all texts but the body, in most rows.
@@ -79,7 +84,7 @@ impl StoredRow {
         let body_length = if start.is_some() { 0 } else { body.len() };
         let mut text = String::with_capacity(TYPICAL_TEXT + body_length);
         let mut topics = Vec::new();
-        let store = |cell| match cell {
+        let mut store = |cell| match cell {
             CellRef::Flag(flag) => Stored::Flag(flag),
             CellRef::Int(number) => Stored::Int(number),
             CellRef::Float(number) => Stored::Float(number),
@@ -94,11 +99,17 @@ impl StoredRow {
                 Stored::Topics
             }
             other => {
-                dev_assert!(other == CellRef::Null, "exchanges have no such column");
+                dev_assert!(other == CellRef::Null, "messages have no such column");
                 Stored::Null
             }
         };
-        Self { cells: row.cells().map(store).collect(), text, large_body, topics }
+        let cell = |column: &Column| match column.source {
+            _ if !column.takes(row.message) => Stored::Null,
+            Source::Added(position) => Stored::Added(position as u32),
+            _ => store(row.cell(column)),
+        };
+        let cells = row.layout.columns.iter().map(cell).collect();
+        Self { cells, text, large_body, topics, added: row.added.to_vec() }
     }
 
     /// Takes the buffer of [`Row::json`] if the body is large.
@@ -123,6 +134,7 @@ impl StoredRow {
                 None => CellRef::Null,
             },
             Stored::Topics => CellRef::Texts(&self.topics),
+            Stored::Added(position) => self.added.get(position as usize).map_or(CellRef::Null, AddedValue::cell),
         };
         StoredCell::Plain(cell)
     }
@@ -134,5 +146,6 @@ impl StoredRow {
             + self.text.len()
             + self.large_body.as_ref().map_or(0, |large| large.range.len())
             + topics
+            + self.added.iter().map(AddedValue::size).sum::<usize>()
     }
 }

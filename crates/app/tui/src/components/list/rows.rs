@@ -2,6 +2,7 @@
 
 use kafkascope_config::action::ViewKind;
 use kafkascope_formats::time_format::TimeFormat;
+use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::row::NO_RESPONSE;
 
 use super::List;
@@ -10,6 +11,7 @@ use crate::components::mode::Mode;
 use crate::components::request::{Requests, notify};
 use crate::input_progress::InputProgress;
 use crate::jobs::exchanges;
+use crate::jobs::rows::Job;
 use crate::views::Readiness;
 
 impl List {
@@ -63,8 +65,14 @@ impl List {
         }
         let missing = self.pane.missing_rows(context.list_height());
         if !missing.is_empty() && !self.row_decoder.is_busy() {
-            self.row_decoder.start((missing, self.pane.fields.columns()));
+            let columns = self.pane.fields.columns();
+            self.row_decoder.start(Job { numbers: missing, columns, record_check: self.record_check(context) });
         }
+    }
+
+    /// How the rows find the faults in records, if the filter asks for faults.
+    pub(super) fn record_check(&self, context: &Context) -> Option<DecodeOptions<'static>> {
+        self.filter.parsed.as_ref()?.record_check(context.decoding)
     }
 
     pub(crate) fn is_loading(&self) -> bool {

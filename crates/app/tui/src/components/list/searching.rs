@@ -23,7 +23,10 @@ impl List {
 
     pub(super) fn find_problem(&mut self, step: Step, context: &Context) -> Requests {
         let Some(from) = self.selected() else { return nothing_listed() };
-        let known = self.find_next(from, step, Wanted::Problem, context);
+        let in_index = self.find_next(from, step, Wanted::Problem, context);
+        let is_ahead = |number: &u64| if step == Step::Forward { *number > from } else { *number < from };
+        let resent = self.resent.requests().filter(|number| is_ahead(number) && self.messages().contains(*number));
+        let known = resent.chain(in_index).min_by_key(|number| number.abs_diff(from));
         self.search.find_problem(ProblemJob { from, step, known, messages: self.messages().in_capture_order() });
         Requests::none()
     }

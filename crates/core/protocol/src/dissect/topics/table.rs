@@ -6,6 +6,7 @@ use std::sync::Arc;
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 
+use super::brokers::Brokers;
 use super::clusters::{ClusterKey, Clusters};
 use super::{Contradiction, Evidence, MAX_TOPICS, NO_TOPIC, Report, Topic, TopicId};
 
@@ -18,6 +19,7 @@ pub(super) struct Table {
     ids: HashMap<TopicId, Entry>,
     names: HashMap<ClusterKey, HashMap<Arc<str>, Name>>,
     pub(super) clusters: Clusters,
+    pub(super) brokers: Brokers,
     /// Ids that got their names at a server whose cluster isn't proven, by server and all together.
     loose: HashMap<SocketAddr, Vec<TopicId>>,
     all_loose: HashSet<TopicId>,

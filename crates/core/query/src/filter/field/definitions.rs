@@ -1,10 +1,14 @@
-//! The definition of each field. To add a field, add an entry here.
+//! The definition of each field, with all of its names. To add a field, add an entry here.
+//!
+//! `also` has other names for the same value. `headings` are plain words above a column; alone in a filter, they are
+//! searched for as text. `forms` are names that give the value another type or unit.
 #![allow(
     clippy::redundant_closure_for_method_calls,
     reason = "a method of `Message` is not generic over its lifetimes"
 )]
 
 use std::fmt;
+use std::sync::Arc;
 
 use kafkascope_protocol::protocol::{Catalog, Meaning, Side, Type};
 use kafkascope_protocol::select::FieldPath;
@@ -14,14 +18,27 @@ use super::getter::EnvelopeGetter::{
     Address, BothAddresses, ClientId, ConnectionNumber, Flag, Named, Number, Packets, Text, Time, TimeSpent,
 };
 use super::getter::{AppliesTo, BatchValue, Extent, Getter, RecordGetter};
-use super::{FieldInfo, FieldType, WiresharkField};
+use super::{FieldInfo, FieldType, Form, WiresharkField};
 use crate::filter::record::RecordHead;
 use crate::filter::role::{BatchRole, Candidate, Role};
+
+/// The names of an entry, which it may leave out.
+macro_rules! list {
+    () => {
+        &[]
+    };
+    ($names:expr) => {
+        &$names
+    };
+}
 
 /// Makes [`Field`] and [`FIELDS`] from one list, so that neither can lack a field.
 macro_rules! fields {
     ($($variant:ident {
         name: $name:literal,
+        $(also: $also:expr,)?
+        $(headings: $headings:expr,)?
+        $(forms: [$($form:ident: $form_names:expr),*],)?
         about: $about:literal,
         ty: $ty:expr,
         extent: $extent:expr,
@@ -42,7 +59,15 @@ macro_rules! fields {
 
         /// All fields with a name, in the order of `-f help`.
         pub static FIELDS: &[FieldInfo] =
-            &[$(FieldInfo { name: $name, field: Field::$variant, ty: $ty, about: $about }),*];
+            &[$(FieldInfo {
+                name: $name,
+                also: list!($($also)?),
+                headings: list!($($headings)?),
+                forms: &[$($(Form { ty: FieldType::$form, names: &$form_names }),*)?],
+                field: Field::$variant,
+                ty: $ty,
+                about: $about,
+            }),*];
 
         #[allow(clippy::inline_always, reason = "it lets the compiler merge these matches with those of the callers")]
         #[allow(clippy::match_same_arms, reason = "each field has its own entry")]
@@ -89,6 +114,7 @@ macro_rules! fields {
 fields! {
     Index {
         name: "index",
+        headings: ["message", "number", "no", "no."],
         about: "message number",
         ty: FieldType::Number,
         extent: Extent::Message,
@@ -96,6 +122,7 @@ fields! {
     }
     Packet {
         name: "packet",
+        headings: ["packets"],
         about: "number of a packet that carried it",
         ty: FieldType::Number,
         extent: Extent::Message,
@@ -103,6 +130,7 @@ fields! {
     }
     Time {
         name: "time",
+        forms: [EpochNanoseconds: ["time_ns"]],
         about: "when the last byte was captured",
         ty: FieldType::Time,
         extent: Extent::Message,
@@ -122,11 +150,13 @@ fields! {
         extent: Extent::Message,
         getter: Getter::Envelope(Named {
             number: |message| Some((message.side() == Side::Response).into()),
-            name: |message, _| message.side().as_str(),
+            name: |message, _| Some(message.side().as_str()),
         }),
     }
     Api {
         name: "api",
+        also: ["key"],
+        forms: [ApiKey: ["api_key", "apiKey"]],
         about: "API, by name or key",
         ty: FieldType::Api,
         extent: Extent::Message,
@@ -134,6 +164,8 @@ fields! {
     }
     Version {
         name: "version",
+        also: ["api_version", "apiVersion"],
+        headings: ["ver"],
         about: "API version",
         ty: FieldType::Number,
         extent: Extent::Message,
@@ -141,6 +173,8 @@ fields! {
     }
     CorrelationId {
         name: "correlation_id",
+        also: ["correlationId", "header.correlationId"],
+        headings: ["correlation", "corr"],
         about: "correlation id",
         ty: FieldType::Number,
         extent: Extent::Message,
@@ -148,6 +182,7 @@ fields! {
     }
     Client {
         name: "client",
+        forms: [Host: ["client_ip"], Port: ["client_port"]],
         about: "client address",
         ty: FieldType::Address,
         extent: Extent::Client,
@@ -155,10 +190,25 @@ fields! {
     }
     Broker {
         name: "broker",
+        forms: [Host: ["broker_ip"], Port: ["broker_port"]],
         about: "broker address",
         ty: FieldType::Address,
         extent: Extent::Connection,
         getter: Getter::Envelope(Address(|ends| ends.broker)),
+    }
+    BrokerId {
+        name: "broker_id",
+        about: "node id of the broker",
+        ty: FieldType::Number,
+        extent: Extent::Connection,
+        getter: Getter::Envelope(Number(|message| message.broker_identity().id.map(i64::from))),
+    }
+    BrokerName {
+        name: "broker_name",
+        about: "host that the broker advertises",
+        ty: FieldType::Text,
+        extent: Extent::Connection,
+        getter: Getter::Envelope(Text(|message| message.broker_identity().host.map(Arc::from))),
     }
     Address {
         name: "address",
@@ -176,10 +226,32 @@ fields! {
     }
     ClientId {
         name: "client_id",
+        also: ["clientId", "header.clientId", "client.id"],
         about: "client id",
         ty: FieldType::Text,
         extent: Extent::Client,
         getter: Getter::Envelope(ClientId),
+    }
+    Pid {
+        name: "pid",
+        about: "process id, if the capturing tool records it",
+        ty: FieldType::Number,
+        extent: Extent::Client,
+        getter: Getter::Envelope(Number(|message| message.process()?.pid.map(i64::from))),
+    }
+    Process {
+        name: "process",
+        about: "name of that process's program",
+        ty: FieldType::Text,
+        extent: Extent::Client,
+        getter: Getter::Envelope(Text(|message| message.process()?.name.clone().map(Arc::from))),
+    }
+    Pod {
+        name: "pod",
+        about: "that process's pod in Kubernetes",
+        ty: FieldType::Text,
+        extent: Extent::Client,
+        getter: Getter::Envelope(Text(|message| message.process()?.pod.clone().map(Arc::from))),
     }
     Cluster {
         name: "cluster",
@@ -223,8 +295,16 @@ fields! {
         extent: Extent::Connection,
         getter: Getter::Envelope(Flag(|message| message.is_forwarded())),
     }
+    Request {
+        name: "request",
+        about: "number of a response's request",
+        ty: FieldType::Number,
+        extent: Extent::Message,
+        getter: Getter::Envelope(Number(|message| Some(message.request?.request.cast_signed()))),
+    }
     Latency {
         name: "latency",
+        forms: [DurationInMilliseconds: ["latency_ms", "latencyMs"]],
         about: "time from request to response",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -232,6 +312,7 @@ fields! {
     }
     Queued {
         name: "queued",
+        forms: [DurationInMilliseconds: ["queued_ms"]],
         about: "part of it until the previous response",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -239,6 +320,7 @@ fields! {
     }
     Waited {
         name: "waited",
+        forms: [DurationInMilliseconds: ["waited_ms"]],
         about: "part of it spent waiting for data or members",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -246,6 +328,7 @@ fields! {
     }
     Delay {
         name: "delay",
+        forms: [DurationInMilliseconds: ["delay_ms"]],
         about: "the rest of the latency",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -253,6 +336,7 @@ fields! {
     }
     Transfer {
         name: "transfer",
+        forms: [DurationInMilliseconds: ["transfer_ms"]],
         about: "first to last byte of request and response",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -260,6 +344,7 @@ fields! {
     }
     RoundTrip {
         name: "rtt",
+        forms: [DurationInMilliseconds: ["rtt_ms"]],
         about: "TCP round trip to the broker",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -267,6 +352,7 @@ fields! {
     }
     ProxyTime {
         name: "proxy_time",
+        forms: [DurationInMilliseconds: ["proxy_time_ms", "proxyTimeMs"]],
         about: "time spent in a proxy",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -274,6 +360,7 @@ fields! {
     }
     Throttle {
         name: "throttle",
+        forms: [DurationInMilliseconds: ["throttle_ms"]],
         about: "time that the broker asks the client to pause",
         ty: FieldType::Duration,
         extent: Extent::Message,
@@ -309,6 +396,7 @@ fields! {
     }
     Group {
         name: "group",
+        also: ["group_id", "group.id", "kafka.group_id"],
         about: "consumer, share or streams group",
         ty: FieldType::Text,
         extent: Extent::Message,
@@ -316,6 +404,7 @@ fields! {
     }
     Member {
         name: "member",
+        also: ["member_id"],
         about: "member id or static instance id",
         ty: FieldType::Text,
         extent: Extent::Message,
@@ -323,6 +412,7 @@ fields! {
     }
     Transaction {
         name: "transaction",
+        also: ["transactional_id", "transactional.id"],
         about: "transactional id",
         ty: FieldType::Text,
         extent: Extent::Message,
@@ -344,6 +434,7 @@ fields! {
     }
     Codec {
         name: "codec",
+        also: ["_compression"],
         about: "compression of batches",
         ty: FieldType::Code("CompressionType"),
         extent: Extent::Batch(BatchValue::Codec),
@@ -379,6 +470,7 @@ fields! {
     }
     Error {
         name: "error",
+        also: ["errors"],
         about: "error code other than 0",
         ty: FieldType::Code("ErrorCode"),
         extent: Extent::AnyElement,
@@ -386,6 +478,7 @@ fields! {
     }
     Fault {
         name: "fault",
+        also: ["faults"],
         about: "invalid bytes",
         ty: FieldType::Flag,
         extent: Extent::Message,
@@ -393,6 +486,7 @@ fields! {
     }
     Gap {
         name: "gap",
+        also: ["gaps", "cut"],
         about: "bytes in or just before it are missing from the capture",
         ty: FieldType::Flag,
         extent: Extent::Message,
@@ -400,6 +494,7 @@ fields! {
     }
     Guessed {
         name: "guessed",
+        also: ["guess", "guesses"],
         about: "message start or API was guessed",
         ty: FieldType::Flag,
         extent: Extent::Message,
@@ -412,14 +507,65 @@ fields! {
         extent: Extent::Message,
         getter: Getter::Envelope(Flag(|message| message.assumed_version.is_some())),
     }
+    Summary {
+        name: "summary",
+        about: "the end of the message's line in `list`",
+        ty: FieldType::Text,
+        extent: Extent::Message,
+        getter: Getter::Summary,
+    }
+    AssumedVersion {
+        name: "assumedVersion",
+        about: "the version that it was decoded as instead",
+        ty: FieldType::Number,
+        extent: Extent::Message,
+        getter: Getter::Envelope(Number(|message| message.assumed_version.map(i64::from))),
+    }
+    OutOfOrder {
+        name: "outOfOrder",
+        about: "a later request was answered first",
+        ty: FieldType::Flag,
+        extent: Extent::Message,
+        getter: Getter::Envelope(Flag(|message| message.request.is_some_and(|request| request.is_out_of_order))),
+    }
+    ExpectedCorrelationId {
+        name: "expectedCorrelationId",
+        about: "what a response without a request should have had",
+        ty: FieldType::Number,
+        extent: Extent::Message,
+        getter: Getter::Envelope(Number(|message| message.expected_correlation.map(i64::from))),
+    }
+    StreamOffset {
+        name: "streamOffset",
+        about: "position of the frame in its TCP stream",
+        ty: FieldType::Number,
+        extent: Extent::Message,
+        getter: Getter::Envelope(Number(|message| i64::try_from(message.stream_offset).ok())),
+    }
+    ClientHostName {
+        name: "clientName",
+        about: "the capture's name for the client's host, with --names",
+        ty: FieldType::Text,
+        extent: Extent::Client,
+        getter: Getter::Envelope(Text(|message| message.names.host(message.client.ip()).map(Arc::from))),
+    }
+    BrokerHostName {
+        name: "brokerName",
+        about: "the capture's name for the broker's host, with --names",
+        ty: FieldType::Text,
+        extent: Extent::Connection,
+        getter: Getter::Envelope(Text(|message| message.names.host(message.broker.ip()).map(Arc::from))),
+    }
 }
 
-fn api_name<'c>(message: &Message<'_, '_>, catalog: &'c Catalog) -> &'c str {
+/// What `api` is for a bare SASL token, which has no API key.
+pub(in crate::filter) const SASL_TOKEN: &str = "SaslToken";
+
+fn api_name<'c>(message: &Message<'_, '_>, catalog: &'c Catalog) -> Option<&'c str> {
     if message.kind == MessageKind::SaslToken {
-        return "SaslToken";
+        return Some(SASL_TOKEN);
     }
-    let api = message.key().and_then(|key| catalog.api(key));
-    api.map_or("unknown", |api| &api.name)
+    Some(&catalog.api(message.key()?)?.name)
 }
 
 fn software(candidate: &Candidate<'_>) -> Option<Role> {

@@ -1,14 +1,16 @@
 //! The ways in which fields get their values, and what the values describe.
 
-use std::net::SocketAddr;
+use std::borrow::Cow;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::select::FieldPath;
 use kafkascope_traffic::conversation::Message;
 
-use super::WiresharkField;
+use super::{FieldType, WiresharkField};
 use crate::filter::record::RecordHead;
 use crate::filter::role::{Candidate, Role};
 
@@ -35,7 +37,12 @@ pub enum Getter<'f> {
     Wireshark(&'static WiresharkField),
     /// The text of the message's line in `list`.
     Line,
+    /// The errors, the summary and the notes at the end of that line.
+    Summary,
 }
+
+/// Stands for a missing name.
+pub const UNKNOWN: &str = "unknown";
 
 /// Reads a value that is known without decoding the body.
 #[derive(Debug, Clone, Copy)]
@@ -45,10 +52,10 @@ pub enum EnvelopeGetter {
     Number(fn(&Message<'_, '_>) -> Option<i64>),
     /// Nanoseconds, where the name of the field alone asks for more than 0: `waited` means that there was a wait.
     TimeSpent(fn(&Message<'_, '_>) -> Option<i64>),
-    /// Filters compare the number, while groupings and columns show the name.
+    /// A number that usually has a name. Where there is none, lists and groupings show [`UNKNOWN`].
     Named {
         number: fn(&Message<'_, '_>) -> Option<i64>,
-        name: for<'c> fn(&Message<'_, '_>, &'c Catalog) -> &'c str,
+        name: for<'c> fn(&Message<'_, '_>, &'c Catalog) -> Option<&'c str>,
     },
     Text(fn(&Message<'_, '_>) -> Option<Arc<[u8]>>),
     Time(fn(&Message<'_, '_>) -> Time),
@@ -62,6 +69,56 @@ pub enum EnvelopeGetter {
     Packets,
     /// The client id, which is withheld if it may contain a secret.
     ClientId,
+}
+
+/// A value of the envelope, in the type and unit that the name of its field calls for.
+#[derive(Debug, Clone)]
+pub enum EnvelopeValue<'v> {
+    Flag(bool),
+    Number(i64),
+    /// In nanoseconds.
+    Duration(i64),
+    Time(Time),
+    Text(Cow<'v, str>),
+    /// A number that has no name.
+    Unnamed,
+    Host(IpAddr),
+    Address(SocketAddr),
+}
+
+impl EnvelopeGetter {
+    /// The value of a message. Of several, it is the one that the message is counted for.
+    #[allow(clippy::inline_always, reason = "it lets the compiler merge this match with that of the caller")]
+    #[inline(always)]
+    pub fn value<'v>(
+        self,
+        ty: FieldType,
+        message: &Message<'v, '_>,
+        decoding: &DecodeOptions<'v>,
+    ) -> Option<EnvelopeValue<'v>> {
+        Some(match (self, ty) {
+            (Self::Flag(get), _) => EnvelopeValue::Flag(get(message)),
+            (Self::Number(get) | Self::TimeSpent(get), FieldType::Duration | FieldType::DurationInMilliseconds) => {
+                EnvelopeValue::Duration(get(message)?)
+            }
+            (Self::Number(get) | Self::TimeSpent(get), _) | (Self::Named { number: get, .. }, FieldType::ApiKey) => {
+                EnvelopeValue::Number(get(message)?)
+            }
+            (Self::Named { name, .. }, _) => {
+                name(message, decoding.catalog).map_or(EnvelopeValue::Unnamed, |name| EnvelopeValue::Text(name.into()))
+            }
+            (Self::Text(get), _) => EnvelopeValue::Text(String::from_utf8_lossy(&get(message)?).into_owned().into()),
+            (Self::Time(get), FieldType::EpochNanoseconds) => EnvelopeValue::Number(get(message).nanoseconds()),
+            (Self::Time(get), _) => EnvelopeValue::Time(get(message)),
+            (Self::Address(get), FieldType::Host) => EnvelopeValue::Host(get(&Ends::of(message)).ip()),
+            (Self::Address(get), FieldType::Port) => EnvelopeValue::Number(get(&Ends::of(message)).port().into()),
+            (Self::Address(get), _) => EnvelopeValue::Address(get(&Ends::of(message))),
+            (Self::BothAddresses, _) => EnvelopeValue::Address(message.client),
+            (Self::ConnectionNumber, _) => EnvelopeValue::Number(i64::try_from(message.connection.0).ok()?),
+            (Self::Packets, _) => EnvelopeValue::Number(message.packets.last()?.cast_signed()),
+            (Self::ClientId, _) => EnvelopeValue::Text(message.client_id()?.text(decoding.show_secrets)),
+        })
+    }
 }
 
 /// Reads a value of a record.

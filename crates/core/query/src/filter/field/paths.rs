@@ -72,6 +72,34 @@ pub(super) fn is_in_contents(path: &FieldPath, catalog: &Catalog) -> bool {
         || path.keys.len() <= MAX_DEPTH && (is_in_data(path) || (1..path.keys.len()).any(is_split))
 }
 
+/// Whether a path can lead to several values in one message.
+pub(super) fn is_repeated(path: &FieldPath, catalog: &Catalog) -> bool {
+    let mut is_repeated = is_in_contents(path, catalog);
+    for schema in catalog.schemas().filter(|schema| is_message(schema)) {
+        visit(schema, &schema.fields, &mut Vec::new(), &mut |keys, field| {
+            let is_list = matches!(field.ty, TypeName::Array(_)) && schema.members(field).is_empty();
+            is_repeated |= (keys.len() > 1 || is_list) && path.is_end_of(keys.iter().map(|key| &**key));
+        });
+    }
+    is_repeated
+}
+
+/// Whether a path is a single name that fields have in structs of different names.
+pub(in crate::filter) fn is_ambiguous(path: &FieldPath, catalog: &Catalog) -> bool {
+    let [name] = path.keys.as_slice() else { return false };
+    let mut parents = BTreeSet::new();
+    for schema in catalog.schemas().filter(|schema| schema.kind != SchemaKind::Header) {
+        visit(schema, &schema.fields, &mut Vec::new(), &mut |keys, _| {
+            if let Some((last, outer)) = keys.split_last()
+                && **last == **name
+            {
+                parents.insert(outer.last().cloned());
+            }
+        });
+    }
+    parents.len() > 1
+}
+
 /// Whether a field can contain records or a payload.
 fn holds_contents(field: &SchemaField) -> bool {
     matches!(field.ty, TypeName::Primitive(Primitive::Records | Primitive::Bytes | Primitive::Raw))

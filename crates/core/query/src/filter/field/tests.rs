@@ -1,3 +1,5 @@
+use std::collections::BTreeSet;
+
 use kafkascope_protocol::select::FieldPath;
 
 use super::paths::{is_in_contents, is_known};
@@ -15,16 +17,8 @@ fn table(header: &str) -> Vec<Vec<&'static str>> {
 }
 
 #[test]
-fn documented_fields_have_their_descriptions_and_valid_examples() {
+fn documented_conditions_are_valid() {
     let catalog = Catalog::builtin();
-    let rows = table("| field | matches | example |");
-    assert!(!rows.is_empty());
-    for row in rows {
-        assert_eq!(find(row[0]).unwrap().about, row[1]);
-        let filter = Filter::parse(row[2], &catalog, &Zone::utc()).unwrap_or_else(|error| panic!("{error}"));
-        let field = &find(row[0]).unwrap().field;
-        assert!(filter.conditions.iter().any(|condition| condition.field == *field), "{}", row[2]);
-    }
     for row in table("| condition | meaning |") {
         let example = row[0].split("`, `").next().unwrap().replace("\\|", "|");
         Filter::parse(&example, &catalog, &Zone::utc()).unwrap_or_else(|error| panic!("{error}"));
@@ -32,10 +26,10 @@ fn documented_fields_have_their_descriptions_and_valid_examples() {
 }
 
 #[test]
-fn aliases_refer_to_fields() {
-    for (alias, name) in aliases() {
-        assert!(FIELDS.iter().any(|info| info.name == name), "{alias}");
-    }
+fn no_two_fields_have_one_name() {
+    let names = FIELDS.iter().flat_map(|info| [info.name].into_iter().chain(info.other_names()));
+    let names: Vec<String> = names.map(str::to_ascii_lowercase).collect();
+    assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use foldhash::HashMap;
+use kafkascope_protocol::dissect::{DecodeOptions, Verdict};
 use kafkascope_protocol::protocol::{Catalog, Plan};
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_traffic::conversation::Message;
@@ -49,11 +50,20 @@ impl<'p> Outliner<'p> {
         }
     }
 
+    /// See [`Summarizer::with_record_check`].
+    #[must_use]
+    pub fn with_record_check(self, record_check: Option<DecodeOptions<'p>>) -> Self {
+        Self { summarizer: self.summarizer.with_record_check(record_check), ..self }
+    }
+
     /// The result can get more phrases. Clone it to keep it.
     pub fn outline(&mut self, message: &Message<'_, 'p>) -> &mut Outline {
         let has_token = !message.layout.context.mechanism.is_empty();
+        let record_check = self.summarizer.record_check_for(message);
+        let has_bad_records = record_check
+            .is_some_and(|options| Verdict::of_message(options, &message.layout, message.frame).is_malformed());
         match message.layout.body {
-            Some(plan) if !has_token => self.read(message, plan),
+            Some(plan) if !has_token && !has_bad_records => self.read(message, plan),
             _ => self.summarize(message),
         }
         &mut self.outline

@@ -1,4 +1,4 @@
-//! Passes messages to the learners of clusters and topic names.
+//! Passes messages to the learners of clusters, brokers and topic names.
 
 use kafkascope_protocol::dissect::{ClusterKey, Marks};
 use kafkascope_protocol::protocol::{ApiKey, Side};
@@ -50,14 +50,18 @@ impl KafkaConnection {
         let sighting = || Sighting {
             layout,
             frame: frame.bytes,
+            time: frame.time,
             connection: connection.0,
             server,
             host: self.connection.sender(self.client).ip(),
             client_id: if let IdSource::Header(id) = identity.client_id { id } else { None },
         };
-        let Shared { cluster_learner, topic_learner, topics, catalog, picker, .. } = shared;
+        let Shared { cluster_learner, broker_learner, topic_learner, topics, catalog, picker, .. } = shared;
         let cluster = cluster_learner.learn(topics, &mut self.attachment, (layout.side, ApiKey(key)), sighting);
         if frame.gap == 0 {
+            if broker_learner.wants(&self.leader_trials, layout.side, ApiKey(key)) {
+                broker_learner.learn(topics, &mut self.leader_trials, &sighting(), cluster);
+            }
             let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
             let lesson =
                 Lesson { layout, frame: frame.bytes, time: frame.time, connection, broker: server.ip(), may_be_log };

@@ -13,9 +13,9 @@ use crate::conversation::client_id::StoredId;
 use crate::conversation::context::{has_replica_id, leading_int};
 use crate::conversation::detect::Detection;
 use crate::conversation::fetch_sessions::{Fetch, FetchedTopics};
-use crate::conversation::in_flight::{Call, InFlightRequest};
+use crate::conversation::in_flight::{Call, InFlightRequest, Unpairable};
 use crate::conversation::is_placeholder;
-use crate::conversation::message::MessageKind;
+use crate::conversation::message::{MessageKind, Unanswered};
 use crate::conversation::shared::{MessageSink, Shared};
 use crate::conversation::timing::Wait;
 use crate::conversation::topics::names_metadata_log;
@@ -69,11 +69,25 @@ impl KafkaConnection {
             // The header is truncated or invalid: decoding it shows where.
             let kind = MessageKind::Api { key: None, version: None, correlation: None };
             fit.layout.flag_possible_secrets(catalog, None);
+            let time = frame.time;
             self.complete_from =
                 self.message(shared, frame, &Identity { kind, fit: &fit, client_id: IdSource::Header(None) }, None);
+            self.keep_unpairable(shared, Unpairable { index: self.complete_from, time, is_cut: missing > 0 });
             return;
         };
         self.api_request(shared, frame, head, &mut fit);
+    }
+
+    /// Keeps a request without a header until the connection ends, because only that shows what became of it.
+    #[cold]
+    fn keep_unpairable<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, request: Unpairable) {
+        const MAX_UNPAIRABLE: usize = 16;
+        shared.await_response(self.connection.id, request.index);
+        self.unpairable.push(request);
+        if self.unpairable.len() > MAX_UNPAIRABLE {
+            let oldest = self.unpairable.remove(0);
+            shared.unanswered(self.connection.id, oldest.index, Unanswered::NotCaptured, request.time);
+        }
     }
 
     /// Passes on a request whose header was read, and remembers it for its response.

@@ -252,9 +252,10 @@ impl<'o, 'p> Report<'p> for Folder<'o, 'p> {
         let Options { decoding, zone, fields, .. } = self.options;
         let reader =
             |columns| (columns, FieldReader::new(columns, decoding, (self.start, zone), MAX_FIELD).with_tabs());
+        let record_check = self.filter.as_ref().and_then(|(matcher, _)| matcher.record_check());
         Reader {
             decoding,
-            outliner: Outliner::new(decoding.catalog),
+            outliner: Outliner::new(decoding.catalog).with_record_check(record_check),
             links: LinkReader::new(true),
             filter: self.filter.as_ref().map(|(matcher, _)| matcher.for_thread()),
             fields: fields.map(reader),

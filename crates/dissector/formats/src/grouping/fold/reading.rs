@@ -65,7 +65,7 @@ pub(super) struct Reader<'o, 'p> {
     pub(super) outliner: Outliner<'p>,
     pub(super) links: LinkReader<'p>,
     pub(super) filter: Option<Matcher<'p>>,
-    pub(super) fields: Option<(&'o FieldColumns, FieldReader<'o, 'p>)>,
+    pub(super) fields: Option<(&'o FieldColumns, FieldReader<'p>)>,
     /// Without it, the faults of messages after the last selected one would be counted.
     pub(super) counts_faults: bool,
 }

@@ -1,9 +1,7 @@
 //! The values that are known without decoding the body of a message.
 
-use std::net::SocketAddr;
-
 use kafkascope_base::time::Time;
-use kafkascope_query::filter::{Ends, EnvelopeGetter, Field, FieldType, Getter};
+use kafkascope_query::filter::{EnvelopeGetter, EnvelopeValue, Field, FieldType, Getter, UNKNOWN};
 
 use super::Reader;
 use crate::grouping::dimension::Origin;
@@ -20,8 +18,6 @@ impl Reader<'_, '_> {
                 let time = message.time.nanoseconds();
                 let interval_start = time.saturating_sub(time.rem_euclid(length));
                 self.nest.set(number, time_atom(interval_start));
-            } else if dimension.origin == Origin::Host {
-                self.nest.set(number, Atom::Address(message.client.ip(), None));
             } else if let Getter::Envelope(getter) = dimension.field.getter() {
                 self.set_single_value(number, dimension.ty, getter);
             } else if let Field::Wireshark(field) = dimension.field
@@ -42,12 +38,14 @@ impl Reader<'_, '_> {
             }
             let Getter::Envelope(getter) = dimension.field.getter() else { continue };
             match getter {
-                EnvelopeGetter::Packets => self.set_texts(number, message.packets.iter().map(u64::to_string)),
+                EnvelopeGetter::Packets => {
+                    message.packets.iter().for_each(|packet| self.nest.set(number, Atom::Int(packet.cast_signed())));
+                }
                 EnvelopeGetter::BothAddresses => {
                     self.set_texts(number, [message.client.to_string(), message.broker.to_string()]);
                 }
                 // As text, a time keeps its nanoseconds.
-                EnvelopeGetter::Time(get) => {
+                EnvelopeGetter::Time(get) if dimension.ty == FieldType::Time => {
                     let mut text = String::new();
                     zone.write(&mut text, get(message));
                     self.nest.set(number, Atom::text(&text));
@@ -57,6 +55,7 @@ impl Reader<'_, '_> {
                 | EnvelopeGetter::TimeSpent(_)
                 | EnvelopeGetter::Named { .. }
                 | EnvelopeGetter::Text(_)
+                | EnvelopeGetter::Time(_)
                 | EnvelopeGetter::Address(_)
                 | EnvelopeGetter::ConnectionNumber
                 | EnvelopeGetter::ClientId => self.set_single_value(number, dimension.ty, getter),
@@ -67,33 +66,18 @@ impl Reader<'_, '_> {
     /// Sets the dimension at position `number`, if the message has a value for it.
     #[inline]
     fn set_single_value(&mut self, number: usize, ty: FieldType, getter: EnvelopeGetter) {
-        let message = self.message;
-        let bytes;
-        let text;
-        let atom = match getter {
-            EnvelopeGetter::Flag(get) => Some(Atom::Flag(get(message))),
-            EnvelopeGetter::Number(get) | EnvelopeGetter::TimeSpent(get) => {
-                get(message).map(|value| self.number(ty, value))
-            }
-            EnvelopeGetter::Named { name, .. } => Some(Atom::text(name(message, self.options.catalog))),
-            EnvelopeGetter::Time(get) => Some(time_atom(get(message).nanoseconds())),
-            EnvelopeGetter::Address(get) => Some(address_atom(get(&Ends::of(message)))),
-            EnvelopeGetter::BothAddresses => Some(address_atom(message.client)),
-            EnvelopeGetter::ConnectionNumber => i64::try_from(message.connection.0).ok().map(Atom::Int),
-            EnvelopeGetter::Packets => message.packets.last().map(|packet| Atom::Int(packet.cast_signed())),
-            EnvelopeGetter::Text(get) => {
-                bytes = get(message);
-                text = bytes.as_deref().map(String::from_utf8_lossy);
-                text.as_deref().map(Atom::text)
-            }
-            EnvelopeGetter::ClientId => {
-                text = message.client_id().map(|id| id.text(self.options.show_secrets));
-                text.as_deref().map(Atom::text)
-            }
+        let Some(value) = getter.value(ty, self.message, &self.options) else { return };
+        let atom = match &value {
+            EnvelopeValue::Flag(flag) => Atom::Flag(*flag),
+            EnvelopeValue::Number(number) => self.number(ty, *number),
+            EnvelopeValue::Duration(nanoseconds) => Atom::Duration(*nanoseconds),
+            EnvelopeValue::Time(time) => time_atom(time.nanoseconds()),
+            EnvelopeValue::Text(text) => Atom::text(text),
+            EnvelopeValue::Unnamed => Atom::text(UNKNOWN),
+            EnvelopeValue::Host(ip) => Atom::Address(*ip, None),
+            EnvelopeValue::Address(address) => Atom::Address(address.ip(), Some(address.port())),
         };
-        if let Some(atom) = atom {
-            self.nest.set(number, atom);
-        }
+        self.nest.set(number, atom);
     }
 
     fn set_texts(&mut self, number: usize, texts: impl IntoIterator<Item = String>) {
@@ -105,8 +89,4 @@ impl Reader<'_, '_> {
 
 fn time_atom(nanoseconds: i64) -> Atom<'static> {
     Atom::Time(nanoseconds.div_euclid(NANOSECONDS_PER_MICROSECOND))
-}
-
-fn address_atom(address: SocketAddr) -> Atom<'static> {
-    Atom::Address(address.ip(), Some(address.port()))
 }

@@ -26,7 +26,7 @@ impl<'p> Reader<'_, 'p> {
     pub(super) fn number(&self, ty: FieldType, value: i64) -> Atom<'p> {
         match ty {
             FieldType::Size => Atom::Size(value),
-            FieldType::Duration => Atom::Duration(value),
+            FieldType::Duration | FieldType::DurationInMilliseconds => Atom::Duration(value),
             FieldType::Timestamp => Atom::timestamp(value),
             FieldType::Code(enumeration) => {
                 let code = self.options.catalog.enumerations().by_name(enumeration).and_then(|codes| codes.code(value));

@@ -129,7 +129,6 @@ impl<'p> Reader<'_, 'p> {
                 Origin::Timestamp
                 | Origin::Record
                 | Origin::Interval(_)
-                | Origin::Host
                 | Origin::Envelope
                 | Origin::Body
                 | Origin::Part(_)

@@ -1,4 +1,4 @@
-//! Columns that the user adds with `--columns`.
+//! Columns that are named by a path in the JSON of messages.
 
 use std::sync::Arc;
 
@@ -13,9 +13,7 @@ use super::schema::Table;
 
 /// A field of the message, by its path in the JSON of `export`.
 #[derive(Debug, Clone)]
-pub struct FieldColumn {
-    /// The path with underscores, since dots would have to be quoted in SQL.
-    pub name: String,
+pub(super) struct JsonColumn {
     path: Vec<String>,
     /// In the table of exchanges: which message has the field.
     pub(super) side: Option<Side>,
@@ -55,19 +53,14 @@ static MEMBERS: &[&str] = &[
     "leftOut",
 ];
 
-impl FieldColumn {
+impl JsonColumn {
     /// Parses a path such as `body.topics[].name`. `[]` and a leading dot are optional. In the table of exchanges, it
     /// starts with `request` or `response`.
-    pub fn parse(text: &str, table: Table, catalog: &Catalog) -> Result<Self, String> {
-        let keys = text.strip_prefix('.').unwrap_or(text).split('.');
-        let keys: Vec<String> = keys.map(|key| key.strip_suffix("[]").unwrap_or(key).to_owned()).collect();
+    pub(super) fn parse(text: &str, table: Table, catalog: &Catalog) -> Result<Self, String> {
+        let keys = keys_of(text);
         let is_name = |key: &String| !key.is_empty() && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         if !keys.iter().all(is_name) {
             return Err("expected a path as in the JSON output, such as body.timeoutMs".to_owned());
-        }
-        let name = keys.join("_");
-        if table.columns().iter().any(|column| column.name == name) {
-            return Err("the table already has this column".to_owned());
         }
         let (side, path) = match (table, keys.split_first()) {
             (Table::Exchanges, Some((side, path))) if side == "request" => (Some(Side::Request), path.to_vec()),
@@ -86,7 +79,17 @@ impl FieldColumn {
         if is_schema_path && !is_known_path(&FieldPath { keys, ..FieldPath::default() }, catalog) {
             return Err("no message has this field".to_owned());
         }
-        Ok(Self { name, path, side })
+        Ok(Self { path, side })
+    }
+
+    /// Whether a name can only be meant as such a path.
+    pub(super) fn is_meant(text: &str) -> bool {
+        keys_of(text).iter().take(2).any(|key| key == "body")
+    }
+
+    /// A name with underscores between its keys.
+    pub(super) fn plain_name(text: &str) -> String {
+        keys_of(text).join("_")
     }
 
     /// Reads the field from a message in JSON. Text is returned as it is, everything else as JSON.
@@ -97,4 +100,9 @@ impl FieldColumn {
             Some(json) => Cell::Text(serde_json::from_str::<String>(&json).map_or_else(|_| json.into(), Arc::from)),
         }
     }
+}
+
+fn keys_of(text: &str) -> Vec<String> {
+    let keys = text.strip_prefix('.').unwrap_or(text).split('.');
+    keys.map(|key| key.strip_suffix("[]").unwrap_or(key).to_owned()).collect()
 }

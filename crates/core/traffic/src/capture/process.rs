@@ -1,0 +1,219 @@
+//! The process of a packet, as capturing tools record it: in comments, or in Apple's PKTAP header.
+
+use std::sync::Arc;
+
+use super::bytes::ByteOrder;
+use super::{LinkType, Packet, links};
+
+/// Longer names are cut.
+const MAX_NAME: usize = 255;
+
+/// A process on the capturing host. Its arguments are never kept, because they may have passwords.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Process {
+    /// The process id.
+    pub pid: Option<u32>,
+    /// The name of the program, without its folder.
+    pub name: Option<Arc<str>>,
+    /// The name of its pod in Kubernetes.
+    pub pod: Option<Arc<str>>,
+}
+
+/// A comment that a tool puts on every packet, with the values that we use.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Stamp<'c> {
+    pid: Option<&'c str>,
+    program: Option<&'c str>,
+    pod: Option<&'c str>,
+    /// On received packets, the tool names whichever process was running when they arrived.
+    is_only_right_when_sending: bool,
+}
+
+/// Whether a comment only names the process of its packet. Lists leave these out, because they would outnumber the
+/// messages.
+pub fn is_process_stamp(comment: &str) -> bool {
+    Stamp::parse(comment).is_some()
+}
+
+impl Process {
+    /// `None` if the packet says nothing about its process.
+    pub(super) fn of(packet: &Packet<'_>) -> Option<Self> {
+        let mut process = match packet.link {
+            LinkType::PKTAP | LinkType::USER2 => Self::in_pktap(packet.data).unwrap_or_default(),
+            _ => Self::default(),
+        };
+        for comment in packet.comments.clone() {
+            let Some(stamp) = Stamp::parse(&comment) else { continue };
+            if stamp.is_only_right_when_sending && packet.comments.is_inbound() {
+                continue;
+            }
+            process.pid = process.pid.or_else(|| pid(stamp.pid?.parse().ok()?));
+            process.name = process.name.or_else(|| name(stamp.program?));
+            process.pod = process.pod.or_else(|| name(stamp.pod?));
+        }
+        (process != Self::default()).then_some(process)
+    }
+
+    /// The offsets are those of `struct pktap_header` and `struct pktap_v2_hdr` in XNU's `pktap.h`.
+    fn in_pktap(bytes: &[u8]) -> Option<Self> {
+        const PID: usize = 52;
+        const COMMAND: usize = 56;
+        const PID_2: usize = 28;
+        const COMMAND_OFFSET_2: usize = 4;
+        const MAX_COMMAND: usize = 16;
+
+        let (_, frame) = links::pktap(bytes).ok()?;
+        let header = bytes.get(..bytes.len() - frame.len())?;
+        let (pid_at, command_at) = if links::is_pktap_version_2(header) {
+            (PID_2, usize::from(*header.get(COMMAND_OFFSET_2)?))
+        } else {
+            (PID, COMMAND)
+        };
+        let [number] = ByteOrder::Little.words(header.get(pid_at..)?)?;
+        let pid = pid(number.cast_signed().into())?;
+        // The offset 0 means that the header has no command.
+        let command = if command_at == 0 { &[] } else { header.get(command_at..)? };
+        let command: Vec<u8> = command.iter().copied().take(MAX_COMMAND).take_while(|byte| *byte != 0).collect();
+        Some(Self { pid: Some(pid), name: name(&String::from_utf8_lossy(&command)), pod: None })
+    }
+}
+
+/// Tools write 0 or -1 if they don't know the process.
+fn pid(number: i64) -> Option<u32> {
+    u32::try_from(number).ok().filter(|pid| (1..=i32::MAX.cast_unsigned()).contains(pid))
+}
+
+fn name(text: &str) -> Option<Arc<str>> {
+    let name = text.get(..text.floor_char_boundary(MAX_NAME))?.trim();
+    (!name.is_empty()).then(|| name.into())
+}
+
+impl<'c> Stamp<'c> {
+    fn parse(comment: &'c str) -> Option<Self> {
+        Self::of_etl2pcapng(comment)
+            .or_else(|| Self::of_ptcpdump(comment))
+            .or_else(|| Self::of_rustnet(comment))
+            .or_else(|| Self::of_rustnet_script(comment))
+    }
+
+    /// The process id may be followed by further settings, such as `ProcessorNumber=3`, or by data of the radio.
+    fn of_etl2pcapng(comment: &'c str) -> Option<Self> {
+        let mut words = comment.split_whitespace();
+        let pid = words.next()?.strip_prefix("PID=").filter(|pid| is_number(pid))?;
+        let is_stamp = words.next().is_none_or(|word| word.contains('=')) || comment.contains(" Packet Metadata: ");
+        is_stamp.then(|| Self { pid: Some(pid), is_only_right_when_sending: true, ..Self::default() })
+    }
+
+    /// The process, its thread, user, parent, container and pod each have a comment, with one value on each line.
+    fn of_ptcpdump(comment: &'c str) -> Option<Self> {
+        let mut lines = comment.lines().map(|line| line.split_once(": "));
+        let (label, value) = lines.next()??;
+        match (label, lines.next().flatten()) {
+            ("PID", second) if is_number(value) => {
+                let command = second.filter(|(label, _)| *label == "Cmd");
+                Some(Self {
+                    pid: Some(value),
+                    program: command.map(|(_, command)| program_in(command)),
+                    ..Self::default()
+                })
+            }
+            ("ParentPID" | "ThreadId" | "UserId", _) if is_number(value) => Some(Self::default()),
+            ("ContainerName", Some(("ContainerId", _))) => Some(Self::default()),
+            ("PodName", Some(("PodNamespace", _))) => Some(Self { pod: Some(value), ..Self::default() }),
+            _ => None,
+        }
+    }
+
+    /// `rustnet process=java pid=4711 direction=outgoing`
+    fn of_rustnet(comment: &'c str) -> Option<Self> {
+        let mut stamp = Self::default();
+        for setting in comment.strip_prefix("rustnet ")?.split(' ') {
+            match setting.split_once('=')? {
+                ("pid", pid) => stamp.pid = Some(pid),
+                ("process", program) => stamp.program = Some(program),
+                ("pod", pod) => stamp.pod = Some(pod),
+                _ => {}
+            }
+        }
+        Some(stamp)
+    }
+
+    /// rustnet's `pcap_enrich.py` writes `PID:4711 Process:java`, after the location of the other host if it knows that.
+    fn of_rustnet_script(comment: &'c str) -> Option<Self> {
+        let (location, process) = comment.split_once("PID:")?;
+        let (pid, program) = process.split_once(" Process:")?;
+        let is_location =
+            location.is_empty() || ["Loc:", "City:", "ZIP:", "AS"].iter().any(|label| location.starts_with(label));
+        (is_location && is_number(pid)).then(|| Self { pid: Some(pid), program: Some(program), ..Self::default() })
+    }
+}
+
+/// The file name of a program. A process can put its arguments where its name should be, so all that may be one is cut off.
+fn program_in(command: &str) -> &str {
+    // Only the folders of a whole path are believed to have spaces.
+    let separator = if command.starts_with('/') { " -" } else { " " };
+    let path = command.split(separator).next().unwrap_or_default();
+    let path = path.split(" /").next().unwrap_or_default();
+    path.rsplit('/').next().and_then(|file| file.split(' ').next()).unwrap_or_default()
+}
+
+fn is_number(text: &str) -> bool {
+    text.parse::<i64>().is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The stamps follow the format strings of the tools.
+    #[test]
+    fn reads_the_stamps_of_all_tools() {
+        for (comment, expected) in [
+            ("PID=4711", [Some("4711"), None, None]),
+            ("PID=-1 ProcessorNumber=3", [Some("-1"), None, None]),
+            ("PID=4 VlanId=0 SrcPortId=2 SrcNicType=External SrcNicName=Some Adapter", [Some("4"), None, None]),
+            ("PID=0 ProcessorNumber=1 Packet Metadata: ReceiveFlags:0x0, PhyType:802.11n", [Some("0"), None, None]),
+            ("PID: 4711\nCmd: /usr/bin/kcat\nArgs: kcat -L", [Some("4711"), Some("kcat"), None]),
+            ("ParentPID: 1\nParentCmd: /sbin/init\nParentArgs: init", [None; 3]),
+            ("UserId: 1000", [None; 3]),
+            ("PodName: shop\nPodNamespace: default\nPodUID: 1", [None, None, Some("shop")]),
+            ("rustnet process=java pid=7 ppid=1 pod=shop-0 pod_uid=a-b", [Some("7"), Some("java"), Some("shop-0")]),
+            ("rustnet direction=outgoing", [None; 3]),
+            ("Loc:DE AS3320 PID:7 Process:java", [Some("7"), Some("java"), None]),
+        ] {
+            let stamp = Stamp::parse(comment).unwrap_or_else(|| panic!("{comment}"));
+            assert_eq!([stamp.pid, stamp.program, stamp.pod], expected, "{comment}");
+        }
+    }
+
+    #[test]
+    fn what_people_write_is_no_stamp() {
+        for remark in [
+            "",
+            "PID=4711 hangs from here on",
+            "PID=?",
+            "see PID=4711",
+            "PID: 7 is the broker",
+            "PodName: shop",
+            "rustnet shows pid=7 here",
+            "why PID:7 Process:java",
+        ] {
+            assert!(!is_process_stamp(remark), "{remark}");
+        }
+    }
+
+    #[test]
+    fn a_program_has_no_arguments() {
+        for command in [
+            "java",
+            "/opt/My App/bin/java",
+            "/usr/bin/java -Dpassword=a/b",
+            "/usr/bin/java /etc/secret",
+            "/usr/bin/java secret",
+            "java Main /etc/secret",
+            "./java secret",
+        ] {
+            assert_eq!(program_in(command), "java", "{command}");
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Learns which broker answers at each address.
+//!
+//! Proof is the address in a Metadata response. Host names aren't resolved, and NAT changes addresses, so there are two
+//! more proofs: a server lists only one broker, which has its port; or it is used as the leader of a partition.
+
+mod listing;
+
+use std::hash::BuildHasher;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use foldhash::quality::FixedState;
+use foldhash::{HashMap, HashSet};
+use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::{BrokerIdentity, ClusterKey, TopicNames};
+use kafkascope_protocol::protocol::{ApiKey, Side};
+
+use self::listing::{ListedBroker, ListedPartition, Listing};
+use super::clusters::Sighting;
+
+/// A successful write only proves the leader of a Metadata response that is at most this old, because the leader may
+/// have changed unseen. A Fetch request needs no such limit, because it names the leader's epoch.
+const MAX_AGE: i64 = 10 * Time::SECOND;
+/// After each new list of leaders, so many messages of a connection are compared with it.
+const TRIES: u8 = 16;
+/// The limit of each table. A full one starts again, which only delays proof.
+const MAX_ENTRIES: usize = 1 << 17;
+/// The size and the correlation id differ between responses that say the same.
+const VARYING_BYTES: usize = 8;
+
+#[derive(Debug, Default)]
+pub(super) struct BrokerLearner {
+    /// When each Metadata response was last read, by the hash of its server and its bytes.
+    read_at: HashMap<u64, Time>,
+    /// The addresses that Metadata names itself. They need no other proof.
+    advertised: HashSet<SocketAddr>,
+    leaders: HashMap<PartitionKey, Leader>,
+    /// The number of responses whose leaders were stored.
+    lists: u32,
+}
+
+/// What is kept of one connection.
+#[derive(Debug, Default)]
+pub(super) struct LeaderTrials {
+    /// The value of [`BrokerLearner::lists`] that the connection has had all of its tries with.
+    lists: u32,
+    tries: u8,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct PartitionKey {
+    cluster: ClusterKey,
+    /// The hash of the topic's name or of its id.
+    topic: u64,
+    index: i64,
+}
+
+#[derive(Debug)]
+struct Leader {
+    broker: BrokerIdentity,
+    epoch: Option<i64>,
+    listed_at: Time,
+}
+
+impl BrokerLearner {
+    /// Whether [`BrokerLearner::learn`] has a use for a message.
+    #[inline]
+    pub(super) fn wants(&self, trials: &LeaderTrials, side: Side, key: ApiKey) -> bool {
+        match (key, side) {
+            (ApiKey::METADATA, Side::Response) => true,
+            (ApiKey::PRODUCE, Side::Response) | (ApiKey::FETCH, Side::Request) => trials.lists != self.lists,
+            _ => false,
+        }
+    }
+
+    #[cold]
+    pub(super) fn learn(
+        &mut self,
+        names: &mut TopicNames,
+        trials: &mut LeaderTrials,
+        sighting: &Sighting<'_, '_>,
+        cluster: ClusterKey,
+    ) {
+        if sighting.layout.body.and_then(|plan| plan.api_key) == Some(ApiKey::METADATA.0) {
+            return self.read_metadata(names, sighting, cluster);
+        }
+        let is_advertised = self.advertised.contains(&sighting.server);
+        let leader = if is_advertised { None } else { self.acting_leader(sighting, cluster) };
+        if let Some(leader) = leader {
+            names.prove_broker(sighting.server, leader);
+        }
+        trials.tries += 1;
+        if is_advertised || leader.is_some() || trials.tries == TRIES {
+            *trials = LeaderTrials { lists: self.lists, tries: 0 };
+        }
+    }
+
+    fn read_metadata(&mut self, names: &mut TopicNames, sighting: &Sighting<'_, '_>, cluster: ClusterKey) {
+        if !self.is_news(sighting) {
+            return;
+        }
+        let server = sighting.server;
+        let brokers = Listing::brokers(sighting.layout, sighting.frame);
+        let mut are_all_addresses = true;
+        for broker in &brokers {
+            let addresses = addresses_of(broker, server);
+            are_all_addresses &= !addresses.is_empty();
+            for address in addresses {
+                names.prove_broker(address, &broker.identity());
+                if self.advertised.len() < MAX_ENTRIES {
+                    self.advertised.insert(address);
+                }
+            }
+        }
+        if let [only] = brokers.as_slice()
+            && only.port == server.port()
+            && !self.advertised.contains(&server)
+        {
+            names.prove_broker(server, &only.identity());
+        }
+        if !(are_all_addresses && self.advertised.contains(&server)) {
+            self.store_leaders(&brokers, sighting, cluster);
+        }
+    }
+
+    /// Whether a response differs from the recent ones of its server. Brokers send the same metadata repeatedly.
+    fn is_news(&mut self, sighting: &Sighting<'_, '_>) -> bool {
+        let hash = FixedState::default().hash_one((sighting.server, sighting.frame.get(VARYING_BYTES..)));
+        if self.read_at.get(&hash).is_some_and(|time| sighting.time.since(*time) < MAX_AGE / 2) {
+            return false;
+        }
+        if self.read_at.len() >= MAX_ENTRIES {
+            self.read_at.clear();
+        }
+        self.read_at.insert(hash, sighting.time);
+        true
+    }
+
+    fn store_leaders(&mut self, brokers: &[ListedBroker], sighting: &Sighting<'_, '_>, cluster: ClusterKey) {
+        let identities: HashMap<i64, BrokerIdentity> =
+            brokers.iter().map(|broker| (broker.id.into(), broker.identity())).collect();
+        for partition in Listing::partitions(sighting.layout, sighting.frame) {
+            if self.leaders.len() >= MAX_ENTRIES {
+                self.leaders.clear();
+            }
+            let broker = partition.leader.and_then(|id| identities.get(&id));
+            for key in keys_of(&partition, cluster) {
+                let Some(broker) = broker.cloned() else {
+                    self.leaders.remove(&key);
+                    continue;
+                };
+                self.leaders.insert(key, Leader { broker, epoch: partition.epoch, listed_at: sighting.time });
+            }
+        }
+        self.lists = self.lists.wrapping_add(1);
+    }
+
+    /// The broker that leads a partition which the server has written to, or which a client fetches from its leader.
+    fn acting_leader(&self, sighting: &Sighting<'_, '_>, cluster: ClusterKey) -> Option<&BrokerIdentity> {
+        Listing::partitions(sighting.layout, sighting.frame).iter().find_map(|partition| {
+            let leader = keys_of(partition, cluster).find_map(|key| self.leaders.get(&key))?;
+            let is_proof = match sighting.layout.side {
+                Side::Request => partition.epoch.is_some() && partition.epoch == leader.epoch,
+                Side::Response => !partition.has_error && sighting.time.since(leader.listed_at) <= MAX_AGE,
+            };
+            is_proof.then_some(&leader.broker)
+        })
+    }
+}
+
+fn keys_of(partition: &ListedPartition, cluster: ClusterKey) -> impl Iterator<Item = PartitionKey> + use<> {
+    let index = partition.index;
+    [partition.topic_id, partition.topic_name].into_iter().flatten().map(move |topic| PartitionKey {
+        cluster,
+        topic,
+        index,
+    })
+}
+
+/// The addresses that a broker has for the clients of `server`. There are none if its host is a name.
+fn addresses_of(broker: &ListedBroker, server: SocketAddr) -> Vec<SocketAddr> {
+    let ips: Vec<IpAddr> = match broker.host.trim_matches(['[', ']']) {
+        "localhost" => vec![Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()],
+        host => host.parse().into_iter().collect(),
+    };
+    // A broker that advertises 127.0.0.1 to another host says nothing about the servers of that host.
+    let is_meant = |ip: &IpAddr| !ip.is_loopback() || server.ip().is_loopback();
+    ips.into_iter().filter(is_meant).map(|ip| SocketAddr::new(ip, broker.port)).collect()
+}

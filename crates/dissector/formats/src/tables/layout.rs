@@ -1,0 +1,250 @@
+//! Which columns a table has: its own, further ones, or only those that the user names.
+
+use std::sync::Arc;
+
+use kafkascope_base::suggest::did_you_mean;
+use kafkascope_document::ColumnType;
+use kafkascope_pipeline::Input;
+use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_query::filter::{self, Extent, Field, FieldType, find_field, lookup, record};
+
+use super::added::{Added, InRecord};
+use super::column::{Column, Source, column_type};
+use super::json_column::JsonColumn;
+use super::{Table, TableFormat};
+use crate::grouping::FieldColumns;
+
+/// A table with the columns that the user wants.
+#[derive(Debug, Clone)]
+pub struct TableLayout {
+    pub table: Table,
+    pub format: TableFormat,
+    /// Names of the captures.
+    pub sources: Vec<Arc<str>>,
+    pub(crate) columns: Vec<Column>,
+    pub(super) added: Vec<Added>,
+    /// The fields among [`TableLayout::added`].
+    pub(super) fields: Option<FieldColumns>,
+    pub(super) in_records: Vec<InRecord>,
+}
+
+/// Decides a name that means one thing as a field and another as a column of the table, such as `connection`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Precedence {
+    /// It means what it does in filters and in `list`.
+    Fields,
+    /// It means what it does in the table.
+    Table,
+}
+
+impl TableLayout {
+    /// A table with its own columns.
+    pub fn new(table: Table, format: TableFormat) -> Self {
+        Self {
+            table,
+            format,
+            sources: Vec::new(),
+            columns: table.columns(),
+            added: Vec::new(),
+            fields: None,
+            in_records: Vec::new(),
+        }
+    }
+
+    /// The table that has a row for each message, or for each exchange if one of these fields is a property of those.
+    pub fn table_for(names: &[String]) -> Table {
+        let is_of_exchange =
+            |name: &String| find_field(name.trim()).is_some_and(|info| info.field.source() == filter::Source::Exchange);
+        if names.iter().any(is_of_exchange) { Table::Exchanges } else { Table::Messages }
+    }
+
+    /// A table with only these columns, named as they were typed.
+    pub fn chosen(self, names: &[String], precedence: Precedence, catalog: &Catalog) -> Result<Self, String> {
+        let mut layout = Self { columns: Vec::new(), ..self };
+        for name in names.iter().map(|name| name.trim()) {
+            if layout.has_column(name) {
+                return Err(format!("{name} is named twice"));
+            }
+            let column = layout.find(name, precedence, catalog)?;
+            layout.columns.push(Column { name: name.to_owned(), ..column });
+        }
+        Ok(layout)
+    }
+
+    /// Adds a column: a path in the JSON of messages, or else a field. Its name gets underscores, because dots would have to
+    /// be quoted in SQL.
+    pub fn add_column(&mut self, name: &str, catalog: &Catalog) -> Result<(), String> {
+        let plain_name = JsonColumn::plain_name(name);
+        if self.table.columns().iter().any(|column| column.name == plain_name) {
+            return Err("the table already has this column".to_owned());
+        }
+        if self.has_column(&plain_name) {
+            return Ok(());
+        }
+        let column = match self.json_column(name, catalog) {
+            Ok(column) => column,
+            Err(as_path) if JsonColumn::is_meant(name) => return Err(as_path),
+            Err(as_path) => match self.field_column(name, catalog) {
+                Ok(column) => column,
+                Err(_) if lookup::column(name, catalog).is_err() => return Err(as_path),
+                Err(as_field) => return Err(as_field),
+            },
+        };
+        self.columns.push(Column { name: plain_name, ..column });
+        Ok(())
+    }
+
+    /// The layout with the names of the captures that are read.
+    pub(crate) fn for_input(mut self, input: &Input<'_, '_>) -> Arc<Self> {
+        if let Input::Captures(input) = input {
+            self.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
+        }
+        Arc::new(self)
+    }
+
+    /// Names and types of all columns.
+    pub(crate) fn headings(&self) -> impl Iterator<Item = (&str, ColumnType)> + Clone {
+        self.columns.iter().map(|column| (column.name.as_str(), column.ty))
+    }
+
+    /// For each of [`TableLayout::added`], where a message without a value gets one from.
+    pub(super) fn inherited(&self) -> Vec<Option<filter::Source>> {
+        let source = |added: &Added| match added {
+            Added::Field { column, .. } if self.table == Table::Messages => {
+                self.fields.as_ref()?.inherited().nth(*column)?
+            }
+            _ => None,
+        };
+        self.added.iter().map(source).collect()
+    }
+
+    fn has_column(&self, name: &str) -> bool {
+        self.columns.iter().any(|column| column.name == name)
+    }
+
+    fn find(&mut self, name: &str, precedence: Precedence, catalog: &Catalog) -> Result<Column, String> {
+        let own = self.own_column(name);
+        let field = lookup::column(name, catalog);
+        // Arrays and configurations in message bodies have the names `topics` and `source` too, but are rarely meant.
+        let is_named_field = field.as_ref().is_ok_and(|(field, _)| !matches!(field, Field::Path(_)));
+        if let Some(column) = own
+            && (precedence == Precedence::Table || !is_named_field)
+        {
+            return Ok(column);
+        }
+        let as_field = match self.field_column(name, catalog) {
+            Ok(column) => return Ok(column),
+            Err(problem) if field.is_ok() && !JsonColumn::is_meant(name) => return Err(problem),
+            Err(problem) => problem,
+        };
+        match self.json_column(name, catalog) {
+            Ok(column) => Ok(column),
+            Err(as_path) if JsonColumn::is_meant(name) => Err(as_path),
+            Err(_) if as_field.contains("did you mean") => Err(as_field),
+            Err(_) => {
+                let own = self.table.columns();
+                Err(format!("{as_field}{}", did_you_mean(name, own.iter().map(|column| column.name.as_str()))))
+            }
+        }
+    }
+
+    /// A column of the table itself. Filters call some of them `records.key` or `baseOffset`.
+    fn own_column(&self, name: &str) -> Option<Column> {
+        let name = if self.table == Table::Records { name.strip_prefix("records.").unwrap_or(name) } else { name };
+        let letters = |name: &str| name.replace('_', "").to_ascii_lowercase();
+        self.table.columns().into_iter().find(|column| letters(&column.name) == letters(name))
+    }
+
+    fn json_column(&mut self, name: &str, catalog: &Catalog) -> Result<Column, String> {
+        let path = JsonColumn::parse(name, self.table, catalog)?;
+        let side = path.side;
+        Ok(Column { side, ..self.add(name, ColumnType::Text, Added::Json(path)) })
+    }
+
+    fn field_column(&mut self, name: &str, catalog: &Catalog) -> Result<Column, String> {
+        let (side, name) = match name.split_once('.') {
+            Some(("request", name)) if self.table == Table::Exchanges => (Some(Side::Request), name),
+            Some(("response", name)) if self.table == Table::Exchanges => (Some(Side::Response), name),
+            _ => (None, name),
+        };
+        let (field, ty) = lookup::column(name, catalog)?;
+        if self.table == Table::Records
+            && let Some(part) = in_record(&field)
+        {
+            self.in_records.push(part);
+            let source = Source::InRecord(self.in_records.len() - 1);
+            return Ok(Column { name: name.to_owned(), ty: ColumnType::Text, side, source });
+        }
+        if side.is_none() && self.table == Table::Exchanges && differs_in_exchange(&field, ty) {
+            return Err(format!("both messages of an exchange have {name}; write request.{name} or response.{name}"));
+        }
+        if let filter::Getter::Exchange(get) = field.getter()
+            && self.table == Table::Exchanges
+        {
+            return Ok(Column {
+                name: name.to_owned(),
+                ty: ColumnType::Flag,
+                side: None,
+                source: Source::Exchange(get),
+            });
+        }
+        if !self.fits_rows(&field, catalog) {
+            let table = self.table.name();
+            return Err(format!("the table of {table} has no value of {name} for each row, but that of messages has"));
+        }
+        if let Some(column) = Column::of_envelope(name, &field, ty) {
+            return Ok(Column { side, ..column });
+        }
+        let mut names: Vec<String> = self.fields.iter().flat_map(FieldColumns::names).map(str::to_owned).collect();
+        names.push(name.to_owned());
+        self.fields = Some(FieldColumns::new(&names, catalog)?);
+        let is_repeated = field.is_repeated(catalog);
+        // A message may have several values of Wireshark's fields, and those are texts.
+        let has_one_type = !is_repeated && !matches!(field, Field::Wireshark(_) | Field::Path(_));
+        let ty = if has_one_type { column_type(ty) } else { ColumnType::Text };
+        Ok(Column { side, ..self.add(name, ty, Added::Field { column: names.len() - 1, ty, is_repeated }) })
+    }
+
+    fn add(&mut self, name: &str, ty: ColumnType, added: Added) -> Column {
+        self.added.push(added);
+        Column { name: name.to_owned(), ty, side: None, source: Source::Added(self.added.len() - 1) }
+    }
+
+    /// Whether the value that a message has for a field is also that of each of its rows.
+    fn fits_rows(&self, field: &Field, catalog: &Catalog) -> bool {
+        let needs_earlier_messages =
+            field.source() == filter::Source::Connection || matches!(field, Field::Wireshark(_));
+        match self.table {
+            Table::Messages => true,
+            Table::Exchanges => !needs_earlier_messages,
+            Table::Batches | Table::Records => {
+                let is_of_all_rows = matches!(field, Field::Size | Field::Records | Field::Fault);
+                let is_in_body = field.source() != filter::Source::Envelope;
+                !(needs_earlier_messages || is_of_all_rows || is_in_body && field.is_repeated(catalog))
+            }
+            Table::Fields => field.source() == filter::Source::Envelope && !needs_earlier_messages,
+        }
+    }
+}
+
+/// The part of a record that a field is, if the table of records has no column for it.
+fn in_record(field: &Field) -> Option<InRecord> {
+    match field {
+        Field::Header(name) => Some(InRecord::Header(name.clone())),
+        Field::Path(path) => {
+            let (part, inner) = record::split_path(path).filter(|(_, inner)| !inner.is_empty())?;
+            Some(InRecord::Path(part, inner.iter().map(ToString::to_string).collect()))
+        }
+        _ => None,
+    }
+}
+
+/// Whether a request and its response each have a value of their own.
+fn differs_in_exchange(field: &Field, ty: FieldType) -> bool {
+    let is_flag_of_message = ty == FieldType::Flag && field.extent() == Extent::Message && *field != Field::Replicated;
+    is_flag_of_message && field.source() != filter::Source::Exchange
+        || matches!(
+            field,
+            Field::Index | Field::Packet | Field::Size | Field::Side | Field::Summary | Field::StreamOffset
+        )
+}

@@ -1,0 +1,309 @@
+//! What is printed can be searched for and chosen as a column, under any name that is printed for it.
+
+use std::collections::BTreeSet;
+
+use clap::ValueEnum;
+use kafkascope_formats::tables::Table;
+use kafkascope_query::filter::{FIELDS, Source, quote};
+use serde_json::{Value, json};
+
+use crate::{kafkascope, stderr_of_usage_error, stdout};
+
+/// kafkajs writes 30 records in message 5. It gets them in message 28, and none in message 30.
+const SMALL: &str = "captures/44-kafkajs-gzip.pcap";
+const LOGIN: &str = "captures/39-sarama-sasl-v0-scram.pcap";
+const VALUES: &str = "tests/data/values/values.pcapng.gz";
+
+pub(crate) fn lines(output: &[u8]) -> Vec<Value> {
+    serde_json::Deserializer::from_slice(output).into_iter().map(Result::unwrap).collect()
+}
+
+fn rows(line: &str, capture: &str) -> Vec<Value> {
+    lines(stdout(&line.split(' ').chain(["-q", capture]).collect::<Vec<_>>()).as_bytes())
+}
+
+fn selected(filter: &str, capture: &str) -> Vec<u64> {
+    stdout(&["list", "-q", "--fields", "index", "-f", filter, capture])
+        .lines()
+        .map(|line| line.parse().unwrap())
+        .collect()
+}
+
+fn notes(arguments: &[&str]) -> String {
+    String::from_utf8(kafkascope(arguments).assert().success().get_output().stderr.clone()).unwrap()
+}
+
+#[test]
+fn every_name_of_a_field_is_a_column_whose_values_select_their_messages() {
+    let of_messages = FIELDS.iter().filter(|info| info.field.source() != Source::Exchange);
+    let names: Vec<&str> = of_messages.flat_map(|info| [info.name].into_iter().chain(info.other_names())).collect();
+    // `key` is only for filters. The others are rounded, have no unit, or are text with wildcards.
+    let is_unfit = |name: &&str| ["key", "records.age", "summary"].contains(name) || has_form_in_milliseconds(name);
+    let names: Vec<&str> = names.into_iter().filter(|name| !is_unfit(name)).collect();
+    let mut tried = 0;
+    for names in names.chunks(40) {
+        let rows = rows(
+            &format!(
+                "export --fields api,{}",
+                names.iter().filter(|name| **name != "api").copied().collect::<Vec<_>>().join(",")
+            ),
+            LOGIN,
+        );
+        for name in names {
+            let values = |row: &Value| row[name].as_array().cloned().unwrap_or_else(|| vec![row[name].clone()]);
+            let Some(value) = rows.iter().flat_map(values).rfind(|value| !value.is_null()) else { continue };
+            let printed = (1..).zip(&rows).filter(|(_, row)| values(row).contains(&value)).map(|(number, _)| number);
+            let text = value.as_str().map_or_else(|| value.to_string(), quote);
+            let found = selected(&format!("{name}={text}"), LOGIN);
+            let missed: Vec<u64> = printed.filter(|number| !found.contains(number)).collect();
+            assert!(missed.is_empty(), "{name}={text} misses {missed:?}");
+            tried += 1;
+        }
+    }
+    assert!(tried > 60, "{tried}");
+}
+
+fn has_form_in_milliseconds(name: &str) -> bool {
+    FIELDS.iter().any(|info| info.name == name && info.other_names().any(|other| other.ends_with("_ms")))
+}
+
+#[test]
+fn every_column_of_every_table_can_be_chosen_and_keeps_its_values() {
+    for table in Table::value_variants() {
+        let table = table.to_possible_value().unwrap().get_name().to_owned();
+        let whole = rows(&format!("export --table {table} -m 5-6"), SMALL);
+        let header = stdout(&["export", "-q", "--table", &table, "--format", "csv", "-m", "1", SMALL]);
+        let reversed: Vec<&str> = header.lines().next().unwrap().split(',').rev().collect();
+        let chosen = reversed.join(",");
+        assert_eq!(rows(&format!("export --table {table} -m 5-6 --fields {chosen}"), SMALL), whole, "{table}");
+        let header =
+            stdout(&["export", "-q", "--table", &table, "--format", "csv", "-m", "1", "--fields", &chosen, SMALL]);
+        assert_eq!(header.lines().next().unwrap(), chosen);
+    }
+}
+
+#[test]
+fn every_plain_key_of_a_message_is_a_field_with_its_value() {
+    let messages = rows("export", SMALL);
+    let is_plain = |value: &Value| !value.is_object() && !value.is_array();
+    let keys = messages.iter().flat_map(|message| message.as_object().unwrap()).filter(|(_, value)| is_plain(value));
+    let keys: BTreeSet<&str> = keys.map(|(key, _)| key.as_str()).filter(|key| *key != "time").collect();
+    let chosen = rows(&format!("export --fields {}", Vec::from_iter(keys.clone()).join(",")), SMALL);
+    for (message, row) in messages.iter().zip(&chosen) {
+        for key in &keys {
+            let [whole, chosen] = [message, row].map(|object| &object[key]);
+            let is_same = whole == chosen
+                || whole.as_f64().zip(chosen.as_f64()).is_some_and(|(one, other)| (one - other).abs() < 1e-9);
+            assert!(is_same, "{key}: {whole} and {chosen}");
+        }
+    }
+    assert_eq!(chosen.len(), 32);
+}
+
+#[test]
+fn the_name_decides_the_unit() {
+    // tshark has the request at 0.048998 s, and the response at 0.052955 s.
+    let row = &rows("export -m 6 --fields api,api_key,latency_ms,broker,broker_ip,broker_port,topic,acks", SMALL)[0];
+    let expected = json!({"api": "Produce", "api_key": 0, "latency_ms": 3.957, "broker": "127.0.0.1:9092",
+        "broker_ip": "127.0.0.1", "broker_port": 9092, "topic": ["t-44-kafkajs-gzip"], "acks": -1});
+    assert_eq!(*row, expected);
+    assert_eq!(selected("latency_ms>3.9 latency_ms<4", SMALL), selected("latency>3900us latency<4ms", SMALL));
+    assert_eq!(selected("latencyMs>5s", SMALL), [30]);
+    assert_eq!(selected("client_port>51511 client_port<51513", SMALL), selected("client=:51512", SMALL));
+    let csv = stdout(&["list", "-q", "-m", "6", "--fields", "message,api_version,topic", "--format", "csv", SMALL]);
+    assert_eq!(csv, "message,api_version,topic\n6,7,t-44-kafkajs-gzip\n");
+}
+
+#[test]
+fn columns_of_tables_work_in_filters() {
+    assert_eq!(selected("connection=127.0.0.1:51512-127.0.0.1:9092", SMALL), selected("connection=1", SMALL));
+    assert_eq!(selected("topics=t-44-kafkajs-gzip", SMALL), selected("topic=t-44-kafkajs-gzip", SMALL));
+    assert_eq!(selected("base_sequence>=-1", SMALL), [5, 28]);
+    assert_eq!(selected("faults>0", "tests/data/malformed/crc.pcap"), [3, 5, 7]);
+    let tokens = rows("export --format ndjson --table messages", LOGIN);
+    let tokens = tokens.iter().filter(|row| row["api"] == "SaslToken").map(|row| row["message"].as_u64().unwrap());
+    assert_eq!(selected("api=SaslToken", LOGIN), tokens.collect::<Vec<_>>());
+}
+
+#[test]
+fn headings_alone_are_still_text() {
+    assert_eq!(selected("no records", SMALL), selected("\"no\" records", SMALL));
+    assert!(selected("message", SMALL).is_empty());
+}
+
+#[test]
+fn a_count_of_none_is_0() {
+    assert_eq!(selected("records=0", SMALL), [30]);
+    assert_eq!(selected("topic=t-44-kafkajs-gzip records=0", SMALL), [30]);
+    assert_eq!(selected("Fetch response records<31", SMALL), [28, 30]);
+    assert_eq!(selected("Fetch records", SMALL), [28]);
+    assert_eq!(stdout(&["list", "-q", "-m", "28-30", "--fields", "records", SMALL]), "30\n\n0\n");
+    assert_eq!(selected("forgottenTopicsData=0", SMALL), selected("Fetch request", SMALL));
+    assert!(selected("forgottenTopicsData", SMALL).is_empty());
+}
+
+#[test]
+fn messages_inherit_from_requests_that_are_not_selected() {
+    let whole = stdout(&["list", "-q", "--fields", "user,acks", LOGIN]);
+    let last = selected("Produce response", LOGIN)[0];
+    let expected = whole.lines().nth(last as usize - 1).unwrap();
+    assert!(expected.split('\t').all(|cell| !cell.is_empty()), "{expected}");
+    let number = last.to_string();
+    assert_eq!(stdout(&["list", "-q", "-m", &number, "--fields", "user,acks", LOGIN]).trim_end(), expected);
+    let csv =
+        stdout(&["export", "-q", "-f", &format!("index={last}"), "--fields", "user,acks", "--format", "csv", LOGIN]);
+    assert_eq!(csv.lines().nth(1).unwrap(), expected.replace('\t', ","));
+}
+
+#[test]
+fn a_column_that_is_not_about_each_row_is_refused() {
+    for (line, reason) in [
+        ("--records --fields size", "has no value of size for each row"),
+        ("--table batches --fields records.key", "has no value of records.key for each row"),
+        ("--exchanges --fields size", "write request.size or response.size"),
+        ("--exchanges --fields user", "has no value of user for each row"),
+        ("--fields api,api", "api is named twice"),
+        ("--records --fields tombstne", "did you mean tombstone"),
+    ] {
+        let error =
+            stderr_of_usage_error(&["export"].into_iter().chain(line.split(' ')).chain([SMALL]).collect::<Vec<_>>());
+        assert!(error.contains(reason), "{line}: {error}");
+    }
+}
+
+#[test]
+fn columns_lead_into_each_record() {
+    let whole = rows("export --records --registry tests/data/values/registry.json", VALUES);
+    let chosen = rows("export --records --registry tests/data/values/registry.json --fields records.value.id", VALUES);
+    let id = |row: &Value| serde_json::from_str::<Value>(row["value_decoded"].as_str()?).ok()?["id"].as_i64();
+    let pairs: Vec<_> = whole.iter().zip(&chosen).filter_map(|(row, chosen)| Some((id(row)?, chosen))).collect();
+    assert!(pairs.len() > 3);
+    for (id, row) in pairs {
+        assert_eq!(row["records.value.id"], id);
+    }
+}
+
+/// Records with the keys `tomb`, which has no value, `bin`, whose value is no text, and `head`, which has a null header.
+fn odd_records() -> tempfile::NamedTempFile {
+    let records = json!([{"key": "tomb", "value": null}, {"key": "bin", "valueBase64": "/wA="},
+        {"key": "head", "value": "text", "headers": [{"key": "empty", "value": null}, {"key": "trace", "value": "7c1d55e0"}]}]);
+    let partition = json!({"index": 0, "records": [{"records": records}]});
+    let body = json!({"acks": 1, "topicData": [{"name": "shop", "partitionData": [partition]}]});
+    let request = json!({"api": "Produce", "apiVersion": 9, "type": "request", "body": body});
+    let output = kafkascope(&["encode", "--format", "pcapng"]).write_stdin(request.to_string()).assert().success();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, &output.get_output().stdout).unwrap();
+    file
+}
+
+#[test]
+fn a_binary_value_is_no_tombstone() {
+    let file = odd_records();
+    let capture = file.path().to_str().unwrap();
+    let expected =
+        [("tomb", true), ("bin", false), ("head", false)].map(|(key, is)| json!({"key": key, "tombstone": is}));
+    assert_eq!(rows("export --records --fields key,tombstone", capture), expected);
+    assert_eq!(rows("export --records --fields key,tombstone -f tombstone=true", capture), expected[..1]);
+    assert_eq!(rows("export --records --fields key,tombstone -f tombstone=false", capture), expected[1..]);
+}
+
+#[test]
+fn a_name_of_several_fields_says_which_have_matched() {
+    let file = odd_records();
+    let capture = file.path().to_str().unwrap();
+    for command in [&["list"][..], &["records"], &["list", "--exchanges"], &["stats"]] {
+        let notes = |filter| notes(&[command, &["-f", filter, capture]].concat());
+        assert!(notes("value=null").contains("has matched headers.value and records.value\n"), "{command:?}");
+        assert!(notes("value=text").contains("has matched records.value\n"), "{command:?}");
+        assert!(!notes("records.value=null").contains("several"), "{command:?}");
+    }
+}
+
+#[test]
+fn a_near_filter_is_named_only_if_it_matches() {
+    let file = odd_records();
+    let odd = file.path().to_str().unwrap();
+    for (filter, capture, near) in [
+        ("7c1d55e0", odd, Some("records.headers.value contains 7c1d55e0")),
+        ("records.value contains 7c1d", odd, Some("records.headers.value contains 7c1d")),
+        ("Produce and topic=sho", odd, Some("Produce and topic contains sho")),
+        ("topic=SHOP", odd, Some("topic matches \"(?i)SHOP\"")),
+        ("Fetch and topic=sho", odd, None),
+        ("7c1d55e1", odd, None),
+        ("broker=1", SMALL, Some("broker_id=1")),
+        ("broker=2", SMALL, None),
+        ("throttle=0", SMALL, Some("not throttle")),
+    ] {
+        let notes = notes(&["list", "-f", filter, capture]);
+        let named = notes.lines().find_map(|line| line.strip_prefix("kafkascope: this filter does match: "));
+        assert_eq!(named, near, "{filter}: {notes}");
+        assert!(near.is_none_or(|near| !selected(near, capture).is_empty()));
+    }
+    assert!(!notes(&["list", "-f", "broker=1", "--from", "+1h", SMALL]).contains("does match"));
+}
+
+#[test]
+fn a_message_that_was_selected_for_a_fault_shows_it_and_is_counted() {
+    // Three batches have a wrong checksum.
+    for (line, reason) in [
+        ("list", Some("checksum")),
+        ("list --exchanges", Some("checksum")),
+        ("list --fields summary", Some("checksum")),
+        ("list --fold", Some("malformed field")),
+        ("list --fields api", None),
+        ("export --fields api", None),
+        ("stats", None),
+        ("stats --by api", None),
+    ] {
+        let arguments = line.split(' ').chain(["-f", "fault", "--summary", "json", "tests/data/malformed/crc.pcap"]);
+        let output = kafkascope(&arguments.collect::<Vec<_>>()).output().unwrap();
+        assert_eq!(lines(&output.stderr)[0]["faulty"], 3, "{line}");
+        assert!(reason.is_none_or(|reason| String::from_utf8_lossy(&output.stdout).contains(reason)), "{line}");
+    }
+}
+
+#[test]
+fn a_request_without_a_header_ends_with_its_connection() {
+    use kafkascope::protocol::Side;
+    let mut capture = kafkascope_testing::capture::Capture::new(&[]);
+    capture.push(Side::Request, &crate::frame(&[&[0, 18, 0, 0, 0, 0, 0, 1, 0, 1, b'c']]), &[]);
+    capture.push(Side::Response, &crate::frame(&[&[0, 0, 0, 1, 0, 0, 0, 0, 0, 0]]), &[]);
+    capture.push(Side::Request, &crate::frame(&[&[0, 3, 0, 1, 0, 0, 0, 2, 0]]), &[]);
+    capture.reconnect();
+    let output =
+        kafkascope(&["export", "-q", "--exchanges", "--fields", "outcome", "-"]).write_stdin(capture.bytes).output();
+    assert_eq!(
+        lines(&output.unwrap().stdout),
+        [json!({"outcome": "answered"}), json!({"outcome": "connection closed"})]
+    );
+}
+
+/// Replaces the table with a header in a page of the manual.
+fn assert_table(page: &str, header: &str, rows: impl Iterator<Item = String>) {
+    let path = kafkascope_testing::project_path(page);
+    let text = std::fs::read_to_string(&path).unwrap();
+    let (before, rest) = text.split_once(&format!("{header}\n")).unwrap();
+    let (separator, rest) = rest.split_once('\n').unwrap();
+    let (_, after) = rest.split_once("\n\n").unwrap();
+    kafkascope_testing::assert_file(
+        &path,
+        &format!("{before}{header}\n{separator}\n{}\n{after}", rows.collect::<String>()),
+    );
+}
+
+#[test]
+fn the_manual_has_its_names_from_the_table_of_fields() {
+    let quoted =
+        |names: &mut dyn Iterator<Item = &str>| names.map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
+    let fields = FIELDS.iter().map(|info| {
+        let of_forms = info.forms.iter().map(|form| form.names[0]);
+        format!("| {} | {} |\n", quoted(&mut [info.name].into_iter().chain(of_forms)), info.about)
+    });
+    assert_table("docs/filter.md", "| field | value |", fields);
+
+    let tables = Table::value_variants().iter().map(|table| {
+        let name = table.to_possible_value().unwrap().get_name().to_owned();
+        format!("| {name} | {} |\n", quoted(&mut table.fields()))
+    });
+    assert_table("docs/formats.md", "| table | fields among its columns |", tables);
+}

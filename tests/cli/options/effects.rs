@@ -1,0 +1,327 @@
+//! What each option does, and how to see that.
+
+use std::fmt;
+
+use kafkascope::protocol::Side;
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::{project_path, read};
+
+use self::Effect::{Changes, EachValueDiffers, Hides, IsRead, Quiets, Refused, SameAs, Shows, TriedIn, WritesJson};
+
+/// How the outcome differs from that without the option.
+#[derive(Clone, Copy)]
+pub(super) enum Effect {
+    /// The results change in this way, which other tests check in detail.
+    Changes(&'static str),
+    /// The results change as with these other options.
+    SameAs(&'static str),
+    Shows(&'static str),
+    Hides(&'static str),
+    /// The file that it names is read: its mistake is reported.
+    IsRead(&'static str),
+    WritesJson,
+    Quiets,
+    /// No two of its declared values have the same results.
+    EachValueDiffers,
+    Refused(&'static str),
+    /// It needs a server, privileges or time, and this file of tests has that.
+    TriedIn(&'static str),
+}
+
+impl fmt::Display for Effect {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Changes(how) => write!(formatter, "{how}"),
+            SameAs(other) => write!(formatter, "the change of {other}"),
+            Shows(text) | IsRead(text) | Refused(text) => write!(formatter, "the new text {text:?}"),
+            Hides(text) => write!(formatter, "the text {text:?} to vanish"),
+            WritesJson => write!(formatter, "JSON"),
+            Quiets => write!(formatter, "no more notes"),
+            EachValueDiffers | TriedIn(_) => write!(formatter, "other results"),
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Trial {
+    pub(super) value: &'static str,
+    pub(super) effect: Effect,
+    /// The options that are given with and without it.
+    pub(super) beside: &'static str,
+    pub(super) capture: &'static str,
+    pub(super) is_on_terminal: bool,
+}
+
+impl Default for Trial {
+    fn default() -> Self {
+        flag(Quiets)
+    }
+}
+
+pub(super) fn with(value: &'static str, effect: Effect) -> Trial {
+    Trial { value, effect, beside: "", capture: SMALL, is_on_terminal: false }
+}
+
+pub(super) fn flag(effect: Effect) -> Trial {
+    with("", effect)
+}
+
+impl Trial {
+    pub(super) fn beside(self, beside: &'static str) -> Self {
+        Self { beside, ..self }
+    }
+
+    pub(super) fn of(self, capture: &'static str) -> Self {
+        Self { capture, ..self }
+    }
+
+    fn on_terminal(self) -> Self {
+        Self { is_on_terminal: true, ..self }
+    }
+}
+
+/// A producer and a consumer of gzip batches, in 32 messages.
+const SMALL: &str = "./captures/44-kafkajs-gzip.pcap";
+const TOUR: &str = "./captures/tour.pcapng";
+pub(super) const TLS: &str = "./captures/44-kafkajs-tls13-chacha.pcap";
+pub(super) const KEYS: &str = "./captures/44-kafkajs-tls13-chacha.keylog";
+pub(super) const LOGIN: &str = "./captures/44-java-sasl-plain.pcap";
+pub(super) const VALUES: &str = "@values.pcapng";
+pub(super) const REGISTRY: &str = "./tests/data/values/registry.json";
+const TRUNCATED: &str = "./captures/44-snaplen96-java.pcap";
+/// A file in the working folder that `-o` refuses to overwrite.
+pub(super) const PROTECTED: &str = "protected.keylog";
+
+/// The files for `@NAME`.
+pub(super) fn files() -> Vec<(&'static str, Vec<u8>)> {
+    let export = |line: &str| crate::stdout(&line.split(' ').collect::<Vec<_>>()).into_bytes();
+    let schema = r#"{"apiKey": 18, "type": "request", "name": "ApiVersionsRequest", "validVersions": "0-2",
+        "flexibleVersions": "none", "fields": [{"name": "Probe", "type": "int8", "versions": "0+"}]}"#;
+    vec![
+        ("values.pcapng", read(&project_path("tests/data/values/values.pcapng.gz"))),
+        ("ids.pcap", read(&project_path("tests/data/topics/production.pcap.gz"))),
+        ("ids.txt", read(&project_path("tests/data/topics/described.txt.gz"))),
+        ("names.pcapng", named_hosts()),
+        ("odd.pcapng", pcapng(&[(Side::Request, crate::frame(&[&[0x7f; 12]]))], &[])),
+        ("schema.json", schema.into()),
+        ("wrong.toml", b"surplus = 1".into()),
+        ("wrong.pem", b"nothing".into()),
+        ("baseline.json", export("check -q --all --format json captures/tour.pcapng")),
+        ("produce.hex", export("show -q -c 1 -f Produce --format hex captures/44-kafkajs-gzip.pcap")),
+        ("response.hex", export("show -q -m 2 --format hex captures/44-kafkajs-gzip.pcap")),
+        (
+            "login.hex",
+            export("show -q -c 1 -f SaslAuthenticate --show-secrets --format hex captures/44-java-sasl-plain.pcap"),
+        ),
+        ("avro.hex", export("show -q -c 1 -f Produce --format hex tests/data/values/values.pcapng.gz")),
+        ("versions.hex", b"0000000b 0012 0000 00000007 0001 63".into()),
+        ("request.json", export("export -q -m 1 captures/44-kafkajs-gzip.pcap")),
+    ]
+}
+
+/// The small capture as pcapng, with a name for the loopback address.
+fn named_hosts() -> Vec<u8> {
+    let slice =
+        crate::kafkascope(&["slice", "-q", "--packets", "captures/44-kafkajs-gzip.pcap"]).output().unwrap().stdout;
+    let section_length = u32::from_le_bytes(slice[4..8].try_into().unwrap()) as usize;
+    let record = [&[1, 0, 12, 0, 127, 0, 0, 1][..], b"own-pc\0\0", &[0; 4]].concat();
+    [&slice[..section_length], &kafkascope_testing::encapsulation::block(4, &record), &slice[section_length..]].concat()
+}
+
+/// The arguments that give a command its input.
+pub(super) fn input(command: &str, trial: &Trial) -> String {
+    let other_input = if trial.capture == SMALL { None } else { Some(trial.capture) };
+    match command {
+        "live" => "--ssh here".to_owned(),
+        "diff" => format!("{} ./captures/44-java-acks0.pcap", trial.capture),
+        "explain" => format!("-r {}", other_input.unwrap_or("@produce.hex")),
+        "encode" => other_input.unwrap_or("@request.json").to_owned(),
+        "layout" => other_input.unwrap_or("ApiVersions").to_owned(),
+        "schema show" => "ApiVersionsRequest".to_owned(),
+        "schema diff" => other_input.unwrap_or("ApiVersionsRequest 2 3").to_owned(),
+        "completions" => "bash".to_owned(),
+        "schema list" | "schema error" | "man" => String::new(),
+        _ => trial.capture.to_owned(),
+    }
+}
+
+/// A value for an option that the help of some command leaves out.
+pub(super) fn harmless_value(option: &str) -> Option<&'static str> {
+    Some(match option {
+        "--count" | "--message" | "--jobs" | "--port" | "--max-frame" | "--max-inflate" => "1",
+        "--filter" => "Fetch",
+        "--from" | "--to" => "+1s",
+        "--read" => SMALL,
+        "--keylog" => KEYS,
+        "--topics" => "@ids.txt",
+        "--decode-as" => "1=none",
+        "--time" => "delta",
+        "--time-zone" => "+02:00",
+        "--summary" => "json",
+        "--decode" => "*=json",
+        "--registry" => REGISTRY,
+        "--registry-ca" => "@wrong.pem",
+        "--schemas" => "@schema.json",
+        "--color" => "always",
+        "--config" => "@wrong.toml",
+        "--output" => "out",
+        "--follow" | "--check-checksums" | "--names" | "--json" | "--quiet" | "--verbose" | "--debug"
+        | "--show-secrets" => "",
+        _ => return None,
+    })
+}
+
+/// Whether a command that leaves an option out of its help does what it says anyway.
+pub(super) fn holds_anyway(command: &str, option: &str) -> bool {
+    // It has no notes, guesses, colors or settings.
+    matches!(option, "--quiet" | "--debug" | "--color" | "--config") || (command, option) == ("export", "--json")
+}
+
+/// The trial of an option that is in the help of a command.
+pub(super) fn on_pipe(command: &str, option: &str) -> Option<Trial> {
+    own(command, option).or_else(|| common(command, option))
+}
+
+/// Reports show few keys, values and names, so the options for decoding are seen through a filter.
+fn common(command: &str, option: &str) -> Option<Trial> {
+    let selects = Changes("other messages to match");
+    Some(match option {
+        "--count" => with("2", Changes("results of fewer messages")),
+        "--message" => with("5-6", SameAs("-f index~in~{5..6}")),
+        "--filter" => with("Fetch", Changes("results of fewer messages")),
+        "--from" => with("+300ms", SameAs("-f time>=+300ms")),
+        "--to" => with("+300ms", SameAs("-f time<+300ms")),
+        "--follow" => flag(Shows("waiting for the key log")).beside("-c 2 --keylog later.keylog"),
+        "--read" => with(LOGIN, Changes("results of both captures")),
+        "--jobs" => flag(TriedIn("jobs.rs")),
+        "--output" => with("out.file", Shows("out.file")),
+        "--force" => flag(Changes("the file to be replaced")).beside("-o protected.keylog"),
+        "--json" => flag(WritesJson),
+        "--quiet" => flag(Quiets).beside("-f Metadata~or~word").of(TRUNCATED),
+        "--debug" => flag(Shows("is Kafka")),
+        "--keylog" => with(KEYS, Changes("decrypted messages")).of(TLS),
+        "--topics" => with("@ids.txt", selects).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
+        "--port" => with("9092", Shows("connection 1 is Kafka")).beside("--debug").of("@odd.pcapng"),
+        "--decode-as" => with(
+            "9093=none --decode-as 9092=none",
+            if command == "slice" { Refused("no message") } else { Changes("no messages") },
+        ),
+        "--check-checksums" => flag(if command == "slice" { Refused("no message") } else { Changes("no messages") }),
+        "--max-frame" => with("100", Changes("fewer messages")),
+        "--decode" => with("*=hex", selects).beside("-f records.value~matches~^[0-9a-f]+$"),
+        "--registry" => with(REGISTRY, selects).beside("-f records.value.id").of(VALUES),
+        "--registry-ca" => {
+            with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1 -f records.value.id")
+        }
+        "--schemas" => with("@schema.json", selects).beside("-f fault~or~Metadata"),
+        "--show-secrets" => flag(selects).beside("-f password~contains~e").of(LOGIN),
+        "--max-inflate" => with("10", selects).beside("-f Metadata~or~records.key=key-3"),
+        "--time" => with("delta", Changes("other times")),
+        "--time-zone" => with("+09:00", selects).beside("-f time>=12:00~and~time<23:59~or~Metadata"),
+        "--names" => flag(selects).beside("-f brokerName=own-pc").of("@names.pcapng"),
+        "--summary" => with("json", Shows("\"skipped_bytes\"")),
+        "--color" => with("always", Shows("\x1b[")),
+        "--config" => with("@wrong.toml", IsRead("surplus")),
+        _ => return None,
+    })
+}
+
+#[allow(clippy::match_same_arms, reason = "each option has its own line")]
+fn own(command: &str, option: &str) -> Option<Trial> {
+    Some(match (command, option) {
+        ("live" | "list", "--exchanges") => flag(Changes("a line for each exchange")),
+        ("live" | "list", "--events") => flag(Changes("a line for each change")),
+        ("live" | "list" | "export", "--fields") => with("client_ip", Hides("Produce")),
+        ("list", "--fold") => flag(Changes("lines for each client")),
+        ("list", "--format") => flag(EachValueDiffers).beside("--fields api"),
+        ("stats", "--format") => flag(EachValueDiffers).beside("--by api"),
+        ("show", "--packet") => with("1", Shows("Sequence number")),
+        ("show" | "explain" | "layout", "--verbose") => flag(Changes("notes that aren't wrapped")).on_terminal(),
+        ("records", "--verbose") => flag(Changes("timestamps and headers")),
+        ("export", "--pretty") => flag(Shows("\n  {\n")),
+        ("export", "--exchanges") => flag(Shows("{\"request\":{")),
+        ("export", "--records") => flag(SameAs("--table records")),
+        ("export", "--columns") => with("body.acks", Shows("\"body_acks\"")),
+        ("export", "--table") | ("slice", "--redact") => flag(EachValueDiffers).of(LOGIN),
+        ("stats", "--by") => with("client_ip", Shows("client_ip")),
+        ("stats", "--sort") => with("p99", Changes("another order")).beside("--by api"),
+        ("stats", "--top") => with("1", Changes("one row")).beside("--by api"),
+        ("stats", "--interval") => with("1s", Changes("a time series")),
+        ("describe" | "check", "--client") => with("old-p", Changes("one client")).of(TOUR),
+        ("describe" | "check", "--group") => with("g-txn*", Changes("one group")).of(TOUR),
+        ("describe" | "check", "--topic") => with("txn", Changes("one topic")).of(TOUR),
+        ("describe" | "check", "--broker") => with("1", Changes("one broker")).of(TOUR),
+        ("describe" | "check" | "diff", "--all") => flag(Changes("more lines")).of(TOUR),
+        ("check", "--show-records") => {
+            flag(Changes("records on the page")).beside("--format html").of("./tests/data/malformed/crc.pcap")
+        }
+        ("check", "--fail-on") => with("note", Changes("the exit code 1")).of(TOUR),
+        ("check" | "live", "--only") => with("protocol", Changes("fewer findings")).of(TOUR),
+        ("check" | "live", "--baseline") => with("@baseline.json", Changes("fewer findings")).of(TOUR),
+        ("check", "--set") => with("unknown-topic.count=777", Shows("777")).beside("--explain unknown-topic"),
+        ("check", "--explain") => with("rebalance-loop", Shows("rebalance-loop")),
+        ("check", "--list") => flag(Shows("rebalance-loop")),
+        ("diff", "--message") => with("1,3", Changes("two messages")),
+        ("diff", "--read") => with(LOGIN, Refused("diff needs two captures")),
+        ("slice", "--connections") => flag(Changes("more messages")).beside("-m 5"),
+        ("slice", "--packets") => flag(Changes("the captured packets")),
+        ("explain" | "encode", "--read") => flag(TriedIn("arguments.rs")),
+        ("explain", "--response-of") => with("Metadata:1", Shows("MetadataResponse")).of("@response.hex"),
+        ("explain", "--request") => flag(Changes("a request")).of("@response.hex"),
+        ("explain", "--as") => with("record-batch", Changes("a batch")),
+        ("explain", "--open") => flag(Refused("needs a terminal")),
+        ("explain", "--quiet") => flag(Quiets).of("@avro.hex"),
+        ("explain", "--debug") => flag(Shows("debug")),
+        ("explain", "--decode") => with("*=hex", Changes("other values")),
+        ("explain", "--registry") => with(REGISTRY, Changes("decoded values")).of("@avro.hex"),
+        ("explain", "--registry-ca") => {
+            with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1")
+        }
+        ("explain", "--show-secrets") => flag(Hides("withheld")).of("@login.hex"),
+        ("explain", "--max-inflate") => with("10", Hides("key-3")),
+        ("explain", "--schemas") => with("@schema.json", Shows("Probe")).of("@versions.hex"),
+        ("encode", "--quiet") => flag(TriedIn("encode/warnings.rs")),
+        ("encode" | "layout" | "schema list" | "schema show" | "schema error" | "schema diff", "--schemas") => {
+            with("@wrong.toml", IsRead("wrong.toml"))
+        }
+        ("layout" | "schema show", "--version") => with("0", Changes("another version")),
+        ("layout", "--request") => flag(Hides("ApiVersionsResponse")),
+        ("layout", "--response") => flag(Hides("ApiVersionsRequest")),
+        ("layout", "--example") => flag(Changes("typical values")),
+        ("layout", "--all") => flag(TriedIn("html.rs")),
+        ("schema diff", "--descriptions") => flag(TriedIn("schemas.rs")),
+        ("man", "--all") => with("pages", Shows("pages")),
+        ("schema fetch", "--registry-ca" | "--config") => flag(TriedIn("registry.rs")),
+        (_, "--format") => flag(EachValueDiffers),
+        ("live" | "proxy", _) => return of_session(option),
+        _ => return None,
+    })
+}
+
+fn of_session(option: &str) -> Option<Trial> {
+    Some(match option {
+        "--interface" => with("eth7", Shows("eth7")),
+        "--list" => flag(TriedIn("tui.rs")),
+        "--records" => flag(Shows("key-3")),
+        "--check" => flag(Changes("findings")),
+        "--describe" => flag(Changes("descriptions")),
+        "--export" => flag(EachValueDiffers),
+        "--verbose" => flag(Changes("timestamps and headers")).beside("--records"),
+        "--write" => with("saved.pcapng", Shows("saved.pcapng")),
+        "--ring-size" => with("2k", Shows("saved_00002")).beside("-w saved.pcapng"),
+        "--ring-files" => with("1", Hides("saved_00002")).beside("-w saved.pcapng --ring-size 2k"),
+        "--keep-on" | "--keep-max" => flag(TriedIn("recorder.rs")),
+        "--packets" => with("10", Changes("fewer messages")),
+        "--size" => with("2k", Changes("fewer messages")),
+        "--duration" => flag(TriedIn("live.rs")),
+        "--pid" => flag(TriedIn("live_pid.rs")),
+        "--ssh" => flag(TriedIn("live_ssh.rs")),
+        "--snaplen" => with("4711", Shows("4711")),
+        "--buffer" => with("3", Shows("3072")),
+        "--promiscuous" => flag(Changes("other arguments of tcpdump")),
+        "--client-config" | "--listen" => flag(TriedIn("proxy.rs")),
+        "--advertise" => flag(TriedIn("proxy_recording.rs")),
+        "-X" | "--fail-on" | "--wait" => flag(TriedIn("proxy/command.rs")),
+        _ => return None,
+    })
+}

@@ -1,0 +1,139 @@
+//! The options that the terminal UI gets.
+
+use std::fs;
+
+use clap::Arg;
+
+use super::effects::Effect::{Hides, IsRead, Shows, TriedIn};
+use super::effects::{KEYS, LOGIN, REGISTRY, TLS, Trial, VALUES, flag, harmless_value, with};
+use super::{Fixtures, commands, typed};
+use crate::live::{script, wait_until};
+use crate::tui::Terminal;
+
+/// The effect on the first screen of `open`.
+fn on_screen(option: &str) -> Option<Trial> {
+    Some(match option {
+        "--count" => with("5", Shows(" 5 messages")),
+        "--message" => with("5-6", Shows("2 of 32")),
+        "--filter" => with("Produce", Shows("api=Produce")),
+        "--from" => with("+300ms", Shows("time >=")),
+        "--to" => with("+300ms", Shows("time <")),
+        "--follow" => flag(Shows("following")),
+        "--read" => with(LOGIN, Shows("2 files")),
+        "--keylog" => with(KEYS, Shows("ApiVersions")).of(TLS),
+        "--topics" => with("@ids.txt", Shows("events.")).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
+        "--port" => with("9092", Shows("1 message")).of("@odd.pcapng"),
+        "--decode-as" => with("9092=none", Hides("ApiVersions")),
+        "--check-checksums" => flag(Hides("ApiVersions")),
+        "--max-frame" => with("100", Hides("32 messages")),
+        "--decode" => with("*=hex", Shows("Produce")).beside("-f records.value~matches~^[0-9a-f]+$"),
+        "--registry" => with(REGISTRY, Shows("Produce")).beside("-f records.value.id").of(VALUES),
+        "--registry-ca" => with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1"),
+        "--schemas" => with("@schema.json", Shows("Probe")),
+        "--show-secrets" => flag(Shows("SaslAuth")).beside("-f password~contains~e").of(LOGIN),
+        "--max-inflate" => with("10", Hides("Produce")).beside("-f records.key=key-3"),
+        "--time" => with("absolute", Shows(":")),
+        "--time-zone" => with("+09:00", Shows("+09:00")),
+        "--names" => flag(Shows("own-pc")).of("@names.pcapng"),
+        "--config" => with("@wrong.toml", IsRead("surplus")),
+        "--json" => flag(Shows("\"index\"")),
+        "--debug" => flag(IsRead("would write over the terminal UI")),
+        "--color" | "--force" | "--quiet" => flag(TriedIn("tui.rs")),
+        "--jobs" => flag(TriedIn("jobs.rs")),
+        _ => return None,
+    })
+}
+
+fn start(fixtures: &Fixtures, name: &str, line: &str) -> Option<Terminal> {
+    let words: Vec<String> = fixtures.words(line).iter().map(|word| format!("'{word}'")).collect();
+    let command =
+        format!("cd '{}'; PATH='{}':$PATH kafkascope {}", fixtures.path(""), fixtures.path(""), words.join(" "));
+    Terminal::start(name, (200, 50), &command)
+}
+
+/// Waits until the UI has read all of its input and applied its filter, or the program has ended.
+fn settled(terminal: &Terminal) -> String {
+    let is_busy = |screen: &str| {
+        ["reading", "filtering", "%"].iter().any(|word| screen.lines().last().unwrap_or("").contains(word))
+    };
+    terminal.wait("not settled", |screen| screen.contains("ENDED") || screen.contains("? help") && !is_busy(screen))
+}
+
+fn try_on_screen(fixtures: &Fixtures, option: &Arg) {
+    let name = typed(option);
+    let trial = on_screen(&name).unwrap_or_else(|| panic!("say what the effect of {name} on the terminal UI is"));
+    let (text, is_shown) = match trial.effect {
+        Shows(text) | IsRead(text) => (text, true),
+        Hides(text) => (text, false),
+        TriedIn(file) => {
+            let source = fs::read_to_string(kafkascope_testing::project_path(&format!("tests/cli/{file}"))).unwrap();
+            return assert!(source.contains(&name), "{file} doesn't try {name}");
+        }
+        _ => panic!("a screen can't show the effect of {name}"),
+    };
+    for (options, is_shown) in [(format!("{name} {}", trial.value), is_shown), (String::new(), !is_shown)] {
+        let line = format!("open {} {options} {}", trial.beside, trial.capture);
+        let Some(terminal) = start(fixtures, &format!("option{name}-{is_shown}"), &line) else { return };
+        if is_shown {
+            terminal.expect(&[text]);
+        } else {
+            let screen = settled(&terminal);
+            assert!(!screen.contains(text), "{line}:\n{screen}");
+        }
+    }
+}
+
+#[test]
+fn options_of_the_terminal_ui_work_or_get_a_note() {
+    let fixtures = Fixtures::new();
+    let (_, options) = commands().into_iter().find(|(command, _)| command == "open").unwrap();
+    for option in &options {
+        if !option.is_hide_set() {
+            try_on_screen(&fixtures, option);
+            continue;
+        }
+        let name = typed(option);
+        let line = format!("open {name} {} {}", harmless_value(&name).unwrap(), Trial::default().capture);
+        let Some(terminal) = start(&fixtures, &format!("option{name}"), &line) else { return };
+        terminal.expect(&["32 messages"]);
+        let screen = terminal.quit();
+        assert!(
+            screen.contains(&format!("{name} has no effect")) || screen.contains("writes nothing to -o"),
+            "{screen}"
+        );
+    }
+}
+
+#[test]
+fn a_count_on_a_terminal_counts_the_matching_messages() {
+    let capture = Trial::default().capture;
+    // The response inherits its topic from the request, as on a pipe.
+    let listed = crate::stdout(&["list", "-q", "-c", "2", "-f", "acks=-1", "--fields", "index", &capture[2..]]);
+    let last = listed.lines().nth(1).unwrap();
+    let Some(terminal) = start(&Fixtures::new(), "count-matches", &format!("-c 2 -f acks=-1 {capture}")) else {
+        return;
+    };
+    terminal.expect(&[&format!("2 of {last} ")]);
+}
+
+#[test]
+fn a_count_on_a_terminal_ends_the_capture_and_its_recording() {
+    let fixtures = Fixtures::new();
+    let capture = fixtures.words(Trial::default().capture).concat();
+    // The traffic never ends by itself. A child that was just forked would swallow SIGTERM.
+    let tcpdump = format!(
+        "case $1 in --version | -d) exit;; esac
+        trap 'kill -KILL $!' TERM
+        sleep 600 >/dev/null 2>&1 &
+        cat '{capture}'
+        wait $! 2>/dev/null; : > '{}'",
+        fixtures.path("ended")
+    );
+    script(fixtures.path("tcpdump").as_ref(), &tcpdump);
+    let Some(terminal) = start(&fixtures, "count-live", "live --ssh here -c 5 -w saved.pcapng") else { return };
+    terminal.expect(&[" 5 messages"]);
+    wait_until("the end of tcpdump", || fs::exists(fixtures.path("ended")).unwrap());
+    terminal.quit();
+    let saved = crate::stdout(&["list", "-q", "-c", "5", "--fields", "index", &fixtures.path("saved.pcapng")]);
+    assert_eq!(saved.lines().count(), 5);
+}
