@@ -1,8 +1,10 @@
 //! The filter of `--filter`, `--from`, `--to` and `--message`, and the names of fields.
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, anyhow, bail};
+use clap::ValueEnum;
 use kafkascope_base::table::wrap;
 use kafkascope_formats::grouping::FieldColumns;
+use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{FIELDS, Field, FieldInfo, Filter, WIRESHARK_FIELDS};
@@ -21,11 +23,16 @@ pub(super) struct FilterOptions {
 }
 
 impl FilterOptions {
-    /// `numbers` are those of `--message`, if they become a filter.
-    pub(super) fn parse(options: &CaptureOptions, numbers: &[Numbers], catalog: &Catalog) -> anyhow::Result<Self> {
+    /// `numbers` are those of `--message`, if they become a filter. `table` is what the command writes, if it is one.
+    pub(super) fn parse(
+        options: &CaptureOptions,
+        numbers: &[Numbers],
+        table: Option<Table>,
+        catalog: &Catalog,
+    ) -> anyhow::Result<Self> {
         let zone = &options.time_zone;
         let text = options.filter.as_deref().filter(|text| !text.trim().is_empty());
-        let typed = text.map(|text| Filter::parse(text, catalog, zone)).transpose()?;
+        let typed = text.map(|text| typed_filter(text, table, catalog, zone)).transpose()?;
         let mut ranges = Vec::new();
         for (option, operator, time) in [("--from", ">=", &options.from), ("--to", "<", &options.to)] {
             if let Some(time) = time {
@@ -47,6 +54,18 @@ impl FilterOptions {
     pub(super) fn with(&self, typed: Option<Filter>) -> Option<Filter> {
         typed.into_iter().chain(self.ranges.iter().cloned()).reduce(Filter::and)
     }
+}
+
+fn typed_filter(text: &str, table: Option<Table>, catalog: &Catalog, zone: &Zone) -> anyhow::Result<Filter> {
+    let parse = |table: Table| Filter::parse_for_table(text, catalog, zone, &table.filter_columns(catalog));
+    table.map_or_else(|| Filter::parse(text, catalog, zone), parse).map_err(|error| {
+        match Table::value_variants().iter().find(|other| parse(**other).is_ok()) {
+            Some(other) => {
+                anyhow!("{error}\nhint: it is a column, so it works in `kafkascope export --table {}`", other.name())
+            }
+            None => error.into(),
+        }
+    })
 }
 
 /// The condition that a message has one of some numbers.

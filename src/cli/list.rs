@@ -5,6 +5,7 @@ use kafkascope_formats::fold::{self, FoldFormat};
 use kafkascope_formats::list::fields;
 use kafkascope_formats::records;
 use kafkascope_formats::tables::{Precedence, TableFormat, TableLayout};
+use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_query::filter::Field;
 
 use super::args::{ListArgs, RecordsArgs};
@@ -56,6 +57,9 @@ fn lines(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
 }
 
 pub(super) fn records(arguments: &RecordsArgs, context: &Context) -> anyhow::Result<End> {
+    if context.output.style.time == Some(TimeFormat::Delta) {
+        context.terminal.note("records have no --time delta; their times count from the first packet");
+    }
     let traits = FormatTraits { selects_records: true, ..FormatTraits::browsed() };
     reading::read_as(traits, &|input, options, out| records::write(input, arguments.format, options, out), context)
 }

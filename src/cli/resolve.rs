@@ -10,6 +10,7 @@ use std::io;
 use std::path::PathBuf;
 
 use anyhow::anyhow;
+use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
@@ -17,7 +18,7 @@ use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::expand_folders;
 
 use self::results::Results;
-use super::args::{CaptureOptions, Command, CommandLine, Common, SessionArgs, SummaryFormat};
+use super::args::{CaptureOptions, Command, CommandLine, Common, LiveArgs, ProxyArgs, SessionArgs, SummaryFormat};
 use super::context::Context;
 use super::file_type::{FileType, missing_compression};
 use super::filter::FilterOptions;
@@ -117,7 +118,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let filter_options = if prints_documentation {
         FilterOptions::default()
     } else {
-        FilterOptions::parse(capture, numbers_in_filter, catalog)?
+        FilterOptions::parse(capture, numbers_in_filter, table_of(line), catalog)?
     };
     let filter = filter_options.combined();
     let reads_records = shows_records(line, terminal) || filter.as_ref().is_some_and(Filter::looks_into_records);
@@ -153,6 +154,19 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         settings_file: config.clone(),
         terminal,
     })
+}
+
+/// The table whose rows a command writes, so that a filter can name its columns.
+fn table_of(line: &CommandLine) -> Option<Table> {
+    match &line.command {
+        Command::Export(export) => export.table(line.common.output.as_deref()),
+        Command::Records(_) => Some(Table::Records),
+        Command::List(list) if list.exchanges && !list.fields.is_empty() => Some(Table::Exchanges),
+        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) if session.records => {
+            Some(Table::Records)
+        }
+        _ => None,
+    }
 }
 
 fn selecting_options(options: &CaptureOptions, numbers: &[Numbers]) -> Vec<String> {

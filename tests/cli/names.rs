@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
-/// kafkajs writes 30 records in message 5. It gets them in message 28, and none in message 30.
+/// kafkajs writes 30 records in message 5. It gets them in message 26, and none in message 30.
 const SMALL: &str = "captures/44-kafkajs-gzip.pcap";
 const LOGIN: &str = "captures/39-sarama-sasl-v0-scram.pcap";
 const VALUES: &str = "tests/data/values/values.pcapng.gz";
@@ -118,11 +118,47 @@ fn the_name_decides_the_unit() {
 fn columns_of_tables_work_in_filters() {
     assert_eq!(selected("connection=127.0.0.1:51512-127.0.0.1:9092", SMALL), selected("connection=1", SMALL));
     assert_eq!(selected("topics=t-44-kafkajs-gzip", SMALL), selected("topic=t-44-kafkajs-gzip", SMALL));
-    assert_eq!(selected("base_sequence>=-1", SMALL), [5, 28]);
+    assert_eq!(selected("base_sequence>=-1", SMALL), [5, 26]);
     assert_eq!(selected("faults>0", "tests/data/malformed/crc.pcap"), [3, 5, 7]);
     let tokens = rows("export --format ndjson --table messages", LOGIN);
     let tokens = tokens.iter().filter(|row| row["api"] == "SaslToken").map(|row| row["message"].as_u64().unwrap());
     assert_eq!(selected("api=SaslToken", LOGIN), tokens.collect::<Vec<_>>());
+}
+
+#[test]
+fn the_columns_of_a_table_select_its_rows() {
+    const TOUR: &str = "captures/tour.pcapng";
+    type IsSelected = fn(&Value) -> bool;
+    let cases: [(&str, &str, IsSelected); 9] = [
+        ("records", "topic=txn aborted", |row| row["topic"] == "txn" && row["aborted"] == true),
+        ("records", "action=fetched or tombstone", |row| row["action"] == "fetched" || row["tombstone"] == true),
+        ("records", "error=INVALID_RECORD", |row| row["error"] == "INVALID_RECORD"),
+        ("records", "not error", |row| row["error"].is_null()),
+        ("records", "end_to_end_ms>1700", |row| row["end_to_end_ms"].as_f64() > Some(1700.0)),
+        ("batches", "base_offset=8", |row| row["base_offset"] == 8),
+        ("exchanges", "Produce request_size>1kB", |row| {
+            row["api"] == "Produce" && row["request_size"].as_u64() > Some(1000)
+        }),
+        ("exchanges", "outcome!=answered", |row| row["outcome"] != "answered"),
+        ("fields", "path=body.acks", |row| row["path"] == "body.acks"),
+    ];
+    for (table, filter, is_selected) in cases {
+        let all = rows(&format!("export --table {table}"), TOUR);
+        let expected: Vec<Value> = all.iter().filter(|row| is_selected(row)).cloned().collect();
+        assert!((1..all.len()).contains(&expected.len()), "{filter}");
+        assert_eq!(
+            lines(stdout(&["export", "-q", "--table", table, "-f", filter, TOUR]).as_bytes()),
+            expected,
+            "{filter}"
+        );
+        if table == "records" {
+            assert_eq!(stdout(&["records", "-q", "-f", filter, TOUR]).lines().count(), expected.len(), "{filter}");
+        }
+    }
+    assert!(
+        stderr_of_usage_error(&["records", "-f", "action=fetched or topic=a", TOUR]).contains("only `and` can join")
+    );
+    assert!(stderr_of_usage_error(&["list", "-f", "outcome=answered", TOUR]).contains("export --table exchanges"));
 }
 
 #[test]
@@ -135,9 +171,9 @@ fn headings_alone_are_still_text() {
 fn a_count_of_none_is_0() {
     assert_eq!(selected("records=0", SMALL), [30]);
     assert_eq!(selected("topic=t-44-kafkajs-gzip records=0", SMALL), [30]);
-    assert_eq!(selected("Fetch response records<31", SMALL), [28, 30]);
-    assert_eq!(selected("Fetch records", SMALL), [28]);
-    assert_eq!(stdout(&["list", "-q", "-m", "28-30", "--fields", "records", SMALL]), "30\n\n0\n");
+    assert_eq!(selected("Fetch response records<31", SMALL), [26, 30]);
+    assert_eq!(selected("Fetch records", SMALL), [26]);
+    assert_eq!(stdout(&["list", "-q", "-m", "26,29,30", "--fields", "records", SMALL]), "30\n\n0\n");
     assert_eq!(selected("forgottenTopicsData=0", SMALL), selected("Fetch request", SMALL));
     assert!(selected("forgottenTopicsData", SMALL).is_empty());
 }
@@ -174,12 +210,14 @@ fn a_column_that_is_not_about_each_row_is_refused() {
 #[test]
 fn columns_lead_into_each_record() {
     let whole = rows("export --records --registry tests/data/values/registry.json", VALUES);
-    let chosen = rows("export --records --registry tests/data/values/registry.json --fields records.value.id", VALUES);
-    let id = |row: &Value| serde_json::from_str::<Value>(row["value_decoded"].as_str()?).ok()?["id"].as_i64();
+    let chosen =
+        rows("export --records --registry tests/data/values/registry.json --fields records.value.customer.id", VALUES);
+    let id =
+        |row: &Value| serde_json::from_str::<Value>(row["value_decoded"].as_str()?).ok()?["customer"]["id"].as_i64();
     let pairs: Vec<_> = whole.iter().zip(&chosen).filter_map(|(row, chosen)| Some((id(row)?, chosen))).collect();
     assert!(pairs.len() > 3);
     for (id, row) in pairs {
-        assert_eq!(row["records.value.id"], id);
+        assert_eq!(row["records.value.customer.id"], id);
     }
 }
 

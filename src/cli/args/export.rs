@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use kafkascope_formats::format::Format;
-use kafkascope_formats::tables::{Table, TableFormat};
+use kafkascope_formats::tables::{Table, TableFormat, TableLayout};
 use kafkascope_formats::{EXPORT_FORMATS, ndjson};
 
 use super::shared::Files;
@@ -59,6 +59,14 @@ pub(crate) struct ExportArgs {
 }
 
 impl ExportArgs {
+    /// The table that it writes to a file, unless it writes the JSON of messages or exchanges.
+    pub(crate) fn table(&self, file: Option<&Path>) -> Option<Table> {
+        let has_columns = !self.columns.is_empty() || !self.fields.is_empty();
+        let is_table = has_columns || matches!(self.format_for(file), Ok(ExportFormat::Table(_)));
+        let implied = if self.exchanges { Table::Exchanges } else { TableLayout::table_for(&self.fields) };
+        self.table.or(is_table.then_some(implied))
+    }
+
     /// The format of `--format`, or else the table that the name of the output file announces.
     pub(crate) fn format_for(&self, file: Option<&Path>) -> anyhow::Result<ExportFormat> {
         if let Some(format) = self.format {

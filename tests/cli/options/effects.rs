@@ -88,6 +88,7 @@ pub(super) const KEYS: &str = "./captures/44-kafkajs-tls13-chacha.keylog";
 pub(super) const LOGIN: &str = "./captures/44-java-sasl-plain.pcap";
 pub(super) const VALUES: &str = "@values.pcapng";
 pub(super) const REGISTRY: &str = "./tests/data/values/registry.json";
+pub(super) const RUNNING: &str = "./tests/data/capture-files/running-broker.pcap.gz";
 const TRUNCATED: &str = "./captures/44-snaplen96-java.pcap";
 /// A file in the working folder that `-o` refuses to overwrite.
 pub(super) const PROTECTED: &str = "protected.keylog";
@@ -105,6 +106,8 @@ pub(super) fn files() -> Vec<(&'static str, Vec<u8>)> {
         ("odd.pcapng", pcapng(&[(Side::Request, crate::frame(&[&[0x7f; 12]]))], &[])),
         ("schema.json", schema.into()),
         ("wrong.toml", b"surplus = 1".into()),
+        ("topics.toml", b"[topics]\npaths = [\"ids.txt\"]".into()),
+        ("hex.toml", b"[decode]\n\"*\" = \"hex\"".into()),
         ("wrong.pem", b"nothing".into()),
         ("baseline.json", export("check -q --all --format json captures/tour.pcapng")),
         ("produce.hex", export("show -q -c 1 -f Produce --format hex captures/44-kafkajs-gzip.pcap")),
@@ -134,6 +137,7 @@ pub(super) fn input(command: &str, trial: &Trial) -> String {
     match command {
         "live" => "--ssh here".to_owned(),
         "diff" => format!("{} ./captures/44-java-acks0.pcap", trial.capture),
+        "explain" | "encode" if trial.capture.is_empty() => String::new(),
         "explain" => format!("-r {}", other_input.unwrap_or("@produce.hex")),
         "encode" => other_input.unwrap_or("@request.json").to_owned(),
         "layout" => other_input.unwrap_or("ApiVersions").to_owned(),
@@ -198,30 +202,30 @@ fn common(command: &str, option: &str) -> Option<Trial> {
         "--force" => flag(Changes("the file to be replaced")).beside("-o protected.keylog"),
         "--json" => flag(WritesJson),
         "--quiet" => flag(Quiets).beside("-f Metadata~or~word").of(TRUNCATED),
-        "--debug" => flag(Shows("is Kafka")),
+        "--debug" => flag(Shows("Kafka with the broker")),
         "--keylog" => with(KEYS, Changes("decrypted messages")).of(TLS),
         "--topics" => with("@ids.txt", selects).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
-        "--port" => with("9092", Shows("connection 1 is Kafka")).beside("--debug").of("@odd.pcapng"),
+        "--port" => with("9092", Shows("because --port")).beside("--debug").of("@odd.pcapng"),
         "--decode-as" => with(
             "9093=none --decode-as 9092=none",
             if command == "slice" { Refused("no message") } else { Changes("no messages") },
         ),
         "--check-checksums" => flag(if command == "slice" { Refused("no message") } else { Changes("no messages") }),
-        "--max-frame" => with("100", Changes("fewer messages")),
-        "--decode" => with("*=hex", selects).beside("-f records.value~matches~^[0-9a-f]+$"),
+        "--max-frame" => with("10", Changes("fewer messages after a gap")).of(RUNNING),
+        "--decode" => with("*=hex", selects).beside("-f Metadata~or~records.key=6b33"),
         "--registry" => with(REGISTRY, selects).beside("-f records.value.id").of(VALUES),
         "--registry-ca" => {
             with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1 -f records.value.id")
         }
-        "--schemas" => with("@schema.json", selects).beside("-f fault~or~Metadata"),
-        "--show-secrets" => flag(selects).beside("-f password~contains~e").of(LOGIN),
-        "--max-inflate" => with("10", selects).beside("-f Metadata~or~records.key=key-3"),
-        "--time" => with("delta", Changes("other times")),
+        "--schemas" => with("@schema.json", selects).beside("-f fault~or~Produce").of(TOUR),
+        "--show-secrets" => flag(selects).beside("-f Metadata~or~password=throwaway").of(LOGIN),
+        "--max-inflate" => with("10", selects).beside("-f Metadata~or~records.key=k3"),
+        "--time" => with("absolute", Changes("other times")),
         "--time-zone" => with("+09:00", selects).beside("-f time>=12:00~and~time<23:59~or~Metadata"),
         "--names" => flag(selects).beside("-f brokerName=own-pc").of("@names.pcapng"),
         "--summary" => with("json", Shows("\"skipped_bytes\"")),
         "--color" => with("always", Shows("\x1b[")),
-        "--config" => with("@wrong.toml", IsRead("surplus")),
+        "--config" => with("@topics.toml", selects).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
         _ => return None,
     })
 }
@@ -235,7 +239,7 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("list", "--fold") => flag(Changes("lines for each client")),
         ("list", "--format") => flag(EachValueDiffers).beside("--fields api"),
         ("stats", "--format") => flag(EachValueDiffers).beside("--by api"),
-        ("show", "--packet") => with("1", Shows("Sequence number")),
+        ("show", "--packet") => with("1", Shows("Relative sequence number")),
         ("show" | "explain" | "layout", "--verbose") => flag(Changes("notes that aren't wrapped")).on_terminal(),
         ("records", "--verbose") => flag(Changes("timestamps and headers")),
         ("export", "--pretty") => flag(Shows("\n  {\n")),
@@ -258,14 +262,14 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("check", "--fail-on") => with("note", Changes("the exit code 1")).of(TOUR),
         ("check" | "live", "--only") => with("protocol", Changes("fewer findings")).of(TOUR),
         ("check" | "live", "--baseline") => with("@baseline.json", Changes("fewer findings")).of(TOUR),
-        ("check", "--set") => with("unknown-topic.count=777", Shows("777")).beside("--explain unknown-topic"),
+        ("check", "--set") => with("unknown-topic.count=777", Shows("count=777")).beside("--explain unknown-topic"),
         ("check", "--explain") => with("rebalance-loop", Shows("rebalance-loop")),
         ("check", "--list") => flag(Shows("rebalance-loop")),
         ("diff", "--message") => with("1,3", Changes("two messages")),
         ("diff", "--read") => with(LOGIN, Refused("diff needs two captures")),
         ("slice", "--connections") => flag(Changes("more messages")).beside("-m 5"),
         ("slice", "--packets") => flag(Changes("the captured packets")),
-        ("explain" | "encode", "--read") => flag(TriedIn("arguments.rs")),
+        ("explain" | "encode", "--read") => with("@wrong.none", Refused("wrong.none")).of(""),
         ("explain", "--response-of") => with("Metadata:1", Shows("MetadataResponse")).of("@response.hex"),
         ("explain", "--request") => flag(Changes("a request")).of("@response.hex"),
         ("explain", "--as") => with("record-batch", Changes("a batch")),
@@ -278,8 +282,12 @@ fn own(command: &str, option: &str) -> Option<Trial> {
             with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1")
         }
         ("explain", "--show-secrets") => flag(Hides("withheld")).of("@login.hex"),
-        ("explain", "--max-inflate") => with("10", Hides("key-3")),
-        ("explain", "--schemas") => with("@schema.json", Shows("Probe")).of("@versions.hex"),
+        ("explain", "--max-inflate") => with("10", Hides("k3")),
+        ("explain", "--schemas") => with("@schema.json", Shows("Probe")).beside("--request").of("@versions.hex"),
+        ("explain", "--config") => with("@hex.toml", Changes("other values")),
+        ("show" | "explain", "--color") => with("always", Shows("\x1b[")).on_terminal(),
+        ("diff", "--color") => with("always", Shows("\x1b[")).beside("-m 1,3"),
+        ("records", "--show-secrets" | "--schemas") => flag(TriedIn("secrets.rs")),
         ("encode", "--quiet") => flag(TriedIn("encode/warnings.rs")),
         ("encode" | "layout" | "schema list" | "schema show" | "schema error" | "schema diff", "--schemas") => {
             with("@wrong.toml", IsRead("wrong.toml"))
@@ -301,8 +309,8 @@ fn own(command: &str, option: &str) -> Option<Trial> {
 fn of_session(option: &str) -> Option<Trial> {
     Some(match option {
         "--interface" => with("eth7", Shows("eth7")),
-        "--list" => flag(TriedIn("tui.rs")),
-        "--records" => flag(Shows("key-3")),
+        "--list" => flag(TriedIn("live.rs")),
+        "--records" => flag(Shows("k3")),
         "--check" => flag(Changes("findings")),
         "--describe" => flag(Changes("descriptions")),
         "--export" => flag(EachValueDiffers),

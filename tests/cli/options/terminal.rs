@@ -5,7 +5,7 @@ use std::fs;
 use clap::Arg;
 
 use super::effects::Effect::{Hides, IsRead, Shows, TriedIn};
-use super::effects::{KEYS, LOGIN, REGISTRY, TLS, Trial, VALUES, flag, harmless_value, with};
+use super::effects::{KEYS, LOGIN, REGISTRY, RUNNING, TLS, Trial, VALUES, flag, harmless_value, with};
 use super::{Fixtures, commands, typed};
 use crate::live::{script, wait_until};
 use crate::tui::Terminal;
@@ -15,7 +15,7 @@ fn on_screen(option: &str) -> Option<Trial> {
     Some(match option {
         "--count" => with("5", Shows(" 5 messages")),
         "--message" => with("5-6", Shows("2 of 32")),
-        "--filter" => with("Produce", Shows("api=Produce")),
+        "--filter" => with("Produce", Shows("filter: Produce")),
         "--from" => with("+300ms", Shows("time >=")),
         "--to" => with("+300ms", Shows("time <")),
         "--follow" => flag(Shows("following")),
@@ -25,15 +25,15 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--port" => with("9092", Shows("1 message")).of("@odd.pcapng"),
         "--decode-as" => with("9092=none", Hides("ApiVersions")),
         "--check-checksums" => flag(Hides("ApiVersions")),
-        "--max-frame" => with("100", Hides("32 messages")),
-        "--decode" => with("*=hex", Shows("Produce")).beside("-f records.value~matches~^[0-9a-f]+$"),
+        "--max-frame" => with("10", Hides("110 messages")).of(RUNNING),
+        "--decode" => with("*=hex", Shows("Produce")).beside("-f records.key=6b33"),
         "--registry" => with(REGISTRY, Shows("Produce")).beside("-f records.value.id").of(VALUES),
         "--registry-ca" => with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1"),
         "--schemas" => with("@schema.json", Shows("Probe")),
-        "--show-secrets" => flag(Shows("SaslAuth")).beside("-f password~contains~e").of(LOGIN),
-        "--max-inflate" => with("10", Hides("Produce")).beside("-f records.key=key-3"),
-        "--time" => with("absolute", Shows(":")),
-        "--time-zone" => with("+09:00", Shows("+09:00")),
+        "--show-secrets" => flag(Shows("SaslAuth")).beside("-f password=throwaway").of(LOGIN),
+        "--max-inflate" => with("10", Hides("Produce")).beside("-f records.key=k3"),
+        "--time" => with("absolute", Shows(" 18:36:51.")),
+        "--time-zone" => with("+09:00", Shows(" 03:36:51.")).beside("--time absolute"),
         "--names" => flag(Shows("own-pc")).of("@names.pcapng"),
         "--config" => with("@wrong.toml", IsRead("surplus")),
         "--json" => flag(Shows("\"index\"")),

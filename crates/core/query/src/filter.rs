@@ -5,6 +5,7 @@
 //! bits don't decide, because conditions have to be met by the same topic, partition or record, `binding` does.
 
 mod binding;
+mod columns;
 mod condition;
 mod connections;
 mod contents;
@@ -32,6 +33,7 @@ mod value;
 mod wireshark;
 mod words;
 
+pub use columns::{ColumnFilter, ColumnName, ColumnValue};
 pub use connections::ConnectionConditions;
 pub use contents::Contents;
 pub use cursor::Cursor;
@@ -59,6 +61,7 @@ use kafkascope_protocol::protocol::Catalog;
 
 use self::binding::Binding;
 use self::key::KeyMeaning;
+use self::value::Names;
 use crate::zone::Zone;
 
 /// A parsed filter.
@@ -68,6 +71,8 @@ pub struct Filter {
     pub text: Box<str>,
     expression: Expression,
     pub conditions: Vec<Condition>,
+    /// Only a filter that was parsed for a table can have these.
+    pub on_columns: Option<ColumnFilter>,
     /// Conditions on fields in records and payloads, as bits.
     in_contents: u64,
     /// Conditions on a name that can mean several fields, as bits.
@@ -167,7 +172,19 @@ impl Filter {
 
     /// Parses a filter. Times are in `zone`, unless they have an offset.
     pub fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Self, FilterError> {
-        parser::parse(text, catalog, zone)
+        parser::parse(text, Names { catalog, zone }, &[])
+    }
+
+    /// Like [`Filter::parse`], for the rows of a table with these further columns.
+    pub fn parse_for_table(
+        text: &str,
+        catalog: &Catalog,
+        zone: &Zone,
+        columns: &[ColumnName],
+    ) -> Result<Self, FilterError> {
+        // Where they can't be columns, `error` is still a field, and `aborted` is text.
+        parser::parse(text, Names { catalog, zone }, columns)
+            .or_else(|error| Self::parse(text, catalog, zone).or(Err(error)))
     }
 
     /// Combines two filters, both of which have to match. They can have at most 64 conditions in total, and `other`
@@ -191,7 +208,8 @@ impl Filter {
         self.ambiguous |= other.ambiguous << first;
         // Their places have moved.
         self.near.clear();
-        self.expression = Expression::And(vec![self.expression, other.expression.renumbered(first as u8)]);
+        self.expression =
+            Expression::And(vec![self.expression, other.expression.renumbered(&|number| number + first as u8)]);
         self.binding = Binding::new(&self.expression, &self.conditions);
         self
     }
@@ -228,6 +246,15 @@ impl Filter {
             notes.push(format!("searching for the text {}{place}", words.join(" and ")));
         } else if self.is_for_records && self.searches_text() {
             notes.push("text is searched for in records and in the summaries of their messages".to_owned());
+        }
+        let is_of_response = |field: &Field| matches!(field, Field::Latency | Field::Delay | Field::Throttle);
+        if self.is_for_records
+            && let Some(condition) = self.conditions.iter().find(|condition| is_of_response(&condition.field))
+        {
+            notes.push(format!(
+                "only fetched records can match {}, because produced ones are in requests",
+                condition.field
+            ));
         }
         notes.extend(self.notes.iter().cloned());
         notes.extend(self.keys.iter().filter_map(|key| key.note(self.is_for_records)));
@@ -355,12 +382,12 @@ impl Conditions {
 }
 
 impl Expression {
-    /// Adds `first` to the numbers of all conditions.
-    fn renumbered(self, first: u8) -> Self {
-        let all = |operands: Vec<Self>| operands.into_iter().map(|operand| operand.renumbered(first)).collect();
+    /// Gives all conditions other numbers.
+    fn renumbered(self, new: &dyn Fn(u8) -> u8) -> Self {
+        let all = |operands: Vec<Self>| operands.into_iter().map(|operand| operand.renumbered(new)).collect();
         match self {
-            Self::Condition(number) => Self::Condition(number + first),
-            Self::Not(inner) => Self::Not(Box::new(inner.renumbered(first))),
+            Self::Condition(number) => Self::Condition(new(number)),
+            Self::Not(inner) => Self::Not(Box::new(inner.renumbered(new))),
             Self::And(operands) => Self::And(all(operands)),
             Self::Or(operands) => Self::Or(all(operands)),
         }

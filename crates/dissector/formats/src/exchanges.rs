@@ -109,6 +109,16 @@ enum Destination {
     Json(Shape),
 }
 
+impl Destination {
+    /// Whether an exchange meets the conditions on the columns of a table.
+    fn selects(&self, exchange: &Exchange<Summarized>) -> bool {
+        match self {
+            Self::Table(table) => table.selects(exchange),
+            Self::Lines(_) | Self::Json(_) => true,
+        }
+    }
+}
+
 /// Workers summarize messages, which are paired when they are merged.
 struct ExchangeReport<'o, 'p> {
     decoding: DecodeOptions<'p>,
@@ -134,7 +144,9 @@ impl ExchangeReport<'_, '_> {
             }
             let matches = match (&self.filter, &item) {
                 (None, _) => true,
-                (Some((matcher, filter)), Listed::Exchange(exchange)) if filter.matches(exchange) => {
+                (Some((matcher, filter)), Listed::Exchange(exchange))
+                    if filter.matches(exchange) && self.destination.selects(exchange) =>
+                {
                     matcher.note_match();
                     true
                 }

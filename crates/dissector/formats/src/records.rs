@@ -197,7 +197,7 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         }
         let lines = RecordLines { options: self.options, start: self.start };
         let mut shared = lines.start(message, rows.history);
-        records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
+        let mut write = |found: Found<'_>| {
             match found {
                 Found::Record(batch, record, tallies) if self.format == RecordsFormat::Text => {
                     let line = lines.line(&mut shared, (message, rows.history), batch, record);
@@ -220,7 +220,11 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
                 }
                 _ => {}
             }
-        })
+        };
+        if self.table.has_conditions() {
+            return self.table.read(message, rows, &mut |row| write(row.found()));
+        }
+        records::read(message, (self.options.decoding, Decoding::Wanted), (rows.filter, rows.history), &mut write)
     }
 }
 

@@ -4,6 +4,7 @@
 
 mod added;
 mod column;
+mod conditions;
 mod json_column;
 mod json_path;
 mod layout;
@@ -98,8 +99,12 @@ pub fn write_only<'p>(
     };
     let mut summary = pipeline::run(input, &mut report)?;
     summary.limits.extend(report.inheritance.limit());
-    if explains && !report.has_rows && summary.messages.messages > 0 {
-        summary.no_match = Some(NO_RECORD.to_owned());
+    if !report.has_rows && summary.messages.messages > 0 {
+        if explains {
+            summary.no_match = Some(NO_RECORD.to_owned());
+        } else if report.layout.conditions.is_some() {
+            summary.no_match = Some("no row matches the filter".to_owned());
+        }
     }
     Ok(summary)
 }

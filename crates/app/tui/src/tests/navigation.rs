@@ -197,7 +197,7 @@ fn the_key_for_problems_stops_at_every_row_with_a_mark() {
             let mut visited = Vec::new();
             while !ui.notice().starts_with("no later") {
                 ui.press("e");
-                visited.push(ui.shown().message.envelope.index);
+                visited.push(ui.app.list().selected().unwrap());
             }
             assert!(marked.iter().all(|number| visited.contains(number)), "{path}: {marked:?} in {visited:?}");
         });

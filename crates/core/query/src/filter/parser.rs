@@ -18,7 +18,6 @@ use std::ops::Range;
 
 use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_base::text::is_unsafe;
-use kafkascope_protocol::protocol::Catalog;
 use nom::branch::alt;
 use nom::bytes::complete::{escaped_transform, is_not, tag, take_till, take_while1};
 use nom::character::complete::{char, one_of};
@@ -33,8 +32,7 @@ use super::key::KeyMeaning;
 use super::value::{Names, Pattern, Value, convert};
 use super::wireshark::hints;
 use super::words::{self, After, is_lookalike};
-use super::{Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup, near};
-use crate::zone::Zone;
+use super::{ColumnName, Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup, near};
 
 /// Characters that end a word, apart from spaces.
 pub const SPECIAL: &str = "(){},\"'=<>!&|";
@@ -92,15 +90,15 @@ impl Token<'_> {
     }
 }
 
-pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter, FilterError> {
+pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Result<Filter, FilterError> {
+    let Names { catalog, zone } = names;
     let tokens = tokens(text)?;
     // cmd.exe passes single quotes on, and other quotes get into settings of services.
     if let [(Token::Quoted(inner), _)] = tokens.as_slice()
         && has_comparison(inner)
     {
-        return parse(inner, catalog, zone);
+        return parse(inner, names, columns);
     }
-    let names = Names { catalog, zone };
     let mut parser = Parser {
         text,
         tokens,
@@ -113,12 +111,16 @@ pub(super) fn parse(text: &str, catalog: &Catalog, zone: &Zone) -> Result<Filter
         notes: Vec::new(),
         keys: Vec::new(),
         near: Vec::new(),
+        columns,
+        on_columns: Vec::new(),
     };
     let expression = if parser.tokens.is_empty() { Expression::And(Vec::new()) } else { parser.any()? };
     if parser.peek().is_some() {
         return Err(parser.error("unexpected \")\"".to_owned()));
     }
+    let (expression, on_columns) = parser.split_off_columns(expression)?;
     let mut filter = Filter {
+        on_columns,
         text: text.into(),
         binding: Binding::new(&expression, &parser.conditions),
         expression,
@@ -281,6 +283,9 @@ struct Parser<'t> {
     notes: Vec<String>,
     keys: Vec<KeyMeaning>,
     near: Vec<(Range<usize>, String)>,
+    /// The columns that only the table has, and the conditions on them.
+    columns: &'t [ColumnName],
+    on_columns: Vec<(String, Condition)>,
 }
 
 impl<'t> Parser<'t> {
@@ -466,11 +471,12 @@ impl<'t> Parser<'t> {
                 self.note_pitfall(foreign, comparison);
                 (foreign.field(), foreign.ty)
             }
+            None if let Some(column) = self.column(name) => (column.field(), column.ty),
             None => lookup::field(name, self.names.catalog).map_err(|message| self.error_at(place.clone(), message))?,
         };
         // Tables have counts where filters have flags.
         if ty == FieldType::Flag && comparison == Comparison::Is(Operator::Greater) && self.accept(&Token::Word("0")) {
-            return self.presence(field, place);
+            return self.condition_on(name, Condition { field, operator: Operator::Exists, values: Vec::new() }, place);
         }
         let operator = if let Comparison::Is(operator) | Comparison::IsNot(operator) = comparison {
             operator
@@ -535,7 +541,7 @@ impl<'t> Parser<'t> {
             }
             _ => operator,
         };
-        let condition = self.condition(Condition { field: field.clone(), operator, values }, place.clone())?;
+        let condition = self.condition_on(name, Condition { field: field.clone(), operator, values }, place.clone())?;
         // In Wireshark, `!=` also says that the field is there.
         let may_lack = |it: &WiresharkField| !matches!(it.kind, Kind::Time(_) | Kind::Packet | Kind::Port(_));
         if comparison == Comparison::IsNot(operator) && foreign.is_some_and(may_lack) {
@@ -692,6 +698,13 @@ impl<'t> Parser<'t> {
                 };
                 return self.presence(field.field(), place);
             }
+            _ if let Some(column) = self.column(word)
+                && matches!(column.ty, FieldType::Flag | FieldType::Code(_)) =>
+            {
+                self.after = After::Flag;
+                let condition = Condition { field: column.field(), operator: Operator::Exists, values: Vec::new() };
+                return self.condition_on(word, condition, place);
+            }
             "odd" => {
                 let fields = [Field::Fault, Field::Gap, Field::Guessed, Field::Assumed];
                 let flags = fields.map(|field| Condition { field, operator: Operator::Exists, values: Vec::new() });
@@ -715,6 +728,9 @@ impl<'t> Parser<'t> {
             }
             _ => match (field::find_alone(&lower), self.names.catalog.api_by_name(word)) {
                 (Some(info), _) => {
+                    if lower == "key" {
+                        self.add_near(place.start, vec!["records.key".to_owned()]);
+                    }
                     let is_flag = info.ty == FieldType::Flag || info.field == Field::Error;
                     self.after = if is_flag { After::Flag } else { After::Field(word) };
                     Condition { field: info.field, operator: Operator::Exists, values: Vec::new() }

@@ -22,9 +22,22 @@ impl ExchangeTable {
         Ok(Self { writer: TableWriter::new(Arc::clone(&layout), jobs)?, layout, rows: Rows::default() })
     }
 
+    /// Whether an exchange meets the conditions on its columns.
+    pub(super) fn selects(&self, exchange: &Exchange<Summarized>) -> bool {
+        let Some(conditions) = &self.layout.conditions else { return true };
+        conditions.accept(|position| {
+            let cell = conditions
+                .columns
+                .get(position)
+                .map(|column| cell(exchange, self.layout.columns.len() + position, column.source));
+            cell.map_or(CellRef::Null, StoredCell::into_plain)
+        })
+    }
+
     pub(super) fn item(&mut self, item: &Listed<Summarized>, out: &mut dyn Write) -> io::Result<()> {
         let Listed::Exchange(exchange) = item else { return Ok(()) };
-        self.rows.add_stored(&self.layout, cells(exchange, &self.layout));
+        let columns = self.layout.columns.iter().enumerate();
+        self.rows.add_stored(&self.layout, columns.map(|(number, column)| cell(exchange, number, column.source)));
         if self.rows.size() >= LARGE { self.writer.write(&mut self.rows, out) } else { Ok(()) }
     }
 
@@ -34,24 +47,20 @@ impl ExchangeTable {
     }
 }
 
-/// The values of an exchange: those of its messages, its outcome, and further fields. Where both messages have a
-/// value, it is that of the request.
-fn cells<'e>(exchange: &'e Exchange<Summarized>, layout: &'e TableLayout) -> impl Iterator<Item = StoredCell<'e>> {
-    let [request, response] = [exchange.request(), exchange.response()].map(|half| half.map(|half| &half.cells));
-    let columns = &layout.columns;
-    let cell = move |column: usize| {
-        let own = request.map_or(StoredCell::Plain(CellRef::Null), |request| request.get(column));
-        if !matches!(own, StoredCell::Plain(CellRef::Null | CellRef::Texts([]))) {
-            return own;
+/// A value of an exchange, by the number of its column. Where both messages have one, it is that of the request.
+#[inline]
+fn cell(exchange: &Exchange<Summarized>, number: usize, source: Source) -> StoredCell<'_> {
+    StoredCell::Plain(match source {
+        Source::Outcome if exchange.request.is_none() => CellRef::Text(exchange.instead_of_request().into()),
+        Source::Outcome => CellRef::Text(exchange.outcome.name().into()),
+        Source::Exchange(get) => CellRef::Flag(get(exchange.facts())),
+        Source::Resends => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
+        _ => {
+            let own = exchange.request().map_or(StoredCell::Plain(CellRef::Null), |request| request.cells.get(number));
+            return match (own, exchange.response()) {
+                (StoredCell::Plain(CellRef::Null | CellRef::Texts([])), Some(response)) => response.cells.get(number),
+                (own, _) => own,
+            };
         }
-        let of_exchange = match columns.get(column).map(|column| &column.source) {
-            Some(Source::Outcome) if exchange.request.is_none() => CellRef::Text(exchange.instead_of_request().into()),
-            Some(Source::Outcome) => CellRef::Text(exchange.outcome.name().into()),
-            Some(Source::Exchange(get)) => CellRef::Flag(get(exchange.facts())),
-            Some(Source::Resends) => exchange.resends.map_or(CellRef::Null, |resend| CellRef::count(resend.request)),
-            _ => return response.map_or(own, |response| response.get(column)),
-        };
-        StoredCell::Plain(of_exchange)
-    };
-    (0..columns.len()).map(cell)
+    })
 }

@@ -10,6 +10,7 @@ use kafkascope_query::filter::{self, Extent, Field, FieldType, find_field, looku
 
 use super::added::{Added, InRecord};
 use super::column::{Column, Source, column_type};
+use super::conditions::RowConditions;
 use super::json_column::JsonColumn;
 use super::{Table, TableFormat};
 use crate::grouping::FieldColumns;
@@ -26,6 +27,8 @@ pub struct TableLayout {
     /// The fields among [`TableLayout::added`].
     pub(super) fields: Option<FieldColumns>,
     pub(super) in_records: Vec<InRecord>,
+    /// What the filter asks of the columns of a row.
+    pub(crate) conditions: Option<RowConditions>,
 }
 
 /// Decides a name that means one thing as a field and another as a column of the table, such as `connection`.
@@ -48,6 +51,7 @@ impl TableLayout {
             added: Vec::new(),
             fields: None,
             in_records: Vec::new(),
+            conditions: None,
         }
     }
 
@@ -94,12 +98,19 @@ impl TableLayout {
         Ok(())
     }
 
-    /// The layout with the names of the captures that are read.
+    /// The layout with the names of the captures that are read, and the conditions of their filter.
     pub(crate) fn for_input(mut self, input: &Input<'_, '_>) -> Arc<Self> {
         if let Input::Captures(input) = input {
             self.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
         }
+        let on_columns = input.filter().and_then(|matcher| matcher.filter().on_columns.as_ref());
+        self.conditions = on_columns.map(|filter| RowConditions::new(filter, self.table));
         Arc::new(self)
+    }
+
+    /// The columns that are written, followed by those of the conditions.
+    pub(crate) fn needed_columns(&self) -> impl Iterator<Item = &Column> {
+        self.columns.iter().chain(self.conditions.iter().flat_map(|conditions| &conditions.columns))
     }
 
     /// Names and types of all columns.

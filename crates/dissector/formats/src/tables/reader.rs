@@ -56,9 +56,10 @@ impl<'p> RowReader<'p> {
         // Exchanges have no keys or values unless a column asks for them, so nothing there counts as undecoded.
         let has_no_values = layout.table == Table::Exchanges && layout.added.is_empty();
         let decoding = if has_no_values { DecodeOptions { decoders: None, ..decoding } } else { decoding };
+        let needs_body = layout.needed_columns().any(|column| matches!(column.source, Source::Decoded(_)));
         Self {
             needs_json: layout.added.iter().any(|added| matches!(added, Added::Json(_))),
-            needs_body: layout.columns.iter().any(|column| matches!(column.source, Source::Decoded(_))),
+            needs_body,
             fields: layout
                 .fields
                 .as_ref()
@@ -78,6 +79,11 @@ impl<'p> RowReader<'p> {
     #[must_use]
     pub(crate) fn with_record_check(self, check: Option<DecodeOptions<'p>>) -> Self {
         Self { fields: self.fields.map(|fields| fields.with_record_check(check)), ..self }
+    }
+
+    /// Whether the filter has conditions on columns, which only this reader evaluates.
+    pub(crate) fn has_conditions(&self) -> bool {
+        self.layout.conditions.is_some()
     }
 
     /// The values of a message, for a row that is completed later.
@@ -147,8 +153,11 @@ impl<'p> RowReader<'p> {
             let decoding = decoding.with_topics(message.topics);
             let mut find_unreadable = || repairer.diagnose(decoding, &message.layout, message.frame)?.unreadable_from();
             return leaves.read(decoding, &message.layout, message.frame, &mut find_unreadable, &mut |leaf| {
-                add(&Row { leaf, ..row });
-                row.continues_last = true;
+                let field = Row { leaf, ..row };
+                if field.is_selected() {
+                    add(&field);
+                    row.continues_last = true;
+                }
             });
         }
         if layout.table.has_records() {
@@ -158,8 +167,12 @@ impl<'p> RowReader<'p> {
                 found,
                 layout.table,
             ) {
-                (Found::Batch(batch), Table::Batches) => add(&Row { batch, ..row }),
-                (Found::Record(batch, record, tallies), Table::Records) => {
+                (Found::Batch(batch), Table::Batches) if (Row { batch, ..row }).is_selected() => {
+                    add(&Row { batch, ..row })
+                }
+                (Found::Record(batch, record, tallies), Table::Records)
+                    if (Row { batch, record, ..row }).is_selected() =>
+                {
                     let is_plain = record.is_plain();
                     let continues_last = last.replace((batch.start, is_plain)) == Some((batch.start, is_plain));
                     add(&Row { batch, record, tallies, continues_last, is_plain, ..row });
@@ -167,15 +180,15 @@ impl<'p> RowReader<'p> {
                 _ => {}
             });
         }
-        if !*needs_body {
-            add(&row);
-            return faults;
+        let body = if *needs_body { body(line) } else { None };
+        if *needs_body {
+            row.references = references.read(message);
+            row.body = body.as_deref();
+            row.faults = count_faults(line);
         }
-        let body = body(line);
-        row.references = references.read(message);
-        row.body = body.as_deref();
-        row.faults = count_faults(line);
-        add(&row);
+        if row.is_selected() {
+            add(&row);
+        }
         faults
     }
 }

@@ -7,14 +7,14 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::values::Tally;
 use kafkascope_query::filter::EnvelopeValue;
 use kafkascope_query::history::History;
-use kafkascope_query::records::{Batch, Record};
+use kafkascope_query::records::{Batch, Found, Record};
 use kafkascope_render::fields::FieldRow;
 use kafkascope_traffic::conversation::Message;
 
-use super::TableLayout;
 use super::added::AddedValue;
 use super::column::{Column, Source};
 use super::message::References;
+use super::{Table, TableLayout};
 
 pub(crate) struct Row<'r, 'p> {
     pub(super) layout: &'r TableLayout,
@@ -76,6 +76,19 @@ impl<'r> Row<'r, '_> {
                 .map_or(CellRef::Null, |part| part.read(self.record, self.layout.format)),
             Source::Exchange(_) | Source::Outcome | Source::Resends => CellRef::Null,
         }
+    }
+
+    /// Whether it meets the conditions on its columns. An exchange is only judged when it has both of its messages.
+    #[inline]
+    pub(super) fn is_selected(&self) -> bool {
+        let Some(conditions) = &self.layout.conditions else { return true };
+        let cell = |position: usize| conditions.columns.get(position).map_or(CellRef::Null, |column| self.cell(column));
+        self.layout.table == Table::Exchanges || conditions.accept(cell)
+    }
+
+    /// The record of a row in the table of records.
+    pub(crate) fn found(&self) -> Found<'r> {
+        Found::Record(self.batch, self.record, self.tallies)
     }
 
     /// The text of one of the connection's hosts.

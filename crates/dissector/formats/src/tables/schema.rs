@@ -290,7 +290,7 @@ impl Table {
     }
 
     /// Its name on the command line.
-    pub(super) fn name(self) -> String {
+    pub fn name(self) -> String {
         self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 

@@ -31,7 +31,7 @@ pub(crate) enum StoredCell<'r> {
 
 impl<'r> StoredCell<'r> {
     #[inline]
-    pub(super) fn into_plain(self) -> CellRef<'r> {
+    pub(crate) fn into_plain(self) -> CellRef<'r> {
         match self {
             Self::Plain(cell) => cell,
             Self::Shared(text) => CellRef::Text(text.as_str().into()),
@@ -108,7 +108,7 @@ impl StoredRow {
             Source::Added(position) => Stored::Added(position as u32),
             _ => store(row.cell(column)),
         };
-        let cells = row.layout.columns.iter().map(cell).collect();
+        let cells = row.layout.needed_columns().map(cell).collect();
         Self { cells, text, large_body, topics, added: row.added.to_vec() }
     }
 

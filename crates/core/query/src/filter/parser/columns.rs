@@ -4,8 +4,11 @@ use std::net::SocketAddr;
 use std::ops::Range;
 
 use super::{Comparison, Parser, Token};
+use crate::filter::columns::FIRST_NUMBER;
 use crate::filter::value::convert;
-use crate::filter::{Condition, Expression, Field, FieldType, FilterError, Operator, lookup};
+use crate::filter::{
+    ColumnFilter, ColumnName, Condition, Expression, Field, FieldType, FilterError, MAX_CONDITIONS, Operator, lookup,
+};
 
 impl<'t> Parser<'t> {
     /// Like [`Parser::comparison`], also for what the tables of `export` print.
@@ -29,13 +32,49 @@ impl<'t> Parser<'t> {
                 let ends = vec![self.equality("client", client, &place)?, self.equality("broker", broker, &place)?];
                 (Expression::And(ends), is_negated)
             }
-            ("tombstone", "true" | "false") if is_equality => {
+            ("tombstone", "true" | "false") if is_equality && self.column(name).is_none() => {
                 (self.equality("records.value", "null", &place)?, is_negated != (value == "false"))
             }
             _ => return self.comparison(name, place, comparison),
         };
         self.literal()?;
         Ok(if is_negated { Expression::Not(Box::new(expression)) } else { expression })
+    }
+
+    /// The column of the table that a name stands for, instead of any field.
+    pub(super) fn column(&self, name: &str) -> Option<&'t ColumnName> {
+        self.columns.iter().find(|column| column.name == name)
+    }
+
+    /// Adds a condition on the column or field with a name.
+    pub(super) fn condition_on(
+        &mut self,
+        name: &str,
+        condition: Condition,
+        place: Range<usize>,
+    ) -> Result<Expression, FilterError> {
+        if self.column(name).is_none() {
+            return self.condition(condition, place);
+        }
+        if self.on_columns.len() >= MAX_CONDITIONS {
+            return Err(self.error_at(place, format!("a filter can have at most {MAX_CONDITIONS} conditions")));
+        }
+        self.on_columns.push((name.to_owned(), condition));
+        Ok(Expression::Condition(FIRST_NUMBER + self.on_columns.len() as u8 - 1))
+    }
+
+    /// Separates the conditions on columns from the whole expression.
+    pub(super) fn split_off_columns(
+        &mut self,
+        expression: Expression,
+    ) -> Result<(Expression, Option<ColumnFilter>), FilterError> {
+        let Some((name, _)) = self.on_columns.first() else { return Ok((expression, None)) };
+        let problem = format!("{name} is a column of the table, so only `and` can join it to fields of messages");
+        let split = ColumnFilter::split(expression, std::mem::take(&mut self.on_columns));
+        let (expression, on_columns) = split.ok_or_else(|| self.error_at(0..self.text.len(), problem))?;
+        // Other filters are only tried on messages.
+        self.near.clear();
+        Ok((expression, Some(on_columns)))
     }
 
     fn equality(&mut self, name: &str, value: &str, place: &Range<usize>) -> Result<Expression, FilterError> {

@@ -1,0 +1,71 @@
+//! The conditions of a filter on the columns that are no fields of messages.
+
+use kafkascope_document::{CellRef, ColumnType};
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::{ColumnFilter, ColumnName, ColumnValue, FieldType, find_field, lookup};
+
+use super::Table;
+use super::column::{Column, Source, Varies};
+
+/// A [`ColumnFilter`] with its columns.
+#[derive(Debug, Clone)]
+pub(crate) struct RowConditions {
+    filter: ColumnFilter,
+    /// The column of each condition.
+    pub(crate) columns: Vec<Column>,
+}
+
+/// A record has the error that the response gives its batch, although the record is in the request.
+const RECORD_ERROR: Source = Source::Own(Varies::ByBatch, |row| CellRef::int(row.batch.history.error));
+
+impl Table {
+    /// The columns that a filter can only name for this table. Its other columns mean what they do in any filter.
+    pub fn filter_columns(self, catalog: &Catalog) -> Vec<ColumnName> {
+        let name_and_type = |column: Column| {
+            let name = column.name.as_str();
+            // Paths in messages only have underscores as another spelling, and `source` is rarely meant as one.
+            let is_path = !name.contains('_') && name != "source" && lookup::field(name, catalog).is_ok();
+            let ty = match column.ty {
+                _ if self.has_record_error(name) => FieldType::Code("ErrorCode"),
+                _ if find_field(name).is_some() || is_path => return None,
+                ColumnType::Flag => FieldType::Flag,
+                ColumnType::Int if name.ends_with("_size") => FieldType::Size,
+                ColumnType::Int => FieldType::Number,
+                ColumnType::Float => FieldType::DurationInMilliseconds,
+                ColumnType::Text => FieldType::Text,
+                ColumnType::Time | ColumnType::Bytes | ColumnType::Texts | ColumnType::Headers => return None,
+            };
+            Some(ColumnName { name: column.name, ty })
+        };
+        self.columns().into_iter().filter_map(name_and_type).collect()
+    }
+
+    fn has_record_error(self, column: &str) -> bool {
+        self == Self::Records && column == "error"
+    }
+}
+
+impl RowConditions {
+    pub(super) fn new(filter: &ColumnFilter, table: Table) -> Self {
+        let all = table.columns();
+        let column = |name: &str| {
+            let column = all.iter().find(|column| column.name == name)?.clone();
+            Some(if table.has_record_error(name) { Column { source: RECORD_ERROR, ..column } } else { column })
+        };
+        Self { columns: filter.columns().filter_map(column).collect(), filter: filter.clone() }
+    }
+
+    /// Whether a row matches. `cell` returns its value in one of [`RowConditions::columns`], by position.
+    pub(crate) fn accept<'c>(&self, cell: impl Fn(usize) -> CellRef<'c>) -> bool {
+        self.filter.matches(|position, accepts| {
+            let cell = cell(position);
+            accepts(match &cell {
+                CellRef::Flag(flag) => ColumnValue::Flag(*flag),
+                CellRef::Int(number) => ColumnValue::Number(*number),
+                CellRef::Float(milliseconds) => ColumnValue::Number((milliseconds * 1e6).round() as i64),
+                CellRef::Text(text) => ColumnValue::Text(text),
+                _ => ColumnValue::Null,
+            })
+        })
+    }
+}
