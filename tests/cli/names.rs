@@ -134,7 +134,7 @@ fn the_columns_of_a_table_select_its_rows() {
         ("records", "action=fetched or tombstone", |row| row["action"] == "fetched" || row["tombstone"] == true),
         ("records", "error=INVALID_RECORD", |row| row["error"] == "INVALID_RECORD"),
         ("records", "not error", |row| row["error"].is_null()),
-        ("records", "end_to_end_ms>1700", |row| row["end_to_end_ms"].as_f64() > Some(1700.0)),
+        ("exchanges", "response>330", |row| row["response"].as_u64() > Some(330)),
         ("batches", "base_offset=8", |row| row["base_offset"] == 8),
         ("exchanges", "Produce request_size>1kB", |row| {
             row["api"] == "Produce" && row["request_size"].as_u64() > Some(1000)

@@ -4,6 +4,7 @@
 //! what it does. An option that a command's help leaves out must be refused, or get a note.
 
 mod effects;
+mod endless;
 mod terminal;
 
 use std::collections::{BTreeMap, HashMap};

@@ -108,6 +108,7 @@ pub(super) fn files() -> Vec<(&'static str, Vec<u8>)> {
         ("wrong.toml", b"surplus = 1".into()),
         ("topics.toml", b"[topics]\npaths = [\"ids.txt\"]".into()),
         ("hex.toml", b"[decode]\n\"*\" = \"hex\"".into()),
+        ("no-batch.json", br#"{"api":"Produce","apiVersion":9,"type":"request","body":{"topicData":[{"partitionData":[{"records":[]}]}]}}"#.into()),
         ("wrong.pem", b"nothing".into()),
         ("baseline.json", export("check -q --all --format json captures/tour.pcapng")),
         ("produce.hex", export("show -q -c 1 -f Produce --format hex captures/44-kafkajs-gzip.pcap")),
@@ -218,7 +219,7 @@ fn common(command: &str, option: &str) -> Option<Trial> {
             with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1 -f records.value.id")
         }
         "--schemas" => with("@schema.json", selects).beside("-f fault~or~Produce").of(TOUR),
-        "--show-secrets" => flag(selects).beside("-f Metadata~or~password=throwaway").of(LOGIN),
+        "--show-secrets" => flag(selects).beside("-f Fetch~or~password=throwaway").of(LOGIN),
         "--max-inflate" => with("10", selects).beside("-f Metadata~or~records.key=k3"),
         "--time" => with("absolute", Changes("other times")),
         "--time-zone" => with("+09:00", selects).beside("-f time>=12:00~and~time<23:59~or~Metadata"),
@@ -287,8 +288,10 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("explain", "--config") => with("@hex.toml", Changes("other values")),
         ("show" | "explain", "--color") => with("always", Shows("\x1b[")).on_terminal(),
         ("diff", "--color") => with("always", Shows("\x1b[")).beside("-m 1,3"),
-        ("records", "--show-secrets" | "--schemas") => flag(TriedIn("secrets.rs")),
-        ("encode", "--quiet") => flag(TriedIn("encode/warnings.rs")),
+        ("check", "--color") => with("always", Shows("\x1b[")).of(TOUR),
+        ("records", "--show-secrets") => flag(TriedIn("secrets.rs")),
+        ("records", "--schemas") => with("@wrong.toml", IsRead("wrong.toml")),
+        ("encode", "--quiet") => flag(Quiets).of("@no-batch.json"),
         ("encode" | "layout" | "schema list" | "schema show" | "schema error" | "schema diff", "--schemas") => {
             with("@wrong.toml", IsRead("wrong.toml"))
         }
@@ -320,7 +323,7 @@ fn of_session(option: &str) -> Option<Trial> {
         "--ring-files" => with("1", Hides("saved_00002")).beside("-w saved.pcapng --ring-size 2k"),
         "--keep-on" | "--keep-max" => flag(TriedIn("recorder.rs")),
         "--packets" => with("10", Changes("fewer messages")),
-        "--size" => with("2k", Changes("fewer messages")),
+        "--size" => flag(TriedIn("options/endless.rs")),
         "--duration" => flag(TriedIn("live.rs")),
         "--pid" => flag(TriedIn("live_pid.rs")),
         "--ssh" => flag(TriedIn("live_ssh.rs")),

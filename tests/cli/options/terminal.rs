@@ -1,5 +1,7 @@
 //! The options that the terminal UI gets.
 
+mod keys;
+
 use std::fs;
 
 use clap::Arg;
@@ -7,7 +9,6 @@ use clap::Arg;
 use super::effects::Effect::{Hides, IsRead, Shows, TriedIn};
 use super::effects::{KEYS, LOGIN, REGISTRY, RUNNING, TLS, Trial, VALUES, flag, harmless_value, with};
 use super::{Fixtures, commands, typed};
-use crate::live::{script, wait_until};
 use crate::tui::Terminal;
 
 /// The effect on the first screen of `open`.
@@ -19,7 +20,7 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--from" => with("+300ms", Shows("time >=")),
         "--to" => with("+300ms", Shows("time <")),
         "--follow" => flag(Shows("following")),
-        "--read" => with(LOGIN, Shows("2 files")),
+        "--read" => with(LOGIN, Shows("and 1 more")),
         "--keylog" => with(KEYS, Shows("ApiVersions")).of(TLS),
         "--topics" => with("@ids.txt", Shows("events.")).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
         "--port" => with("9092", Shows("1 message")).of("@odd.pcapng"),
@@ -38,13 +39,13 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--config" => with("@wrong.toml", IsRead("surplus")),
         "--json" => flag(Shows("\"index\"")),
         "--debug" => flag(IsRead("would write over the terminal UI")),
-        "--color" | "--force" | "--quiet" => flag(TriedIn("tui.rs")),
+        "--color" | "--force" | "--quiet" => flag(TriedIn("options/terminal/keys.rs")),
         "--jobs" => flag(TriedIn("jobs.rs")),
         _ => return None,
     })
 }
 
-fn start(fixtures: &Fixtures, name: &str, line: &str) -> Option<Terminal> {
+pub(super) fn start(fixtures: &Fixtures, name: &str, line: &str) -> Option<Terminal> {
     let words: Vec<String> = fixtures.words(line).iter().map(|word| format!("'{word}'")).collect();
     let command =
         format!("cd '{}'; PATH='{}':$PATH kafkascope {}", fixtures.path(""), fixtures.path(""), words.join(" "));
@@ -53,10 +54,13 @@ fn start(fixtures: &Fixtures, name: &str, line: &str) -> Option<Terminal> {
 
 /// Waits until the UI has read all of its input and applied its filter, or the program has ended.
 fn settled(terminal: &Terminal) -> String {
-    let is_busy = |screen: &str| {
-        ["reading", "filtering", "%"].iter().any(|word| screen.lines().last().unwrap_or("").contains(word))
+    // Findings are only counted after that.
+    let has_counts =
+        |status: &str| ["finding", "note", "warning", "error", " 0 messages"].iter().any(|word| status.contains(word));
+    let is_settled = |screen: &str| {
+        screen.lines().next().and_then(|line| line.split_once('│')).is_some_and(|(_, status)| has_counts(status))
     };
-    terminal.wait("not settled", |screen| screen.contains("ENDED") || screen.contains("? help") && !is_busy(screen))
+    terminal.wait("not settled", |screen| screen.contains("ENDED") || is_settled(screen))
 }
 
 fn try_on_screen(fixtures: &Fixtures, option: &Arg) {
@@ -114,26 +118,4 @@ fn a_count_on_a_terminal_counts_the_matching_messages() {
         return;
     };
     terminal.expect(&[&format!("2 of {last} ")]);
-}
-
-#[test]
-fn a_count_on_a_terminal_ends_the_capture_and_its_recording() {
-    let fixtures = Fixtures::new();
-    let capture = fixtures.words(Trial::default().capture).concat();
-    // The traffic never ends by itself. A child that was just forked would swallow SIGTERM.
-    let tcpdump = format!(
-        "case $1 in --version | -d) exit;; esac
-        trap 'kill -KILL $!' TERM
-        sleep 600 >/dev/null 2>&1 &
-        cat '{capture}'
-        wait $! 2>/dev/null; : > '{}'",
-        fixtures.path("ended")
-    );
-    script(fixtures.path("tcpdump").as_ref(), &tcpdump);
-    let Some(terminal) = start(&fixtures, "count-live", "live --ssh here -c 5 -w saved.pcapng") else { return };
-    terminal.expect(&[" 5 messages"]);
-    wait_until("the end of tcpdump", || fs::exists(fixtures.path("ended")).unwrap());
-    terminal.quit();
-    let saved = crate::stdout(&["list", "-q", "-c", "5", "--fields", "index", &fixtures.path("saved.pcapng")]);
-    assert_eq!(saved.lines().count(), 5);
 }

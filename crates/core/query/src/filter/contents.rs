@@ -285,7 +285,9 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn content(&mut self, member: Member<'p>, bytes: &[u8], format: Format, _: Span) {
-        let decoded = if format.is_scalar() { format.decode(bytes).value } else { None };
+        // What is printed as hex can be searched for as hex, and by its bytes too.
+        let is_hex = format == Format::Hex;
+        let decoded = if format.is_scalar() || is_hex { format.decode(bytes).value } else { None };
         let scalar =
             decoded.as_ref().map(|(DecodedValue::Text(text) | DecodedValue::Json(text))| text.trim_matches('"'));
         if let Some(scalar) = scalar {
@@ -301,6 +303,9 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
             }
         }
         self.any_value(member, Value::Bytes(Some(bytes)), scalar);
+        if is_hex && scalar.is_some() {
+            self.plain_part(member, bytes);
+        }
     }
 
     fn schema_value(&mut self, member: Member<'p>, value: &SchemaValue<'_, 'p>) {

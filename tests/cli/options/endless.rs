@@ -1,0 +1,45 @@
+//! The options that end a capture whose traffic doesn't end by itself.
+
+use std::fs;
+
+use super::effects::Trial;
+use super::{Fixtures, terminal};
+use crate::live::{script, wait_until};
+
+/// Its tcpdump waits after the packets of a capture. It creates the file `ended` when it is stopped.
+fn endless() -> Fixtures {
+    let fixtures = Fixtures::new();
+    // A child that was just forked would swallow SIGTERM.
+    let tcpdump = format!(
+        "case $1 in --version | -d) exit;; esac
+        trap 'kill -KILL $!' TERM
+        sleep 600 >/dev/null 2>&1 &
+        cat '{}'
+        wait $! 2>/dev/null; : > '{}'",
+        fixtures.words(Trial::default().capture).concat(),
+        fixtures.path("ended")
+    );
+    script(fixtures.path("tcpdump").as_ref(), &tcpdump);
+    fixtures
+}
+
+#[test]
+fn a_count_on_a_terminal_ends_the_capture_and_its_recording() {
+    let fixtures = endless();
+    let Some(terminal) = terminal::start(&fixtures, "count-live", "live --ssh here -c 5 -w saved.pcapng") else {
+        return;
+    };
+    terminal.expect(&[" 5 messages"]);
+    wait_until("the end of tcpdump", || fs::exists(fixtures.path("ended")).unwrap());
+    terminal.quit();
+    let saved = crate::stdout(&["list", "-q", "-c", "5", "--fields", "index", &fixtures.path("saved.pcapng")]);
+    assert_eq!(saved.lines().count(), 5);
+}
+
+#[test]
+fn a_size_ends_the_capture() {
+    let fixtures = endless();
+    let mut live = crate::kafkascope(&["live", "--ssh", "here", "--size", "2k", "--fields", "api"]);
+    let ended = live.env("PATH", fixtures.search_path()).timeout(std::time::Duration::from_mins(2)).assert().success();
+    assert!(ended.get_output().stdout.starts_with(b"ApiVersions\n"));
+}
