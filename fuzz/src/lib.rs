@@ -5,6 +5,7 @@ pub mod change;
 pub mod encode;
 pub mod filter;
 pub mod frame;
+pub mod kerberos;
 #[cfg(unix)]
 pub mod keys;
 pub mod packet;

@@ -540,8 +540,11 @@ pub(crate) struct LayoutArgs {
     /// The same as the argument `response`
     #[arg(long, conflicts_with = "side", hide_short_help = true)]
     pub(crate) response: bool,
-    /// Write web pages of all APIs and guides into the folder given with -o
-    #[arg(long, conflicts_with_all = ["api", "side", "version", "request", "response"])]
+    /// Write all versions, as test vectors or web pages
+    ///
+    /// With `--format ndjson`, these are the vectors of all APIs, or of the one that is named. With `--format html`,
+    /// the pages of all APIs and guides go into the folder given with -o.
+    #[arg(long, conflicts_with = "version")]
     pub(crate) all: bool,
     /// Show typical values instead of zeros and empty strings
     #[arg(long)]
@@ -549,6 +552,13 @@ pub(crate) struct LayoutArgs {
     /// Output format
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(crate) format: LayoutFormat,
+}
+
+impl LayoutArgs {
+    /// Whether `-o` names a folder.
+    pub(crate) fn fills_folder(&self) -> bool {
+        self.all && self.format != LayoutFormat::Ndjson
+    }
 }
 
 /// Direction of a message.

@@ -126,6 +126,8 @@ pub(crate) enum LayoutFormat {
     Hex,
     /// A web page with linked bytes and fields
     Html,
+    /// Test vectors: lines of JSON with the bytes and the values of messages
+    Ndjson,
 }
 
 impl Format for LayoutFormat {
@@ -134,6 +136,7 @@ impl Format for LayoutFormat {
             Self::Text => FileType::Text,
             Self::Hex => FileType::Hex,
             Self::Html => FileType::Html,
+            Self::Ndjson => FileType::Json,
         }
     }
 }

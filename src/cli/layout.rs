@@ -1,6 +1,7 @@
-//! `kafkascope layout`: shows the byte layout of a message type, or a guide to what all messages have in common.
+//! `kafkascope layout`: the byte layout of a message type, a guide to what all messages have in common, or test vectors.
 
-use std::{fs, io};
+use std::fs;
+use std::io::{self, Write};
 
 use anyhow::{Context as _, bail};
 use kafkascope_base::suggest::did_you_mean;
@@ -11,6 +12,7 @@ use kafkascope_pages::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Secti
 use kafkascope_pages::reference_page::{
     BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, default_version, versions, write_page,
 };
+use kafkascope_pages::test_vectors::{TestVector, VectorValues};
 use kafkascope_protocol::protocol::{Api, Catalog, Side};
 
 use super::args::{LayoutArgs, SideArg};
@@ -22,7 +24,10 @@ use super::output::Target;
 
 pub(super) fn run(layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
     let catalog = context.input.catalog;
-    let Some(word) = &layout.api else { return all(catalog, layout, context) };
+    if layout.fills_folder() {
+        return web_pages(catalog, layout, context);
+    }
+    let Some(word) = &layout.api else { return vectors(&catalog.apis(), side(layout), layout, context) };
     let (api, named_side) = match find(catalog, word) {
         Ok(found) => found,
         Err(error) => return guide(Guide::find(word).ok_or(error)?, word, layout, context),
@@ -39,19 +44,49 @@ pub(super) fn run(layout: &LayoutArgs, context: &Context) -> anyhow::Result<End>
     match layout.format {
         LayoutFormat::Text => write_page(&mut text, catalog, &page, options(side, context)),
         LayoutFormat::Html => text = reference::api_page(catalog, (api, version), &page, side, false)?,
-        LayoutFormat::Hex => {
-            let sides = side.map_or_else(|| vec![Side::Request, Side::Response], |side| vec![side]);
-            text = hex(sides.into_iter().filter_map(|side| page.message(side)));
-        }
+        LayoutFormat::Hex => text = hex(sides(side).into_iter().filter_map(|side| page.message(side))),
+        LayoutFormat::Ndjson => return vectors(&[api], side, layout, context),
     }
     context.output.print(&text)
 }
 
+/// Writes test vectors: of all versions with `--all`, otherwise of one.
+fn vectors(apis: &[&Api], side: Option<Side>, layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
+    let catalog = context.input.catalog;
+    let instances = if layout.example { &[VectorValues::Example][..] } else { &VectorValues::ALL };
+    interruption::handle_signals(None)?;
+    let mut output = context.output.open()?;
+    for api in apis {
+        let known = versions(catalog, api);
+        let chosen = version(catalog, api, layout.version)?;
+        let wanted = if layout.all { known.first..=known.last } else { chosen..=chosen };
+        for version in wanted {
+            // An API of the user may have only one direction.
+            for side in sides(side).into_iter().filter(|side| catalog.api_plan(api.key, *side, version).is_some()) {
+                for &values in instances {
+                    let Some(line) = (TestVector { api, version, side, values }).line(catalog) else {
+                        bail!("cannot encode the {} {} of {} v{version}", values.name(), side.as_str(), api.name);
+                    };
+                    output.write_all(&line)?;
+                }
+            }
+        }
+    }
+    output.publish()?;
+    Ok(End::Done)
+}
+
 /// Writes the web pages of all versions into a folder.
-fn all(catalog: &Catalog, layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
+fn web_pages(catalog: &Catalog, layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
     let (Target::Folder(folder), LayoutFormat::Html) = (context.output.target(), layout.format) else {
-        bail!("--all writes web pages into a folder: kafkascope layout --all --format html -o FOLDER");
+        bail!(
+            "--all writes test vectors with --format ndjson, or web pages into a folder: kafkascope layout --all \
+             --format html -o FOLDER"
+        );
     };
+    if layout.api.is_some() || side(layout).is_some() {
+        bail!("--all writes the web pages of all APIs and both directions; to select one, leave out --all");
+    }
     fs::create_dir_all(folder).with_context(|| format!("cannot create the folder {}", folder.display()))?;
     interruption::handle_signals(None)?;
     reference::all_pages(catalog, values(layout), |name, page| {
@@ -82,6 +117,7 @@ fn guide(guide: &Guide, word: &str, layout: &LayoutArgs, context: &Context) -> a
         // Scripts use the output for RecordBatch as one batch.
         LayoutFormat::Hex if is_batch => text = hex(sections.iter().flat_map(Section::examples).take(1)),
         LayoutFormat::Hex => text = hex(sections.iter().flat_map(Section::examples)),
+        LayoutFormat::Ndjson => bail!("{word} isn't an API, so it has no test vectors"),
     }
     context.output.print(&text)
 }
@@ -110,6 +146,10 @@ fn side(layout: &LayoutArgs) -> Option<Side> {
         None if layout.request => Some(Side::Request),
         None => layout.response.then_some(Side::Response),
     }
+}
+
+fn sides(chosen: Option<Side>) -> Vec<Side> {
+    chosen.map_or_else(|| vec![Side::Request, Side::Response], |side| vec![side])
 }
 
 fn options(side: Option<Side>, context: &Context) -> PageOptions {

@@ -85,7 +85,7 @@ fn target(line: &CommandLine, terminal: Terminal) -> Target {
             terminal.note("`open` writes nothing to -o; use `list`, `export` or `slice`");
             Target::Default
         }
-        (Command::Layout(layout), Target::File(path)) if layout.all => Target::Folder(path),
+        (Command::Layout(layout), Target::File(path)) if layout.fills_folder() => Target::Folder(path),
         (Command::Man(man), target) => man.all.clone().map_or(target, Target::Folder),
         (_, target) => target,
     }

@@ -61,6 +61,7 @@ mod incidents;
 #[cfg(unix)]
 mod interruption;
 mod jobs;
+mod kerberos;
 mod layout;
 mod list;
 #[cfg(unix)]
@@ -117,6 +118,7 @@ mod viewers;
 mod windows;
 
 use std::sync::LazyLock;
+mod vectors;
 
 use assert_cmd::Command;
 use regex::Regex;

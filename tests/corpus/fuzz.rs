@@ -28,6 +28,7 @@ pub(crate) fn tests() -> Vec<Trial> {
         ("filter", targets::filter::run),
         #[cfg(unix)]
         ("keys", targets::keys::run),
+        ("kerberos", targets::kerberos::run),
         ("dns", targets::capture::dns),
         ("avro", targets::value::avro),
         ("protobuf", targets::value::protobuf),

@@ -7,12 +7,14 @@ use std::path::{Path, PathBuf};
 use kafkascope_testing::project_path;
 use regex::Regex;
 
-const OWNERS: [&str; 18] = [
+const OWNERS: [&str; 19] = [
     // The user asks for secrets, or has typed the bytes.
     "src/cli/resolve.rs",
     "src/api/message.rs",
     "crates/dissector/inspect/src/change.rs",
     "crates/core/render/src/json_import.rs",
+    // The secrets are made up.
+    "crates/dissector/pages/src/test_vectors.rs",
     // The policy itself.
     "crates/core/protocol/src/dissect.rs",
     "crates/core/protocol/src/dissect/metadata_log.rs",

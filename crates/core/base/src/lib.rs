@@ -1,4 +1,4 @@
-//! Time, units, text that is safe to print, and collections of limited size.
+//! Time, units, text that is safe to print, a reader of DER, and collections of limited size.
 //!
 //! Knows nothing of Kafka.
 //!
@@ -9,6 +9,8 @@ pub mod bits;
 pub mod bounded;
 pub mod checks;
 pub mod cpu_priority;
+#[allow(missing_docs, reason = "it has no users outside of the workspace")]
+pub mod der;
 pub mod duration;
 pub mod json_syntax;
 pub mod percentile;

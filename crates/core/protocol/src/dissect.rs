@@ -20,6 +20,7 @@ mod framed;
 mod header_formats;
 mod inflate;
 mod json_text;
+mod kerberos;
 mod marks;
 mod metadata_log;
 mod overview;
@@ -334,6 +335,8 @@ pub enum Part<'b> {
     Marker(Marker, i64),
     /// Separators and attribute names in a SASL token.
     Delimiter(&'b [u8]),
+    /// Consecutive tags and lengths in a Kerberos token.
+    DerHeaders,
     /// Bytes after the end of the message.
     Trailing(&'b [u8]),
     /// Bytes that can't be decoded.
@@ -361,6 +364,7 @@ impl Part<'_> {
             Self::Prefix(name, value) => Part::Prefix(name, value),
             Self::Marker(marker, value) => Part::Marker(marker, value),
             Self::Delimiter(_) => Part::Delimiter(&[]),
+            Self::DerHeaders => Part::DerHeaders,
         }
     }
 }

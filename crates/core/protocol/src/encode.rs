@@ -10,6 +10,7 @@
 mod batch;
 mod collect;
 mod compress;
+mod edges;
 mod encoded;
 mod error;
 mod example;
@@ -31,6 +32,7 @@ mod write;
 pub use batch::{Record, RecordBatch};
 pub use collect::Collector;
 pub use compress::compress;
+pub use edges::edges_frame;
 pub use encoded::EncodedMessage;
 pub use error::EncodeError;
 pub use example::{example_frame, tagged_example_frame};

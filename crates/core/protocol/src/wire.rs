@@ -10,6 +10,7 @@
 pub mod batch;
 mod bytes;
 pub mod frame;
+pub mod kerberos;
 mod number;
 pub(crate) mod write;
 

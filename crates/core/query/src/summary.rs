@@ -25,7 +25,7 @@ use foldhash::HashMap;
 use interpreter::Interpreter;
 use kafkascope_base::units::{self, byte_count};
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Marks, Visitor, dissect};
-use kafkascope_protocol::protocol::{Catalog, Plan, Side};
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_protocol::wire::WireErrorKind;
@@ -154,7 +154,9 @@ impl<'p> Summarizer<'p> {
             }
             Program::new(plan, &rule)
         });
-        let has_token = !message.layout.context.mechanism.is_empty();
+        // A Kerberos token is recognized even if its handshake wasn't captured.
+        let has_token =
+            !message.layout.context.mechanism.is_empty() || message.key() == Some(ApiKey::SASL_AUTHENTICATE);
         // Tokens are described below.
         let payloads = if has_token { PayloadStyle::Hidden } else { PayloadStyle::Summary(payloads) };
         let Message { frame, topics, .. } = *message;

@@ -36,6 +36,7 @@ impl PartTitle {
             Part::Prefix(name, _) => (name, if bytes.len() == 2 { "int16" } else { "uvarint" }),
             Part::Marker(marker, number) => return Self::of_marker(marker, number, bytes),
             Part::Delimiter(_) => ("mark", "bytes"),
+            Part::DerHeaders => ("der", "bytes"),
             Part::Trailing(_) => ("trailing", "bytes"),
             Part::Undecoded(_) => ("undecoded", "bytes"),
         };
@@ -81,6 +82,7 @@ pub fn wire_number(part: Part<'_>, bytes: &[u8]) -> Option<i64> {
         | Part::Partial(_)
         | Part::UnknownTag(..)
         | Part::Delimiter(_)
+        | Part::DerHeaders
         | Part::Trailing(_)
         | Part::Undecoded(_) => return None,
     })

@@ -5,13 +5,14 @@
 //! on the original bytes, so none of this changes what an issuer has signed.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
-pub mod der;
 pub mod extension;
 pub mod name;
 pub mod oid;
 #[cfg(test)]
 mod tests;
 mod time;
+
+pub use kafkascope_base::der;
 
 use self::der::{BIT_STRING, CONSTRUCTED, CONTEXT_SPECIFIC, Der, INTEGER, SEQUENCE, Value};
 use self::extension::Extension;

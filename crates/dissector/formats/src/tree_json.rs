@@ -231,7 +231,7 @@ fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, node: &Node
             write_wire(out, wire);
         }
         NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) => write_bytes(out, bytes),
-        NodeKind::Fault(_) => string(out, &line.value),
+        NodeKind::Fault(_) | NodeKind::Part(Part::DerHeaders) => string(out, &line.value),
         _ => out.extend_from_slice(b"null"),
     }
 }

@@ -6,3 +6,4 @@
 pub mod diff;
 pub mod html;
 pub mod reference_page;
+pub mod test_vectors;

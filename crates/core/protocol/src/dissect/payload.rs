@@ -92,7 +92,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             }
             // Tokens have no length field, so incomplete ones can't be decoded.
             PayloadSchema::TOKEN if !self.complete || bytes.len() > MAX_TOKEN => None,
-            PayloadSchema::TOKEN => catalog.token_plan(&self.context.mechanism, bytes).map(Content::Payload),
+            PayloadSchema::TOKEN => {
+                let plan = catalog.token_plan(&self.context.mechanism, bytes)?;
+                // A Kerberos token whose names are all withheld says no more than its length.
+                let is_useless = plan.is_kerberos_token() && self.secret_policy == SecretPolicy::HideAll;
+                (!is_useless).then_some(Content::Payload(plan))
+            }
             schema if payload.is_compressed && self.state.codec != Codec::NONE => {
                 let plan = catalog.plan(schema, catalog.versions(schema).last)?;
                 // Data with an unknown codec can't be decoded.

@@ -48,10 +48,11 @@ pub fn primitive(ty: Type, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
         Type::Varlong => map(wire::varlong(input), Value::Int),
         Type::Raw => map(wire::take(input, input.len()), |bytes| Value::Bytes(Some(bytes))),
         Type::Protobuf(primitive) => protobuf(primitive, input),
-        Type::Text | Type::SaslName | Type::Json | Type::Jwt => {
+        Type::Text | Type::SaslName | Type::Json | Type::Jwt | Type::Oid => {
             map(wire::take(input, input.len()), |text| Value::String(Some(text)))
         }
         Type::Decimal => decimal(input),
+        Type::Integer | Type::Unsigned => big_endian(ty, input),
         Type::Value(encoding, _, size) => encoded(encoding, size, input),
         Type::Struct(_) | Type::Array(_) | Type::CompactArray(_) => Ok((input, Value::NullStruct)),
     }
@@ -113,6 +114,20 @@ fn decimal(input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
         Some(number) => Ok((rest, Value::Int(number))),
         None => Err(Err::Error(WireError { offset: input.offset(), kind: WireErrorKind::Other })),
     }
+}
+
+/// Reads the remaining input as a number of up to 64 bits. An `integer` is in two's complement.
+#[inline(never)]
+fn big_endian(ty: Type, input: Bytes<'_>) -> Parsed<'_, Value<'_>> {
+    let (bytes, rest) = input.split(input.len());
+    if !(1..=size_of::<u64>()).contains(&bytes.len()) {
+        return Err(Err::Error(WireError { offset: input.offset(), kind: WireErrorKind::Other }));
+    }
+    let is_negative = ty == Type::Integer && matches!(bytes.as_slice(), [0x80..=0xff, ..]);
+    let sign = if is_negative { u64::MAX } else { 0 };
+    let bits = bytes.as_slice().iter().fold(sign, |bits, byte| bits << 8 | u64::from(*byte));
+    let number = bits.cast_signed();
+    Ok((rest, if is_negative || number >= 0 { Value::Int(number) } else { Value::Uint(bits) }))
 }
 
 /// Decodes a value that starts at the first byte. `None` if the bytes are invalid.

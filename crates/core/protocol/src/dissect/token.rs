@@ -1,4 +1,4 @@
-//! Grammar of SASL tokens, which consist of delimited text. Names and prefixes of the fields come from the schemas.
+//! Grammar of the SASL tokens that consist of delimited text. Names and prefixes of the fields come from the schemas.
 
 use std::fmt::Write;
 
@@ -51,6 +51,9 @@ impl<'b> TokenReader<'b> {
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
     /// Decodes a complete token. Bytes that don't match the grammar remain in the input.
     pub(super) fn token(&mut self, input: &mut Bytes<'_>, plan: &'p Plan) -> Result<(), Halt> {
+        if plan.is_kerberos_token() {
+            return self.kerberos_token(input, plan);
+        }
         let fields = plan.untagged(plan.top());
         let mut reader = TokenReader { input: *input, delimiters: 0 };
         let result = match (&*plan.name, fields) {

@@ -30,6 +30,8 @@ pub(super) const MESSAGE: Keys = Keys {
         "index", "time", "connection", "client", "broker", "clientName", "brokerName", "mechanism", "size", "packets",
         "interfaces", "streamOffset", "request", "latencyMs", "outOfOrder", "proxyTimeMs", "forwarded",
         "expectedCorrelationId", "guessed", "candidates", "repairs", "_tls",
+        // These describe a test vector, and have no effect either.
+        "_instance", "_hex",
     ],
     aliases: &[
         ("version", "apiVersion"), ("requestApiVersion", "apiVersion"), ("requestApiKey", "apiKey"), ("apiName", "api"),

@@ -27,12 +27,14 @@ fn datum(plan: &Plan, ty: Type) -> Datum {
         | Type::Varint
         | Type::Varlong
         | Type::Decimal
+        | Type::Integer
+        | Type::Unsigned
         | Type::Protobuf(_)
         | Type::Value(..) => Datum::Int(0),
         Type::Float64 => Datum::Float(0.0),
         Type::Uuid => Datum::Uuid([0; 16]),
         // SASL tokens can't be encoded: their delimiters depend on the mechanism.
-        Type::String | Type::CompactString | Type::Text | Type::SaslName | Type::Json | Type::Jwt => {
+        Type::String | Type::CompactString | Type::Text | Type::SaslName | Type::Json | Type::Jwt | Type::Oid => {
             Datum::String(Some(Vec::new()))
         }
         Type::Bytes | Type::CompactBytes | Type::Raw => Datum::Bytes(Some(Vec::new())),

@@ -100,12 +100,14 @@ impl<F: FnMut() -> u64> Generator<'_, F> {
             Type::Uint16 => Datum::Int(self.integer(16) & 0xffff),
             Type::Int32 | Type::Varint => Datum::Int(self.integer(32)),
             Type::Uint32 => Datum::Int(self.integer(32) & 0xffff_ffff),
-            Type::Int64 | Type::Varlong | Type::Decimal => Datum::Int(self.integer(64)),
+            Type::Int64 | Type::Varlong | Type::Decimal | Type::Integer | Type::Unsigned => {
+                Datum::Int(self.integer(64))
+            }
             // Encoding Protocol Buffers and Avro isn't supported.
             Type::Protobuf(_) | Type::Value(..) => Datum::Int(0),
             Type::Float64 => Datum::Float(self.float()),
             Type::Uuid => Datum::Uuid(self.uuid()),
-            Type::String | Type::CompactString | Type::Text | Type::SaslName | Type::Json | Type::Jwt => {
+            Type::String | Type::CompactString | Type::Text | Type::SaslName | Type::Json | Type::Jwt | Type::Oid => {
                 Datum::String(self.nullable(nullable, Self::text))
             }
             Type::Bytes | Type::CompactBytes | Type::Raw => Datum::Bytes(self.nullable(nullable, Self::bytes)),

@@ -427,7 +427,8 @@ impl Catalog {
         self.payloads.control(code)
     }
 
-    /// The plan for a SASL token. `None` if the mechanism is unknown or has no such token.
+    /// The plan for a SASL token. `None` if the mechanism has no such token. Without a mechanism, only the tokens of
+    /// Kerberos are recognized.
     pub fn token_plan(&self, mechanism: &str, token: &[u8]) -> Option<&Plan> {
         self.plan(self.payloads.token(mechanism, token)?, 0)
     }

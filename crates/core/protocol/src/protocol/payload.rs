@@ -4,6 +4,8 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use foldhash::HashMap;
 
+use crate::wire::kerberos;
+
 /// How a field affects the decoding of later fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum FieldRole {
@@ -167,8 +169,12 @@ impl Payloads {
         self.topic_ids.get(&id).copied()
     }
 
-    /// The schema of a SASL token.
+    /// The schema of a SASL token. The mechanism is empty if it is unknown.
     pub(super) fn token(&self, mechanism: &str, token: &[u8]) -> Option<&'static str> {
+        // The structure of a Kerberos token leaves no doubt about its mechanism.
+        if mechanism == kerberos::MECHANISM || mechanism.is_empty() {
+            return kerberos::split_token(token).map(|token| token.schema);
+        }
         let starts_with = |bytes: &[u8]| token.first().is_some_and(|first| bytes.contains(first));
         let matches = |known: &&Token| known.mechanism == mechanism && known.first_bytes.is_none_or(starts_with);
         self.tokens.iter().find(matches).map(|known| known.schema)

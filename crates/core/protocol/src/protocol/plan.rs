@@ -249,6 +249,9 @@ pub enum Type {
     Decimal,
     Json,
     Jwt,
+    Integer,
+    Unsigned,
+    Oid,
     Struct(StructId),
     Array(ElementId),
     CompactArray(ElementId),
@@ -275,6 +278,9 @@ impl Type {
             Self::Varlong => "varlong",
             Self::Text | Self::SaslName => "text",
             Self::Decimal => "decimal",
+            Self::Integer => "integer",
+            Self::Unsigned => "unsigned",
+            Self::Oid => "oid",
             Self::Json | Self::Jwt => "json",
             Self::Records | Self::CompactRecords => "records",
             Self::Protobuf(primitive) => primitive.as_str(),
@@ -379,10 +385,24 @@ impl Plan {
         }
     }
 
+    /// Whether this is a token of the SASL mechanism GSSAPI.
+    pub fn is_kerberos_token(&self) -> bool {
+        self.kind == SchemaKind::Token && self.name.starts_with("SaslGssapi")
+    }
+
     /// The minimum encoded size of a type, in bytes.
     pub fn min_size(&self, ty: Type) -> u32 {
         match ty {
-            Type::Raw | Type::Text | Type::SaslName | Type::Decimal | Type::Json | Type::Jwt | Type::Value(..) => 0,
+            Type::Raw
+            | Type::Text
+            | Type::SaslName
+            | Type::Decimal
+            | Type::Json
+            | Type::Jwt
+            | Type::Integer
+            | Type::Unsigned
+            | Type::Oid
+            | Type::Value(..) => 0,
             Type::Int64
             | Type::Float64
             | Type::Protobuf(Primitive::Double | Primitive::Fixed64 | Primitive::Sfixed64) => 8,
@@ -732,6 +752,9 @@ fn primitive_type(primitive: Primitive, compact: bool) -> Type {
         (Primitive::Decimal, _) => Type::Decimal,
         (Primitive::Json, _) => Type::Json,
         (Primitive::Jwt, _) => Type::Jwt,
+        (Primitive::Integer, _) => Type::Integer,
+        (Primitive::Unsigned, _) => Type::Unsigned,
+        (Primitive::Oid, _) => Type::Oid,
     }
 }
 

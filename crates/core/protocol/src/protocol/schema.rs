@@ -141,7 +141,7 @@ named_enum! {
         Layout = "layout",
         /// Protocol Buffers message. `tag` is the field number; types are named as in `.proto` files.
         Protobuf = "protobuf",
-        /// SASL token: text fields with delimiters between them.
+        /// SASL token, whose mechanism has a grammar that says where the fields are.
         Token = "token",
     }
 }
@@ -240,6 +240,7 @@ named_enum! {
     /// - in layouts: zigzag integers (`varint`, `varlong`) and bytes whose length is in another field (`raw`);
     /// - in SASL tokens: `text`, `saslname` (text with escapes, RFC 5802), `decimal`, `json`, and `jwt` (JSON in
     ///   base64url, RFC 7519);
+    /// - in Kerberos tokens: big-endian numbers of any length (`integer`, `unsigned`), and object identifiers (`oid`);
     /// - in Protocol Buffers: `double`, `fixed64`, `sfixed64`, `sint32`, `uint64`.
     #[allow(missing_docs, reason = "named as in schema files")]
     Primitive {
@@ -268,6 +269,9 @@ named_enum! {
         Decimal = "decimal",
         Json = "json",
         Jwt = "jwt",
+        Integer = "integer",
+        Unsigned = "unsigned",
+        Oid = "oid",
     }
 }
 

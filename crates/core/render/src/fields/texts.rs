@@ -9,7 +9,7 @@ use kafkascope_protocol::protocol::{Encoding, Type};
 
 use crate::leaf::{Labels, wire_number, write_marker};
 use crate::node_line::as_text;
-use crate::token_text::{TokenText, token_text};
+use crate::token_text::{TokenText, token_text, write_der_headers};
 
 #[derive(Debug, Default)]
 pub(super) struct Texts {
@@ -51,6 +51,7 @@ impl Texts {
             _ if let Some(number) = wire_number(part, bytes) => integer(self.value_mut(), number),
             Part::Marker(marker, number) => write_marker(self.value_mut(), marker, number, bytes),
             Part::Compressed(_) | Part::Partial(_) => {}
+            Part::DerHeaders => write_der_headers(self.value_mut(), bytes),
             Part::Delimiter(_) => self.push_text(str::from_utf8(bytes).ok()),
             _ => self.push_text(as_text(bytes)),
         }

@@ -7,6 +7,7 @@ use kafkascope_protocol::dissect::{Node, Part};
 use super::{TreeFormatter, WITHHELD_NOTE, write_withheld};
 use crate::leaf::{PartTitle, wire_number};
 use crate::node_line::{NodeLine, write_size_and_start};
+use crate::token_text::write_der_headers;
 use crate::value_lines::{fill_marker, fill_unknown_field};
 
 impl<'p> TreeFormatter<'_, 'p> {
@@ -69,6 +70,7 @@ impl<'p> TreeFormatter<'_, 'p> {
             Part::UnknownTag(..) => "tagged field that isn't in the schema",
             Part::Prefix(..) => "determines the format of the payload",
             Part::Delimiter(_) => "separator in a token",
+            Part::DerHeaders => "tags, each with the length of its content",
             Part::Trailing(_) => "bytes after the end of the message",
             Part::Marker(..) | Part::Undecoded(_) => "",
         };
@@ -84,6 +86,7 @@ fn write_value(out: &mut String, part: Part<'_>, leaf: &Node<'_>, bytes: &[u8]) 
         }
         (_, Some(number)) => integer(out, number),
         (Part::Delimiter(_), None) => write_quoted(out, bytes),
+        (Part::DerHeaders, None) => write_der_headers(out, bytes),
         _ if leaf.is_withheld && !bytes.is_empty() => write_withheld(out, leaf.span.len),
         _ => write_size_and_start(out, bytes),
     }

@@ -1,5 +1,7 @@
 //! Object identifiers, as they are encoded.
 
+pub use kafkascope_base::der::dotted;
+
 pub const COMMON_NAME: &[u8] = &[0x55, 4, 3];
 /// 1.2.840.113549.1.9.1
 pub const EMAIL_ADDRESS: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x01";
@@ -25,14 +27,3 @@ pub const NETSCAPE_CERT_TYPE: &[u8] = b"\x60\x86\x48\x01\x86\xf8\x42\x01\x01";
 /// 1.3.6.1.5.5.7.3.1
 pub const SERVER_AUTH: &[u8] = b"\x2b\x06\x01\x05\x05\x07\x03\x01";
 pub const ANY_PURPOSE: &[u8] = &[0x55, 29, 37, 0];
-
-/// Writes an identifier as numbers with dots between them. Numbers that are larger than a UUID saturate.
-pub fn dotted(id: &[u8]) -> String {
-    // Each byte has seven bits of a number, and its highest bit says that more follow.
-    let append = |number: u128, byte: &u8| number.saturating_mul(128).saturating_add(u128::from(byte & 0x7f));
-    let mut numbers = id.split_inclusive(|byte| *byte < 0x80).map(|bytes| bytes.iter().fold(0, append));
-    let Some(first_two) = numbers.next() else { return String::new() };
-    let first = (first_two / 40).min(2);
-    let all = [first, first_two - 40 * first].into_iter().chain(numbers);
-    all.map(|number| number.to_string()).collect::<Vec<_>>().join(".")
-}

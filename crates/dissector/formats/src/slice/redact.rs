@@ -12,7 +12,7 @@ use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOptions, Fault, FaultKind, Marks, Member, MessageLayout, Part, Scope, Span, Value, Visitor,
     dissect, fits_exactly, is_client_id,
 };
-use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret, Side};
+use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret, Side, Type};
 use kafkascope_traffic::conversation::Message;
 use regex::bytes::Regex;
 
@@ -156,8 +156,10 @@ impl<'p> Redactor<'p> {
         let may_hold_secrets = layout.context.may_hold_secrets || layout.body.is_some_and(Plan::has_secrets);
         let is_checking = self.is_checking;
         for attempt in 1..=ATTEMPTS {
+            let repeated = self.withheld.repeated;
             let (redacted, end) = self.edit(options, &layout, &frame);
-            let is_changed = redacted != *frame;
+            let has_lost_plain_bytes =
+                self.withheld.repeated > repeated || self.level == Level::All && redacted != *frame;
             frame = Cow::Owned(redacted);
             if let Some(end) = end {
                 let end = if attempt < ATTEMPTS { end as usize } else { 0 };
@@ -168,10 +170,11 @@ impl<'p> Redactor<'p> {
                 self.withheld.add_truncated(message.index);
                 // Decoding may have ended before one.
                 self.has_seen_secret = true;
-            } else if !(is_changed && may_hold_secrets && self.level == Level::All) {
+            } else if !(has_lost_plain_bytes && may_hold_secrets) {
                 break;
             }
-            // Without names, a token can have another format, in which more is secret.
+            // Without its names or the bytes that it shares with a secret, a token can have another format, in which
+            // more is secret.
             self.is_checking = true;
         }
         self.is_checking = is_checking;
@@ -464,6 +467,8 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
             return;
         }
         match value {
+            // It names Kerberos, and without it the token would no longer be recognized.
+            Value::String(_) if member.ty() == Type::Oid => {}
             Value::String(Some(claims)) if is_claims => {
                 let is_changed = self.write(span.start, empty_claims(claims.len()));
                 self.redactor.withheld.secrets += u64::from(is_changed);

@@ -72,7 +72,9 @@ impl<'m, 'p> Edit<'m, 'p> {
                 Some(NodeKind::Part(Part::FieldSize(size))) if self.covers(sibling, size, node) => {
                     self.add_growth(sibling)?;
                 }
-                Some(NodeKind::Part(Part::Marker(Marker::Length | Marker::BlockSize, _))) if self.growth != 0 => {
+                Some(NodeKind::Part(Part::Marker(Marker::Length | Marker::BlockSize, _) | Part::DerHeaders))
+                    if self.growth != 0 =>
+                {
                     return Err(format!("the framing of {} can't follow another size", message.name(parent)));
                 }
                 Some(NodeKind::Value(Member::Field(field))) => {

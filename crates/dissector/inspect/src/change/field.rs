@@ -83,9 +83,12 @@ pub(super) fn type_of(message: &DecodedMessage<'_>, node: u32) -> Option<Type> {
         | Part::Prefix(..) => UVARINT,
         Part::Presence => Type::Int8,
         Part::Marker(Marker::Branch | Marker::BlockCount | Marker::BlockSize, _) => Type::Varlong,
-        Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_) | Part::Partial(_) | Part::Delimiter(_) => {
-            Type::Raw
-        }
+        Part::UnknownTag(..)
+        | Part::Trailing(_)
+        | Part::Undecoded(_)
+        | Part::Partial(_)
+        | Part::Delimiter(_)
+        | Part::DerHeaders => Type::Raw,
         Part::Marker(..) | Part::Compressed(_) => return None,
     })
 }

@@ -6,7 +6,8 @@ use kafkascope_protocol::dissect::{
     is_bare_token, is_response_with_secret, is_token, resembles_response_with_secret,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
-use kafkascope_protocol::wire::frame::frame_size;
+use kafkascope_protocol::wire::frame::{SIZE_LENGTH, frame_size};
+use kafkascope_protocol::wire::kerberos;
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 
 use super::readings::{Form, Framing, Reading, requests, responses, responses_of};
@@ -22,6 +23,9 @@ pub(super) fn explain_secret<'p>(
 ) -> Option<Explained<'p>> {
     if matches!(hint, Hint::ResponseOf(..)) {
         return None;
+    }
+    if let Some(explained) = explain_kerberos_token(catalog, bytes) {
+        return Some(explained);
     }
     let Some(mut reading) = stated_request(catalog, bytes, framings) else {
         return explain_token(catalog, bytes);
@@ -176,10 +180,23 @@ fn has_plausible_header(reading: &Reading<'_>, bytes: &[u8]) -> bool {
     (has_client_id || is_known) && !is_bare_token(bytes)
 }
 
+/// Explains bytes that are exactly a token of Kerberos, with or without a size.
+fn explain_kerberos_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>> {
+    let start = if starts_with_size(bytes) { SIZE_LENGTH } else { 0 };
+    let plan = catalog.token_plan(kerberos::MECHANISM, bytes.get(start..)?)?;
+    let remark = "this is a Kerberos token of the SASL mechanism GSSAPI".to_owned();
+    let reason = "the bytes have the structure of a Kerberos token".to_owned();
+    Some(Explained { start, reason, ..Explained::whole(bytes, Finding::Payload(plan), vec![remark]) })
+}
+
 fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>> {
     /// A token may follow the remains of a header.
     const MAX_HEADER: usize = 64;
-    let remark = if is_bare_token(bytes) || matches!(find_broker_token(bytes), Some(0..=4)) {
+    let is_kerberos = [0, SIZE_LENGTH].iter().any(|start| bytes.get(*start..).is_some_and(kerberos::starts_like_token));
+    let remark = if is_kerberos {
+        "this looks like a Kerberos token, but it is incomplete, damaged or of an unknown kind; to see the bytes, use \
+         --show-secrets"
+    } else if is_bare_token(bytes) || matches!(find_broker_token(bytes), Some(0..=4)) {
         "this looks like a SASL token; to decode it, use --as sasl-plain, sasl-scram or sasl-oauthbearer"
     } else if matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
         return None;

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use memchr::memmem;
 
-use crate::wire::{self, Bytes};
+use crate::wire::{self, Bytes, kerberos};
 
 /// A token is looked for after this many bytes at most: enough for a header's tagged fields and a length in any form.
 const MAX_PREFIX: usize = 6;
@@ -15,8 +15,6 @@ const MAX_PREFIX: usize = 6;
 const MAX_SUFFIX: usize = 4;
 /// Longer tokens are only examined this far.
 const MAX_EXAMINED: usize = 4096;
-/// The object identifier of Kerberos 5 in DER (RFC 1964, section 1).
-const KERBEROS: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
 
 /// Finds a token near the start of some bytes. Returns an offset in it that comes before any secret.
 pub fn find_token(bytes: &[u8]) -> Option<usize> {
@@ -96,9 +94,7 @@ pub(super) fn contains_text_token(text: &[u8]) -> bool {
 /// Whether bytes start like a token of any mechanism but PLAIN, which has no fixed part.
 fn starts_with_marker(bytes: &[u8]) -> bool {
     match bytes {
-        // The first token of GSSAPI (RFC 2743, section 3.1), and the wrapped ones after it (RFC 4121, section 4.2.6.2).
-        [0x60, 0x81, _, rest @ ..] | [0x60, 0x82, _, _, rest @ ..] => rest.starts_with(KERBEROS),
-        [5, 4, 0..=7, 0xff, ..] => true,
+        _ if kerberos::starts_like_token(bytes) => true,
         // AWS_MSK_IAM sends a signed request as JSON.
         [b'{', b'"', rest @ ..] => memmem::find(rest, b"\"x-amz-").is_some(),
         _ => starts_with_scram_or_bearer(bytes),
@@ -160,7 +156,7 @@ mod tests {
 
     #[test]
     fn finds_tokens_after_any_length() {
-        let kerberos = [b"\x60\x82\x02\x9c", KERBEROS, b"\x01\0ticket"].concat();
+        let kerberos = b"\x60\x82\x02\x9c\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\0ticket";
         let tokens: [(&[u8], usize); 9] = [
             (b"\0alice\0open sesame", 0),
             (b"\0a\0b", 0),
@@ -169,7 +165,7 @@ mod tests {
             (b"c=biws,r=fyko,p=v0X8", 0),
             (b"n,a=alice,\x01auth=Bearer abc\x01\x01", 0),
             (br#"{"version":"2020_10_22","x-amz-signature":"abc"}"#, 0),
-            (&kerberos, 0),
+            (kerberos, 0),
             (b"\x05\x04\0\xff\0\x0c\0\0", 0),
         ];
         let prefixes: [&[u8]; 7] = [b"", b"\x1c", b"\0\x1c", b"\0A", b"\0\xa5\x01", b"\0\0\0\x1b", b"\0\0\0\0\x1b"];

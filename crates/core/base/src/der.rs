@@ -2,8 +2,7 @@
 
 mod lenient;
 
-pub use self::lenient::{Tag, Value};
-pub(super) use self::lenient::{big_endian, unsigned};
+pub use self::lenient::{Tag, Value, big_endian, unsigned};
 
 pub const BOOLEAN: u8 = 0x01;
 pub const INTEGER: u8 = 0x02;
@@ -11,6 +10,7 @@ pub const BIT_STRING: u8 = 0x03;
 pub const OCTET_STRING: u8 = 0x04;
 pub const OID: u8 = 0x06;
 pub const UTF8_STRING: u8 = 0x0c;
+pub const GENERAL_STRING: u8 = 0x1b;
 pub const SEQUENCE: u8 = 0x30;
 pub const SET: u8 = 0x31;
 /// `[0]`, around another value.
@@ -19,8 +19,8 @@ pub const EXPLICIT: u8 = 0xa0;
 pub const IMPLICIT: u8 = 0x80;
 
 /// The class of the tags `[0]`, `[1]` and so on. Their numbers are added to it.
-pub(super) const CONTEXT_SPECIFIC: u8 = 0x80;
-pub(super) const CONSTRUCTED: u8 = 0x20;
+pub const CONTEXT_SPECIFIC: u8 = 0x80;
+pub const CONSTRUCTED: u8 = 0x20;
 const MAX_DEPTH: usize = 16;
 
 /// A series of values. Methods return `None` if the next one is missing, damaged or of another type.
@@ -87,6 +87,17 @@ pub fn encode(tag: u8, content: &[u8]) -> Vec<u8> {
     }
     let length: Vec<_> = content.len().to_be_bytes().into_iter().skip_while(|byte| *byte == 0).collect();
     [&[tag, 0x80 | length.len() as u8], length.as_slice(), content].concat()
+}
+
+/// Writes an object identifier as numbers with dots between them. Numbers that are larger than a UUID saturate.
+pub fn dotted(id: &[u8]) -> String {
+    // Each byte has seven bits of a number, and its highest bit says that more follow.
+    let append = |number: u128, byte: &u8| number.saturating_mul(128).saturating_add(u128::from(byte & 0x7f));
+    let mut numbers = id.split_inclusive(|byte| *byte < 0x80).map(|bytes| bytes.iter().fold(0, append));
+    let Some(first_two) = numbers.next() else { return String::new() };
+    let first = (first_two / 40).min(2);
+    let all = [first, first_two - 40 * first].into_iter().chain(numbers);
+    all.map(|number| number.to_string()).collect::<Vec<_>>().join(".")
 }
 
 /// Returns the content of the first value, and what follows the value.

@@ -3,6 +3,7 @@
 use super::{CONSTRUCTED, CONTEXT_SPECIFIC, Der, INTEGER};
 
 const CLASS: u8 = 0xc0;
+const APPLICATION: u8 = 0x40;
 /// The bits of a tag with its number. If all are set, the number is in the next bytes.
 const NUMBER: u8 = 0x1f;
 
@@ -25,54 +26,58 @@ impl Tag {
         self.number == u32::from(tag & NUMBER)
     }
 
-    pub(crate) fn is_universal(self) -> bool {
+    pub fn is_application(self) -> bool {
+        self.first_byte & CLASS == APPLICATION
+    }
+
+    pub fn is_universal(self) -> bool {
         self.first_byte & CLASS == 0
     }
 
-    pub(crate) fn is_context_specific(self) -> bool {
+    pub fn is_context_specific(self) -> bool {
         self.first_byte & CLASS == CONTEXT_SPECIFIC
     }
 
-    pub(crate) fn is_constructed(self) -> bool {
+    pub fn is_constructed(self) -> bool {
         self.first_byte & CONSTRUCTED != 0
     }
 }
 
 impl<'a> Der<'a> {
     /// Reads the tag and the length of the next value.
-    pub(crate) fn header(&mut self) -> Option<(Tag, usize)> {
+    pub fn header(&mut self) -> Option<(Tag, usize)> {
         Some((self.tag()?, self.definite_length()?))
     }
 
-    pub(crate) fn value(&mut self) -> Option<Value<'a>> {
+    pub fn value(&mut self) -> Option<Value<'a>> {
         let (tag, length) = self.header()?;
         Some(Value { tag, content: self.0.split_off(..length)? })
     }
 
     /// The next value. It is only consumed if it has the number of this tag.
-    pub(crate) fn value_of(&mut self, tag: u8) -> Option<Value<'a>> {
+    pub fn value_of(&mut self, tag: u8) -> Option<Value<'a>> {
         self.attempt(|input| input.value().filter(|value| value.tag.has_number_of(tag)))
     }
 
     /// The values in a sequence or set.
-    pub(crate) fn container(&mut self, tag: u8) -> Option<Self> {
+    pub fn container(&mut self, tag: u8) -> Option<Self> {
         Some(Der(self.value_of(tag)?.content))
     }
 
     /// The content of a value that isn't split into parts.
-    pub(crate) fn primitive(&mut self, tag: u8) -> Option<&'a [u8]> {
+    pub fn primitive(&mut self, tag: u8) -> Option<&'a [u8]> {
         let value = self.value_of(tag)?;
         if value.tag.is_constructed() { None } else { Some(value.content) }
     }
 
     /// An object identifier. Its position says what it is, so its tag may have any number.
-    pub(crate) fn identifier(&mut self) -> Option<&'a [u8]> {
+    pub fn identifier(&mut self) -> Option<&'a [u8]> {
         let value = self.value()?;
         if value.tag.is_constructed() { None } else { Some(value.content) }
     }
 
     /// An integer that is neither negative nor padded with zeros.
-    pub(crate) fn minimal_number(&mut self) -> Option<u32> {
+    pub fn minimal_number(&mut self) -> Option<u32> {
         match self.primitive(INTEGER)? {
             [] | [0, 0..0x80, ..] => None,
             content => unsigned(content),
@@ -80,7 +85,7 @@ impl<'a> Der<'a> {
     }
 
     /// Consumes nothing if `read` fails.
-    pub(crate) fn attempt<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+    pub fn attempt<T>(&mut self, read: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         let mut rest = *self;
         let result = read(&mut rest)?;
         *self = rest;
@@ -88,7 +93,7 @@ impl<'a> Der<'a> {
     }
 
     /// The bytes that were consumed since `start` was copied from it.
-    pub(crate) fn read_since(self, start: Self) -> &'a [u8] {
+    pub fn read_since(self, start: Self) -> &'a [u8] {
         start.0.strip_suffix(self.0).unwrap_or_default()
     }
 
@@ -118,7 +123,7 @@ impl<'a> Der<'a> {
 }
 
 /// The content of an integer. `None` if it is negative or too large.
-pub(crate) fn unsigned(content: &[u8]) -> Option<u32> {
+pub fn unsigned(content: &[u8]) -> Option<u32> {
     if content.first().is_some_and(|first| *first >= 0x80) {
         return None;
     }
@@ -126,6 +131,6 @@ pub(crate) fn unsigned(content: &[u8]) -> Option<u32> {
 }
 
 /// `None` if the number is too large.
-pub(crate) fn big_endian(bytes: &[u8]) -> Option<u32> {
+pub fn big_endian(bytes: &[u8]) -> Option<u32> {
     bytes.iter().try_fold(0, |sum: u32, byte| Some(sum.checked_mul(256)? + u32::from(*byte)))
 }

@@ -1,0 +1,152 @@
+//! Kerberos logins: names and versions are shown, cipher texts and checksums aren't.
+//!
+//! The expected values are from `klist`, `kvno` and the broker's log.
+
+use std::fs;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use kafkascope::protocol::Side;
+use kafkascope_testing::capture::pcapng;
+use kafkascope_testing::capture_path;
+use kafkascope_testing::leaks::Leaks;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::{frame, kafkascope, stdout};
+
+const CAPTURES: [&str; 3] = ["kerberos-java", "kerberos-kcat", "kerberos-raw"];
+const SUMMARY: &str = "GSSAPI, ticket for kafka/kafka1.shop.test@SHOP.TEST, key version 7";
+
+fn path(name: &str) -> String {
+    capture_path(name).to_str().unwrap().to_owned()
+}
+
+/// A token that was opened.
+struct Token {
+    bytes: Vec<u8>,
+    fields: Value,
+}
+
+fn tokens(capture: &str) -> Vec<Token> {
+    let mut tokens = Vec::new();
+    for line in stdout(&["export", "-q", "--show-secrets", capture]).lines() {
+        let body = serde_json::from_str::<Value>(line).unwrap()["body"].take();
+        for key in ["authBytes", "token"] {
+            if let Some(fields) = body.get(format!("_{key}")) {
+                tokens.push(Token { bytes: decoded(&body[key]), fields: fields.clone() });
+            }
+        }
+    }
+    tokens
+}
+
+fn decoded(base64: &Value) -> Vec<u8> {
+    STANDARD.decode(base64.as_str().unwrap()).unwrap()
+}
+
+fn secrets(tokens: &[Token]) -> Leaks {
+    let pointers = ["/ticket/cipher", "/authenticator/cipher", "/cipher", "/checksum"];
+    let values = tokens.iter().flat_map(|token| pointers.iter().filter_map(|pointer| token.fields.pointer(pointer)));
+    let secrets: Vec<Vec<u8>> = values.map(decoded).collect();
+    assert!(secrets.len() >= 4);
+    Leaks::new(secrets.iter().flat_map(|secret| secret.array_windows().copied()).collect())
+}
+
+fn explain(options: &[&str], bytes: &[u8]) -> String {
+    let output = kafkascope(&[&["explain", "-r", "-"], options].concat()).write_stdin(bytes).output().unwrap();
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+fn authenticate(token: &[u8]) -> Vec<u8> {
+    frame(&[b"\0\x24\0\0\0\0\0\x07\0\x04shop", &frame(&[token])])
+}
+
+#[test]
+fn shows_the_ticket_and_the_security_layer() {
+    for name in CAPTURES {
+        assert!(stdout(&["list", "-q", &path(name)]).contains(SUMMARY), "{name}");
+        let ticket = &tokens(&path(name))[0].fields;
+        assert_eq!(ticket["mechanismOid"], "1.2.840.113554.1.2.2");
+        let shown = ["realm", "servicePrincipal", "keyVersion", "encryptionType"].map(|key| &ticket["ticket"][key]);
+        assert_eq!(json!(shown), json!(["SHOP.TEST", ["kafka", "kafka1.shop.test"], 7, 18]), "{name}");
+    }
+    let java = path("kerberos-java");
+    assert!(stdout(&["list", "-q", &java]).contains("GSSAPI, security layer none, as checkout@SHOP.TEST"));
+    let tree = stdout(&["show", "-q", "-m", "5", &java]);
+    assert!(tree.contains("18 (aes256-cts-hmac-sha1-96)"), "{tree}");
+    assert!(tree.contains("[APPLICATION 14] 713, SEQUENCE 709, [0] 3, INTEGER 1"), "{tree}");
+}
+
+#[test]
+fn no_output_has_a_cipher_text_or_a_checksum() {
+    let commands: [&[&str]; 8] = [
+        &["show"],
+        &["show", "--format", "hex"],
+        &["show", "--format", "html"],
+        &["export"],
+        &["export", "--format", "tree"],
+        &["export", "--table", "fields"],
+        &["slice", "-o", "-"],
+        &["slice", "--packets", "-o", "-"],
+    ];
+    for capture in CAPTURES.map(path) {
+        let secrets = secrets(&tokens(&capture));
+        for command in commands {
+            let output = kafkascope(command).arg(&capture).output().unwrap();
+            assert!(!output.stdout.is_empty(), "{command:?}");
+            assert_eq!(secrets.find_in_any_notation(&output.stdout), None, "{command:?} {capture}");
+        }
+    }
+}
+
+#[test]
+fn slices_keep_the_names_unless_all_is_redacted() {
+    let folder = TempDir::new().unwrap();
+    let slice = folder.path().join("slice.pcapng");
+    let slice = slice.to_str().unwrap();
+    for capture in CAPTURES.map(path) {
+        for level in ["secrets", "records"] {
+            stdout(&["slice", "--redact", level, "-o", slice, &capture]);
+            assert!(stdout(&["list", "-q", slice]).contains(SUMMARY), "{level} {capture}");
+        }
+        stdout(&["slice", "--redact", "all", "-o", slice, &capture]);
+        let contents = String::from_utf8_lossy(&fs::read(slice).unwrap()).to_lowercase();
+        assert!(!contents.contains("shop.test"), "{capture}");
+        assert_eq!(tokens(slice)[0].fields["ticket"]["keyVersion"], 7);
+    }
+}
+
+#[test]
+fn pasted_tokens_are_opened() {
+    let tokens = tokens(&path("kerberos-kcat"));
+    let secrets = secrets(&tokens);
+    for (token, field) in tokens.iter().zip(["\"kafka1.shop.test\"", "AP-REP", "SecurityLayers", "SecurityLayers"]) {
+        for bytes in [token.bytes.clone(), frame(&[&token.bytes]), authenticate(&token.bytes)] {
+            let text = explain(&[], &bytes);
+            assert!(text.contains(field), "{text}");
+            assert_eq!(secrets.find_in_any_notation(text.as_bytes()), None);
+        }
+    }
+}
+
+#[test]
+fn an_incomplete_token_stays_withheld_whole() {
+    let tokens = tokens(&path("kerberos-kcat"));
+    let cut = &tokens[0].bytes[..400];
+    let text = explain(&[], cut);
+    assert!(text.contains("like a Kerberos token") && text.contains("<withheld: 400 bytes>"), "{text}");
+    let text = explain(&["--as", "SaslGssapiRequest"], cut);
+    assert!(text.contains("<withheld: 400 bytes>") && !text.contains("SHOP"), "{text}");
+}
+
+/// All of the incomplete token counts as a secret, also the plain bytes that it shares with the other one.
+#[test]
+fn a_slice_can_have_a_token_and_an_incomplete_copy() {
+    let token = &tokens(&path("kerberos-kcat"))[0].bytes;
+    let capture = pcapng(&[(Side::Request, authenticate(token)), (Side::Request, authenticate(&token[..400]))], &[]);
+    let list = kafkascope(&["list", "-q", "-"]).write_stdin(capture.clone()).assert().success();
+    assert!(String::from_utf8_lossy(&list.get_output().stdout).contains(SUMMARY));
+    let slice = kafkascope(&["slice", "-o", "-", "-"]).write_stdin(capture).assert().success();
+    assert_eq!(secrets(&tokens(&path("kerberos-kcat"))).find(&slice.get_output().stdout), None);
+}
