@@ -122,7 +122,8 @@ fn pasted_tokens_are_opened() {
     let tokens = tokens(&path("kerberos-kcat"));
     let secrets = secrets(&tokens);
     for (token, field) in tokens.iter().zip(["\"kafka1.shop.test\"", "AP-REP", "SecurityLayers", "SecurityLayers"]) {
-        for bytes in [token.bytes.clone(), frame(&[&token.bytes]), authenticate(&token.bytes)] {
+        let response = frame(&[b"\0\0\0\x07\0\0\xff\xff", &frame(&[&token.bytes])]);
+        for bytes in [token.bytes.clone(), frame(&[&token.bytes]), authenticate(&token.bytes), response] {
             let text = explain(&[], &bytes);
             assert!(text.contains(field), "{text}");
             assert_eq!(secrets.find_in_any_notation(text.as_bytes()), None);

@@ -1,10 +1,13 @@
 // Lets Kafka's own classes read test vectors and write them again. Fails unless they write the same bytes.
 //
-//   java -cp kafka-clients.jar Vectors.java vectors.ndjson
+//   java -cp kafka-clients.jar Vectors.java vectors.ndjson others.ndjson
+//
+// The second file gets the vectors of the versions that this release doesn't have.
 
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
@@ -28,7 +31,7 @@ public class Vectors {
 
     public static void main(String[] arguments) throws Exception {
         int same = 0;
-        int unknown = 0;
+        List<String> others = new ArrayList<>();
         int failed = 0;
         for (String line : Files.readAllLines(Path.of(arguments[0]))) {
             Matcher vector = START.matcher(line);
@@ -38,7 +41,7 @@ public class Vectors {
             short version = Short.parseShort(vector.group("version"));
             ApiMessageType api = find(Short.parseShort(vector.group("key")), version);
             if (api == null) {
-                unknown++;
+                others.add(line);
                 continue;
             }
             try {
@@ -49,7 +52,8 @@ public class Vectors {
                 failed++;
             }
         }
-        System.out.printf("%d vectors came back the same, %d failed, %d are of other versions%n", same, failed, unknown);
+        Files.write(Path.of(arguments[1]), others);
+        System.out.printf("%d vectors came back the same, %d failed, %d are unknown%n", same, failed, others.size());
         System.exit(failed == 0 && same > 0 ? 0 : 1);
     }
 

@@ -206,7 +206,10 @@ impl Reader<'_> {
 
     /// The message of `length` bytes with which each side ends the login (RFC 4752, section 3.1).
     fn security_layer(&mut self, length: usize) -> Option<()> {
-        let layers: [u8; 1] = self.fixed("SecurityLayers")?;
+        /// One bit each for no protection, integrity and confidentiality.
+        const ALL_LAYERS: u8 = 0b111;
+        // With other bits, the header is probably wrong about the place of the checksum.
+        let layers @ [..=ALL_LAYERS] = self.fixed("SecurityLayers")? else { return None };
         let size: [u8; 3] = self.fixed("MaxBufferSize")?;
         let identity_length = length.checked_sub(layers.len() + size.len())?;
         if identity_length == 0 {

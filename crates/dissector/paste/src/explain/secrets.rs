@@ -28,7 +28,7 @@ pub(super) fn explain_secret<'p>(
         return Some(explained);
     }
     let Some(mut reading) = stated_request(catalog, bytes, framings) else {
-        return explain_token(catalog, bytes);
+        return explain_kerberos_response(catalog, bytes, hint, framings).or_else(|| explain_token(catalog, bytes));
     };
     let (frame, truncated) = (bytes.get(reading.start..)?, reading.missing().unwrap_or(0));
     let Finding::Message { fit, .. } = &mut reading.finding else { return None };
@@ -189,13 +189,36 @@ fn explain_kerberos_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Expl
     Some(Explained { start, reason, ..Explained::whole(bytes, Finding::Payload(plan), vec![remark]) })
 }
 
+/// Explains bytes that are exactly a `SaslAuthenticate` response with a Kerberos token. Clients send such tokens too,
+/// so it would otherwise pass for a request with a damaged header.
+fn explain_kerberos_response<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    hint: &Hint,
+    framings: &[Framing],
+) -> Option<Explained<'p>> {
+    /// A size, a header, an error code, an empty error message and a length take at most this many bytes.
+    const MAX_OFFSET: usize = 16;
+    let has_token = (0..=MAX_OFFSET).any(|start| bytes.get(start..).is_some_and(kerberos::starts_like_token));
+    if *hint != Hint::None || !has_token {
+        return None;
+    }
+    let is_exact = |reading: &Reading<'p>| match (reading.finding, bytes.get(reading.start..)) {
+        (Finding::Message { fit, .. }, Some(frame)) => fits_exactly(&fit.layout, frame),
+        _ => false,
+    };
+    let readings =
+        framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, ApiKey::SASL_AUTHENTICATE, None));
+    let ranked = rank(catalog, bytes, readings.filter(is_exact));
+    (!ranked.is_empty()).then(|| conclude(catalog, bytes, hint, &ranked))
+}
+
 fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>> {
     /// A token may follow the remains of a header.
     const MAX_HEADER: usize = 64;
     let is_kerberos = [0, SIZE_LENGTH].iter().any(|start| bytes.get(*start..).is_some_and(kerberos::starts_like_token));
     let remark = if is_kerberos {
-        "this looks like a Kerberos token, but it is incomplete, damaged or of an unknown kind; to see the bytes, use \
-         --show-secrets"
+        "this starts like a Kerberos token, but isn't exactly one of a known kind; to see the bytes, use --show-secrets"
     } else if is_bare_token(bytes) || matches!(find_broker_token(bytes), Some(0..=4)) {
         "this looks like a SASL token; to decode it, use --as sasl-plain, sasl-scram or sasl-oauthbearer"
     } else if matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
