@@ -6,7 +6,8 @@ use kafkascope_protocol::dissect::{
     is_bare_token, is_response_with_secret, is_token, resembles_response_with_secret,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
-use kafkascope_protocol::wire::frame::frame_size;
+use kafkascope_protocol::wire::frame::{SIZE_LENGTH, frame_size};
+use kafkascope_protocol::wire::kerberos;
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 
 use super::readings::{Form, Framing, Reading, requests, responses, responses_of};
@@ -23,8 +24,11 @@ pub(super) fn explain_secret<'p>(
     if matches!(hint, Hint::ResponseOf(..)) {
         return None;
     }
+    if let Some(explained) = explain_kerberos_token(catalog, bytes) {
+        return Some(explained);
+    }
     let Some(mut reading) = stated_request(catalog, bytes, framings) else {
-        return explain_token(catalog, bytes);
+        return explain_kerberos_response(catalog, bytes, hint, framings).or_else(|| explain_token(catalog, bytes));
     };
     let (frame, truncated) = (bytes.get(reading.start..)?, reading.missing().unwrap_or(0));
     let Finding::Message { fit, .. } = &mut reading.finding else { return None };
@@ -176,10 +180,46 @@ fn has_plausible_header(reading: &Reading<'_>, bytes: &[u8]) -> bool {
     (has_client_id || is_known) && !is_bare_token(bytes)
 }
 
+/// Explains bytes that are exactly a token of Kerberos, with or without a size.
+fn explain_kerberos_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>> {
+    let start = if starts_with_size(bytes) { SIZE_LENGTH } else { 0 };
+    let plan = catalog.token_plan(kerberos::MECHANISM, bytes.get(start..)?)?;
+    let remark = "this is a Kerberos token of the SASL mechanism GSSAPI".to_owned();
+    let reason = "the bytes have the structure of a Kerberos token".to_owned();
+    Some(Explained { start, reason, ..Explained::whole(bytes, Finding::Payload(plan), vec![remark]) })
+}
+
+/// Explains bytes that are exactly a `SaslAuthenticate` response with a Kerberos token. Clients send such tokens too,
+/// so it would otherwise pass for a request with a damaged header.
+fn explain_kerberos_response<'p>(
+    catalog: &'p Catalog,
+    bytes: &[u8],
+    hint: &Hint,
+    framings: &[Framing],
+) -> Option<Explained<'p>> {
+    /// A size, a header, an error code, an empty error message and a length take at most this many bytes.
+    const MAX_OFFSET: usize = 16;
+    let has_token = (0..=MAX_OFFSET).any(|start| bytes.get(start..).is_some_and(kerberos::starts_like_token));
+    if *hint != Hint::None || !has_token {
+        return None;
+    }
+    let is_exact = |reading: &Reading<'p>| match (reading.finding, bytes.get(reading.start..)) {
+        (Finding::Message { fit, .. }, Some(frame)) => fits_exactly(&fit.layout, frame),
+        _ => false,
+    };
+    let readings =
+        framings.iter().flat_map(|framing| responses_of(catalog, bytes, *framing, ApiKey::SASL_AUTHENTICATE, None));
+    let ranked = rank(catalog, bytes, readings.filter(is_exact));
+    (!ranked.is_empty()).then(|| conclude(catalog, bytes, hint, &ranked))
+}
+
 fn explain_token<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<Explained<'p>> {
     /// A token may follow the remains of a header.
     const MAX_HEADER: usize = 64;
-    let remark = if is_bare_token(bytes) || matches!(find_broker_token(bytes), Some(0..=4)) {
+    let is_kerberos = [0, SIZE_LENGTH].iter().any(|start| bytes.get(*start..).is_some_and(kerberos::starts_like_token));
+    let remark = if is_kerberos {
+        "this starts like a Kerberos token, but isn't exactly one of a known kind; to see the bytes, use --show-secrets"
+    } else if is_bare_token(bytes) || matches!(find_broker_token(bytes), Some(0..=4)) {
         "this looks like a SASL token; to decode it, use --as sasl-plain, sasl-scram or sasl-oauthbearer"
     } else if matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_))) {
         return None;
