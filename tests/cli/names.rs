@@ -155,6 +155,9 @@ fn the_columns_of_a_table_select_its_rows() {
             assert_eq!(stdout(&["records", "-q", "-f", filter, TOUR]).lines().count(), expected.len(), "{filter}");
         }
     }
+    let late = rows("export --records --fields end_to_end_ms -f end_to_end_ms>1686", "captures/44-java-txn.pcap");
+    assert!(late.contains(&json!({"end_to_end_ms": 1686.07})));
+    assert!(late.iter().all(|row| row["end_to_end_ms"].as_f64() > Some(1686.0)));
     assert!(
         stderr_of_usage_error(&["records", "-f", "action=fetched or topic=a", TOUR]).contains("only `and` can join")
     );
