@@ -2,6 +2,7 @@
 
 pub mod capture;
 pub mod change;
+pub mod container;
 pub mod encode;
 pub mod filter;
 pub mod frame;

@@ -224,7 +224,7 @@ impl<'m> Fields<'m> {
             // Its only field has the same path.
             NodeKind::Scope(Scope::Payload(..)) if self.is_bare(index) => None,
             NodeKind::Scope(Scope::Struct(..) | Scope::Payload(..) | Scope::Batch(..)) => Some(Value::Struct),
-            NodeKind::Scope(_) | NodeKind::Part(_) | NodeKind::Fault(_) => None,
+            NodeKind::Scope(_) | NodeKind::Part(_) | NodeKind::Container(_) | NodeKind::Fault(_) => None,
         }
     }
 }

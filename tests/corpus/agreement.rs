@@ -94,11 +94,16 @@ struct Node<'t> {
     range: String,
 }
 
+/// The table has compressed data as one row, without the fields of its container.
+fn is_compressed(node: &Value) -> bool {
+    node["name"] == "compressed" && node["type"] == "bytes"
+}
+
 impl Node<'_> {
     /// Faults, empty structs and the empty arrays of records have no children, but no bytes either.
     fn is_leaf(&self) -> bool {
         let is_fault = self.name.starts_with("!!") || self.name.starts_with("...");
-        !is_fault && self.json["children"][0].is_null() && self.json["length"] != 0
+        !is_fault && (self.json["children"][0].is_null() || is_compressed(self.json)) && self.json["length"] != 0
     }
 }
 
@@ -111,16 +116,19 @@ fn range(item: &Value) -> String {
 /// Pairs nodes with lines, which must have the same names, types and ranges.
 fn nodes<'t>(root: &'t Value, text: &'t str) -> Vec<Node<'t>> {
     let mut lines = text.lines().skip(1);
-    let mut pending = vec![root];
+    let mut pending = vec![(root, false)];
     let mut nodes = Vec::new();
-    while let Some(json) = pending.pop() {
-        pending.extend(json["children"].as_array().unwrap().iter().rev());
+    while let Some((json, is_in_container)) = pending.pop() {
+        let children = json["children"].as_array().unwrap().iter().rev();
+        pending.extend(children.map(|child| (child, is_in_container || is_compressed(json))));
         let line = lines.next().unwrap();
         let [name, ty] = ["name", "type"].map(|key| json[key].as_str().unwrap());
         let range = range(json);
         let shown = value_in_line(line, name, ty, &range);
         let shown = shown.unwrap_or_else(|| panic!("expected {name} {ty} {range}: {line}"));
-        nodes.push(Node { json, name, shown, range });
+        if !is_in_container {
+            nodes.push(Node { json, name, shown, range });
+        }
     }
     nodes
 }

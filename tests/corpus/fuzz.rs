@@ -16,6 +16,7 @@ type Target = fn(&[u8]);
 pub(crate) fn tests() -> Vec<Trial> {
     let targets: [(&str, Target); _] = [
         ("frame", targets::frame::run),
+        ("container", targets::container::run),
         ("repair", targets::repair::run),
         ("change", targets::change::run),
         ("capture", targets::capture::run),

@@ -9,6 +9,7 @@
 
 mod array;
 mod avro;
+mod container;
 mod context;
 pub mod cost;
 mod decode;
@@ -42,6 +43,7 @@ mod validate;
 mod verdict;
 mod walk;
 
+pub use container::{BitField, ContainerFault, ContainerField, ContainerRow, FieldShape, Remark};
 pub use context::{DecodeContext, ShortName, short_name};
 pub use decode::{dissect, dissect_payload, dissect_records, dissect_value, leading_ints};
 pub use decoders::{DecoderError, Decoders};
@@ -510,6 +512,25 @@ pub trait Visitor<'p> {
     #[inline]
     fn is_full(&self) -> bool {
         false
+    }
+
+    /// Whether the visitor gets [`Visitor::container_row`].
+    #[inline]
+    fn takes_containers(&self) -> bool {
+        false
+    }
+
+    /// A field in the [`Part::Compressed`] that was just reported, unless that is withheld. `level` is 1 directly below
+    /// the part, 2 in a group of level 1, and so on.
+    #[inline]
+    fn container_row(&mut self, row: ContainerRow, level: u8, span: Span) {
+        let _ = (row, level, span);
+    }
+
+    /// Bytes at the end of that part which are neither decompressed nor read by Kafka.
+    #[inline]
+    fn ignored_in_container(&mut self, span: Span) {
+        let _ = span;
     }
 
     /// Contents of the decompressed buffer that is entered next.

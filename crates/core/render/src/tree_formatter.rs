@@ -2,6 +2,7 @@
 //!
 //! A capture has millions of nodes, so texts are appended to those of a line that the next node uses again.
 
+mod containers;
 mod parts;
 mod values;
 
@@ -99,6 +100,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
                 line.value.push_str("null");
             }
             NodeKind::Part(part) => self.fill_part(line, index, node, part),
+            NodeKind::Container(row) => self.fill_container_row(line, node, row),
             NodeKind::Fault(fault) => *line = self.tree.fault_at(fault).map(fault_line).unwrap_or_default(),
         }
     }
@@ -245,6 +247,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             {
                 self.labels_at(index).write(out, member, value);
             }
+            NodeKind::Container(row) if !node.is_withheld => out.push_str(&row.label()),
             NodeKind::Scope(Scope::Struct(_, of)) => out.extend(special_text(self.tree, self.frame, index, of)),
             _ => {}
         }

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodedValue, FaultSummary, Node, NodeKind, Part, Scope, TreeMemory, Value, uuid_text,
+    DecodeOptions, DecodedValue, FaultSummary, FieldShape, Node, NodeKind, Part, Scope, TreeMemory, Value, uuid_text,
 };
 use kafkascope_protocol::json_text::try_string;
 use kafkascope_protocol::repair::Repairer;
@@ -231,6 +231,15 @@ fn write_value(out: &mut Vec<u8>, formatter: &TreeFormatter<'_, '_>, node: &Node
             write_wire(out, wire);
         }
         NodeKind::Part(Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_)) => write_bytes(out, bytes),
+        NodeKind::Container(_) if node.is_withheld => withheld(out, node.span.len),
+        NodeKind::Container(row) => match row.field.shape {
+            // Like the compressed data as a whole, its blocks are only given by their ranges.
+            FieldShape::Group | FieldShape::Data => out.extend_from_slice(b"null"),
+            FieldShape::Magic => base64(out, bytes),
+            FieldShape::Text => drop(lossy_string(out, bytes.strip_suffix(&[0]).unwrap_or(bytes))),
+            FieldShape::Int32 => integer(out, (row.number as u32).cast_signed()),
+            _ => integer(out, row.number),
+        },
         NodeKind::Fault(_) => string(out, &line.value),
         _ => out.extend_from_slice(b"null"),
     }

@@ -2,7 +2,7 @@
 //! on web pages.
 
 use kafkascope_base::bits::mask_text;
-use kafkascope_protocol::dissect::{Codec, Member, NodeKind, Span, Value};
+use kafkascope_protocol::dissect::{BitField, Codec, FieldShape, Member, NodeKind, Span, Value};
 use kafkascope_protocol::protocol::Type;
 use kafkascope_render::tree_formatter::TreeFormatter;
 
@@ -73,6 +73,12 @@ fn flag(bit: u64) -> String {
 pub fn bits(formatter: &TreeFormatter<'_, '_>, index: usize) -> Vec<Bits> {
     let TreeFormatter { tree, frame, catalog, .. } = *formatter;
     let Some(node) = tree.nodes().get(index) else { return Vec::new() };
+    if let NodeKind::Container(row) = node.kind
+        && let FieldShape::Flags(fields) = row.field.shape
+        && !node.is_withheld
+    {
+        return container_bits(fields, row.number, node.span.len as usize);
+    }
     let NodeKind::Value(member @ Member::Field(field)) = node.kind else { return Vec::new() };
     let Some(Value::Int(code)) = tree.value(frame, node) else { return Vec::new() };
     let mut split = Split { bytes: tree.bytes(frame, node.span), used: 0, bits: Vec::new() };
@@ -96,6 +102,20 @@ pub fn bits(formatter: &TreeFormatter<'_, '_>, index: usize) -> Vec<Bits> {
     }
     split.add(!split.used, "unused", |number| number.to_string(), "");
     split.bits
+}
+
+/// The bits of a number with `size` bytes in a compression container. Masks start with the highest bit, although the
+/// lowest byte comes first.
+fn container_bits(fields: &[BitField], number: u64, size: usize) -> Vec<Bits> {
+    let all_bytes = number.to_be_bytes();
+    let (_, bytes) = all_bytes.split_at(all_bytes.len().saturating_sub(size));
+    let bits = |field: &BitField| Bits {
+        mask: mask_text(bytes, field.mask),
+        name: field.name.to_owned(),
+        value: field.text(number),
+        about: field.about.to_owned(),
+    };
+    fields.iter().map(bits).collect()
 }
 
 /// A field that is being split into its bits.

@@ -371,7 +371,14 @@ impl<'p> DecodedMessage<'p> {
         let leaves = self.leaves.get(buffer as usize)?;
         let ends_before = |leaf: &u32| self.span(*leaf).is_none_or(|span| span.end() <= offset);
         let leaf = leaves.get(leaves.partition_point(ends_before)).copied()?;
-        self.span(leaf).filter(|span| span.start <= offset).map(|_| leaf)
+        if self.span(leaf)?.start > offset {
+            return None;
+        }
+        // Compressed data has the fields of its container below it, in order.
+        let subtree = self.tree.subtree(leaf as usize);
+        let (started, _) = subtree.split_at(subtree.partition_point(|node| node.span.start <= offset));
+        let field = started.iter().rposition(|node| matches!(node.kind, NodeKind::Container(_)));
+        Some(leaf + field.unwrap_or(0) as u32)
     }
 
     /// Whether a leaf is a secret that must not be shown.

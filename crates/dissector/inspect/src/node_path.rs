@@ -50,6 +50,7 @@ fn segments(message: &DecodedMessage<'_>, node: u32) -> (Vec<Segment>, bool) {
             NodeKind::Scope(Scope::Inflated(_)) if at != node => continue,
             NodeKind::Scope(Scope::Message | Scope::LegacyRecord | Scope::Frame | Scope::Inflated(_))
             | NodeKind::Part(_)
+            | NodeKind::Container(_)
             | NodeKind::Fault(_) => {
                 is_in_json = false;
                 Segment::Key(message.name(at).to_lowercase())

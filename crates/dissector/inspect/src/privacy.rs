@@ -3,7 +3,7 @@
 //! A page without the contents of records also hides the bytes that could belong to them: compressed data, partial
 //! batches, undecodable bytes, and the rest of a message after its first fault. The same applies to its packets.
 
-use kafkascope_protocol::dissect::{FaultKind, Node, NodeKind, Part, Scope, Value, topic_name};
+use kafkascope_protocol::dissect::{FaultKind, FieldShape, Node, NodeKind, Part, Scope, Value, topic_name};
 use kafkascope_render::regions::{Region, region_of};
 use kafkascope_render::tree_formatter::TreeFormatter;
 
@@ -21,6 +21,8 @@ enum Visibility {
     Secret,
     /// Its bytes, its value and its descendants are hidden.
     Content,
+    /// Its bytes and its value are hidden. Its descendants are the fields of a compression container.
+    Compressed,
 }
 
 /// What may be shown of each node.
@@ -49,8 +51,11 @@ impl Privacy {
                 batch_end = batch_end.max(after);
             }
             let is_content = contents == Contents::Hidden && is_content(formatter, node, index < batch_end);
-            let is_packed_secret = node.is_withheld && matches!(node.kind, NodeKind::Part(Part::Compressed(_)));
-            if index >= end || index < content_end || is_content || is_packed_secret {
+            let is_compressed = matches!(node.kind, NodeKind::Part(Part::Compressed(_)));
+            let is_hidden_whole = index >= end || index < content_end || is_compressed && node.is_withheld;
+            if is_compressed && is_content && !is_hidden_whole {
+                Visibility::Compressed
+            } else if is_hidden_whole || is_content {
                 content_end = content_end.max(after);
                 Visibility::Content
             } else if node.is_withheld || index >= suspect && node.is_leaf() {
@@ -67,11 +72,15 @@ impl Privacy {
     }
 
     pub fn is_content(&self, index: usize) -> bool {
+        matches!(self.nodes.get(index), Some(Visibility::Content | Visibility::Compressed))
+    }
+
+    pub fn hides_descendants(&self, index: usize) -> bool {
         self.nodes.get(index) == Some(&Visibility::Content)
     }
 
     pub fn hides_contents(&self) -> bool {
-        self.nodes.contains(&Visibility::Content)
+        (0..self.nodes.len()).any(|index| self.is_content(index))
     }
 }
 
@@ -101,6 +110,7 @@ fn is_content(formatter: &TreeFormatter<'_, '_>, node: &Node<'_>, is_in_batch: b
         NodeKind::Part(
             Part::Compressed(_) | Part::Partial(_) | Part::Trailing(_) | Part::Undecoded(_) | Part::UnknownTag(..),
         ) => true,
+        NodeKind::Container(row) => matches!(row.field.shape, FieldShape::Data | FieldShape::Text),
         NodeKind::Scope(Scope::Payload(..)) => is_in_batch,
         NodeKind::Value(_) => match formatter.tree.value(formatter.frame, node) {
             Some(Value::Int(_) | Value::Records(None | Some([]))) => false,

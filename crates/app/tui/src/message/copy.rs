@@ -6,7 +6,7 @@ use kafkascope_formats::tree_json;
 use kafkascope_inspect::decoded::DecodedMessage;
 use kafkascope_inspect::node_path;
 use kafkascope_inspect::notation::Notation;
-use kafkascope_protocol::dissect::{DecodedValue, NodeKind, Part, Span, Value, uuid_text, value_of};
+use kafkascope_protocol::dissect::{DecodedValue, FieldShape, NodeKind, Part, Span, Value, uuid_text, value_of};
 
 use super::dissection::Dissection;
 
@@ -193,6 +193,10 @@ pub(super) fn value(message: &DecodedMessage<'_>, node: u32) -> Result<Vec<u8>, 
             Part::Marker(marker, value) if marker.is_number() => value.to_string(),
             Part::Marker(..) => describer.line(node as usize).value,
             _ => return Ok(bytes.to_vec()),
+        },
+        Some(NodeKind::Container(row)) => match row.field.shape {
+            FieldShape::Group | FieldShape::Magic | FieldShape::Data | FieldShape::Text => return Ok(bytes.to_vec()),
+            _ => row.field.number_text(row.number, bytes.len() as u32),
         },
         Some(NodeKind::Fault(_)) => describer.line(node as usize).value,
         Some(NodeKind::Scope(_)) | None => {

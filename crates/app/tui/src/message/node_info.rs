@@ -50,7 +50,7 @@ pub(crate) fn describe_encoding(message: &DecodedMessage<'_>, node: u32) -> Info
         }
         NodeKind::Part(part) => info.push(("encoding", encoding::explain_part(&part, bytes))),
         NodeKind::Scope(scope) => info.push(("encoding", structure(scope))),
-        NodeKind::Null(_) | NodeKind::Fault(_) => {}
+        NodeKind::Null(_) | NodeKind::Container(_) | NodeKind::Fault(_) => {}
     }
     info.push(("location", location(message, node)));
     info.retain(|(_, text)| !text.is_empty());

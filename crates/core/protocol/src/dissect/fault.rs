@@ -6,7 +6,7 @@ use arrayvec::ArrayString;
 use kafkascope_base::text::escaped;
 
 pub use self::value::ValueFault;
-use super::{Codec, InflateError, Span};
+use super::{Codec, ContainerFault, InflateError, Span};
 use crate::wire::WireErrorKind;
 
 /// Bytes that don't match the layout.
@@ -152,6 +152,13 @@ pub enum FaultKind {
         /// Number of decompressed bytes.
         inflated: u32,
     },
+    /// Kafka refuses a field in the container of compressed data. Decoding continues with what can be decompressed.
+    Container {
+        /// The field, and what is wrong with it.
+        fault: ContainerFault,
+        /// Whether all data was decompressed nevertheless.
+        is_complete: bool,
+    },
     /// A record's key or value doesn't fit its schema. Only trees have these faults.
     Value(ValueFault),
     /// A tag belongs to a field that only other versions have. Decoding continues; the field is treated as unknown.
@@ -232,6 +239,7 @@ impl Fault {
             FaultKind::Truncated { missing } => count(missing.into(), "more byte"),
             FaultKind::TooDeep => "fewer nested structs".to_owned(),
             FaultKind::Value(fault) => fault.expected_and_found().0,
+            FaultKind::Container { fault, .. } => fault.expected(),
             FaultKind::Crc { computed } => format!("checksum {computed}"),
             FaultKind::Magic { .. } => "magic 0, 1 or 2".to_owned(),
             FaultKind::BatchLength { min, .. } => format!("a length of at least {min}"),
@@ -281,6 +289,7 @@ impl Fault {
             FaultKind::Wire(WireErrorKind::Other) => "other bytes".to_owned(),
             FaultKind::Null => "null".to_owned(),
             FaultKind::Value(fault) => fault.expected_and_found().1,
+            FaultKind::Container { fault, .. } => fault.found(),
             FaultKind::TooManyElements { count, .. } => count.to_string(),
             FaultKind::TooManyTags { count, .. } => count.to_string(),
             FaultKind::TagOrder { tag, .. } => tag.to_string(),
@@ -350,6 +359,7 @@ impl Fault {
             FaultKind::RecordLength { .. } => "the length of the record is wrong, or it has unknown fields",
             FaultKind::ItemLimit { .. } | FaultKind::ValueLimit => "the complete message would take too much memory",
             FaultKind::Value(fault) => fault.cause(),
+            FaultKind::Container { fault, .. } => fault.cause(),
             FaultKind::Token { .. } => "the token is truncated or belongs to another mechanism",
             FaultKind::OffsetDelta { .. } => "the last offset delta of the batch or the delta of the record is wrong",
             FaultKind::FieldKey { .. } => "the data is misaligned or not in Protocol Buffers format",

@@ -1,13 +1,14 @@
 //! Decompression of record batches, with a size limit. Output produced before an error is kept.
 
-mod lz4;
-mod snappy;
-
-use std::cell::RefCell;
+pub(super) mod lz4;
+pub(super) mod snappy;
+pub(super) mod zstd;
 
 use flate2::{Decompress, FlushDecompress, Status};
 use kafkascope_base::work;
-use zstd::zstd_safe::{DCtx, InBuffer, OutBuffer, ResetDirective};
+
+use super::container::{self, Compression, Rows};
+use crate::wire::Bytes;
 
 /// Compression codec, as encoded in the attributes of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -60,17 +61,16 @@ pub enum InflateError {
 }
 
 /// Decompresses `input` and appends the output to `out`, up to a total of `limit` bytes. `magic` is the record format;
-/// old clients wrote a variant of lz4.
+/// old clients wrote a variant of lz4. It also succeeds for some containers that Kafka refuses, if no data is lost.
 pub fn inflate(codec: Codec, magic: u8, input: &[u8], limit: u32, out: &mut Vec<u8>) -> Result<(), InflateError> {
-    let max = limit as usize;
-    match codec {
-        Codec::GZIP | Codec::SNAPPY | Codec::LZ4 | Codec::ZSTD if max == 0 => Err(InflateError::Limit(limit)),
-        Codec::GZIP => deflate(input, max, out, || Decompress::new_gzip(WINDOW_BITS)),
-        Codec::SNAPPY => snappy::inflate(input, max, out),
-        Codec::LZ4 => lz4::inflate(input, magic, max, out),
-        Codec::ZSTD => zstd(input, max, out),
-        _ => Err(InflateError::UnknownCodec),
-    }
+    let compression = Compression { codec, magic, records: None };
+    container::read(compression, Bytes::new(input), limit, out, Rows::Unwanted).result
+}
+
+/// Appends data that isn't compressed.
+pub(super) fn copy(data: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
+    out.extend_from_slice(data);
+    truncate_to(limit, out)
 }
 
 /// Truncates the output to the limit.
@@ -105,82 +105,73 @@ const WINDOW_BITS: u8 = 15;
 
 /// Like [`inflate`], for zlib (RFC 1950).
 pub(super) fn zlib(input: &[u8], limit: u32, out: &mut Vec<u8>) -> Result<(), InflateError> {
-    deflate(input, limit as usize, out, || Decompress::new(true))
+    concatenated(input, limit as usize, out, || Decompress::new(true))
 }
 
-/// Decompresses concatenated members of gzip (RFC 1952) or zlib.
-fn deflate(input: &[u8], limit: usize, out: &mut Vec<u8>, start: fn() -> Decompress) -> Result<(), InflateError> {
-    let step = input.len().saturating_mul(16).clamp(1 << 10, 64 << 10);
-    let mut rest = input;
-    let mut stream = start();
-    // Bytes after `filled` are zeroed and reused by the next member.
-    let mut filled = out.len();
+/// Decompresses concatenated members of gzip (RFC 1952).
+pub(super) fn gzip(input: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
+    concatenated(input, limit, out, || Decompress::new_gzip(WINDOW_BITS))
+}
+
+/// Decompresses a deflate stream (RFC 1951), and removes it from the input.
+pub(super) fn raw_deflate(input: &mut &[u8], limit: usize, out: &mut Vec<u8>) -> Result<DeflateEnd, InflateError> {
+    deflate(Decompress::new(false), input, limit, out)
+}
+
+/// Why a deflate stream without an error ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DeflateEnd {
+    FinalBlock,
+    OutOfInput,
+}
+
+fn concatenated(
+    mut input: &[u8],
+    limit: usize,
+    out: &mut Vec<u8>,
+    start: fn() -> Decompress,
+) -> Result<(), InflateError> {
+    while deflate(start(), &mut input, limit, out)? == DeflateEnd::FinalBlock {
+        if input.is_empty() {
+            return Ok(());
+        }
+    }
+    Err(InflateError::Damaged)
+}
+
+fn deflate(
+    mut stream: Decompress,
+    input: &mut &[u8],
+    limit: usize,
+    out: &mut Vec<u8>,
+) -> Result<DeflateEnd, InflateError> {
+    const MIN_STEP: usize = 1 << 10;
+    const MAX_STEP: usize = 64 << 10;
+    const TYPICAL_RATIO: usize = 16;
+    let start = out.len();
+    // The room has to be zeroed first, and a stream that follows others may be one of many short ones.
+    let step = if start == 0 { input.len().saturating_mul(TYPICAL_RATIO).clamp(MIN_STEP, MAX_STEP) } else { MIN_STEP };
+    let mut filled = start;
     let result = loop {
         if filled == out.len() {
             // One byte beyond the limit shows that there is more output.
-            grow(out, step.max(filled).min(limit + 1 - filled));
+            grow(out, step.max(filled - start).min((limit + 1).saturating_sub(filled)));
         }
         let (taken_before, given_before) = (stream.total_in(), stream.total_out());
-        let status = stream.decompress(rest, out.get_mut(filled..).unwrap_or_default(), FlushDecompress::None);
+        let status = stream.decompress(input, out.get_mut(filled..).unwrap_or_default(), FlushDecompress::None);
         let (taken, given) = (stream.total_in() - taken_before, stream.total_out() - given_before);
-        rest = rest.get(taken as usize..).unwrap_or_default();
+        *input = input.get(taken as usize..).unwrap_or_default();
         filled += given as usize;
         match status {
-            _ if filled > limit => break Ok(()),
-            Ok(Status::StreamEnd) if rest.is_empty() => break Ok(()),
-            Ok(Status::StreamEnd) => stream = start(),
+            _ if filled > limit => break Err(InflateError::Limit(limit as u32)),
+            Ok(Status::StreamEnd) => break Ok(DeflateEnd::FinalBlock),
             Ok(_) if taken + given > 0 => {}
-            _ => break Err(InflateError::Damaged),
+            Ok(_) => break Ok(DeflateEnd::OutOfInput),
+            Err(_) => break Err(InflateError::Damaged),
         }
     };
-    out.truncate(filled);
-    truncate_to(limit, out).and(result)
-}
-
-thread_local! {
-    /// Creating a context takes longer than decompressing a small batch.
-    static ZSTD: RefCell<Option<DCtx<'static>>> = const { RefCell::new(None) };
-}
-
-/// Decompresses concatenated zstd frames (RFC 8878). Like Kafka, supports windows of up to 128 MiB; memory is allocated
-/// as they fill.
-fn zstd(input: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
-    ZSTD.with_borrow_mut(|context| {
-        if context.is_none() {
-            *context = DCtx::try_create();
-        }
-        let context = context.as_mut().ok_or(InflateError::Damaged)?;
-        context.reset(ResetDirective::SessionOnly).map_err(|_| InflateError::Damaged)?;
-        zstd_frames(context, input, limit, out)
-    })
-}
-
-/// Decompresses block by block, since a call that fails discards its output.
-fn zstd_frames(context: &mut DCtx<'static>, input: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
-    /// Maximum decompressed size of a block.
-    const BLOCK: usize = 128 << 10;
-    /// Magic number and first byte of the frame header, which determines the header's size.
-    const HEADER: usize = 5;
-    let mut rest = input;
-    let mut wanted = HEADER;
-    loop {
-        let block = rest.get(..wanted).unwrap_or(rest);
-        out.reserve(BLOCK);
-        let filled = out.len();
-        let mut source = InBuffer::around(block);
-        let mut target = OutBuffer::around_pos(out, filled);
-        let next = context.decompress_stream(&mut target, &mut source).map_err(|_| InflateError::Damaged)?;
-        let taken = source.pos();
-        truncate_to(limit, out)?;
-        rest = rest.get(taken..).unwrap_or_default();
-        match next {
-            0 if rest.is_empty() => return Ok(()),
-            0 => wanted = HEADER,
-            // Truncated: more input is needed, but there is none.
-            _ if taken == 0 && out.len() == filled => return Err(InflateError::Damaged),
-            _ => wanted = next,
-        }
-    }
+    out.truncate(filled.min(limit));
+    result
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
 //! Payloads in fields and records. Their schema is determined by the API, the topic or the record key, never guessed.
 
+use super::container::Compression;
 use super::context::short_name;
 use super::decode::dissect_payload;
 use super::decoders::Formats;
 use super::fit::{fit_request, fit_response};
 use super::inflate::{Codec, InflateError, zlib};
-use super::records::Compression;
 use super::schema_value::layout::Candidates;
 use super::state::{DecodeState, SecretPolicy, ValueSchema};
 use super::token::MAX_TOKEN;
@@ -146,7 +146,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             let result = match content {
                 Content::Payload(plan) => self.payload_members(&mut inside, plan),
                 Content::Compressed(plan, codec) => {
-                    let compression = Compression { codec, magic: NEWEST_MAGIC };
+                    let compression = Compression { codec, magic: NEWEST_MAGIC, records: None };
                     self.decompress(&mut inside, compression, options, |walker, inside| {
                         if walker.payload_members(inside, plan).is_ok() {
                             walker.emit_rest(inside, Part::Trailing);

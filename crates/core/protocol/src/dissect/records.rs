@@ -2,17 +2,16 @@
 
 mod batch;
 pub(super) mod batch_info;
+mod compressed;
 pub(super) mod framing;
 mod message;
 mod plain;
 
-use std::cell::RefCell;
 use std::mem;
 
-use super::inflate::{Codec, InflateError, inflate};
 use super::state::Alignment;
 use super::walk::{Halt, Walker};
-use super::{DecodeOptions, FaultKind, Inflated, Member, Part, Scope, Value, Visitor};
+use super::{DecodeOptions, FaultKind, Member, Part, Scope, Value, Visitor};
 use crate::protocol::{Element, Field, Plan, Struct, Type};
 use crate::wire::batch::{LOG_OVERHEAD, offset_and_length};
 use crate::wire::{self, Bytes, WireErrorKind};
@@ -20,14 +19,6 @@ use framing::{LENGTH_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 
 pub use batch_info::BatchInfo;
 pub use plain::PlainRecord;
-
-/// How data is compressed.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Compression {
-    pub(super) codec: Codec,
-    /// Record format. Some codecs differ between formats.
-    pub(super) magic: u8,
-}
 
 /// Schema of a record format.
 #[derive(Clone, Copy)]
@@ -193,81 +184,4 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         self.emit_rest(input, Part::Partial);
     }
-
-    /// Decompresses the input and calls `read` with the new buffer.
-    pub(super) fn decompress(
-        &mut self,
-        input: &mut Bytes<'_>,
-        compression: Compression,
-        options: DecodeOptions<'p>,
-        read: impl FnOnce(&mut Self, &mut Bytes<'_>),
-    ) -> Result<(), Halt> {
-        let (compressed, rest) = input.split(input.len());
-        let at = self.span(compressed.offset(), rest);
-        *input = rest;
-        let Compression { codec, magic } = compression;
-        // In legacy formats, the compressed value has a length prefix.
-        let skip = if magic < 2 { size_of::<i32>() } else { 0 };
-        let bytes = compressed.as_slice().get(skip..).unwrap_or_default();
-        self.emit_undecoded(Part::Compressed(codec), at);
-        let mut buffer = take_buffer();
-        self.compressed_bytes = self.compressed_bytes.saturating_add(bytes.len() as u32);
-        let limit = options.inflate_limit(self.compressed_bytes);
-        let left = limit.saturating_sub(self.inflated_bytes);
-        let result = inflate(codec, magic, bytes, left, &mut buffer);
-        self.inflated_bytes += buffer.len() as u32;
-        if let Err(error) = result {
-            let error = if let InflateError::Limit(_) = error { InflateError::Limit(limit) } else { error };
-            let kind = FaultKind::Inflate { codec, error, inflated: buffer.len() as u32 };
-            self.fault("records", "bytes", at, kind);
-        }
-        if !buffer.is_empty() {
-            self.buffers += 1;
-            let scope = Scope::Inflated(Inflated {
-                buffer: self.buffers,
-                codec,
-                compressed: bytes.len() as u32,
-                size: buffer.len() as u32,
-            });
-            self.in_newest_buffer(result.is_ok(), |walker| {
-                walker.visitor.inflated(&buffer);
-                walker.visitor.enter(scope, 0);
-                let mut inside = Bytes::new(&buffer);
-                read(walker, &mut inside);
-                walker.emit_rest(&mut inside, Part::Undecoded);
-                walker.visitor.leave(scope, inside.offset());
-            });
-        }
-        return_buffer(buffer);
-        if matches!(result, Err(InflateError::UnknownCodec)) { Err(Halt) } else { Ok(()) }
-    }
-
-    /// Calls `read` with spans that refer to the buffer that was decompressed last.
-    #[inline]
-    fn in_newest_buffer(&mut self, is_complete: bool, read: impl FnOnce(&mut Self)) {
-        let outer_buffer = mem::replace(&mut self.buffer, self.buffers);
-        let was_complete = mem::replace(&mut self.complete, is_complete);
-        read(self);
-        self.buffer = outer_buffer;
-        self.complete = was_complete;
-    }
-}
-
-thread_local! {
-    /// Reusable decompression buffers. A new one for each batch would cost page faults.
-    static BUFFERS: RefCell<Vec<Vec<u8>>> = const { RefCell::new(Vec::new()) };
-}
-
-fn take_buffer() -> Vec<u8> {
-    BUFFERS.with_borrow_mut(Vec::pop).unwrap_or_default()
-}
-
-fn return_buffer(mut buffer: Vec<u8>) {
-    const MAX_KEPT: usize = 2;
-    buffer.clear();
-    BUFFERS.with_borrow_mut(|buffers| {
-        if buffers.len() < MAX_KEPT {
-            buffers.push(buffer);
-        }
-    });
 }

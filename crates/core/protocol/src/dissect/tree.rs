@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::reporting::format_path;
 use super::schema_value::exceeds_limit;
 use super::{
-    DecodeOptions, Fault, FaultKind, Format, InflateError, Member, Part, Reading, SchemaValue, Scope, Span, Value,
-    Verdict, Visitor, value_of,
+    ContainerRow, DecodeOptions, Fault, FaultKind, Format, InflateError, Member, Part, Reading, SchemaValue, Scope,
+    Span, Value, Verdict, Visitor, value_of,
 };
 use crate::protocol::{Plan, Type};
 use crate::values::framing::likely_id;
@@ -96,6 +96,8 @@ pub enum NodeKind<'p> {
     Null(Member<'p>),
     /// Other bytes (leaf). Slices are empty; use the node's span.
     Part(Part<'static>),
+    /// A field in the container of compressed data. Not a leaf: its bytes belong to the [`Part::Compressed`] above it.
+    Container(ContainerRow),
     /// Index of a fault. Not a leaf: its bytes belong to neighboring nodes.
     Fault(u32),
 }
@@ -114,13 +116,14 @@ impl<'p> NodeKind<'p> {
                 | Scope::Payload(member, _)
                 | Scope::Batch(member, ..),
             ) => Some(member),
-            Self::Scope(_) | Self::Part(_) | Self::Fault(_) => None,
+            Self::Scope(_) | Self::Part(_) | Self::Container(_) | Self::Fault(_) => None,
         }
     }
 }
 
 impl Node<'_> {
-    /// Whether the node is a leaf. Leaves cover each byte of the frame exactly once.
+    /// Whether the node is a leaf. Leaves cover each byte of the frame exactly once. Only compressed data is a leaf
+    /// with descendants.
     #[inline]
     pub fn is_leaf(&self) -> bool {
         matches!(self.kind, NodeKind::Value(_) | NodeKind::Null(_) | NodeKind::Part(_))
@@ -260,7 +263,7 @@ impl<'p> Tree<'p> {
     }
 
     /// A node and its descendants.
-    fn subtree(&self, index: usize) -> &[Node<'p>] {
+    pub fn subtree(&self, index: usize) -> &[Node<'p>] {
         self.nodes
             .get(index)
             .and_then(|node| self.nodes.get(index..=index + node.descendants as usize))
@@ -350,6 +353,34 @@ impl<'p> Tree<'p> {
         }
     }
 
+    /// Adds a node this many levels below the compressed data that was added last.
+    fn push_in_container(&mut self, kind: NodeKind<'p>, level: u16, span: Span) {
+        let compressed_depth = self.open_scopes.len() as u16;
+        let depth = compressed_depth + level;
+        let mut ancestor = (self.nodes.len() as u32).saturating_sub(1);
+        let mut parent = None;
+        while let Some(node) = self.nodes.get_mut(ancestor as usize) {
+            if node.depth < depth {
+                node.descendants += 1;
+                parent.get_or_insert(ancestor);
+            }
+            if node.depth <= compressed_depth {
+                break;
+            }
+            ancestor = node.parent;
+        }
+        self.nodes.extend(parent.map(|parent| Node { kind, span, parent, depth, is_withheld: false, descendants: 0 }));
+    }
+
+    /// The level for a fault in the container whose rows are being added: that of its field, or 1 if that is missing.
+    fn level_in_container(&self, fault: &Fault) -> Option<u16> {
+        let last = self.nodes.last()?;
+        if !matches!((fault.kind, last.kind), (FaultKind::Container { .. }, NodeKind::Container(_))) {
+            return None;
+        }
+        Some(if fault.span.len == 0 { 1 } else { last.depth - self.open_scopes.len() as u16 })
+    }
+
     /// Withholds the compressed bytes before the innermost scope, if their decompressed data has a secret.
     fn withhold_compressed_secret(&mut self) {
         let Some(&scope) = self.open_scopes.last() else { return };
@@ -357,10 +388,12 @@ impl<'p> Tree<'p> {
         if !decompressed.iter().any(|node| node.is_withheld) {
             return;
         }
-        if let Some(compressed) = before.iter_mut().rfind(|node| node.is_leaf())
-            && matches!(compressed.kind, NodeKind::Part(Part::Compressed(_)))
-        {
-            compressed.is_withheld = true;
+        let Some(leaf) = before.iter().rposition(Node::is_leaf) else { return };
+        let (_, compressed_and_rows) = before.split_at_mut(leaf);
+        if matches!(compressed_and_rows.first().map(|node| node.kind), Some(NodeKind::Part(Part::Compressed(_)))) {
+            for node in compressed_and_rows.iter_mut().filter(|node| !matches!(node.kind, NodeKind::Fault(_))) {
+                node.is_withheld = true;
+            }
         }
     }
 }
@@ -502,6 +535,14 @@ impl<'p> Visitor<'p> for Tree<'p> {
         self.nodes.len() > self.max_nodes || self.cancel.as_ref().is_some_and(|cancel| cancel.load(Ordering::Relaxed))
     }
 
+    fn takes_containers(&self) -> bool {
+        true
+    }
+
+    fn container_row(&mut self, row: ContainerRow, level: u8, span: Span) {
+        self.push_in_container(NodeKind::Container(row), level.into(), span);
+    }
+
     fn inflated(&mut self, bytes: &[u8]) {
         self.buffers.push(bytes.to_vec());
     }
@@ -518,7 +559,11 @@ impl<'p> Visitor<'p> for Tree<'p> {
 
     fn fault(&mut self, fault: &Fault) {
         self.verdict.add_fault(fault);
-        self.push(NodeKind::Fault(self.faults.len() as u32), fault.span);
+        let kind = NodeKind::Fault(self.faults.len() as u32);
+        match self.level_in_container(fault) {
+            Some(level) => self.push_in_container(kind, level, fault.span),
+            None => _ = self.push(kind, fault.span),
+        }
         let mut fault = fault.clone();
         // The path starts in the key or value.
         if let (FaultKind::Value(_), Some(value)) = (fault.kind, self.readings.last()) {

@@ -14,7 +14,8 @@ mod tests;
 use std::fmt::Arguments;
 use std::ops::Range;
 
-use super::records::framing::{NextBatch, next_batch};
+use super::container::starts_right;
+use super::records::framing::{NextBatch, have_count, next_batch};
 use super::{BatchInfo, Codec};
 use crate::wire::Bytes;
 use crate::wire::batch::{LOG_OVERHEAD, batch_header};
@@ -62,7 +63,7 @@ pub struct Flaw {
     pub gravity: Gravity,
     /// JSON path from the records field on, as in `[0].crc`.
     pub path: String,
-    /// Position in the records field. For compressed records, that of all of them.
+    /// Position in the records field. In compressed records, that of all of them or of a field of their container.
     pub bytes: Range<usize>,
     /// What was found and what is required. It has no text from the wire.
     pub text: String,
@@ -148,8 +149,8 @@ impl Check {
             self.header(info, &header);
             let (records, count) = (records.as_slice(), header.records_count);
             let is_plausible = match info.codec() {
-                Codec::NONE => records::have_count(records, count),
-                codec => self.frame(codec, 2, records, batch.len() - records.len()) && count >= 0,
+                Codec::NONE => have_count(records, count),
+                _ => starts_right(info.compression(), records) && count >= 0,
             };
             if looks_inside || !is_plausible || info.is_control() {
                 self.contents(info, &header, records);

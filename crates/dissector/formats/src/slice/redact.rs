@@ -519,6 +519,10 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
         }
     }
 
+    fn ignored_in_container(&mut self, span: Span) {
+        self.part(Part::Trailing(&[]), span);
+    }
+
     fn inflated(&mut self, bytes: &[u8]) {
         self.buffers.push(Buffer { bytes: bytes.to_vec(), source: self.compressed, is_changed: false });
     }
@@ -535,13 +539,14 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
                 | FaultKind::Null
                 | FaultKind::OffsetDelta { .. }
                 | FaultKind::DuplicateField { .. }
+                | FaultKind::Container { .. }
         );
         if self.is_learning {
             return;
         }
-        if let FaultKind::Inflate { .. } = fault.kind {
-            // The rest could contain anything.
-            self.end_at(self.frame_offset(fault.span.start));
+        if let FaultKind::Inflate { .. } | FaultKind::Container { is_complete: false, .. } = fault.kind {
+            // The compressed data could contain anything.
+            self.end_at(self.frame_offset(self.compressed.start));
         } else if is_misaligned
             && (self.level() == Level::All || self.level() == Level::Records && self.may_have_records)
         {

@@ -64,7 +64,7 @@ pub(super) fn type_of(message: &DecodedMessage<'_>, node: u32) -> Option<Type> {
         | NodeKind::Null(member)
         | NodeKind::Scope(Scope::Records(member, _) | Scope::Payload(member, _)) => return Some(member.ty()),
         NodeKind::Part(part) => part,
-        NodeKind::Scope(_) | NodeKind::Fault(_) => return None,
+        NodeKind::Scope(_) | NodeKind::Container(_) | NodeKind::Fault(_) => return None,
     };
     let size = message.span(node)?.len;
     Some(match part {

@@ -244,7 +244,7 @@ impl RowBuilder<'_, '_, '_> {
             value = format!("<not shown: {}>", byte_count(node.span.len));
             note.clear();
         }
-        if (is_described || matches!(node.kind, NodeKind::Part(_)))
+        if (is_described || matches!(node.kind, NodeKind::Part(_) | NodeKind::Container(_)))
             && !self.formatter.sample
             && !self.known.descriptions.insert((name.clone(), note.clone()))
         {

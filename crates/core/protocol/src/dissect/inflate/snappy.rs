@@ -1,35 +1,9 @@
-//! Snappy blocks, with or without the framing of the Java library.
+//! Snappy blocks.
 
 use super::{InflateError, grow, repeat, truncate_to};
 
-/// Decompresses xerial framing (`SnappyOutputStream`): a magic number, two versions, then blocks with a length prefix.
-/// librdkafka and others write a single raw block instead.
-pub(super) fn inflate(input: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
-    const XERIAL: &[u8] = b"\x82SNAPPY\0";
-    const VERSIONS: usize = 8;
-    let Some(framed) = input.strip_prefix(XERIAL) else { return block(input, limit, out) };
-    let mut rest = framed.get(VERSIONS..).ok_or(InflateError::Damaged)?;
-    while !rest.is_empty() {
-        // Concatenated streams repeat the header.
-        if let Some(again) = rest.strip_prefix(XERIAL) {
-            rest = again.get(VERSIONS..).ok_or(InflateError::Damaged)?;
-            continue;
-        }
-        let (length, blocks) = rest.split_first_chunk().ok_or(InflateError::Damaged)?;
-        let length = u32::from_be_bytes(*length) as usize;
-        let Some((chunk, remaining)) = blocks.split_at_checked(length) else {
-            block(blocks, limit, out)?;
-            return Err(InflateError::Damaged);
-        };
-        if length > 0 {
-            block(chunk, limit, out)?;
-        }
-        rest = remaining;
-    }
-    Ok(())
-}
-
-fn block(block: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
+/// Decompresses a block. The caller compares the size of the output with the one that the block states.
+pub(in crate::dissect) fn block(block: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
     let filled = out.len();
     let length = snap::raw::decompress_len(block).unwrap_or(usize::MAX);
     // Snappy encodes at most 64 bytes in 3, so a block with a larger stated length is invalid. Don't allocate memory
@@ -78,8 +52,7 @@ fn elements(block: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), Inflate
         }
         truncate_to(limit, out)?;
     }
-    let stated = snap::raw::decompress_len(block);
-    if stated.is_ok_and(|stated| stated == out.len() - start) { Ok(()) } else { Err(InflateError::Damaged) }
+    Ok(())
 }
 
 /// Reads an integer of up to four bytes.

@@ -1,6 +1,6 @@
 use std::io::Write;
 
-use super::*;
+use super::{Codec, InflateError, inflate, work};
 
 const ALL: u32 = 1 << 30;
 
@@ -60,7 +60,8 @@ fn gzip_members() {
     whole(1, &[gzipped(&text), gzipped(b""), gzipped(b"end")].concat(), &[&text, &b"end"[..]].concat());
     damaged(1, b"", b"");
     damaged(1, b"not gzip", b"");
-    damaged(1, &[gzipped(b"one"), b"junk".to_vec()].concat(), b"one");
+    // Java ignores what isn't another member.
+    whole(1, &[gzipped(b"one"), b"junk".to_vec()].concat(), b"one");
 }
 
 #[test]
@@ -127,10 +128,11 @@ fn snappy_with_java_framing() {
     let chunk = [&(SNAPPY.len() as u32).to_be_bytes(), SNAPPY].concat();
     whole(2, header, b"");
     whole(2, &[&header[..], &chunk, &chunk].concat(), &b"abc".repeat(8));
-    // An empty chunk, and two concatenated streams.
-    whole(2, &[&header[..], &chunk, &[0; 4], header, &chunk].concat(), &b"abc".repeat(8));
+    // Two concatenated streams, and an empty chunk.
+    whole(2, &[&header[..], &chunk, header, &chunk].concat(), &b"abc".repeat(8));
+    damaged(2, &[&header[..], &chunk, &[0; 4], &chunk].concat(), &b"abc".repeat(4));
     damaged(2, &header[..12], b"");
-    damaged(2, &[&header[..], &chunk, &[0, 0]].concat(), &b"abc".repeat(4));
+    whole(2, &[&header[..], &chunk, &[0, 0]].concat(), &b"abc".repeat(4));
     damaged(2, &[&header[..], &chunk, &chunk[..9]].concat(), &[&b"abc".repeat(4)[..], b"abc"].concat());
     damaged(2, &[&header[..], &[0xff; 4], SNAPPY].concat(), b"abcabcabcabc");
 }
@@ -151,8 +153,8 @@ fn lz4_frames() {
     let small = lz4_frame(plain, b"abc");
     whole(3, &[&small[..], &small].concat(), b"abcabc");
     // A skippable frame: magic number, length, content.
-    whole(3, &[&[0x5f, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 1, 1][..], &small].concat(), b"abc");
-    whole(3, b"", b"");
+    whole(3, &[&small[..], &[0x5f, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 1, 1]].concat(), b"abc");
+    damaged(3, b"", b"");
 }
 
 /// A frame with version 1 and independent blocks of 64 KiB. The header checksum is the second byte of the descriptor's
@@ -180,8 +182,8 @@ fn damaged_lz4() {
         changed[15] = distance;
         damaged(3, &changed, b"abc");
     }
-    // Unsupported version, dictionary, reserved block size.
-    for (place, value) in [(4, 0xa0), (4, 0x61), (5, 0x30)] {
+    // Unsupported version, and a reserved block size.
+    for (place, value) in [(4, 0xa0), (5, 0x30)] {
         let mut changed = good.clone();
         changed[place] = value;
         damaged(3, &changed, b"");
@@ -189,23 +191,6 @@ fn damaged_lz4() {
     // An uncompressed block that exceeds the maximum block size.
     let long = by_hand(&[&[1, 0, 1, 0x80][..], &b"a".repeat(65537), &[0; 4]].concat());
     assert_eq!(inflated(3, 2, &long, ALL).1, Err(InflateError::Damaged));
-    let mut sized = lz4_frame(lz4_flex::frame::FrameInfo::new().content_checksum(true), b"abc");
-    *sized.last_mut().unwrap() ^= 1;
-    damaged(3, &sized, b"abc");
-}
-
-/// Before 0.10, Kafka included the magic number in the header checksum (KIP-57).
-#[test]
-fn lz4_with_legacy_header_checksum() {
-    let block = [&[4, 0, 0, 0x80][..], b"abcd", &[0; 4]].concat();
-    let mut frame = by_hand(&block);
-    let over_magic = (twox_hash::XxHash32::oneshot(0, &frame[..6]) >> 8) as u8;
-    frame[6] = over_magic;
-    for magic in [0, 1] {
-        assert_eq!(inflated(3, magic, &frame, ALL), (b"abcd".to_vec(), Ok(())));
-        assert_eq!(inflated(3, magic, &by_hand(&block), ALL), (b"abcd".to_vec(), Ok(())));
-    }
-    assert_eq!(inflated(3, 2, &frame, ALL), (vec![], Err(InflateError::Damaged)));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use super::batch_info::checksum;
 use super::plain::headers_of;
 use super::{BatchInfo, BatchLayout, PlainRecord};
 use crate::dissect::array::StructArray;
+use crate::dissect::container::Compression;
 use crate::dissect::decoders::Formats;
 use crate::dissect::header_formats::known_format;
 use crate::dissect::state::{Alignment, SecretPolicy, ValueSchema};
@@ -77,7 +78,8 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         if info.codec() == Codec::NONE {
             return self.record_list(input, list);
         }
-        self.decompress(input, info.compression(), options, |walker, inside| {
+        let compression = Compression { records: Some(count), ..info.compression() };
+        self.decompress(input, compression, options, |walker, inside| {
             if walker.record_list(inside, list).is_err() {
                 walker.emit_rest(inside, Part::Undecoded);
             }

@@ -1,8 +1,8 @@
 //! Header information of record batches and legacy messages.
 
-use super::Compression;
 use super::framing::{ATTRIBUTES_OFFSET, MAGIC_OFFSET, NextBatch, next_batch};
 use crate::dissect::Codec;
+use crate::dissect::container::Compression;
 use crate::wire::batch::{
     BatchHeader, LOG_OVERHEAD, MessageHeader, batch_header, length_and_magic, message_header, offset_and_length,
 };
@@ -123,8 +123,8 @@ impl BatchInfo {
         Codec::from_attributes(self.attributes)
     }
 
-    pub(super) fn compression(self) -> Compression {
-        Compression { codec: self.codec(), magic: self.magic }
+    pub(in crate::dissect) fn compression(self) -> Compression {
+        Compression { codec: self.codec(), magic: self.magic, records: None }
     }
 
     /// Converts the deltas of a record to its offset and timestamp.

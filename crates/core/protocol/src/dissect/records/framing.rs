@@ -1,8 +1,8 @@
 //! Boundaries of record batches, found by the header fields that all formats have in common. Constants are named as in
 //! Kafka.
 
-use crate::wire::batch::{LOG_OVERHEAD, RECORD_BATCH_OVERHEAD, length_and_magic};
-use crate::wire::read;
+use crate::wire::batch::{LOG_OVERHEAD, RECORD_BATCH_OVERHEAD, length_and_magic, record_bytes};
+use crate::wire::{Bytes, read};
 
 /// Offset of the length in all formats.
 pub(in crate::dissect) const LENGTH_OFFSET: usize = 8;
@@ -39,4 +39,10 @@ pub(in crate::dissect) fn next_batch(bytes: &[u8]) -> NextBatch {
         return NextBatch::InvalidLength { length, min: (min - LOG_OVERHEAD) as u32 };
     }
     if total > bytes.len() { NextBatch::Partial } else { NextBatch::Complete { magic, total } }
+}
+
+/// Whether the lengths of uncompressed records add up to their number.
+pub(in crate::dissect) fn have_count(records: &[u8], count: i32) -> bool {
+    let rest = (0..count).try_fold(Bytes::new(records), |rest, _| Some(record_bytes(rest).ok()?.0));
+    count >= 0 && rest.is_some_and(Bytes::is_empty)
 }

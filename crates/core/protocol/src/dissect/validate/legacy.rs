@@ -2,6 +2,7 @@
 
 use super::Check;
 use super::Gravity::{Corrupt, Invalid};
+use crate::dissect::container::starts_right;
 use crate::dissect::records::batch_info::checksum;
 use crate::dissect::{BatchInfo, Codec};
 use crate::wire::batch::message_header;
@@ -15,10 +16,10 @@ impl Check {
             return self.add(Corrupt, "record", ("", 0..message.len()), text);
         };
         let at = message.len() - value.len();
-        if codec == Codec::NONE || self.frame(codec, magic, value, at) && !looks_inside {
+        if codec == Codec::NONE || starts_right(info.compression(), value) && !looks_inside {
             return;
         }
-        let Some(set) = self.decompress((codec, magic), (value, at), &is_set) else { return };
+        let Some(set) = self.decompress(info.compression(), (value, at), &is_set) else { return };
         let place = || ("value", at..message.len());
         if !is_set(&set) {
             let text = format_args!("its {} B of decompressed data aren't one or more whole messages", set.len());

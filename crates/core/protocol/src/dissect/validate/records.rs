@@ -10,18 +10,12 @@ use super::Gravity::{Corrupt, Harmless, Invalid};
 use super::dialects::{self, Record, STANDARD, Stop};
 use super::header::{MAX_TIMESTAMP, RECORDS_COUNT};
 use super::{Check, Gravity, RecordDigest, attributes};
+use crate::dissect::container::Compression;
 use crate::dissect::{BatchInfo, Codec};
-use crate::wire::Bytes;
-use crate::wire::batch::{BatchHeader, RECORD_BATCH_OVERHEAD, record_bytes};
+use crate::wire::batch::{BatchHeader, RECORD_BATCH_OVERHEAD};
 
 /// For one records field.
 const MAX_DIGESTS: usize = 64;
-
-/// Whether the lengths of uncompressed records add up to their number.
-pub(super) fn have_count(records: &[u8], count: i32) -> bool {
-    let rest = (0..count).try_fold(Bytes::new(records), |rest, _| Some(record_bytes(rest).ok()?.0));
-    count >= 0 && rest.is_some_and(Bytes::is_empty)
-}
 
 /// The records of a batch.
 struct Contents<'a> {
@@ -50,7 +44,8 @@ impl Check {
         let records = if codec == Codec::NONE {
             data
         } else {
-            let Some(records) = self.decompress((codec, 2), (data, RECORD_BATCH_OVERHEAD), &fits) else { return };
+            let compression = Compression { records: Some(count), ..info.compression() };
+            let Some(records) = self.decompress(compression, (data, RECORD_BATCH_OVERHEAD), &fits) else { return };
             inflated = records;
             &inflated
         };

@@ -136,11 +136,16 @@ fn names_forms_of_codecs_that_kafka_refuses() {
         (2, snappy.into_inner().unwrap(), "compression", "framing format"),
         (3, lz4_flex::compress(&plain), "compression", "are a raw LZ4 block"),
         (3, lz4_flex::compress_prepend_size(&plain), "compression", "a size and"),
-        (3, frame[..frame.len() - 4].to_vec(), "compression", "ends early"),
-        (3, [start, end].map(|it| lz4(it, BlockMode::Independent)).concat(), "lz4-frames", "several"),
     ] {
         has(&with_data(&batch, codec, &data), PRODUCE, rule, 61..61 + data.len(), text);
     }
+    let unclosed = with_data(&batch, 3, &frame[..frame.len() - 4]);
+    has(&unclosed, PRODUCE, "compression", unclosed.len()..unclosed.len(), "expected the end mark");
+    let frames = [start, end].map(|part| lz4(part, BlockMode::Independent));
+    let second = 61 + frames[0].len();
+    has(&with_data(&batch, 3, &frames.concat()), PRODUCE, "lz4-frames", second..second + 4, "several");
+    let padded = with_data(&batch, 3, &[&frame[..], &[0; 5]].concat());
+    has(&padded, PRODUCE, "container", padded.len() - 5..padded.len(), "Kafka ignores the last 5 bytes");
     has(&with_data(&batch, 3, &lz4(&plain, BlockMode::Linked)), PRODUCE, "lz4-flags", 65..66, "linked");
     let mut old = frame.clone();
     old[6] = twox_hash::XxHash32::oneshot(0, &frame[..6]).to_le_bytes()[1];

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodeOutcome, Fault, MessageLayout, NodeKind, Part, Scope, Tree, dissect,
+    DecodeOptions, DecodeOutcome, Fault, MessageLayout, Node, NodeKind, Part, Scope, Tree, dissect,
 };
 use kafkascope_protocol::encode::{self, Datum, Header, RecordBatch};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
@@ -102,6 +102,9 @@ pub(crate) fn check(tree: &Tree<'_>, frame: &[u8]) {
             assert_eq!(node.span.start, ends[buffer], "{index}: {node:?}");
             ends[buffer] = node.span.end();
         }
+        if matches!(node.kind, NodeKind::Part(Part::Compressed(_))) && node.descendants > 0 {
+            check_container(tree.subtree(index));
+        }
         let parent = &nodes[node.parent as usize];
         let last = node.parent + parent.descendants;
         assert!(index == 0 || (node.parent < index as u32 && index as u32 + node.descendants <= last));
@@ -119,6 +122,19 @@ pub(crate) fn check(tree: &Tree<'_>, frame: &[u8]) {
     }
     let ends: Vec<usize> = ends.iter().map(|end| *end as usize).collect();
     assert_eq!(ends, lengths, "the last bytes aren't covered");
+}
+
+/// Checks that the innermost rows below compressed data cover it exactly once.
+fn check_container(compressed_and_rows: &[Node<'_>]) {
+    let whole = compressed_and_rows[0].span;
+    let mut end = whole.start;
+    for row in compressed_and_rows.iter().filter(|node| matches!(node.kind, NodeKind::Container(_))) {
+        assert!(row.span.start == end && row.span.len > 0, "{row:?}");
+        if row.descendants == 0 {
+            end = row.span.end();
+        }
+    }
+    assert_eq!(end, whole.end());
 }
 
 /// Creates a batch of format 2 with arbitrary bytes as its records.

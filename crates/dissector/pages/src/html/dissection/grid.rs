@@ -152,7 +152,10 @@ pub(super) fn grids(
             buffer.root = *index;
         }
     }
-    for (index, node) in nodes.iter().enumerate().filter(|(_, node)| node.is_leaf() && node.span.len > 0) {
+    // The fields of its container take the place of compressed data.
+    let is_innermost =
+        |node: &Node<'_>| node.descendants == 0 && (node.is_leaf() || matches!(node.kind, NodeKind::Container(_)));
+    for (index, node) in nodes.iter().enumerate().filter(|(_, node)| is_innermost(node) && node.span.len > 0) {
         if let Some(buffer) = buffers.get_mut(&node.span.buffer) {
             buffer.leaves.push((index, node.span));
         }

@@ -1,6 +1,6 @@
 //! Chooses the nodes that a page shows: if they are too many, the same number of elements of each array.
 
-use kafkascope_protocol::dissect::{Member, Node, NodeKind, Part, Scope, Span};
+use kafkascope_protocol::dissect::{FieldShape, Member, Node, NodeKind, Part, Scope, Span};
 use kafkascope_protocol::values::framing::Marker;
 use kafkascope_render::tree_formatter::TreeFormatter;
 
@@ -51,7 +51,7 @@ pub(super) fn entries(
         } else {
             omit(&mut entries, nodes, index, node);
         }
-        index += 1 + if is_shown && !privacy.is_content(index) { 0 } else { node.descendants as usize };
+        index += 1 + if is_shown && !privacy.hides_descendants(index) { 0 } else { node.descendants as usize };
     }
     entries
 }
@@ -94,6 +94,7 @@ fn ranks(nodes: &[Node<'_>], pinned: &[bool], limit: usize) -> Vec<usize> {
 /// Whether a parent can have any number of such nodes.
 fn is_repeated(kind: NodeKind<'_>) -> bool {
     matches!(kind.member(), Some(Member::Element(..)))
+        || matches!(kind, NodeKind::Container(row) if row.field.shape == FieldShape::Group)
         || matches!(
             kind,
             NodeKind::Scope(Scope::Batch(..))

@@ -1,0 +1,116 @@
+//! The containers of compressed data: the headers, lengths and checksums around what the libraries inflate.
+//!
+//! Kafka's Java classes decide what is right, also where they differ from a format's specification. What they refuse is a
+//! [`ContainerFault`], and what only other clients refuse is a [`Remark`].
+//!
+//! The libraries of gzip and zstd read their containers themselves, so those are only walked for rows or after a failure.
+//! The walks of snappy and LZ4 find the blocks for their libraries.
+
+mod fault;
+mod field;
+mod gzip;
+mod lz4;
+mod reader;
+mod snappy;
+mod zstd;
+
+use std::ops::Range;
+
+pub use self::fault::ContainerFault;
+pub use self::field::{BitField, ContainerField, ContainerRow, FieldShape, Remark};
+pub(super) use self::lz4::{Lz4Option, refused_lz4_option};
+use self::reader::Reader;
+use super::{Codec, InflateError};
+use crate::wire::Bytes;
+
+/// How data is compressed.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Compression {
+    pub(super) codec: Codec,
+    /// Record format. Some codecs differ between formats.
+    pub(super) magic: u8,
+    /// Number of records in a batch of format 2. Kafka overlooks some mistakes if it gets that many.
+    pub(super) records: Option<i32>,
+}
+
+/// A row and its place.
+#[derive(Debug, Clone)]
+pub(super) struct PlacedRow {
+    pub(super) row: ContainerRow,
+    pub(super) bytes: Range<u32>,
+    /// 1 directly below the compressed data, 2 in a frame, and so on.
+    pub(super) level: u8,
+}
+
+/// A fault and the bytes of its field.
+#[derive(Debug, Clone)]
+pub(super) struct PlacedFault {
+    pub(super) fault: ContainerFault,
+    pub(super) bytes: Range<u32>,
+}
+
+/// What was found in a container.
+#[derive(Debug)]
+pub(super) struct Outcome {
+    /// Whether all data was decompressed. That can be so despite a fault.
+    pub(super) result: Result<(), InflateError>,
+    /// The first thing that Kafka refuses.
+    pub(super) fault: Option<PlacedFault>,
+    /// Bytes at the end that Kafka doesn't read.
+    pub(super) ignored: Range<u32>,
+    /// Empty unless they were asked for. Those without children cover the data exactly once and in order.
+    pub(super) rows: Vec<PlacedRow>,
+}
+
+/// Whether a caller needs the rows of a container. Checksums that Kafka ignores are only computed for them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Rows {
+    Wanted,
+    Unwanted,
+}
+
+/// Decompresses `data` and appends the output to `out`, up to a total of `limit` bytes.
+pub(super) fn read(compression: Compression, data: Bytes<'_>, limit: u32, out: &mut Vec<u8>, rows: Rows) -> Outcome {
+    let mut reader = Reader::new(compression, data, limit as usize, out, rows);
+    let result = match compression.codec {
+        // Brokers don't open a batch without records.
+        codec if codec.is_known() && compression.records == Some(0) && data.is_empty() => Ok(()),
+        Codec::GZIP | Codec::SNAPPY | Codec::LZ4 | Codec::ZSTD if limit == 0 => Err(InflateError::Limit(limit)),
+        Codec::GZIP => gzip::members(&mut reader),
+        Codec::SNAPPY => snappy::stream(&mut reader),
+        Codec::LZ4 => lz4::frames(&mut reader),
+        Codec::ZSTD => zstd::frames(&mut reader),
+        _ => Err(InflateError::UnknownCodec),
+    };
+    reader.finish(result)
+}
+
+/// Whether the first bytes of the data are what Kafka expects. Nothing is decompressed.
+pub(super) fn starts_right(compression: Compression, data: &[u8]) -> bool {
+    match compression.codec {
+        Codec::GZIP => data.starts_with(gzip::MAGIC_NUMBER),
+        Codec::SNAPPY => other_format(data).is_none() || data.starts_with(snappy::MAGIC_NUMBER),
+        Codec::LZ4 => Reader::accepts(compression, Bytes::new(data), |reader| lz4::header(reader).map(drop)),
+        Codec::ZSTD => data.starts_with(zstd::MAGIC_NUMBER),
+        _ => false,
+    }
+}
+
+/// The row of the length that precedes the compressed value of a legacy message.
+pub(super) fn value_length(length: i32) -> ContainerRow {
+    static LENGTH: ContainerField = ContainerField::new("length", FieldShape::Int32, "number of bytes in the value");
+    ContainerRow::new(&LENGTH, length.cast_unsigned().into())
+}
+
+/// Names the format that some data starts like. No valid snappy block starts like any of them.
+fn other_format(data: &[u8]) -> Option<&'static str> {
+    const FORMATS: [(&[u8], &str); 6] = [
+        (gzip::MAGIC_NUMBER, "gzip"),
+        (snappy::MAGIC_NUMBER, "snappy-java"),
+        (b"\xff\x06\0\0sNaPpY", "snappy's framing format"),
+        (lz4::MAGIC_NUMBER, "an LZ4 frame"),
+        (b"\x02\x21\x4c\x18", "a legacy LZ4 frame"),
+        (zstd::MAGIC_NUMBER, "zstd"),
+    ];
+    FORMATS.into_iter().find(|(magic, _)| data.starts_with(magic)).map(|(_, name)| name)
+}
