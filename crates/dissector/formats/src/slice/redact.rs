@@ -228,6 +228,8 @@ struct Editor<'e, 'r, 'm> {
     buffers: Vec<Buffer>,
     /// The compressed bytes that come next.
     compressed: Span,
+    /// The latest compressed bytes whose container has a fault.
+    faulty_container: Option<Span>,
     /// Start and header of the batches that are being decoded.
     batches: Vec<(u32, Option<BatchInfo>)>,
     /// Number of enclosing payloads, and the length of the record's key or value that is one.
@@ -257,6 +259,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
             is_learning,
             buffers: Vec::new(),
             compressed: Span { buffer: 0, start: 0, len: 0 },
+            faulty_container: None,
             batches: Vec::new(),
             payloads: 0,
             record_payload: None,
@@ -379,6 +382,10 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
         let offset = self.frame_offset(buffer.source.start);
         if self.end.is_some_and(|end| end <= offset) {
             return;
+        }
+        // Compressing the data again would correct the sender's mistake without a trace.
+        if self.faulty_container == Some(buffer.source) {
+            return self.end_at(offset);
         }
         let below = self.buffers.last().map(|buffer| &*buffer.bytes).unwrap_or_default();
         let original = below.get(start as usize..buffer.source.end() as usize).unwrap_or_default();
@@ -543,6 +550,9 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
         );
         if self.is_learning {
             return;
+        }
+        if let FaultKind::Container { .. } = fault.kind {
+            self.faulty_container = Some(self.compressed);
         }
         if let FaultKind::Inflate { .. } | FaultKind::Container { is_complete: false, .. } = fault.kind {
             // The compressed data could contain anything.

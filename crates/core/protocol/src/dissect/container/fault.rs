@@ -2,7 +2,7 @@
 
 use kafkascope_base::units::{self, byte_count, counted};
 
-use super::field::ContainerField;
+use super::field::{ContainerField, FieldShape};
 
 /// A field of a compression container that Kafka refuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,13 +64,14 @@ impl ContainerFault {
     pub fn expected(self) -> String {
         let title = self.field.title();
         match self.problem {
+            Problem::Ends(_) if self.field.shape == FieldShape::Magic => self.field.about.to_owned(),
             Problem::Ends(_) => format!("the {title}"),
             Problem::Unclosed(end) => end.to_owned(),
             Problem::Magic(_) => self.field.about.to_owned(),
             Problem::Wrong { right, .. } | Problem::CoversMagic { right, .. } => {
                 format!("{title} {}", self.field.number_text(right, self.size))
             }
-            Problem::PastEnd { available, .. } => format!("a length of at most {available} in the {title}"),
+            Problem::PastEnd { available, .. } => format!("the {title} to announce at most {}", byte_count(available)),
             Problem::LargeBlock { max, .. } => format!("a block of at most {}", byte_count(max)),
             Problem::LargeWindow { max, .. } => format!("a window of at most {}", units::text(units::bytes, max)),
             Problem::Damaged(_) => "valid compressed data".to_owned(),

@@ -26,7 +26,7 @@ static CONTENT_SIZE: Field = Field::new("content_size", Number, "size of the dec
 static DICTIONARY_ID: Field = Field::new("dictionary_id", Number, "the dictionary that the blocks refer to");
 static HEADER_CHECKSUM: Field =
     Field::new("header_checksum", Checksum, "second byte of the xxHash-32 from the flags on (HC)");
-static BLOCK: Field = Field::new("block", Group, "");
+static BLOCK: Field = Field::new("block", Group, "a size and its data");
 static BLOCK_SIZE: Field = Field::new("block_size", Flags(&[SIZE, IS_UNCOMPRESSED]), "size and form of the data");
 static DATA: Field = Field::new("data", Data, "");
 static BLOCK_CHECKSUM: Field = Field::new("block_checksum", Checksum, "xxHash-32 of the data as it is stored");
@@ -116,7 +116,7 @@ pub(super) fn frames(reader: &mut Reader<'_, '_>) -> Step {
         if lacks_records && reader.is_at(MAGIC_NUMBER) {
             reader.refuse_ahead(&MAGIC, MAGIC_NUMBER.len(), Problem::Breaks(&SECOND_FRAME));
             reader.group(&FRAME, index, frame)?;
-        } else if Reader::accepts(reader.compression, reader.input, skippable_frame) && reader.is_at_skippable_frame() {
+        } else if reader.is_at_skippable_frame() && Reader::accepts(reader.compression, reader.input, skippable_frame) {
             reader.skippable_frame(index)?;
         } else {
             break;

@@ -22,7 +22,8 @@ static UNDECODED: ContainerField = ContainerField::new("undecoded", FieldShape::
 
 // LZ4 and zstd have the same skippable frames.
 static SKIPPABLE: ContainerField = ContainerField::new("skippable_frame", FieldShape::Group, "has no records");
-static SKIPPABLE_MAGIC: ContainerField = ContainerField::new("magic", FieldShape::Magic, "starts a skippable frame");
+static SKIPPABLE_MAGIC: ContainerField =
+    ContainerField::new("magic", FieldShape::Magic, "the magic number of a skippable frame");
 static SKIPPABLE_SIZE: ContainerField = ContainerField::new("frame_size", FieldShape::Number, "size of the data");
 static SKIPPABLE_DATA: ContainerField = ContainerField::new("data", FieldShape::Data, "skipped by readers");
 
@@ -146,7 +147,7 @@ impl<'b, 'o> Reader<'b, 'o> {
         self.parse(field, take(size).map(|_| 0_u8))
     }
 
-    /// Reads the data that a length announces, or as much of it as there is. Returns that part and whether it is whole.
+    /// Reads the data that a length announces, or as much of it as there is. Also returns an error if some is missing.
     pub(super) fn data(&mut self, field: &'static ContainerField, size: u64, length: Read<'b>) -> (Read<'b>, Step) {
         let whole = self.check_length(size, length);
         (self.accept(field, size as usize, 0), whole)
@@ -169,9 +170,10 @@ impl<'b, 'o> Reader<'b, 'o> {
         Err(self.fail_ahead(field, magic.len(), Problem::Magic(other_format(self.input.as_slice()))))
     }
 
-    /// Whether a skippable frame of LZ4 or zstd starts here.
+    /// Whether a skippable frame of LZ4 or zstd starts here. The data may end in its magic number.
     pub(super) fn is_at_skippable_frame(&self) -> bool {
-        matches!(self.input.as_slice(), [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..])
+        let (magic, _) = self.input.split(size_of::<u32>());
+        matches!(magic.as_slice(), [0x50..=0x5f, rest @ ..] if [0x2a, 0x4d, 0x18].starts_with(rest))
     }
 
     pub(super) fn skippable_frame(&mut self, index: u64) -> Step {

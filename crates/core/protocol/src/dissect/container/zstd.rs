@@ -28,8 +28,9 @@ static DICTIONARY_ID: Field = Field::new("dictionary_id", Number, "the dictionar
 static CONTENT_SIZE: Field = Field::new("content_size", Number, "size of the decompressed data");
 static OFFSET_CONTENT_SIZE: Field =
     Field::new("content_size", Number, "size of the decompressed data; 256 less is stored");
-static BLOCK: Field = Field::new("block", Group, "");
-static BLOCK_HEADER: Field = Field::new("block_header", Flags(&[IS_LAST, BLOCK_TYPE, BLOCK_SIZE]), "");
+static BLOCK: Field = Field::new("block", Group, "a header and its data");
+static BLOCK_HEADER: Field =
+    Field::new("block_header", Flags(&[IS_LAST, BLOCK_TYPE, BLOCK_SIZE]), "size and form of the data");
 static DATA: Field = Field::new("data", Data, "");
 static CONTENT_CHECKSUM: Field =
     Field::new("content_checksum", Checksum, "lower half of the xxHash-64 of the decompressed data");
@@ -156,7 +157,7 @@ fn frame(reader: &mut Reader<'_, '_>, inflation: Inflation) -> Step {
 }
 
 fn header<'b>(reader: &mut Reader<'b, '_>) -> Step<Header<'b>> {
-    /// One byte is enough for the sizes below.
+    /// A size of two bytes counts from here, since one byte is enough below that.
     const SIZE_OFFSET: u32 = 256;
     reader.magic(&MAGIC, MAGIC_NUMBER)?;
     let descriptor = reader.parse(&DESCRIPTOR, le_u8)?;

@@ -73,6 +73,10 @@ pub(super) fn add<'c>(cx: &Context<'_>, cases: &'c mut Cases, broken: Broken<'_>
             case.severity(Severity::Note)
         }
         Harm::IfRefused if violation.is_unopposed() => case.severity(Severity::Note),
+        // Kafka reads such a batch, so only a refusal in the capture makes it an error.
+        Harm::IfRefused if rule.variant == "container" && violation.rejected + violation.closed == 0 => {
+            case.severity(Severity::Warning)
+        }
         Harm::IfRefused | Harm::Known => case,
     }
 }
