@@ -3,7 +3,7 @@
 use std::iter::successors;
 use std::ops::Range;
 
-use kafkascope_protocol::dissect::{Fault, FaultKind, NodeKind, Scope, Span};
+use kafkascope_protocol::dissect::{Fault, FaultKind, NodeKind, Part, Scope, Span};
 use kafkascope_protocol::repair::Diagnosis;
 use kafkascope_protocol::wire::WireErrorKind;
 
@@ -54,6 +54,12 @@ impl Mistake {
         let end_of = |node: u32| Some(node + 1 + message.tree.nodes().get(node as usize)?.descendants);
         if let Some(offset) = diagnosis.and_then(Diagnosis::unreadable_from) {
             return Some(message.node_at(0, offset)?..end_of(0)?);
+        }
+        if let Some((_, Fault { kind: FaultKind::Container { is_complete, .. }, .. })) = first_fault(message) {
+            // A container that could be read to its end has shifted nothing. Otherwise, its output may be wrong.
+            let is_compressed = |node: &u32| matches!(message.kind(*node), Some(NodeKind::Part(Part::Compressed(_))));
+            let compressed = successors(Some(self.fault), |node| message.parent(*node)).find(is_compressed)?;
+            return if *is_complete { None } else { Some(self.node..end_of(message.parent(compressed)?)?) };
         }
         // The length of a payload, a batch or a record keeps the mistake from shifting what follows it.
         let enclosing = successors(Some(self.fault), |node| message.parent(*node));
