@@ -185,22 +185,22 @@ fn unknown_codec() {
 #[test]
 fn invalid_compressed_data() {
     let records = valid_batch()[61..].repeat(40);
-    for (codec, name) in [(1, "a valid gzip stream"), (2, "a valid snappy stream"), (3, "a valid lz4 stream")] {
+    for codec in 1..=3 {
         let mut compressed = compress(codec, &records);
         compressed.truncate(compressed.len() / 2);
         let catalog = Catalog::builtin();
         let (layout, frame) = fetched(&catalog, &batch(codec, 80, &compressed));
         let (tree, _) = tree(&catalog, &layout, &frame);
         // Missing records aren't reported as another fault.
-        let found = format!("invalid data after {} decompressed bytes", tree.buffers()[0].len());
-        compare(&tree, &[("[0]", "records", "bytes", name, found.leak(), "truncated, modified")]);
+        let [fault] = tree.faults() else { panic!("{:?}", tree.faults()) };
+        assert!(fault.cause().contains("cut off"), "{fault:?}");
         let (json, _) = json(&catalog, &layout, &frame);
         let batches = at(json.at("body"), "responses[0].partitions[0].records").elements();
         assert!(values(&batches[0]).len() > 1, "decompressed records are decoded");
     }
     let batches = check(
         &batch(4, 1, b"no stream"),
-        &[("[0]", "records", "bytes", "a valid zstd stream", "invalid data", "another codec")],
+        &[("[0]", "magic", "bytes", "the magic number of a zstd frame, 28b52ffd", "other bytes", "another codec")],
     );
     assert_eq!(values(&batches[1]), BOTH);
 }
