@@ -109,7 +109,7 @@ impl ContainerFault {
             Problem::Ends(_) | Problem::Unclosed(_) => "the compressor wasn't closed, or its output is cut off",
             Problem::Magic(_) => "the attributes name another codec, or the data lacks the container that Kafka reads",
             Problem::Wrong { right, found } if is_swapped(right, found) => "the field has the wrong byte order",
-            Problem::Wrong { .. } => "the sender wrote a wrong value, or the data was changed afterwards",
+            Problem::Wrong { .. } => "the sender wrote a wrong value, or the data is modified or cut off",
             Problem::CoversMagic { .. } => "it covers the magic number, which is only right in format 0 (KIP-57)",
             Problem::PastEnd { .. } => "the length is wrong, or the data is cut off",
             Problem::LargeBlock { .. } => "the size is wrong, or the frame's header states too small a maximum",
