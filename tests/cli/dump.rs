@@ -43,8 +43,13 @@ fn bits(arguments: &[&str], count: usize) -> Vec<String> {
 /// The masks are those of Kafka's `DefaultRecordBatch`, `LegacyRecord` and `AclOperation`.
 #[test]
 fn pages_have_bits() {
-    let batch = bits(&["-m", "97", TOUR], 7);
-    assert_eq!([&batch[0], &batch[6]], [".... .... .... .100 compression zstd", "0000 0000 unused 0"]);
+    let batch = bits(&["-m", "97", TOUR], 16);
+    assert_eq!([&batch[0], &batch[15]], [".... .... .... .100 compression zstd", "0000 0000 unused 0"]);
+    // The frame descriptor and the block header of zstd, as in RFC 8878.
+    assert_eq!(
+        [&batch[10], &batch[12]],
+        ["..1. .... single segment true", ".... .... .... .... .... ...1 last block true"]
+    );
     let format_0 = bits(&["-f", "Produce", "-c", "1", "captures/39-java-0.9.0.1-gzip.pcap"], 2);
     assert_eq!(format_0, [".... .001 compression gzip", "0000 0... unused 0"]);
     let format_1 = bits(&["-f", "Produce", "-c", "1", "captures/39-java-0.10.2.2-none.pcap"], 3);

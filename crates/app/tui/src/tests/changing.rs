@@ -212,7 +212,10 @@ fn try_field(
             let copy = set(&long)?;
             let mut expected = contents(message);
             expected.iter_mut().find(|(other, _)| *other == node).unwrap().1 = long.as_bytes();
-            copy.faults().is_empty() && contents(&copy) == expected
+            // Another compressor may write a container with other fields, which shifts the numbers of the nodes.
+            let actual = contents(&copy);
+            let texts = actual.iter().map(|(_, content)| content);
+            copy.faults().is_empty() && texts.eq(expected.iter().map(|(_, content)| content))
         }
         _ => true,
     };
