@@ -92,6 +92,7 @@ struct Node<'t> {
     name: &'t str,
     shown: &'t str,
     range: String,
+    is_in_container: bool,
 }
 
 /// The table has compressed data as one row, without the fields of its container.
@@ -126,9 +127,7 @@ fn nodes<'t>(root: &'t Value, text: &'t str) -> Vec<Node<'t>> {
         let range = range(json);
         let shown = value_in_line(line, name, ty, &range);
         let shown = shown.unwrap_or_else(|| panic!("expected {name} {ty} {range}: {line}"));
-        if !is_in_container {
-            nodes.push(Node { json, name, shown, range });
-        }
+        nodes.push(Node { json, name, shown, range, is_in_container });
     }
     nodes
 }
@@ -140,7 +139,7 @@ fn value_in_line<'l>(line: &'l str, name: &str, ty: &str, range: &str) -> Option
 }
 
 fn check_table(rows: &[Value], nodes: &[Node<'_>], message: &Value) {
-    let mut nodes = nodes.iter();
+    let mut nodes = nodes.iter().filter(|node| !node.is_in_container);
     for row in rows {
         let range = range(row);
         let is_same = |node: &Node<'_>| node.range == range && node.json["type"] == row["type"];
