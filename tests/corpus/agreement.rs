@@ -92,13 +92,19 @@ struct Node<'t> {
     name: &'t str,
     shown: &'t str,
     range: String,
+    is_in_container: bool,
+}
+
+/// The table has compressed data as one row, without the fields of its container.
+fn is_compressed(node: &Value) -> bool {
+    node["name"] == "compressed" && node["type"] == "bytes"
 }
 
 impl Node<'_> {
     /// Faults, empty structs and the empty arrays of records have no children, but no bytes either.
     fn is_leaf(&self) -> bool {
         let is_fault = self.name.starts_with("!!") || self.name.starts_with("...");
-        !is_fault && self.json["children"][0].is_null() && self.json["length"] != 0
+        !is_fault && (self.json["children"][0].is_null() || is_compressed(self.json)) && self.json["length"] != 0
     }
 }
 
@@ -111,16 +117,17 @@ fn range(item: &Value) -> String {
 /// Pairs nodes with lines, which must have the same names, types and ranges.
 fn nodes<'t>(root: &'t Value, text: &'t str) -> Vec<Node<'t>> {
     let mut lines = text.lines().skip(1);
-    let mut pending = vec![root];
+    let mut pending = vec![(root, false)];
     let mut nodes = Vec::new();
-    while let Some(json) = pending.pop() {
-        pending.extend(json["children"].as_array().unwrap().iter().rev());
+    while let Some((json, is_in_container)) = pending.pop() {
+        let children = json["children"].as_array().unwrap().iter().rev();
+        pending.extend(children.map(|child| (child, is_in_container || is_compressed(json))));
         let line = lines.next().unwrap();
         let [name, ty] = ["name", "type"].map(|key| json[key].as_str().unwrap());
         let range = range(json);
         let shown = value_in_line(line, name, ty, &range);
         let shown = shown.unwrap_or_else(|| panic!("expected {name} {ty} {range}: {line}"));
-        nodes.push(Node { json, name, shown, range });
+        nodes.push(Node { json, name, shown, range, is_in_container });
     }
     nodes
 }
@@ -132,7 +139,7 @@ fn value_in_line<'l>(line: &'l str, name: &str, ty: &str, range: &str) -> Option
 }
 
 fn check_table(rows: &[Value], nodes: &[Node<'_>], message: &Value) {
-    let mut nodes = nodes.iter();
+    let mut nodes = nodes.iter().filter(|node| !node.is_in_container);
     for row in rows {
         let range = range(row);
         let is_same = |node: &Node<'_>| node.range == range && node.json["type"] == row["type"];

@@ -231,6 +231,8 @@ struct Editor<'e, 'r, 'm> {
     buffers: Vec<Buffer>,
     /// The compressed bytes that come next.
     compressed: Span,
+    /// The latest compressed bytes whose container has a fault.
+    faulty_container: Option<Span>,
     /// Start and header of the batches that are being decoded.
     batches: Vec<(u32, Option<BatchInfo>)>,
     /// Number of enclosing payloads, and the length of the record's key or value that is one.
@@ -260,6 +262,7 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
             is_learning,
             buffers: Vec::new(),
             compressed: Span { buffer: 0, start: 0, len: 0 },
+            faulty_container: None,
             batches: Vec::new(),
             payloads: 0,
             record_payload: None,
@@ -382,6 +385,10 @@ impl<'e, 'r, 'm> Editor<'e, 'r, 'm> {
         let offset = self.frame_offset(buffer.source.start);
         if self.end.is_some_and(|end| end <= offset) {
             return;
+        }
+        // Compressing the data again would correct the sender's mistake without a trace.
+        if self.faulty_container == Some(buffer.source) {
+            return self.end_at(offset);
         }
         let below = self.buffers.last().map(|buffer| &*buffer.bytes).unwrap_or_default();
         let original = below.get(start as usize..buffer.source.end() as usize).unwrap_or_default();
@@ -524,6 +531,10 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
         }
     }
 
+    fn ignored_in_container(&mut self, span: Span) {
+        self.part(Part::Trailing(&[]), span);
+    }
+
     fn inflated(&mut self, bytes: &[u8]) {
         self.buffers.push(Buffer { bytes: bytes.to_vec(), source: self.compressed, is_changed: false });
     }
@@ -540,13 +551,17 @@ impl<'m> Visitor<'m> for Editor<'_, '_, 'm> {
                 | FaultKind::Null
                 | FaultKind::OffsetDelta { .. }
                 | FaultKind::DuplicateField { .. }
+                | FaultKind::Container { .. }
         );
         if self.is_learning {
             return;
         }
-        if let FaultKind::Inflate { .. } = fault.kind {
-            // The rest could contain anything.
-            self.end_at(self.frame_offset(fault.span.start));
+        if let FaultKind::Container { .. } = fault.kind {
+            self.faulty_container = Some(self.compressed);
+        }
+        if let FaultKind::Inflate { .. } | FaultKind::Container { is_complete: false, .. } = fault.kind {
+            // The compressed data could contain anything.
+            self.end_at(self.frame_offset(self.compressed.start));
         } else if is_misaligned
             && (self.level() == Level::All || self.level() == Level::Records && self.may_have_records)
         {
