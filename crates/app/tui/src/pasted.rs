@@ -248,7 +248,7 @@ impl<'a, 'p> Collector<'a, 'p> {
             let mut tree = Tree::with_options(self.decoding.impatient()).with_cancel(Arc::clone(self.cancelled));
             item.dissect(&mut tree);
             let fault = tree.faults().iter().find(|fault| !fault.kind.is_limit())?;
-            if matches!(fault.kind, FaultKind::Truncated { .. }) {
+            if matches!(fault.kind, FaultKind::Truncated { .. } | FaultKind::NotPrinted { .. }) {
                 return Some(Flaw::Truncated);
             }
             (fault.span, format!("fault: {}", fault.text()))

@@ -45,7 +45,7 @@ mod walk;
 pub use context::{DecodeContext, ShortName, short_name};
 pub use decode::{dissect, dissect_payload, dissect_records, dissect_value, leading_ints};
 pub use decoders::{DecoderError, Decoders};
-pub use fault::{Fault, FaultKind, FaultSummary, ValueFault};
+pub use fault::{Excerpt, Fault, FaultKind, FaultSummary, ValueFault};
 pub(crate) use fit::has_unsupported_version;
 pub use fit::{
     DecodeBudget, LayoutMatch, ResponseLayouts, UNSUPPORTED_VERSION, VALUES_PER_BYTE, check_frame, fit_request,

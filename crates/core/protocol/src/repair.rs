@@ -4,7 +4,7 @@
 //! reads the message as such an encoder would have written it, and adds up the `cost` of the values that it finds.
 //! `naming` and `wording` describe the cheapest, and `choice` decides which of them to believe. `reception` compares them
 //! with what the parser of `kafka` reads. Batches have checks of their own. `budget` limits the searches of a run, and
-//! `sealed` keeps secrets out of them.
+//! `sealed` keeps secrets out of them. `torn` comes first: it finds a request that begins inside the message.
 
 mod budget;
 mod choice;
@@ -21,6 +21,7 @@ mod search;
 mod targets;
 #[cfg(test)]
 mod tests;
+mod torn;
 mod walk;
 mod wording;
 
@@ -42,6 +43,7 @@ use self::reception::Received;
 pub use self::reception::Reception;
 pub use self::sealed::misplaced_token;
 use self::targets::{in_message, in_payload};
+pub use self::torn::Tear;
 use self::walk::Target;
 use crate::dissect::{
     DecodeOptions, Fault, FaultKind, Marks, MessageLayout, NullVisitor, Span, Tree, Verdict, Visitor, dissect,
@@ -209,6 +211,9 @@ impl Repairer {
         layout: &MessageLayout<'p>,
         frame: &[u8],
     ) -> Option<Diagnosis> {
+        if let Some(diagnosis) = torn::diagnose(options, layout, frame) {
+            return Some(diagnosis);
+        }
         let Inspection { verdict, problem, withheld, records, body_start, .. } =
             Inspection::new(options, layout, frame);
         let problem = problem?;
@@ -272,6 +277,7 @@ impl Repairer {
             has_withheld: !withheld.is_empty(),
             reception: found.reception.clone(),
             is_sure,
+            is_torn: false,
             is_searched,
             is_over_budget,
             withheld,

@@ -15,16 +15,19 @@ mod requests;
 mod value;
 
 use std::io;
+use std::ops::Range;
 
 use kafkascope_base::units::plural;
 use kafkascope_paste::dumps::{Conversations, DumpedMessage, conversations};
-use kafkascope_paste::explain::{CutFrame, Explained, Finding, Frames, Hint, HintError, explain, explain_response};
+use kafkascope_paste::explain::{
+    CompletedBatch, CutFrame, Explained, Finding, Frames, Hint, HintError, RECORD_BATCH, explain, explain_response,
+};
 use kafkascope_paste::notation::{
     self, PasteError, PasteFormat, PastedBytes, PastedLog, Skipped, Traffic, read_log, read_traffic,
 };
 use kafkascope_pipeline::MessageInput;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, NodeKind, ResponseLayouts, Scope, TopicNames, Tree, dissect_records,
+    DecodeOptions, Excerpt, NodeKind, ResponseLayouts, Scope, TopicNames, Tree, dissect_records,
 };
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::log_messages;
@@ -91,6 +94,9 @@ pub enum FindError {
     Hint(#[from] HintError),
     #[error("this is a capture file; to read it: kafkascope show FILE")]
     Capture,
+    /// The input is text of a tool that has no bytes. Says how to get them.
+    #[error("{0}")]
+    NoBytes(&'static str),
     /// A dump of packets has no messages, for the given reasons.
     #[error("no Kafka messages found: {0}")]
     NoMessages(String),
@@ -157,6 +163,8 @@ struct Dump<'a> {
     /// Notation and size.
     description: String,
     bytes: &'a [u8],
+    /// Number of further bytes that weren't printed. `None` if it is unknown.
+    missing: Option<usize>,
 }
 
 /// Consecutive messages of a dump that have the same hint.
@@ -235,6 +243,14 @@ impl<'a, 'p> Finder<'a, 'p> {
                 _ => {}
             }
         }
+        let is_bad_dump = matches!(log, Err(PasteError::Syntax { what: "dump", .. }));
+        if !has_messages
+            && !is_bad_dump
+            && errors.is_empty()
+            && let Some(advice) = notation::missing_bytes(&input)
+        {
+            return Err(FindError::NoBytes(advice));
+        }
         let log = match log {
             Ok(log) if errors.is_empty() || log.has_messages() => log,
             Err(error) if errors.is_empty() => return Err(error.into()),
@@ -274,8 +290,11 @@ impl<'a, 'p> Finder<'a, 'p> {
         }
         self.note(notes.join("; "))?;
         if messages.is_empty() {
-            let dumps =
-                pieces.iter().map(|bytes| Dump { description: format!("TCP data of length {}", bytes.len()), bytes });
+            let dumps = pieces.iter().map(|bytes| Dump {
+                description: format!("TCP data of length {}", bytes.len()),
+                bytes,
+                missing: Some(0),
+            });
             return self.read_dumps(&dumps.collect::<Vec<_>>(), &self.hints.hint);
         }
         let is_only_message = messages.len() == 1;
@@ -295,6 +314,7 @@ impl<'a, 'p> Finder<'a, 'p> {
                 bytes: frame,
                 remarks,
                 diagnosed,
+                excerpt: None,
             })))?;
         }
         self.check_rules(&topics)
@@ -334,6 +354,18 @@ impl<'a, 'p> Finder<'a, 'p> {
         if matches!(hint, Hint::Payload(name, _) if name == origin.part.name()) {
             return if origin.decodes(segment.bytes, self.decoding) { self.add_value(segment) } else { Ok(()) };
         }
+        let is_whole_dump = segment.bytes.len() == segment.dump.bytes.len();
+        let may_be_batch = match hint {
+            Hint::None => segment.paired.is_none(),
+            _ => matches!(hint, Hint::Payload(name, None) if name == RECORD_BATCH),
+        };
+        if may_be_batch
+            && is_whole_dump
+            && segment.bytes.len() <= MAX_SEARCHED
+            && let Some(batch) = CompletedBatch::find(segment.bytes)
+        {
+            return self.add_completed(segment, &batch);
+        }
         let (response, others) = if let Some(Paired { call, has_size }) = segment.paired {
             (Some(explain_response(catalog, segment.bytes, call, has_size)), None)
         } else {
@@ -341,9 +373,11 @@ impl<'a, 'p> Finder<'a, 'p> {
             (None, Some(messages.showing_secrets(self.decoding.show_secrets)))
         };
         let mut findings = response.into_iter().chain(others.into_iter().flatten()).peekable();
-        // A guess is less likely than a value that the user has schemas for.
-        let is_open = |explained: &Explained<'_>| explained.guessed || matches!(explained.finding, Finding::Unknown);
-        let is_whole_dump = segment.bytes.len() == segment.dump.bytes.len();
+        // A guess is less likely than a value that the user has schemas for, but the header of a request isn't.
+        let is_open = |explained: &Explained<'_>| {
+            let is_guess = explained.guessed && !explained.has_sound_header(catalog, segment.bytes);
+            is_guess || matches!(explained.finding, Finding::Unknown)
+        };
         let may_be_value = *hint == Hint::None && is_whole_dump && findings.peek().is_none_or(is_open);
         if may_be_value && origin.decodes(segment.bytes, self.decoding) {
             return self.add_value(segment);
@@ -375,6 +409,16 @@ impl<'a, 'p> Finder<'a, 'p> {
         dissect_records(bytes, &mut tree);
         let has_batch = tree.nodes().iter().any(|node| matches!(node.kind, NodeKind::Scope(Scope::Batch(..))));
         has_batch && tree.faults().iter().all(|fault| fault.kind.is_limit())
+    }
+
+    /// Adds batches whose start had to be made up.
+    fn add_completed(&mut self, segment: &Segment<'_>, batch: &CompletedBatch) -> Result<(), FindError> {
+        // The tree can't tell made-up values from others, so this is said even with `-q`.
+        (self.receive)(Found::Limit(format!("{}{}", segment.name, batch.remark())))?;
+        let reason = "its checksum is right if its start is added".to_owned();
+        let batches =
+            Explained { guessed: true, reason, ..Explained::whole(&batch.bytes, Finding::Records, Vec::new()) };
+        self.add_identified(&Segment { bytes: &batch.bytes, ..*segment }, batches, true)
     }
 
     fn add_identified(
@@ -417,6 +461,7 @@ impl<'a, 'p> Finder<'a, 'p> {
             content: Content::Identified(explained),
             bytes: bytes.to_vec(),
             diagnosed,
+            excerpt: segment.dump.excerpt(start..end),
         })))?)
     }
 
@@ -431,6 +476,7 @@ impl<'a, 'p> Finder<'a, 'p> {
             content: Content::Value(self.hints.origin.clone()),
             bytes: segment.bytes.to_vec(),
             diagnosed: None,
+            excerpt: None,
         })))?)
     }
 
@@ -460,7 +506,15 @@ impl<'a> Dump<'a> {
         };
         let description =
             format!("read as {}: {size} byte{}{missing}", pasted.format, if size == 1 { "" } else { "s" });
-        Self { description, bytes: &pasted.bytes }
+        Self { description, bytes: &pasted.bytes, missing: pasted.missing }
+    }
+
+    /// `None` unless these bytes are the last ones, and further ones weren't printed.
+    fn excerpt(&self, range: Range<usize>) -> Option<Excerpt> {
+        if self.missing == Some(0) || range.end < self.bytes.len() {
+            return None;
+        }
+        Some(Excerpt { printed: range.len() as u32, omitted: self.missing.and_then(|count| u32::try_from(count).ok()) })
     }
 }
 

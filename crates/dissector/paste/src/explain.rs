@@ -2,8 +2,12 @@
 //!
 //! `readings` lists what the bytes may be, `score` decodes them once for each reading and weighs what it finds, and
 //! the best reading wins. If others are close, or if nothing but the structure supports it, the answer is a guess.
+//! A sound `header` comes before all guesses, and `bodies` without one compete with them.
 
+mod batch_start;
+mod bodies;
 mod frames;
+mod header;
 mod payload_hint;
 mod readings;
 mod reason;
@@ -20,9 +24,10 @@ use kafkascope_protocol::dissect::{
     payload_version,
 };
 use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
-use kafkascope_protocol::repair::{Kind, Mistake, Repairer};
+use kafkascope_protocol::repair::{Kind, Mistake, Repairer, Tear};
 use kafkascope_traffic::other_protocols::{self, OtherProtocol};
 
+pub use self::batch_start::CompletedBatch;
 use self::frames::request_head;
 pub use self::frames::{CutFrame, Frames};
 use self::payload_hint::hinted_plan;
@@ -151,7 +156,7 @@ pub enum HintError {
 const MAX_SEARCHES: u32 = 1000;
 
 /// Name for record batches.
-const RECORD_BATCH: &str = "record-batch";
+pub const RECORD_BATCH: &str = "record-batch";
 
 /// Identifies the messages in the input. Each one is processed when the iterator reaches it.
 pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) -> Result<Messages<'p, 'b>, HintError> {
@@ -227,14 +232,18 @@ impl<'p> Iterator for Messages<'p, '_> {
                 ..Explained::whole(rest, Finding::Unknown, vec![remark])
             });
         }
-        let mut explained = match self.frames.cut {
-            Some(cut) if start == self.frames.end => self.identify_cut(rest, cut),
+        let may_be_request = matches!(self.hint, Hint::None | Hint::Request);
+        let tear = if may_be_request { Tear::find(self.responses.catalog(), rest) } else { None };
+        let mut explained = match (tear, self.frames.cut) {
+            (Some(tear), _) => self.identify_torn(rest, &tear),
+            (None, Some(cut)) if start == self.frames.end => self.identify_cut(rest, cut),
             _ => {
                 let message = self.leading_frame(rest).unwrap_or(rest);
                 identify(&self.responses, message, self.hint, &framings(message), self.show_secrets)
             }
         };
-        self.searches -= u32::from(*self.hint == Hint::None && (explained.guessed || explained.is_unknown()));
+        let was_searched = *self.hint == Hint::None && (explained.guessed || explained.is_unknown());
+        self.searches = self.searches.saturating_sub(was_searched.into());
         explained.start += start;
         explained.end += start;
         self.at = explained.end;
@@ -260,6 +269,20 @@ impl<'p> Messages<'p, '_> {
         let frame = rest.get(..frame_length(rest)?)?;
         let has_content = frame.len() > 8 || request_head(self.responses.catalog(), rest).is_some();
         (self.at < self.frames.end && has_content).then_some(frame)
+    }
+
+    /// Identifies the start of a request that breaks off, and finds the frames after it.
+    fn identify_torn(&mut self, rest: &[u8], tear: &Tear) -> Explained<'p> {
+        let (torn, after) = rest.split_at_checked(tear.offset).unwrap_or((rest, &[]));
+        let frames = Frames::find(&self.responses, after, self.hint);
+        self.frames = Frames { end: self.at + torn.len() + frames.end, ..frames };
+        // Finding the frames is a pass over the rest, so it is limited like a guess.
+        self.searches -= 1;
+        let mut framings = framings(torn);
+        framings.retain(|framing| matches!(framing.form, Form::Truncated(_)));
+        let mut explained = identify(&self.responses, torn, &Hint::Request, &framings, self.show_secrets);
+        explained.remarks.insert(0, tear.text());
+        explained
     }
 
     /// Identifies the last frame. Those before it have shown that it starts with its size.
@@ -386,6 +409,15 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         _ => request_readings(catalog, bytes, framings),
     };
     let mut ranked = rank(catalog, bytes, known.iter().copied());
+    let mut has_sound_header = false;
+    if !matches!(hint, Hint::ResponseOf(..)) && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
+        if let Some(sound) = header::sound_request(catalog, bytes, framings) {
+            has_sound_header = true;
+            ranked.retain(|(reading, _)| (reading.form, reading.start) == (sound.form, sound.start));
+        } else if let Some(reading) = header::with_lost_byte(catalog, bytes) {
+            return with_lost_byte(catalog, bytes, hint, reading);
+        }
+    }
     prefer_asked_version(catalog, bytes, hint, &mut ranked);
     let stated = stated(catalog, bytes, hint, &known, &ranked);
     let diagnosis = stated.and_then(|(reading, layout)| {
@@ -397,10 +429,16 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         && bytes.get(4..).and_then(RequestHead::read).is_some_and(|head| is_named(&head) || is_anonymous(&head));
     if *hint == Hint::None && !(is_request && is_sure) && !ranked.first().is_some_and(|best| is_certain(catalog, best))
     {
-        if let Some(explained) = other_data(layouts, bytes) {
-            return explained;
+        let is_request = is_request || has_sound_header;
+        if let Some(other) = other_data(layouts, bytes) {
+            // A body may start with -1 or zeros, which also pass for a pattern in memory or for a batch.
+            let body = if other.is_unknown() { bodies::explain(catalog, bytes, &[]) } else { None };
+            return body.filter(|body| !body.is_unknown()).unwrap_or(other);
         }
         let guesses = search(layouts, bytes, framings, known);
+        if !is_request && let Some(body) = bodies::explain(catalog, bytes, &guesses) {
+            return body;
+        }
         // A size and a header say more than a guess, unless that explains every byte, and has a name.
         if !is_request || guesses.first().is_some_and(|(_, score)| score.is_exact && score.names > 0) {
             ranked = guesses;
@@ -443,6 +481,14 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         ranked = rank(catalog, bytes, [stated]);
     }
     Explained { stated: Some(layout), ..conclude(catalog, bytes, hint, &ranked) }
+}
+
+/// Explains a request that has lost a byte of its header. All values after that byte are misread.
+fn with_lost_byte<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, reading: Reading<'p>) -> Explained<'p> {
+    const REMARK: &str = "a byte of the header is missing: with one more zero there, the request fits exactly";
+    let mut explained = conclude(catalog, bytes, hint, &rank(catalog, bytes, [reading]));
+    explained.remarks = vec![REMARK.to_owned()];
+    Explained { guessed: true, ..explained }
 }
 
 /// The reading that the header or the hint calls for, if the bytes contradict it. One that just ends early doesn't.

@@ -18,6 +18,8 @@
 //!    - decimal if one has a minus sign or three digits;
 //!    - hex if all have two digits and one starts with 0 (`[00 00 10]`);
 //!    - otherwise decimal (`[0, 0, 0, 15]`).
+//!
+//!    If the array has several lines, words may follow the numbers of each.
 //! 5. **String with escapes**: quoted text with a backslash, or a backslash outside quotes. `\0` to `\377` are octal,
 //!    as in C, Go, Java and Python, but `\0` is a single zero if the string looks like one from Rust; `\u00XX` is a
 //!    single byte. Quoted text without a backslash is parsed as base64 or
@@ -31,6 +33,7 @@
 //! [`read_log`] also finds several dumps in a text, and joins the pieces in source code. [`read_traffic`] reads dumps of
 //! packets and streams, which say more than their bytes. Both say what they have [`Skipped`].
 
+mod annotations;
 mod array;
 mod base64;
 mod bytea;
@@ -47,6 +50,7 @@ mod skipped;
 mod strace;
 mod streams;
 mod text;
+mod tools;
 mod traffic;
 
 #[cfg(test)]
@@ -60,6 +64,7 @@ pub use log::{PastedLog, parse_log, read_log};
 pub use skipped::Skipped;
 pub use streams::{Stream, Streams, Transfer};
 pub use text::decode;
+pub use tools::missing_bytes;
 pub use traffic::{Traffic, parse_traffic, read_traffic};
 
 /// Parsed bytes and the format they were in.
@@ -193,7 +198,7 @@ fn parse_text(text: &str) -> Result<Part, PasteError> {
     if let Some(values) = bytea::parse(text) {
         return Part::join(&values?).ok_or(PasteError::Empty);
     }
-    if let Some(array) = array::parse(text) {
+    if let Some(array) = array::parse(annotations::blank(text).as_deref().unwrap_or(text)) {
         return array;
     }
     let quoted = match escapes::find(text) {
@@ -206,6 +211,11 @@ fn parse_text(text: &str) -> Result<Part, PasteError> {
         && let Some(list) = array::parse_bare(text)
     {
         return list;
+    }
+    if let Some(start) = text::before_ellipsis(text::slice(text, range.clone()))
+        && base64::looks_like(text, range.start..range.start + start.len())
+    {
+        return base64::parse_start(text, range.start..range.start + start.len());
     }
     if base64::looks_like(text, range.clone()) {
         return base64::parse(text, range);

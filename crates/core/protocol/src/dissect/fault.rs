@@ -165,6 +165,20 @@ pub enum FaultKind {
     },
     /// Bytes follow the last field, and they hold data or the values before them look shifted.
     Surplus,
+    /// Pasted bytes end here, because the program that printed them left out the rest.
+    NotPrinted {
+        /// Number of bytes that the size or the field still needs.
+        missing: u32,
+    },
+}
+
+/// Pasted bytes whose end was left out by the program that printed them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Excerpt {
+    /// Number of bytes that are there.
+    pub printed: u32,
+    /// Number of bytes that were left out, if the program says so.
+    pub omitted: Option<u32>,
 }
 
 /// Summary of a message's faults, for counting.
@@ -202,6 +216,26 @@ impl Fault {
         self.kind == FaultKind::Wire(WireErrorKind::Other) && self.ty == Self::SEALED
     }
 
+    /// Blames the end of a paste instead of the sender, if the bytes that weren't printed would have avoided the fault.
+    pub fn excuse(&mut self, Excerpt { printed, omitted }: Excerpt) {
+        let is_at_end = self.span.buffer == 0 && self.span.end() == printed;
+        let missing = match self.kind {
+            FaultKind::FrameSize { size, available } => i64::from(size) - i64::from(available),
+            FaultKind::Wire(WireErrorKind::UnexpectedEnd { needed, available }) if is_at_end => {
+                i64::from(needed) - i64::from(available)
+            }
+            FaultKind::Wire(WireErrorKind::LengthTooLarge { length, available }) if is_at_end => {
+                length - i64::from(available)
+            }
+            _ => return,
+        };
+        if let Ok(missing @ 1..) = u32::try_from(missing)
+            && omitted.is_none_or(|omitted| missing <= omitted)
+        {
+            self.kind = FaultKind::NotPrinted { missing };
+        }
+    }
+
     /// A clause that says what is wrong, and where. Safe to print.
     pub fn text(&self) -> String {
         let field = escaped(if self.path.is_empty() { &self.name } else { &self.path });
@@ -229,7 +263,7 @@ impl Fault {
             FaultKind::Surplus => "no more bytes".to_owned(),
             FaultKind::TagSize { size, .. } => format!("a value of {}", count(size.into(), "byte")),
             FaultKind::FrameSize { size, .. } => format!("{} after the size", count(size.into(), "byte")),
-            FaultKind::Truncated { missing } => count(missing.into(), "more byte"),
+            FaultKind::Truncated { missing } | FaultKind::NotPrinted { missing } => count(missing.into(), "more byte"),
             FaultKind::TooDeep => "fewer nested structs".to_owned(),
             FaultKind::Value(fault) => fault.expected_and_found().0,
             FaultKind::Crc { computed } => format!("checksum {computed}"),
@@ -289,6 +323,7 @@ impl Fault {
             FaultKind::TagSize { used, .. } => count(used.into(), "byte"),
             FaultKind::FrameSize { available, .. } => available.to_string(),
             FaultKind::Truncated { .. } => "a gap in the capture".to_owned(),
+            FaultKind::NotPrinted { .. } => "the end of the paste".to_owned(),
             FaultKind::TooDeep
             | FaultKind::ItemLimit { .. }
             | FaultKind::ValueLimit
@@ -340,6 +375,7 @@ impl Fault {
             FaultKind::TagSize { .. } => "the size is wrong, or the sender has a different schema for the tagged field",
             FaultKind::FrameSize { .. } => "the size is wrong, or bytes were lost or added in transit",
             FaultKind::Truncated { .. } => "the capture dropped packets or truncated them to its snap length",
+            FaultKind::NotPrinted { .. } => "the rest was not printed",
             FaultKind::TooDeep => "the schema is recursive, or a compressed message set contains another one",
             FaultKind::Crc { .. } => {
                 "the batch was modified after it was written, or the sender computed the checksum incorrectly"

@@ -304,6 +304,17 @@ impl<'p> Tree<'p> {
         self.records.get(position).map(|record| record.offset)
     }
 
+    /// Says that the decoded bytes are only the start of what was sent, so that their end is no mistake.
+    pub fn excuse_faults(&mut self, excerpt: super::Excerpt) {
+        if self.verdict.is_malformed() {
+            self.verdict = Verdict::Sound;
+            for fault in &mut self.faults {
+                fault.excuse(excerpt);
+                self.verdict.add_fault(fault);
+            }
+        }
+    }
+
     /// All faults in wire order.
     pub fn faults(&self) -> &[Fault] {
         &self.faults

@@ -29,7 +29,7 @@ impl Verdict {
     /// What one fault says about its message.
     pub fn of_fault(fault: &Fault) -> Self {
         match fault.kind {
-            FaultKind::Truncated { .. } => Self::Incomplete,
+            FaultKind::Truncated { .. } | FaultKind::NotPrinted { .. } => Self::Incomplete,
             kind if kind.is_mistake() => Self::Malformed(fault.span),
             _ => Self::Sound,
         }
@@ -74,7 +74,7 @@ impl FaultKind {
     /// Whether a fault of this kind makes its message malformed. Gaps are due to the capture, limits are our own, and
     /// Kafka doesn't look into the keys and values of records.
     pub fn is_mistake(self) -> bool {
-        !matches!(self, Self::Truncated { .. } | Self::Value(_)) && !self.is_limit()
+        !matches!(self, Self::Truncated { .. } | Self::NotPrinted { .. } | Self::Value(_)) && !self.is_limit()
     }
 }
 

@@ -110,6 +110,8 @@ pub(super) enum Deviation {
     Rest,
     /// A nullable struct without the byte that says whether it is there.
     NoPresence,
+    /// That byte before a struct that isn't nullable.
+    SurplusPresence,
     NoTags,
     /// The sizes of tagged fields are written like compact lengths.
     TagSizes,
@@ -157,6 +159,7 @@ impl Place {
             }
             Shape::Sized { content, is_compact } => self.lengths(content, is_compact, &mut add),
             Shape::Struct if self.is_nullable => add(Deviation::NoPresence, 7),
+            Shape::Struct => add(Deviation::SurplusPresence, if self.is_element { 9 } else { 7 }),
             Shape::End { has_tags: true } => {
                 add(Deviation::NoTags, if self.in_header { 4 } else { 5 });
                 add(Deviation::Written(Form::COMPACT), 9);

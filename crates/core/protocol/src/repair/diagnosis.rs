@@ -29,6 +29,8 @@ pub struct Diagnosis {
     pub reception: Option<Reception>,
     /// There is one repair, and nothing else is nearly as likely.
     pub(super) is_sure: bool,
+    /// Another request begins inside this one, where `symptom` says.
+    pub(super) is_torn: bool,
     /// All small changes to the message were tried.
     pub(super) is_searched: bool,
     /// None were tried, because the run has had too many such messages.
@@ -45,9 +47,17 @@ impl Diagnosis {
         if self.is_sure { self.repairs.first() } else { None }
     }
 
-    /// The bytes that the sure repair changes first.
+    /// The bytes that the sure repair changes first, or the start of the request inside a torn one.
     pub fn sure_place(&self) -> Option<Span> {
+        if self.is_torn {
+            return Some(self.symptom.span);
+        }
         Some(self.sure_repair()?.mistakes.first()?.span)
+    }
+
+    /// Whether the request breaks off, and another one begins inside it.
+    pub fn is_torn(&self) -> bool {
+        self.is_torn
     }
 
     /// The mistake if it is sure, or else the place of the fault.
@@ -145,6 +155,8 @@ impl Diagnosis {
         };
         if let Some(repair) = self.sure_repair() {
             add("mistake", &repair.text(), Some(repair));
+        } else if self.is_torn {
+            add("mistake", &self.symptom.text, None);
         } else if self.is_searched || !self.repairs.is_empty() {
             add("fault", &self.symptom.text, None);
             for repair in &self.repairs {
@@ -163,6 +175,9 @@ impl Diagnosis {
         let what = if self.region == Region::Message { "the message" } else { "that part" };
         if self.sure_repair().is_some() {
             return Some(format!("With that corrected, {what} fits exactly."));
+        }
+        if self.is_torn {
+            return Some("A client that gives up on a write must close the connection.".to_owned());
         }
         if self.is_over_budget {
             let text = "There are too many such messages, so this one wasn't searched for a repair; use show -m.";

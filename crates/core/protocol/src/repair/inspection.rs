@@ -44,9 +44,19 @@ pub(super) struct Inspection<'p> {
 }
 
 impl<'p> Inspection<'p> {
+    /// Passes over the batches of ordinary topics.
     pub(super) fn new(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
+        Self::decode(DecodeOptions { internal_only: true, ..options }, layout, frame)
+    }
+
+    /// Also finds the faults in all batches.
+    pub(super) fn with_records(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
+        Self::decode(DecodeOptions { internal_only: false, ..options }, layout, frame)
+    }
+
+    fn decode(options: DecodeOptions<'p>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
         let mut inspection = Self {
-            options: DecodeOptions { internal_only: true, decoders: None, ..options },
+            options: DecodeOptions { decoders: None, ..options },
             verdict: Verdict::Sound,
             problem: None,
             withheld: Vec::new(),

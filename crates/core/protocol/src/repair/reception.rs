@@ -16,6 +16,8 @@ use crate::protocol::{ApiKey, Catalog, Field, Side, Type};
 const MAX_FIELDS: usize = 2;
 const MAX_CELLS: usize = 5;
 const MAX_TEXT: usize = 60;
+/// Follows the name of a field whose values can't be shown.
+const UNSHOWN_VALUE: &str = " as another value";
 
 /// How Apache Kafka's parser takes a malformed message. Brokers use it for requests, and Java's client for responses.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -197,7 +199,12 @@ impl Received<'_, '_> {
 
 fn sentence(clauses: &[String]) -> String {
     let (named, others) = clauses.split_at(clauses.len().min(MAX_FIELDS));
-    named.join(", and ") + if others.is_empty() { "" } else { ", among other differences" }
+    let without_values: Option<Vec<&str>> = named.iter().map(|clause| clause.strip_suffix(UNSHOWN_VALUE)).collect();
+    let differences = match without_values.as_deref() {
+        Some([first, second]) => format!("other values for {first} and {second}"),
+        _ => named.join(", and "),
+    };
+    differences + if others.is_empty() { "" } else { ", among other differences" }
 }
 
 /// The offsets up to which values may be shown, in the message and in its repaired copy.
@@ -276,7 +283,7 @@ impl Difference<'_> {
         match (self.read, self.meant) {
             ([], _) => format!("{name} as absent instead of {meant}"),
             (_, []) => format!("{name} as {read} from the bytes of other fields"),
-            _ if read == meant || is_hidden(self.read, shown.read) => format!("{name} as another value"),
+            _ if read == meant || is_hidden(self.read, shown.read) => format!("{name}{UNSHOWN_VALUE}"),
             _ => format!("{name} as {read} instead of {meant}"),
         }
     }

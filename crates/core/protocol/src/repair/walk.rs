@@ -16,6 +16,8 @@ use crate::wire::{self, Bytes};
 const MAX_SURPLUS: usize = 16;
 /// The cost of a tagged field in bits, besides that of its value.
 const TAGGED_FIELD_COST: u32 = 6;
+/// The byte before a nullable struct that isn't null.
+const PRESENT: u8 = 1;
 /// Examining this many bytes counts as one step.
 const BYTES_PER_STEP: usize = 16;
 
@@ -224,7 +226,11 @@ impl<'w, 'p> Walker<'w, 'p> {
     fn structure(&mut self, member: Member<'p>, here: Here) -> Option<()> {
         let Type::Struct(id) = member.ty() else { return None };
         if here.deviation == Some(Deviation::NoPresence) {
-            self.edit(here, self.at, None, |out| out.push(1));
+            self.edit(here, self.at, None, |out| out.push(PRESENT));
+        } else if here.deviation == Some(Deviation::SurplusPresence) {
+            let start = self.at;
+            self.take(1).filter(|marker| *marker == [PRESENT])?;
+            self.edit(here, start, None, |_| {});
         } else if here.place.is_nullable {
             let presence = self.read(Notation::Int(1))?;
             self.add(if presence.abs() == 1 { 1 } else { 8 });

@@ -36,6 +36,9 @@ pub(super) fn deviation(deviation: Deviation, edit: &Edit, path: &str, is_shown:
         (Deviation::NoPresence, _) => {
             (Kind::MissingField, format!("{name} lacks the byte that says whether a nullable struct is present"))
         }
+        (Deviation::SurplusPresence, _) => {
+            (Kind::SurplusField, format!("there is a surplus marker byte before {name}, which isn't a nullable struct"))
+        }
         (Deviation::Number(notation), Shape::Number(own)) => {
             let kind = if notation == Notation::Uvarint { Kind::Varint } else { Kind::Width };
             (kind, format!("{name} is {} instead of {}", noun(notation), noun(Notation::Int(own))))

@@ -147,7 +147,9 @@ impl<'p> ObservationReader<'p> {
     /// The second half of [`ObservationReader::read`], which fills an observation in place.
     pub(crate) fn complete(&mut self, message: &Message<'_, 'p>, names: &mut Names, observation: &mut Observation<'p>) {
         self.read_as_captured(message, names, observation);
-        if observation.is_suspect {
+        // Where a request breaks off and another one begins, only a checksum may be wrong, or the end missing.
+        let may_be_torn = observation.has_corrupt_batch || message.layout.marks.has(Marks::UNFINISHED);
+        if observation.is_suspect || may_be_torn && observation.is_request() {
             self.diagnose(message, names, observation);
         }
     }
@@ -159,6 +161,7 @@ impl<'p> ObservationReader<'p> {
         let Some(diagnosis) = self.repairer.diagnose(options, &message.layout, message.frame) else { return };
         // A size that is too high makes a complete message look incomplete.
         let is_certain = !observation.is_incomplete
+            || diagnosis.is_torn()
             || diagnosis.fault.as_ref().is_some_and(Fault::is_sealed) && !message.is_doubtful()
             || !diagnosis.repairs.is_empty() && !message.inferred && message.assumed_version.is_none();
         if let Some((layout, frame)) = diagnosis.trusted(&message.layout, message.frame) {

@@ -25,7 +25,15 @@ impl<'p> Content<'p> {
 impl<'p> Item<'p> {
     /// An item that has no place in any input.
     pub(crate) fn detached(content: Content<'p>, bytes: Vec<u8>) -> Self {
-        Self { bytes, content, prefix: String::new(), heading: String::new(), remarks: Vec::new(), diagnosed: None }
+        Self {
+            bytes,
+            content,
+            prefix: String::new(),
+            heading: String::new(),
+            remarks: Vec::new(),
+            diagnosed: None,
+            excerpt: None,
+        }
     }
 
     /// Reads changed bytes as `content` says, unless the header of a request now names another API or version.

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use kafkascope_paste::explain::{Explained, Finding};
 use kafkascope_protocol::dissect::{
-    DecodeOptions, LayoutMatch, MessageLayout, Node, NodeKind, Part, TopicNames, Tree, dissect, dissect_payload,
-    dissect_records,
+    DecodeOptions, Excerpt, LayoutMatch, MessageLayout, Node, NodeKind, Part, TopicNames, Tree, dissect,
+    dissect_payload, dissect_records,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_protocol::repair::Diagnosis;
@@ -27,6 +27,8 @@ pub struct Item<'p> {
     /// What was guessed or is unusual.
     pub remarks: Vec<String>,
     pub(crate) diagnosed: Option<Diagnosed<'p>>,
+    /// Set if its end wasn't printed.
+    pub(crate) excerpt: Option<Excerpt>,
 }
 
 /// What the bytes of an item are.
@@ -169,6 +171,9 @@ impl<'p> Item<'p> {
                 dissect_payload(plan, &self.bytes, tree);
             }
             _ => _ = dissect_records(&self.bytes, tree),
+        }
+        if let Some(excerpt) = self.excerpt {
+            tree.excuse_faults(excerpt);
         }
     }
 

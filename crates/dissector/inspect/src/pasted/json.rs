@@ -27,6 +27,16 @@ impl<'p> Item<'p> {
         line
     }
 
+    /// The faults as its tree has them, where an end that wasn't printed is no mistake.
+    fn excused(&self, mut faults: Vec<Fault>) -> Vec<Fault> {
+        if let Some(excerpt) = self.excerpt {
+            for fault in &mut faults {
+                fault.excuse(excerpt);
+            }
+        }
+        faults
+    }
+
     /// The faults in the version that the message should have. It is malformed even if it fits another one.
     fn faults_as_stated(&self, decoding: DecodeOptions<'p>) -> Vec<Fault> {
         let Some(diagnosed) = &self.diagnosed else { return Vec::new() };
@@ -49,7 +59,7 @@ fn identified<'p>(explained: &Explained<'p>, decoding: DecodeOptions<'p>, item: 
             } else {
                 write_unreadable(&mut line, item.diagnosis());
             }
-            write_faults(&mut line, &faults);
+            write_faults(&mut line, &item.excused(faults));
             write_candidates(&mut line, &explained.candidates);
             return line;
         }
@@ -73,7 +83,7 @@ fn identified<'p>(explained: &Explained<'p>, decoding: DecodeOptions<'p>, item: 
     if explained.guessed {
         line.extend_from_slice(b"\"guessed\":true,");
     }
-    write_faults(&mut line, &faults);
+    write_faults(&mut line, &item.excused(faults));
     write_candidates(&mut line, &explained.candidates);
     line
 }

@@ -45,8 +45,6 @@ impl Candidate {
 
 /// Describes a guess: "probably" if the evidence is strong and nothing else is likely, otherwise "could be".
 pub(super) fn guess(candidates: &[Candidate], hint: &Hint, is_ambiguous: bool, is_probable: bool) -> String {
-    let name = |candidate: &Candidate| format!("{} ({})", candidate.name, candidate.option);
-    let names = |candidates: &[Candidate]| candidates.iter().map(name).collect::<Vec<_>>().join(", ");
     match candidates {
         _ if is_ambiguous => format!("could be one of many responses, such as {}", names(candidates)),
         [best] => {
@@ -58,6 +56,19 @@ pub(super) fn guess(candidates: &[Candidate], hint: &Hint, is_ambiguous: bool, i
         [best, others @ .., last] => format!("could be {}, {} or {}", best.name, names(others), name(last)),
         [] => String::new(),
     }
+}
+
+/// Lists the bodies that bytes fit, if none of them is proved.
+pub(super) fn unproved_body(candidates: &[Candidate]) -> String {
+    format!("it could be a body without a header, such as {}", names(candidates))
+}
+
+fn name(candidate: &Candidate) -> String {
+    format!("{} ({})", candidate.name, candidate.option)
+}
+
+fn names(candidates: &[Candidate]) -> String {
+    candidates.iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
 /// Explains everything about the reading that the user may not expect.

@@ -5,8 +5,8 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use kafkascope_protocol::dissect::{
-    DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor, dissect,
-    dissect_payload, is_convincing,
+    BatchInfo, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor,
+    dissect, dissect_payload, is_convincing,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::wire::WireErrorKind;
@@ -34,6 +34,8 @@ pub(super) struct Score {
     pub(super) has_unknown_tags: bool,
     /// A string has control characters or isn't UTF-8, as when it has taken in other fields.
     pub(super) has_binary_text: bool,
+    /// The first records start with a batch whose checksum is right.
+    pub(super) has_checksum: bool,
     /// Hash of the names and positions of all values. Equal for versions that differ only in absent parts.
     pub(super) fields: u64,
 }
@@ -64,6 +66,7 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         is_cut: false,
         has_unknown_tags: false,
         has_binary_text: false,
+        has_checksum: None,
         fields: DefaultHasher::new(),
     };
     start.hash(&mut evidence.fields);
@@ -107,8 +110,14 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         is_odd,
         has_unknown_tags: evidence.has_unknown_tags,
         has_binary_text: evidence.has_binary_text,
+        has_checksum: evidence.has_checksum == Some(true),
         fields: evidence.fields.finish(),
     }
+}
+
+fn starts_with_sound_batch(records: &[u8]) -> bool {
+    let first = BatchInfo::batches(records).next().and_then(|(_, batch)| BatchInfo::read(batch));
+    first.is_some_and(|info| info.crc_valid)
 }
 
 struct Evidence<'b, 'p> {
@@ -127,6 +136,8 @@ struct Evidence<'b, 'p> {
     is_cut: bool,
     has_unknown_tags: bool,
     has_binary_text: bool,
+    /// `None` until there are records.
+    has_checksum: Option<bool>,
     fields: DefaultHasher,
 }
 
@@ -210,6 +221,10 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
             Value::String(Some(text)) if !text.is_empty() => self.text(text, span, false),
             Value::String(_) => 2,
             Value::Bytes(Some(bytes)) if !bytes.is_empty() => 4,
+            Value::Records(Some(records @ [_, ..])) => {
+                self.has_checksum.get_or_insert_with(|| starts_with_sound_batch(records));
+                0
+            }
             _ => 0,
         };
         self.add(bits);

@@ -317,6 +317,11 @@ fn is_like_number(word: &str, open: char) -> bool {
     is_typo || (!is_word && number(word).is_some())
 }
 
+/// Whether a word is a number that can't be taken for a word, as `add` can.
+pub(super) fn is_byte_literal(word: &str) -> bool {
+    (word.len() == 2 || !word.starts_with(char::is_alphabetic)) && number(word).is_some()
+}
+
 /// A number in the notation of the input.
 #[derive(Debug, Clone, Copy)]
 struct Number<'a> {

@@ -73,6 +73,15 @@ pub(super) fn after_words(text: &str) -> Option<Part> {
     looks_like(text, range.clone()).then(|| parse(text, range).ok())?
 }
 
+/// Decodes the start of base64, which may end anywhere.
+pub(super) fn parse_start(text: &str, range: Range<usize>) -> Result<Part, PasteError> {
+    const GROUP: usize = 4;
+    let digits = || slice(text, range.clone()).char_indices().filter(|(_, c)| !is_ignored(*c));
+    let incomplete = digits().nth(digits().count() / GROUP * GROUP);
+    let end = incomplete.map_or(range.end, |(at, _)| range.start + at);
+    Ok(Part { missing: None, ..parse(text, range.start..end)? })
+}
+
 /// Decodes a part of the text.
 pub(super) fn parse(text: &str, range: Range<usize>) -> Result<Part, PasteError> {
     let start = range.start;

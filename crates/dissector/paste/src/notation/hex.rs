@@ -6,12 +6,12 @@ use super::{
     Part, PasteError, PasteFormat,
     row::{is_ascii_column, is_log_line, log_prefix, margin, may_be_log_line},
     skipped::Source,
-    text::{Line, is_space, lines, slice, suffix, unexpected},
+    text::{Line, before_ellipsis, is_space, lines, slice, suffix, unexpected},
 };
 
 pub(super) const WHAT: &str = "hex";
 
-/// After this many bytes, a single digit at the end is not a typo.
+/// After this many bytes, a single digit at the end is not a typo, and dots are not those of a sentence.
 const MIN_CUT: usize = 12;
 
 /// Converts two hex digits to a byte. Invalid digits count as 0.
@@ -22,14 +22,15 @@ pub(super) fn byte(digits: [u8; 2]) -> u8 {
 
 /// Parses a part of the text as plain hex.
 pub(super) fn parse(text: &str, range: Range<usize>) -> Result<Part, PasteError> {
-    let mut hex = Hex { text, bytes: Vec::new(), source: Vec::new(), half: None, in_comment: false };
+    let mut hex = Hex { text, bytes: Vec::new(), source: Vec::new(), half: None, in_comment: false, ellipsis: None };
     for line in lines(text, range) {
         // Otherwise, each search for an ASCII column would pass over the space at the end.
         hex.line(Line { text: line.text.trim_end_matches(is_space), ..line })?;
     }
+    // Loggers cut long lines anywhere, and some mark that with dots.
+    let is_cut = hex.half.is_some() || hex.ellipsis == Some(hex.bytes.len());
     match hex.half {
-        // Loggers cut long lines anywhere.
-        Some(_) if hex.bytes.len() >= MIN_CUT => {
+        _ if is_cut && hex.bytes.len() >= MIN_CUT => {
             Ok(Part { bytes: hex.bytes, format: PasteFormat::Hex, missing: None, source: hex.source })
         }
         Some((_, end)) => Err(unexpected(text, WHAT, end, "a second hex digit")),
@@ -45,6 +46,8 @@ struct Hex<'a> {
     half: Option<(u8, usize)>,
     /// Inside `/* … */`.
     in_comment: bool,
+    /// The number of bytes before the last line end that has an ellipsis.
+    ellipsis: Option<usize>,
 }
 
 impl Hex<'_> {
@@ -86,6 +89,9 @@ impl Hex<'_> {
             }
             if gap > 0 {
                 at += gap;
+            } else if is_ellipsis(rest) && !slice(line.text, 0..at).ends_with('.') {
+                self.ellipsis = Some(self.bytes.len());
+                break;
             } else if rest.starts_with("/*") {
                 self.in_comment = true;
                 at += 2;
@@ -126,9 +132,10 @@ impl Hex<'_> {
         if let [digit] = odd {
             let is_blank = |text: &str| text.chars().all(is_space);
             let fills_line = || is_blank(suffix(bare, length)) && margin(line.text) >= at;
+            let is_last = || is_blank(suffix(self.text, end)) || is_ellipsis(suffix(self.text, end));
             match prefix {
                 2 if length == 1 => self.bytes.push(byte([b'0', *digit])),
-                0 if length > 2 && fills_line() || is_blank(suffix(self.text, end)) && self.bytes.len() >= MIN_CUT => {
+                0 if length > 2 && fills_line() || is_last() && self.bytes.len() >= MIN_CUT => {
                     self.half = Some((*digit, end));
                 }
                 _ => return Err(unexpected(self.text, WHAT, end, "a second hex digit")),
@@ -136,6 +143,10 @@ impl Hex<'_> {
         }
         Ok(prefix + length)
     }
+}
+
+fn is_ellipsis(text: &str) -> bool {
+    text.starts_with(['.', '…']) && before_ellipsis(text) == Some("")
 }
 
 fn is_separator(c: char) -> bool {

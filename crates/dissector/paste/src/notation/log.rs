@@ -4,7 +4,7 @@ use kafkascope_traffic::other_protocols::identify_protocol;
 
 use super::array::json_values;
 use super::escapes::starts_with_bytes;
-use super::frames::{is_chain, starts_with_size};
+use super::frames::{frame_length, is_chain, starts_with_size};
 use super::join::join_frames;
 use super::row::{Row, is_border, margin, may_be_log_line, may_hold_zeros};
 use super::skipped::{Skipped, Source, unread_data};
@@ -39,15 +39,42 @@ pub fn read_log(input: &[u8]) -> Result<(PastedLog, Option<Skipped>), PasteError
     let Some(text) = decode(input) else {
         return Ok((PastedLog { parts: vec![parse(input)?], skipped: None }, None));
     };
-    let log = match (find_dumps(&text), pieces::parse(&text).map(Log::of)) {
+    let mut log = match (find_dumps(&text), pieces::parse(&text).map(Log::of)) {
         (Ok(dumps), Some(code)) if code.is_better_than(&dumps) => code,
         (Err(_), Some(code)) => code,
         (Err(error), None) => return Err(pieces::unknown_join(&text).unwrap_or(error)),
         (Ok(dumps), _) => dumps,
     };
+    for part in &mut log.parts {
+        note_cut_string(&text, part);
+    }
     let skipped = Skipped::find(&text, log.source());
     let parts = log.parts.into_iter().map(Part::into_pasted).collect();
     Ok((PastedLog { parts, skipped: log.skipped }, skipped))
+}
+
+/// Notes that a string isn't complete, if an ellipsis follows its quote or is its end.
+fn note_cut_string(text: &str, part: &mut Part) {
+    const ELLIPSES: [&str; 2] = ["...", "…"];
+    let Some(source) = part.source.last() else { return };
+    if part.format != PasteFormat::Escapes || is_chain(&part.bytes) {
+        return;
+    }
+    let after = suffix(text, source.end).trim_start_matches(['"', '\'', ' ']);
+    // In Go, an ellipsis before a bracket passes the bytes of the string as arguments.
+    let follows_quote = |ellipsis: &&str| after.strip_prefix(*ellipsis).is_some_and(|rest| !rest.starts_with(')'));
+    if ELLIPSES.iter().any(follows_quote) {
+        part.missing = None;
+        return;
+    }
+    // Within the quotes, dots may be data. They aren't if the start of the string promises more.
+    let promises_more =
+        part.bytes.starts_with(&[0]) && frame_length(&part.bytes).is_some_and(|length| length > part.bytes.len());
+    let start = ELLIPSES.iter().find_map(|ellipsis| part.bytes.strip_suffix(ellipsis.as_bytes()));
+    if promises_more && let Some(start) = start.filter(|start| !start.ends_with(b".")) {
+        part.bytes.truncate(start.len());
+        part.missing = None;
+    }
 }
 
 /// A [`PastedLog`] whose parts know their text.

@@ -111,6 +111,12 @@ pub(super) fn suffix(text: &str, at: usize) -> &str {
     text.get(at..).unwrap_or_default()
 }
 
+/// The text before the ellipsis that it ends with.
+pub(super) fn before_ellipsis(text: &str) -> Option<&str> {
+    let text = text.trim_end_matches(is_space);
+    text.strip_suffix("...").or_else(|| text.strip_suffix('…')).filter(|start| !start.ends_with('.'))
+}
+
 /// Whether a character is space, including invisible ones that copying may add: no-break spaces, zero-width characters,
 /// byte order marks.
 pub(super) fn is_space(c: char) -> bool {
