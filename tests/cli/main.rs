@@ -34,6 +34,7 @@ mod encode;
 mod escapes;
 mod exchanges;
 mod explain;
+mod explain_damaged;
 mod explain_dumps;
 mod explain_partial;
 mod export_shapes;

@@ -186,7 +186,7 @@ fn names_mistakes_and_doubts() {
         // What a member without partitions is assigned.
         ("0000 00000000 ffffffff", "ConsumerProtocolAssignment v0"),
         // An InitProducerId response, which is also a valid Produce request.
-        ("00000016 00000005 00 00000000 0000 0000000000000000 0000 00", "--response-of"),
+        ("00000016 00000005 00 00000000 0000 0000000000000000 0000 00", "Response v"),
     ] {
         let answer = first(&catalog, &hex(bytes), &Hint::None);
         assert!(answer.guessed && answer.remarks.concat().contains(remark), "{:?}", answer.remarks);

@@ -411,12 +411,17 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
     let mut ranked = rank(catalog, bytes, known.iter().copied());
     let mut has_sound_header = false;
     if !matches!(hint, Hint::ResponseOf(..)) && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
+        if let Some(reading) = header::with_lost_byte(catalog, bytes) {
+            return with_lost_byte(catalog, bytes, hint, reading);
+        }
         if let Some(sound) = header::sound_request(catalog, bytes, framings) {
             has_sound_header = true;
             ranked.retain(|(reading, _)| (reading.form, reading.start) == (sound.form, sound.start));
-        } else if let Some(reading) = header::with_lost_byte(catalog, bytes) {
-            return with_lost_byte(catalog, bytes, hint, reading);
         }
+    }
+    // A size that matches is no correlation id, unless the message is flawless without it.
+    if ranked.iter().any(|(reading, _)| reading.form == Form::Complete) {
+        ranked.retain(|(reading, score)| reading.form != Form::Unsized || score.is_sound);
     }
     prefer_asked_version(catalog, bytes, hint, &mut ranked);
     let stated = stated(catalog, bytes, hint, &known, &ranked);
@@ -542,6 +547,7 @@ fn search<'p>(
         ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
     }
     ranked.retain(|best| has_evidence(bytes, best));
+    prefer_response_to_empty_produce(&mut ranked);
     if ranked.iter().any(is_whole) {
         // The size and the end of a message match, so nothing is missing.
         ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
@@ -550,6 +556,25 @@ fn search<'p>(
         ranked.retain(|(reading, score)| score.is_exact || reading.is_request());
     }
     ranked
+}
+
+/// Puts the best response that fits exactly before a Produce request that has no records to show for itself.
+fn prefer_response_to_empty_produce(ranked: &mut [Ranked<'_>]) {
+    let is_response = |(reading, score): &Ranked<'_>| {
+        reading.has_header() && !reading.is_request() && score.is_exact && !score.is_odd
+    };
+    let Some(response) = ranked.iter().find(|ranked| is_response(ranked)).map(|(_, score)| score.bits) else { return };
+    for (_, score) in ranked.iter_mut().filter(|ranked| is_empty_produce(ranked)) {
+        score.bits = score.bits.min(response - 1);
+    }
+    ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
+}
+
+/// Whether a reading is a Produce request without a batch, and with at most one name. Many responses fit that exactly,
+/// because a small correlation id reads as API key 0 and a version.
+fn is_empty_produce((reading, score): &Ranked<'_>) -> bool {
+    let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
+    is_produce && !score.has_checksum && score.names <= 1
 }
 
 /// Whether something speaks for a reading. That nothing contradicts it isn't enough: any bytes are valid numbers.
@@ -596,12 +621,12 @@ fn is_doubtful_produce((reading, score): &Ranked<'_>) -> bool {
 }
 
 /// Whether a request identifies itself: its header is valid and its body matches all bytes.
-fn is_certain(catalog: &Catalog, (reading, score): &Ranked<'_>) -> bool {
+fn is_certain(catalog: &Catalog, best @ (reading, score): &Ranked<'_>) -> bool {
     let Finding::Message { key, version, fit } = reading.finding else { return false };
     let is_known = catalog.api_plan(key, Side::Request, version).is_some();
     let is_newer = !is_known && fit.assumed_version.is_some() && reading.form == Form::Complete;
     // The correlation id of a response reads as API key 0 and a version.
-    let may_be_response = key == ApiKey::PRODUCE && (is_newer || score.names == 0);
+    let may_be_response = key == ApiKey::PRODUCE && (is_newer || score.names == 0) || is_empty_produce(best);
     score.is_exact
         && !may_be_response
         && fit.layout.body.is_some()

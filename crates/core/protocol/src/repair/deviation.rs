@@ -247,6 +247,8 @@ pub(super) enum Reach {
     Site(usize),
     /// At all places of the body with this shape.
     Shape(Shape),
+    /// At all array elements with this shape, or at the ends of all structs but the body.
+    Nested(Shape),
     /// At all lengths of the body.
     Lengths,
 }
@@ -264,6 +266,8 @@ impl Habit {
             Reach::Once(own) => own == number,
             Reach::Site(own) => own == site,
             Reach::Shape(shape) => shape == place.shape && !place.in_header,
+            Reach::Nested(shape @ Shape::End { .. }) => shape == place.shape && !place.is_top,
+            Reach::Nested(shape) => shape == place.shape && place.is_element,
             Reach::Lengths => matches!(place.shape, Shape::Sized { .. }) && !place.in_header,
         }
     }

@@ -93,6 +93,10 @@ impl<'b, 'p> Search<'_, 'b, 'p> {
                     (Deviation::Swapped | Deviation::Written(_) | Deviation::Null, Shape::Sized { .. }) => {
                         &[Reach::Shape(step.place.shape), Reach::Lengths]
                     }
+                    (Deviation::NoTags | Deviation::SurplusTags, Shape::End { .. }) if !step.place.is_top => {
+                        &[Reach::Shape(step.place.shape), Reach::Nested(step.place.shape)]
+                    }
+                    (Deviation::SurplusTags, _) if step.place.is_element => &[Reach::Nested(step.place.shape)],
                     (Deviation::FixedNull(_) | Deviation::Characters, _)
                     | (
                         Deviation::NoTags | Deviation::NoTagSizes | Deviation::Written(_) | Deviation::SurplusTags,

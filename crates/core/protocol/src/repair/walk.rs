@@ -303,7 +303,7 @@ impl<'w, 'p> Walker<'w, 'p> {
         }
         Some(match (here.deviation, length) {
             (Some(Deviation::Count(count)), _) => Length::Of(count.into()),
-            (Some(Deviation::Null), None) => Length::Of(0),
+            (Some(Deviation::Null), None) if !here.place.is_nullable => Length::Of(0),
             (_, None) => Length::Null,
             (Some(Deviation::Batches), _) => Length::Of(self.batches(self.rest())),
             (Some(Deviation::Characters), Some(count)) => {

@@ -4,6 +4,7 @@
 //! and its texts or a checksum prove that.
 
 use std::cmp::Reverse;
+use std::collections::HashSet;
 
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::dissect::{DecodeBudget, DecodeOutcome, MessageLayout};
@@ -11,43 +12,53 @@ use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 
 use super::readings::{Form, Reading};
 use super::score::Score;
-use super::{CLOSE, CONVINCING, Explained, Finding, Hint, MIN_CODES, MIN_EVIDENCE, Ranked, conclude, rank, remarks};
+use super::{
+    CLOSE, CONVINCING, Candidate, Explained, Finding, Hint, MAX_CANDIDATES, MIN_CODES, MIN_EVIDENCE, Ranked, conclude,
+    is_empty_produce, rank, remarks,
+};
 
 /// People paste whole messages and payloads more often than bodies.
 const BODY: i32 = -8;
 /// The bits of a checksum.
 const CHECKSUM: i32 = 32;
 
-/// Explains the bytes as a body, unless the best of the other `guesses` is as likely.
+/// Explains the bytes as a body, or adds one to the other `guesses`. `None` if those are far likelier.
 pub(super) fn explain<'p>(catalog: &'p Catalog, bytes: &[u8], guesses: &[Ranked<'p>]) -> Option<Explained<'p>> {
-    let rival = guesses.first();
-    if rival.is_some_and(|(reading, score)| reading.form == Form::Complete && score.is_exact) {
+    if guesses.first().is_some_and(|(reading, score)| reading.form == Form::Complete && score.is_exact) {
         return None;
     }
-    let mut ranked = rank_bodies(catalog, bytes);
-    let (best, score) = *ranked.first()?;
-    if rival.is_some_and(|(_, rival)| !is_proved(&score) || rival.bits >= score.bits) {
+    let bodies = rank_bodies(catalog, bytes);
+    let best @ (reading, score) = bodies.first()?;
+    let rival = guesses.iter().find(|guess| !is_empty_produce(guess));
+    if !guesses.is_empty() && !is_proved(score) || rival.is_some_and(|(_, rival)| rival.bits >= score.bits + CLOSE) {
         return None;
     }
-    ranked.extend(guesses);
-    ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
-    let mut close = ranked.iter().take_while(|(_, other)| other.bits > score.bits - CLOSE);
-    let is_alone = close.all(|(other, _)| name(other) == name(&best));
-    // Under another name, a secret would be shown.
-    let may_show_secret =
-        !best.may_hold_secrets() && ranked.iter().any(|(other, score)| score.is_exact && other.may_hold_secrets());
-    let mut explained = conclude(catalog, bytes, &Hint::None, &ranked);
-    if is_proved(&score) && is_alone && !may_show_secret {
+    if rival.is_some_and(|(_, rival)| rival.bits + CLOSE > score.bits) {
+        let mut ranked = guesses.to_vec();
+        ranked.insert(1, *best);
+        return Some(conclude(catalog, bytes, &Hint::None, &ranked));
+    }
+    // Texts only prove a body if no other message has them in fields of its own.
+    let is_contender = |(other, others): &&Ranked<'_>| {
+        let has_same_proof = others.names >= score.names && others.has_checksum == score.has_checksum;
+        // Under another name, a secret would be shown.
+        others.is_exact && (has_same_proof || other.may_hold_secrets() && !reading.may_hold_secrets())
+    };
+    let mut contenders: Vec<&Ranked<'_>> = bodies.iter().chain(guesses).filter(is_contender).collect();
+    contenders.retain(|contender| !is_empty_produce(contender));
+    // One version of each message is enough for the list.
+    let mut listed = HashSet::new();
+    contenders.retain(|(other, _)| name(other).is_none_or(|name| listed.insert(name)));
+    if is_proved(score) && contenders.iter().all(|(other, _)| name(other) == name(reading)) {
+        let mut explained = conclude(catalog, bytes, &Hint::None, &bodies);
         explained.remarks.insert(0, "fits exactly as a body without a header".to_owned());
         return Some(explained);
     }
-    let remark = remarks::unproved_body(&explained.candidates);
+    let candidates: Vec<Candidate> =
+        contenders.iter().take(MAX_CANDIDATES).map(|(other, _)| Candidate::new(catalog, other)).collect();
+    let remarks = vec![remarks::unproved_body(&candidates)];
     let reason = "it fits as a body without a header, but nothing proves which one".to_owned();
-    Some(Explained {
-        candidates: explained.candidates,
-        reason,
-        ..Explained::whole(bytes, Finding::Unknown, vec![remark])
-    })
+    Some(Explained { candidates, reason, ..Explained::whole(bytes, Finding::Unknown, remarks) })
 }
 
 fn is_proved(score: &Score) -> bool {

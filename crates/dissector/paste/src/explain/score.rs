@@ -2,13 +2,14 @@
 
 #![allow(clippy::cast_possible_wrap, reason = "lengths are limited before they are weighed")]
 
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor,
     dissect, dissect_payload, is_convincing,
 };
-use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::protocol::{Catalog, Enumeration, Side};
 use kafkascope_protocol::wire::WireErrorKind;
 
 use super::Finding;
@@ -62,7 +63,7 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         names: 0,
         codes: 0,
         doubts: 0,
-        contradictions: 0,
+        faulty_fields: BTreeSet::new(),
         is_cut: false,
         has_unknown_tags: false,
         has_binary_text: false,
@@ -89,7 +90,7 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
     };
     let is_full = evidence.is_full();
     let trailing = (outcome.trailing - spare).min(32) as i32;
-    let is_sound = evidence.contradictions == 0 && trailing == 0;
+    let is_sound = evidence.faulty_fields.is_empty() && trailing == 0;
     let is_exact = is_sound && !evidence.is_cut && (is_full || outcome.undecoded == 0);
     let ending = match (is_exact, trailing) {
         // More should follow according to the size.
@@ -115,6 +116,13 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
     }
 }
 
+/// Whether a number without a label is valid: it is a code like 0 for no error, or only special numbers have names, as -1
+/// has among producer ids.
+fn allows(enumeration: &Enumeration, number: i64) -> bool {
+    let is_special = |code: i64| code <= 0 || code >= i32::MAX.into();
+    enumeration.code(number).is_some() || number >= 0 && enumeration.codes.iter().all(|known| is_special(known.code))
+}
+
 fn starts_with_sound_batch(records: &[u8]) -> bool {
     let first = BatchInfo::batches(records).next().and_then(|(_, batch)| BatchInfo::read(batch));
     first.is_some_and(|info| info.crc_valid)
@@ -131,7 +139,8 @@ struct Evidence<'b, 'p> {
     codes: u32,
     /// Evidence against the reading. Limited, so that a layout that fails early doesn't win by decoding less.
     doubts: i32,
-    contradictions: u32,
+    /// The names of the fields whose bytes contradict the layout.
+    faulty_fields: BTreeSet<String>,
     /// The bytes end before the message does.
     is_cut: bool,
     has_unknown_tags: bool,
@@ -214,9 +223,9 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
                     self.codes += u32::from(code > 0);
                     2 + span.len.min(4) as i32
                 }
-                Some(_) => -10,
-                None if code == 0 || code == -1 => 1,
-                None => 0,
+                Some(id) if !self.catalog.enumerations().get(id).is_some_and(|codes| allows(codes, code)) => -10,
+                _ if code == 0 || code == -1 => 1,
+                _ => 0,
             },
             Value::String(Some(text)) if !text.is_empty() => self.text(text, span, false),
             Value::String(_) => 2,
@@ -279,8 +288,10 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
             }
             kind if kind.is_limit() => {}
             _ => {
-                self.contradictions += 1;
-                self.bits -= CONTRADICTION;
+                // An encoder makes the same mistake in each element of an array.
+                if self.faulty_fields.insert(fault.name.clone()) {
+                    self.bits -= CONTRADICTION;
+                }
             }
         }
     }

@@ -171,6 +171,29 @@ fn secrets_stay_withheld() {
     );
 }
 
+#[test]
+fn tagged_fields_missing_in_the_elements_of_all_arrays_are_one_mistake() {
+    // Two topics with two partitions each. Only the body has its tagged fields.
+    let partitions = "03 00000000 0000 00000001 0000";
+    let topics = format!("03 07 6f7264657273 {partitions} 08 726566756e6473 {partitions}");
+    let (diagnosis, _) = response(ApiKey::OFFSET_COMMIT, 8, &format!("00000003 00 00000000 {topics} 00"));
+    let mistake = "topics[0].partitions[0] lacks the tagged-fields byte at its end (and likewise in 5 more places)";
+    assert_eq!(diagnosis.text(), mistake);
+}
+
+#[test]
+fn a_row_of_hidden_bytes_is_no_excerpt() {
+    // Produce v9 with a batch of 64 bytes, whose partition lacks its tagged fields.
+    let batch = format!("0000000000000000 00000034 ffffffff 02 {}", "00".repeat(47));
+    let (diagnosis, frame) = request(&format!(
+        "0000 0009 00000001 0001 63 00 00 0001 00000bb8 02 07 6f7264657273 02 00000000 41 {batch} 00 00"
+    ));
+    let repair = diagnosis.repairs.iter().find(|repair| repair.mistakes[0].span.start > 96);
+    assert!(repair.is_some(), "{}", diagnosis.text());
+    assert_eq!(diagnosis.excerpt(repair, (&frame, true), true).len(), 2);
+    assert!(diagnosis.excerpt(repair, (&frame, true), false).is_empty());
+}
+
 /// As Sarama's mock broker wrote it.
 #[test]
 fn a_mistake_within_a_tagged_field() {
