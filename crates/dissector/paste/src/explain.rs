@@ -23,7 +23,7 @@ use kafkascope_protocol::dissect::{
     DecodeOptions, LayoutMatch, MIN_RESPONSE_WITH_SECRET, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts,
     payload_version,
 };
-use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
+use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Field, Plan, SchemaKind, Side, Type};
 use kafkascope_protocol::repair::{Kind, Mistake, Repairer, Tear};
 use kafkascope_traffic::other_protocols::{self, OtherProtocol};
 
@@ -589,9 +589,12 @@ fn has_evidence(bytes: &[u8], best @ (reading, score): &Ranked<'_>) -> bool {
             let has_version = plan.kind != SchemaKind::CoordinatorKey
                 && matches!(payload_version(plan, bytes), PayloadVersion::Version(_))
                 && !matches!(bytes, [0, 0, 0, 0, 1..=255, ..]);
+            // Any bytes of the right length fit a payload that has only numbers.
+            let is_number = |field: &Field| matches!(field.ty, Type::Int8 | Type::Int16 | Type::Int32 | Type::Int64);
+            let has_structure = plan.kind != SchemaKind::Data || plan.flexible || !plan.fields().iter().all(is_number);
             // Payloads have no size, so nearly anything could be a truncated one.
             let is_cut = score.is_sound && has_names && score.bits >= CONVINCING;
-            is_cut || score.is_exact && (has_names || has_version && !score.is_odd)
+            is_cut || score.is_exact && (has_names || has_version && has_structure && !score.is_odd)
         }
         _ if score.is_exact && has_size => true,
         // Neither sizes nor correlation ids are negative.

@@ -40,7 +40,7 @@ impl CompletedBatch {
         let added = plural(self.added as u64, "byte(s)");
         format!(
             "the checksum shows that this is a {name} (magic {}) without its first {added}; they were made up to decode \
-             it, so the offsets of its records are not the real ones",
+             it, so the offsets of its records may not be the real ones",
             self.magic
         )
     }

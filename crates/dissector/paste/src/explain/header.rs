@@ -1,4 +1,4 @@
-//! Decides whether bytes start with the header of a request. Such a header says more than a guess, whatever is wrong after it.
+//! Decides whether bytes start with the header of a request, which says more than any guess about what follows it.
 
 use kafkascope_protocol::dissect::{LayoutMatch, NullVisitor, RequestHead, Visitor, dissect, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
 
 use kafkascope_protocol::dissect::{
     BatchInfo, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor,
@@ -119,8 +120,11 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
 /// Whether a number without a label is valid: it is a code like 0 for no error, or only special numbers have names, as -1
 /// has among producer ids.
 fn allows(enumeration: &Enumeration, number: i64) -> bool {
+    /// Ids, offsets and times in milliseconds are smaller.
+    const ORDINARY: Range<i64> = 0..1 << 48;
     let is_special = |code: i64| code <= 0 || code >= i32::MAX.into();
-    enumeration.code(number).is_some() || number >= 0 && enumeration.codes.iter().all(|known| is_special(known.code))
+    enumeration.code(number).is_some()
+        || ORDINARY.contains(&number) && enumeration.codes.iter().all(|known| is_special(known.code))
 }
 
 fn starts_with_sound_batch(records: &[u8]) -> bool {
