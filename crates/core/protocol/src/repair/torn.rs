@@ -17,6 +17,8 @@ use crate::wire::frame::{API_AND_VERSION_LENGTH, CORRELATION_ID_LENGTH, SIZE_LEN
 
 /// The largest request that brokers accept by default.
 const MAX_SIZE: usize = 100 << 20;
+/// Only this much of a request is searched. It is twice what Java's producer sends at most by default.
+const MAX_SEARCHED: usize = 2 << 20;
 /// A client's other connections take some of its correlation ids.
 const MAX_ID_STEP: i32 = 1000;
 /// Each header that is found costs a pass over the frame.
@@ -42,8 +44,13 @@ impl Tear {
         let torn = Request::read(catalog, bytes)?;
         let frame = bytes.get(..torn.length).unwrap_or(bytes);
         let client_id = frame.get(CLIENT_ID_OFFSET..torn.header_length()).filter(|id| id.len() <= MAX_CLIENT_ID)?;
-        work::add(frame.len());
-        let successors = (torn.header_length()..frame.len()).filter_map(|offset| {
+        let searched = frame.len().min(MAX_SEARCHED);
+        work::add(searched);
+        let successors = (torn.header_length()..searched).filter_map(|offset| {
+            // Runs of zeros are common, and would match an empty client id at every offset.
+            if let [0, 0, 0, 0, ..] = bytes.get(offset..)? {
+                return None;
+            }
             // All requests of a client have the same client id.
             if !bytes.get(offset + CLIENT_ID_OFFSET..)?.starts_with(client_id) {
                 return None;
