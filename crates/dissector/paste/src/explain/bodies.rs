@@ -21,6 +21,8 @@ use super::{
 const BODY: i32 = -8;
 /// The bits of a checksum.
 const CHECKSUM: i32 = 32;
+/// Further bytes add nothing to the budget. Most of a large body is records, which count as one value.
+const MAX_EARNING: usize = 16 << 10;
 
 /// Explains the bytes as a body, or adds one to the other `guesses`. `None` if those are far likelier.
 pub(super) fn explain<'p>(catalog: &'p Catalog, bytes: &[u8], guesses: &[Ranked<'p>]) -> Option<Explained<'p>> {
@@ -76,7 +78,7 @@ fn name<'p>(reading: &Reading<'p>) -> Option<&'p str> {
 /// The bodies that the bytes fit exactly and with plausible values, the best one first.
 fn rank_bodies<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Vec<Ranked<'p>> {
     let mut budget = DecodeBudget::default();
-    budget.earn(bytes.len());
+    budget.earn(bytes.len().min(MAX_EARNING));
     let mut readings = Vec::new();
     for (side, body) in all_bodies(catalog).filter(|(_, body)| body.top().min_size as usize <= bytes.len()) {
         // Each layout adds to the budget, because even those that fail at once need some.
