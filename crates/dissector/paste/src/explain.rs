@@ -2,8 +2,12 @@
 //!
 //! `readings` lists what the bytes may be, `score` decodes them once for each reading and weighs what it finds, and
 //! the best reading wins. If others are close, or if nothing but the structure supports it, the answer is a guess.
+//! A sound `header` comes before all guesses, and `bodies` without one compete with them.
 
+mod batch_start;
+mod bodies;
 mod frames;
+mod header;
 mod payload_hint;
 mod readings;
 mod reason;
@@ -19,10 +23,11 @@ use kafkascope_protocol::dissect::{
     DecodeOptions, LayoutMatch, MIN_RESPONSE_WITH_SECRET, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts,
     payload_version,
 };
-use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Plan, SchemaKind, Side};
-use kafkascope_protocol::repair::{Kind, Mistake, Repairer};
+use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Field, Plan, SchemaKind, Side, Type};
+use kafkascope_protocol::repair::{Kind, Mistake, Repairer, Tear};
 use kafkascope_traffic::other_protocols::{self, OtherProtocol};
 
+pub use self::batch_start::CompletedBatch;
 use self::frames::request_head;
 pub use self::frames::{CutFrame, Frames};
 use self::payload_hint::hinted_plan;
@@ -151,7 +156,7 @@ pub enum HintError {
 const MAX_SEARCHES: u32 = 1000;
 
 /// Name for record batches.
-const RECORD_BATCH: &str = "record-batch";
+pub const RECORD_BATCH: &str = "record-batch";
 
 /// Identifies the messages in the input. Each one is processed when the iterator reaches it.
 pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) -> Result<Messages<'p, 'b>, HintError> {
@@ -227,14 +232,18 @@ impl<'p> Iterator for Messages<'p, '_> {
                 ..Explained::whole(rest, Finding::Unknown, vec![remark])
             });
         }
-        let mut explained = match self.frames.cut {
-            Some(cut) if start == self.frames.end => self.identify_cut(rest, cut),
+        let may_be_request = matches!(self.hint, Hint::None | Hint::Request);
+        let tear = if may_be_request { Tear::find(self.responses.catalog(), rest) } else { None };
+        let mut explained = match (tear, self.frames.cut) {
+            (Some(tear), _) => self.identify_torn(rest, &tear),
+            (None, Some(cut)) if start == self.frames.end => self.identify_cut(rest, cut),
             _ => {
                 let message = self.leading_frame(rest).unwrap_or(rest);
                 identify(&self.responses, message, self.hint, &framings(message), self.show_secrets)
             }
         };
-        self.searches -= u32::from(*self.hint == Hint::None && (explained.guessed || explained.is_unknown()));
+        let was_searched = *self.hint == Hint::None && (explained.guessed || explained.is_unknown());
+        self.searches = self.searches.saturating_sub(was_searched.into());
         explained.start += start;
         explained.end += start;
         self.at = explained.end;
@@ -260,6 +269,20 @@ impl<'p> Messages<'p, '_> {
         let frame = rest.get(..frame_length(rest)?)?;
         let has_content = frame.len() > 8 || request_head(self.responses.catalog(), rest).is_some();
         (self.at < self.frames.end && has_content).then_some(frame)
+    }
+
+    /// Identifies the start of a request that breaks off, and finds the frames after it.
+    fn identify_torn(&mut self, rest: &[u8], tear: &Tear) -> Explained<'p> {
+        let (torn, after) = rest.split_at_checked(tear.offset).unwrap_or((rest, &[]));
+        let frames = Frames::find(&self.responses, after, self.hint);
+        self.frames = Frames { end: self.at + torn.len() + frames.end, ..frames };
+        // Finding the frames is a pass over the rest, so it is limited like a guess.
+        self.searches -= 1;
+        let mut framings = framings(torn);
+        framings.retain(|framing| matches!(framing.form, Form::Truncated(_)));
+        let mut explained = identify(&self.responses, torn, &Hint::Request, &framings, self.show_secrets);
+        explained.remarks.insert(0, tear.text());
+        explained
     }
 
     /// Identifies the last frame. Those before it have shown that it starts with its size.
@@ -386,6 +409,20 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         _ => request_readings(catalog, bytes, framings),
     };
     let mut ranked = rank(catalog, bytes, known.iter().copied());
+    let mut has_sound_header = false;
+    if !matches!(hint, Hint::ResponseOf(..)) && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
+        if let Some(reading) = header::with_lost_byte(catalog, bytes) {
+            return with_lost_byte(catalog, bytes, hint, reading);
+        }
+        if let Some(sound) = header::sound_request(catalog, bytes, framings) {
+            has_sound_header = true;
+            ranked.retain(|(reading, _)| (reading.form, reading.start) == (sound.form, sound.start));
+        }
+    }
+    // A size that matches is no correlation id, unless the message is flawless without it.
+    if ranked.iter().any(|(reading, _)| reading.form == Form::Complete) {
+        ranked.retain(|(reading, score)| reading.form != Form::Unsized || score.is_sound);
+    }
     prefer_asked_version(catalog, bytes, hint, &mut ranked);
     let stated = stated(catalog, bytes, hint, &known, &ranked);
     let diagnosis = stated.and_then(|(reading, layout)| {
@@ -397,10 +434,16 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         && bytes.get(4..).and_then(RequestHead::read).is_some_and(|head| is_named(&head) || is_anonymous(&head));
     if *hint == Hint::None && !(is_request && is_sure) && !ranked.first().is_some_and(|best| is_certain(catalog, best))
     {
-        if let Some(explained) = other_data(layouts, bytes) {
-            return explained;
+        let is_request = is_request || has_sound_header;
+        if let Some(other) = other_data(layouts, bytes) {
+            // A body may start with -1 or zeros, which also pass for a pattern in memory or for a batch.
+            let body = if other.is_unknown() { bodies::explain(catalog, bytes, &[]) } else { None };
+            return body.filter(|body| !body.is_unknown()).unwrap_or(other);
         }
         let guesses = search(layouts, bytes, framings, known);
+        if !is_request && let Some(body) = bodies::explain(catalog, bytes, &guesses) {
+            return body;
+        }
         // A size and a header say more than a guess, unless that explains every byte, and has a name.
         if !is_request || guesses.first().is_some_and(|(_, score)| score.is_exact && score.names > 0) {
             ranked = guesses;
@@ -443,6 +486,14 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
         ranked = rank(catalog, bytes, [stated]);
     }
     Explained { stated: Some(layout), ..conclude(catalog, bytes, hint, &ranked) }
+}
+
+/// Explains a request that has lost a byte of its header. All values after that byte are misread.
+fn with_lost_byte<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, reading: Reading<'p>) -> Explained<'p> {
+    const REMARK: &str = "a byte of the header is missing: with one more zero there, the request fits exactly";
+    let mut explained = conclude(catalog, bytes, hint, &rank(catalog, bytes, [reading]));
+    explained.remarks = vec![REMARK.to_owned()];
+    Explained { guessed: true, ..explained }
 }
 
 /// The reading that the header or the hint calls for, if the bytes contradict it. One that just ends early doesn't.
@@ -496,6 +547,7 @@ fn search<'p>(
         ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
     }
     ranked.retain(|best| has_evidence(bytes, best));
+    prefer_response_to_empty_produce(&mut ranked);
     if ranked.iter().any(is_whole) {
         // The size and the end of a message match, so nothing is missing.
         ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
@@ -504,6 +556,25 @@ fn search<'p>(
         ranked.retain(|(reading, score)| score.is_exact || reading.is_request());
     }
     ranked
+}
+
+/// Puts the best response that fits exactly before a Produce request that has no records to show for itself.
+fn prefer_response_to_empty_produce(ranked: &mut [Ranked<'_>]) {
+    let is_response = |(reading, score): &Ranked<'_>| {
+        reading.has_header() && !reading.is_request() && score.is_exact && !score.is_odd
+    };
+    let Some(response) = ranked.iter().find(|ranked| is_response(ranked)).map(|(_, score)| score.bits) else { return };
+    for (_, score) in ranked.iter_mut().filter(|ranked| is_empty_produce(ranked)) {
+        score.bits = score.bits.min(response - 1);
+    }
+    ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
+}
+
+/// Whether a reading is a Produce request without a batch, and with at most one name. Many responses fit that exactly,
+/// because a small correlation id reads as API key 0 and a version.
+fn is_empty_produce((reading, score): &Ranked<'_>) -> bool {
+    let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
+    is_produce && !score.has_checksum && score.names <= 1
 }
 
 /// Whether something speaks for a reading. That nothing contradicts it isn't enough: any bytes are valid numbers.
@@ -518,9 +589,12 @@ fn has_evidence(bytes: &[u8], best @ (reading, score): &Ranked<'_>) -> bool {
             let has_version = plan.kind != SchemaKind::CoordinatorKey
                 && matches!(payload_version(plan, bytes), PayloadVersion::Version(_))
                 && !matches!(bytes, [0, 0, 0, 0, 1..=255, ..]);
+            // Any bytes of the right length fit a payload that has only numbers.
+            let is_number = |field: &Field| matches!(field.ty, Type::Int8 | Type::Int16 | Type::Int32 | Type::Int64);
+            let has_structure = plan.kind != SchemaKind::Data || plan.flexible || !plan.fields().iter().all(is_number);
             // Payloads have no size, so nearly anything could be a truncated one.
             let is_cut = score.is_sound && has_names && score.bits >= CONVINCING;
-            is_cut || score.is_exact && (has_names || has_version && !score.is_odd)
+            is_cut || score.is_exact && (has_names || has_version && has_structure && !score.is_odd)
         }
         _ if score.is_exact && has_size => true,
         // Neither sizes nor correlation ids are negative.
@@ -550,12 +624,12 @@ fn is_doubtful_produce((reading, score): &Ranked<'_>) -> bool {
 }
 
 /// Whether a request identifies itself: its header is valid and its body matches all bytes.
-fn is_certain(catalog: &Catalog, (reading, score): &Ranked<'_>) -> bool {
+fn is_certain(catalog: &Catalog, best @ (reading, score): &Ranked<'_>) -> bool {
     let Finding::Message { key, version, fit } = reading.finding else { return false };
     let is_known = catalog.api_plan(key, Side::Request, version).is_some();
     let is_newer = !is_known && fit.assumed_version.is_some() && reading.form == Form::Complete;
     // The correlation id of a response reads as API key 0 and a version.
-    let may_be_response = key == ApiKey::PRODUCE && (is_newer || score.names == 0);
+    let may_be_response = key == ApiKey::PRODUCE && (is_newer || score.names == 0) || is_empty_produce(best);
     score.is_exact
         && !may_be_response
         && fit.layout.body.is_some()

@@ -110,6 +110,8 @@ pub(super) enum Deviation {
     Rest,
     /// A nullable struct without the byte that says whether it is there.
     NoPresence,
+    /// That byte before a struct that isn't nullable.
+    SurplusPresence,
     NoTags,
     /// The sizes of tagged fields are written like compact lengths.
     TagSizes,
@@ -157,6 +159,7 @@ impl Place {
             }
             Shape::Sized { content, is_compact } => self.lengths(content, is_compact, &mut add),
             Shape::Struct if self.is_nullable => add(Deviation::NoPresence, 7),
+            Shape::Struct => add(Deviation::SurplusPresence, if self.is_element { 9 } else { 7 }),
             Shape::End { has_tags: true } => {
                 add(Deviation::NoTags, if self.in_header { 4 } else { 5 });
                 add(Deviation::Written(Form::COMPACT), 9);
@@ -244,6 +247,8 @@ pub(super) enum Reach {
     Site(usize),
     /// At all places of the body with this shape.
     Shape(Shape),
+    /// At all array elements with this shape, or at the ends of all structs but the body.
+    Nested(Shape),
     /// At all lengths of the body.
     Lengths,
 }
@@ -261,6 +266,8 @@ impl Habit {
             Reach::Once(own) => own == number,
             Reach::Site(own) => own == site,
             Reach::Shape(shape) => shape == place.shape && !place.in_header,
+            Reach::Nested(shape @ Shape::End { .. }) => shape == place.shape && !place.is_top,
+            Reach::Nested(shape) => shape == place.shape && place.is_element,
             Reach::Lengths => matches!(place.shape, Shape::Sized { .. }) && !place.in_header,
         }
     }

@@ -2,13 +2,15 @@
 
 #![allow(clippy::cast_possible_wrap, reason = "lengths are limited before they are weighed")]
 
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::ops::Range;
 
 use kafkascope_protocol::dissect::{
-    DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor, dissect,
-    dissect_payload, is_convincing,
+    BatchInfo, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor,
+    dissect, dissect_payload, is_convincing,
 };
-use kafkascope_protocol::protocol::{Catalog, Side};
+use kafkascope_protocol::protocol::{Catalog, Enumeration, Side};
 use kafkascope_protocol::wire::WireErrorKind;
 
 use super::Finding;
@@ -34,6 +36,8 @@ pub(super) struct Score {
     pub(super) has_unknown_tags: bool,
     /// A string has control characters or isn't UTF-8, as when it has taken in other fields.
     pub(super) has_binary_text: bool,
+    /// The first records start with a batch whose checksum is right.
+    pub(super) has_checksum: bool,
     /// Hash of the names and positions of all values. Equal for versions that differ only in absent parts.
     pub(super) fields: u64,
 }
@@ -60,10 +64,11 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         names: 0,
         codes: 0,
         doubts: 0,
-        contradictions: 0,
+        faulty_fields: BTreeSet::new(),
         is_cut: false,
         has_unknown_tags: false,
         has_binary_text: false,
+        has_checksum: None,
         fields: DefaultHasher::new(),
     };
     start.hash(&mut evidence.fields);
@@ -86,7 +91,7 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
     };
     let is_full = evidence.is_full();
     let trailing = (outcome.trailing - spare).min(32) as i32;
-    let is_sound = evidence.contradictions == 0 && trailing == 0;
+    let is_sound = evidence.faulty_fields.is_empty() && trailing == 0;
     let is_exact = is_sound && !evidence.is_cut && (is_full || outcome.undecoded == 0);
     let ending = match (is_exact, trailing) {
         // More should follow according to the size.
@@ -107,8 +112,24 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         is_odd,
         has_unknown_tags: evidence.has_unknown_tags,
         has_binary_text: evidence.has_binary_text,
+        has_checksum: evidence.has_checksum == Some(true),
         fields: evidence.fields.finish(),
     }
+}
+
+/// Whether a number without a label is valid: it is a code like 0 for no error, or only special numbers have names, as -1
+/// has among producer ids.
+fn allows(enumeration: &Enumeration, number: i64) -> bool {
+    /// Ids, offsets and times in milliseconds are smaller.
+    const ORDINARY: Range<i64> = 0..1 << 48;
+    let is_special = |code: i64| code <= 0 || code >= i32::MAX.into();
+    enumeration.code(number).is_some()
+        || ORDINARY.contains(&number) && enumeration.codes.iter().all(|known| is_special(known.code))
+}
+
+fn starts_with_sound_batch(records: &[u8]) -> bool {
+    let first = BatchInfo::batches(records).next().and_then(|(_, batch)| BatchInfo::read(batch));
+    first.is_some_and(|info| info.crc_valid)
 }
 
 struct Evidence<'b, 'p> {
@@ -122,11 +143,14 @@ struct Evidence<'b, 'p> {
     codes: u32,
     /// Evidence against the reading. Limited, so that a layout that fails early doesn't win by decoding less.
     doubts: i32,
-    contradictions: u32,
+    /// The names of the fields whose bytes contradict the layout.
+    faulty_fields: BTreeSet<String>,
     /// The bytes end before the message does.
     is_cut: bool,
     has_unknown_tags: bool,
     has_binary_text: bool,
+    /// `None` until there are records.
+    has_checksum: Option<bool>,
     fields: DefaultHasher,
 }
 
@@ -203,13 +227,17 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
                     self.codes += u32::from(code > 0);
                     2 + span.len.min(4) as i32
                 }
-                Some(_) => -10,
-                None if code == 0 || code == -1 => 1,
-                None => 0,
+                Some(id) if !self.catalog.enumerations().get(id).is_some_and(|codes| allows(codes, code)) => -10,
+                _ if code == 0 || code == -1 => 1,
+                _ => 0,
             },
             Value::String(Some(text)) if !text.is_empty() => self.text(text, span, false),
             Value::String(_) => 2,
             Value::Bytes(Some(bytes)) if !bytes.is_empty() => 4,
+            Value::Records(Some(records @ [_, ..])) => {
+                self.has_checksum.get_or_insert_with(|| starts_with_sound_batch(records));
+                0
+            }
             _ => 0,
         };
         self.add(bits);
@@ -264,8 +292,10 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
             }
             kind if kind.is_limit() => {}
             _ => {
-                self.contradictions += 1;
-                self.bits -= CONTRADICTION;
+                // An encoder makes the same mistake in each element of an array.
+                if self.faulty_fields.insert(fault.name.clone()) {
+                    self.bits -= CONTRADICTION;
+                }
             }
         }
     }
