@@ -58,13 +58,25 @@ impl FilterOptions {
 
 fn typed_filter(text: &str, table: Option<Table>, catalog: &Catalog, zone: &Zone) -> anyhow::Result<Filter> {
     let parse = |table: Table| Filter::parse_for_table(text, catalog, zone, &table.filter_columns(catalog));
-    table.map_or_else(|| Filter::parse(text, catalog, zone), parse).map_err(|error| {
-        match Table::value_variants().iter().find(|other| parse(**other).is_ok()) {
-            Some(other) => {
-                anyhow!("{error}\nhint: it is a column, so it works in `kafkascope export --table {}`", other.name())
-            }
-            None => error.into(),
+    let filter =
+        table.map_or_else(|| Filter::parse(text, catalog, zone), parse).map_err(
+            |error| match Table::value_variants().iter().find(|other| parse(**other).is_ok()) {
+                Some(other) => {
+                    anyhow!(
+                        "{error}\nhint: it is a column, so it works in `kafkascope export --table {}`",
+                        other.name()
+                    )
+                }
+                None => error.into(),
+            },
+        )?;
+    let hidden = table.map(Table::columns_hidden_by_fields).unwrap_or_default();
+    let mut words = text.split(|letter: char| !letter.is_alphanumeric() && !matches!(letter, '_' | '.'));
+    Ok(match words.find(|word| hidden.contains(word)) {
+        Some(name) => {
+            filter.with_note(format!("in a filter, {name} is a field of the message, not the table's column"))
         }
+        None => filter,
     })
 }
 

@@ -4,10 +4,10 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use kafkascope_pipeline::{self as pipeline, CaptureInput, Renderer, Report, Selection};
-use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
-use kafkascope_protocol::protocol::Plan;
+use kafkascope_pipeline::{self as pipeline, CaptureInput, Renderer, Report, Rows, Selection, Unit};
+use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, TopicNames};
 use kafkascope_query::filter::{Filter, Matcher, Source};
+use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::stream::KeyLog;
@@ -57,7 +57,11 @@ impl Rereading<'_> {
         let mut captures = self.open()?;
         filter.resolve_times(captures.peek_time().ok()??, &|time| Some(self.open()?.reaches(time)));
         let filter = if self.selects_records { filter.for_records() } else { filter };
-        let mut trial = Trial { bytes: captures.meter(), needs_records: self.selects_records, has_matched: false };
+        let mut trial = Trial {
+            bytes: captures.meter(),
+            records: self.selects_records.then_some(input.decoding),
+            has_matched: false,
+        };
         let messages = CaptureInput {
             options: input.conversation.clone(),
             keys: self.keys.clone(),
@@ -72,17 +76,22 @@ impl Rereading<'_> {
 }
 
 /// Reads up to the first match.
-struct Trial {
+struct Trial<'p> {
     bytes: Arc<AtomicU64>,
-    needs_records: bool,
+    /// How to read records, if the filter selects those instead of messages.
+    records: Option<DecodeOptions<'p>>,
     has_matched: bool,
 }
 
-impl Report<'_> for Trial {
-    type Renderer = Matches;
+impl<'p> Report<'p> for Trial<'p> {
+    type Renderer = Matches<'p>;
 
-    fn renderer(&self) -> Matches {
-        Matches { needs_records: self.needs_records }
+    fn unit(&self) -> Unit {
+        if self.records.is_some() { Unit::Records } else { Unit::Messages }
+    }
+
+    fn renderer(&self) -> Matches<'p> {
+        Matches { records: self.records }
     }
 
     fn merge(&mut self, numbers: &mut Vec<u64>) -> io::Result<()> {
@@ -95,12 +104,12 @@ impl Report<'_> for Trial {
     }
 }
 
-/// Lists the numbers of the messages that it gets.
-struct Matches {
-    needs_records: bool,
+/// Lists the numbers of the messages that match, or that have a matching record.
+struct Matches<'p> {
+    records: Option<DecodeOptions<'p>>,
 }
 
-impl<'p> Renderer<'p> for Matches {
+impl<'p> Renderer<'p> for Matches<'p> {
     type Part = Vec<u64>;
 
     fn message(
@@ -109,9 +118,23 @@ impl<'p> Renderer<'p> for Matches {
         numbers: &mut Vec<u64>,
         _: &mut dyn FnMut(&mut Vec<u64>),
     ) -> FaultSummary {
-        if !self.needs_records || message.layout.body.is_some_and(Plan::has_records) {
-            numbers.push(message.index);
-        }
+        numbers.push(message.index);
+        FaultSummary::default()
+    }
+
+    fn rows(
+        &mut self,
+        message: &Message<'_, 'p>,
+        rows: Rows<'_>,
+        numbers: &mut Vec<u64>,
+        _: &mut dyn FnMut(&mut Vec<u64>),
+    ) -> FaultSummary {
+        let Some(decoding) = self.records else { return FaultSummary::default() };
+        let mut has_match = false;
+        records::read(message, (decoding, Decoding::Wanted), (rows.filter, rows.history), &mut |found| {
+            has_match |= matches!(found, Found::Record(..));
+        });
+        numbers.extend(has_match.then_some(message.index));
         FaultSummary::default()
     }
 }

@@ -133,6 +133,7 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
         ("records", "verbose") => Some("Print whole lines, with timestamps and headers"),
         ("live" | "proxy", "force") => Some("Overwrite the file of -w, or a capture or key log with -o"),
         ("slice", "force") => Some("Overwrite a file even if it is a key log or an archive"),
+        ("list", "verbose") => Some("With --fields on a terminal, don't shorten long values"),
         ("live" | "proxy", "verbose") => Some("With --records, also print timestamps and headers"),
         _ => None,
     }
@@ -145,8 +146,7 @@ pub(super) fn unused_options(command: &str) -> Vec<String> {
     let without_note: &[&str] = match command {
         "open" => &["output"],
         "records" => &["color"],
-        "export" => &["color", "json"],
-        "slice" => &["color", "json"],
+        "export" | "slice" => &["color", "json"],
         "encode" => &["config", "debug", "color", "json"],
         "layout" | "schema" => &["config", "quiet", "debug", "json"],
         "completions" | "man" => &["config", "quiet", "debug", "color", "json"],
@@ -163,7 +163,6 @@ fn idle_options(command: &str) -> &'static [&'static str] {
         "open" => &["summary", "verbose"],
         "live" => &["read", "follow"],
         "proxy" => &["read", "follow", "keylog", "check_checksums"],
-        "list" => &["verbose"],
         "packets" => &["names", "verbose"],
         "records" => &["names"],
         "stats" | "check" | "describe" | "diff" | "export" => &["time", "verbose"],

@@ -185,7 +185,8 @@ fn process(
         summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
     let look_ahead = topics::look_ahead_note(&topics, &summary);
     let meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();
-    for text in text.iter().chain(&no_match).chain(&meanings).chain(&summary.empty_fields).chain(&look_ahead) {
+    let on_results = summary.empty_fields.iter().chain(&summary.uncounted_rows);
+    for text in text.iter().chain(&no_match).chain(&meanings).chain(on_results).chain(&look_ahead) {
         terminal.note(&format!("{prefix}{text}"));
     }
     if collected.is_none() {

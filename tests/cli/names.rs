@@ -11,6 +11,7 @@ use crate::{kafkascope, stderr_of_usage_error, stdout};
 
 /// kafkajs writes 30 records in message 5. It gets them in message 26, and none in message 30.
 const SMALL: &str = "captures/44-kafkajs-gzip.pcap";
+const TRANSACTIONS: &str = "captures/44-java-txn.pcap";
 const LOGIN: &str = "captures/39-sarama-sasl-v0-scram.pcap";
 const VALUES: &str = "tests/data/values/values.pcapng.gz";
 
@@ -165,6 +166,42 @@ fn the_columns_of_a_table_select_its_rows() {
 }
 
 #[test]
+fn a_condition_on_a_column_leaves_out_rows_that_inherit() {
+    let exported = |fields: &str| {
+        let filter = "body contains cooperative";
+        stdout(&["export", "-q", "--format", "csv", "--fields", fields, "-f", filter, TRANSACTIONS]).lines().count()
+    };
+    assert_eq!([exported("index"), exported("index,transaction")], [3, 3]);
+}
+
+#[test]
+fn an_exchange_without_a_response_has_the_number_of_its_request() {
+    let found = rows("export --exchanges --fields request,response -f request=9", "captures/44-java-acks0.pcap");
+    assert_eq!(found, [json!({"request": 9, "response": null})]);
+}
+
+#[test]
+fn a_note_says_where_a_name_or_a_count_is_not_about_rows() {
+    for (line, note) in [
+        ("export --table fields -f offset=4", "offset is a field of the message"),
+        ("export --table batches -f size>600", "size is a field of the message"),
+        ("export --records -f action=fetched -c 3", "--count counts messages"),
+        ("records -f (aborted)or(offset=1)", "the filter is read as one for messages"),
+    ] {
+        let notes = notes(&line.split(' ').chain([TRANSACTIONS]).collect::<Vec<_>>());
+        assert!(notes.contains(note), "{line}: {notes}");
+    }
+}
+
+#[test]
+fn a_column_of_parquet_can_have_any_name() {
+    let name = "records.headers.a b;";
+    let file =
+        kafkascope(&["export", "-q", "--records", "--fields", name, "--format", "parquet", SMALL]).unwrap().stdout;
+    assert!(file.windows(name.len()).any(|bytes| bytes == name.as_bytes()));
+}
+
+#[test]
 fn headings_alone_are_still_text() {
     assert_eq!(selected("no records", SMALL), selected("\"no\" records", SMALL));
     assert!(selected("message", SMALL).is_empty());
@@ -179,6 +216,7 @@ fn a_count_of_none_is_0() {
     assert_eq!(stdout(&["list", "-q", "-m", "26,29,30", "--fields", "records", SMALL]), "30\n\n0\n");
     assert_eq!(selected("forgottenTopicsData=0", SMALL), selected("Fetch request", SMALL));
     assert!(selected("forgottenTopicsData", SMALL).is_empty());
+    assert!(selected("records=0", "tests/data/malformed/missing-tags.pcap.gz").is_empty());
 }
 
 #[test]
@@ -281,6 +319,9 @@ fn a_near_filter_is_named_only_if_it_matches() {
         assert!(near.is_none_or(|near| !selected(near, capture).is_empty()));
     }
     assert!(!notes(&["list", "-f", "broker=1", "--from", "+1h", SMALL]).contains("does match"));
+    let among_records = notes(&["records", "-f", "offset=99 and topic=t-44", SMALL]);
+    assert!(!among_records.contains("does match"), "{among_records}");
+    assert!(notes(&["records", "-f", "topic=t-44", SMALL]).contains("does match: topic contains t-44"));
 }
 
 #[test]

@@ -67,8 +67,12 @@ fn encoded(messages: &[Value]) -> Vec<Vec<u8>> {
 
 /// The ids of a server at 10.0.0.1:9092 that lists two brokers by name, of which broker N leads partition N in epoch 7.
 fn id_after(requests: &[(i64, i64, &str)]) -> Value {
+    id_among(["kafka-1", "kafka-2"], requests)
+}
+
+fn id_among(hosts: [&str; 2], requests: &[(i64, i64, &str)]) -> Value {
     let message = |api: &str, side: &str, body: Value| json!({"api": api, "apiVersion": 11, "type": side, "correlationId": 1, "body": body});
-    let brokers = [1, 2].map(|id| json!({"nodeId": id, "host": format!("kafka-{id}"), "port": 9092}));
+    let brokers = [1, 2].map(|id| json!({"nodeId": id, "host": hosts[id - 1], "port": 9092}));
     let partitions = [1, 2].map(|id| json!({"partitionIndex": id, "leaderId": id, "leaderEpoch": 7}));
     let metadata = json!({"brokers": brokers, "topics": [{"name": "shop", "partitions": partitions}]});
     let mut messages = vec![message("Metadata", "request", json!({})), message("Metadata", "response", metadata)];
@@ -100,6 +104,7 @@ fn only_a_fetch_from_the_current_leader_proves_a_broker_with_a_name() {
     assert_eq!(id_after(&[(2, 6, "")]), unknown, "another epoch may have had another leader");
     assert_eq!(id_after(&[(2, 7, "zone-a")]), unknown, "a client in a rack may fetch from a follower");
     assert_eq!(id_after(&[(2, 7, ""), (1, 7, "")]), unknown, "the address leads to both");
+    assert_eq!(id_among(["balancer"; 2], &[(2, 7, "")]), json!({"broker_id": null, "broker_name": "balancer"}));
 }
 
 const REQUEST: [u8; 11] = [0, 18, 0, 0, 0, 0, 0, 1, 0, 1, b'c'];

@@ -44,7 +44,7 @@ pub(crate) struct ExportArgs {
     /// path, type, buffer, offset, length, hex, value and label. Its value is always text.
     #[arg(long, value_name = "TABLE", hide_possible_values = true, default_value_if("records", "true", "records"))]
     pub(crate) table: Option<Table>,
-    /// Write only these columns: time,api,latency_ms
+    /// Write only these columns: time,api,latency
     ///
     /// They are columns of the table, fields of filters, or paths in the JSON output. In the table of exchanges, `request.`
     /// or `response.` before a field chooses the message.

@@ -242,6 +242,9 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("stats", "--format") => flag(EachValueDiffers).beside("--by api"),
         ("show", "--packet") => with("1", Shows("Relative sequence number")),
         ("show" | "explain" | "layout", "--verbose") => flag(Changes("notes that aren't wrapped")).on_terminal(),
+        ("list", "--verbose") => {
+            flag(Changes("values that aren't shortened")).beside("--fields records.value").on_terminal()
+        }
         ("records", "--verbose") => flag(Changes("timestamps and headers")),
         ("export", "--pretty") => flag(Shows("\n  {\n")),
         ("export", "--exchanges") => flag(Shows("{\"request\":{")),
@@ -312,7 +315,7 @@ fn own(command: &str, option: &str) -> Option<Trial> {
 fn of_session(option: &str) -> Option<Trial> {
     Some(match option {
         "--interface" => with("eth7", Shows("eth7")),
-        "--list" => flag(TriedIn("live.rs")),
+        "--list" | "--duration" => flag(TriedIn("live.rs")),
         "--records" => flag(Shows("k3")),
         "--check" => flag(Changes("findings")),
         "--describe" => flag(Changes("descriptions")),
@@ -324,7 +327,6 @@ fn of_session(option: &str) -> Option<Trial> {
         "--keep-on" | "--keep-max" => flag(TriedIn("recorder.rs")),
         "--packets" => with("10", Changes("fewer messages")),
         "--size" => flag(TriedIn("options/endless.rs")),
-        "--duration" => flag(TriedIn("live.rs")),
         "--pid" => flag(TriedIn("live_pid.rs")),
         "--ssh" => flag(TriedIn("live_ssh.rs")),
         "--snaplen" => with("4711", Shows("4711")),

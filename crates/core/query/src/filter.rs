@@ -182,9 +182,18 @@ impl Filter {
         zone: &Zone,
         columns: &[ColumnName],
     ) -> Result<Self, FilterError> {
-        // Where they can't be columns, `error` is still a field, and `aborted` is text.
-        parser::parse(text, Names { catalog, zone }, columns)
-            .or_else(|error| Self::parse(text, catalog, zone).or(Err(error)))
+        parser::parse(text, Names { catalog, zone }, columns).or_else(|as_column| {
+            // Where they can't be columns, `error` is still a field, and `aborted` is text.
+            let Ok(filter) = Self::parse(text, catalog, zone) else { return Err(as_column) };
+            Ok(filter.with_note(format!("the filter is read as one for messages: {}", as_column.message)))
+        })
+    }
+
+    /// Adds to [`Filter::note`].
+    #[must_use]
+    pub fn with_note(mut self, note: String) -> Self {
+        self.notes.push(note);
+        self
     }
 
     /// Combines two filters, both of which have to match. They can have at most 64 conditions in total, and `other`

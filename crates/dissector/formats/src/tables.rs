@@ -85,6 +85,7 @@ pub fn write_only<'p>(
     let layout = layout.for_input(&input);
     let writer = TableWriter::new(Arc::clone(&layout), input.jobs())?;
     let explains = input.is_filtered() && layout.table.has_records();
+    let is_counted = input.is_counted();
     let mut report = TableReport {
         inheritance: Inheritance::new(layout.inherited()),
         layout,
@@ -99,12 +100,14 @@ pub fn write_only<'p>(
     };
     let mut summary = pipeline::run(input, &mut report)?;
     summary.limits.extend(report.inheritance.limit());
-    if !report.has_rows && summary.messages.messages > 0 {
-        if explains {
-            summary.no_match = Some(NO_RECORD.to_owned());
-        } else if report.layout.conditions.is_some() {
-            summary.no_match = Some("no row matches the filter".to_owned());
-        }
+    let has_conditions = report.layout.conditions.is_some();
+    let is_empty = !report.has_rows && summary.messages.messages > 0;
+    if is_counted && summary.stopped_early && (has_conditions || is_empty) {
+        summary.uncounted_rows = Some("--count counts messages, also those without a matching row".to_owned());
+    } else if is_empty && explains {
+        summary.no_match = Some(NO_RECORD.to_owned());
+    } else if is_empty && has_conditions {
+        summary.no_match = Some("no row matches the filter".to_owned());
     }
     Ok(summary)
 }
@@ -131,13 +134,14 @@ struct TableReport<'o, 'p> {
 }
 
 impl TableReport<'_, '_> {
-    /// Gives the rows that have waited for it the values of earlier messages, and adds them.
+    /// Gives the rows that have waited for it the values of earlier messages, and adds those that meet the conditions.
     fn complete(&mut self, part: &mut Rows) {
         part.incomplete_size = 0;
         for (heir, mut row) in std::mem::take(&mut part.incomplete) {
             let is_kept = |value: &&AddedValue| !value.is_null() && value.size() <= Inheritance::<AddedValue>::MAX_SIZE;
             let inherited = self.inheritance.pass(heir, |column| row.added.get(column).filter(is_kept).cloned());
-            if !heir.is_listed {
+            let in_condition = |position: usize| row.get(self.layout.columns.len() + position).into_plain();
+            if !heir.is_listed || self.layout.conditions.as_ref().is_some_and(|wanted| !wanted.accept(in_condition)) {
                 continue;
             }
             for (column, value) in row.added.iter_mut().enumerate().filter(|(_, value)| value.is_null()) {
@@ -169,7 +173,8 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
             layout: Arc::clone(&self.layout),
             lines: LineWriter::new(&self.layout),
             reader: reader.with_record_check(self.record_check),
-            inherits: self.inheritance.is_needed(),
+            is_completed_later: self.inheritance.is_needed()
+                || self.layout.table == Table::Messages && self.layout.conditions.is_some(),
             only: self.only,
         }
     }
@@ -198,8 +203,8 @@ struct TableRenderer<'o, 'p> {
     layout: Arc<TableLayout>,
     lines: LineWriter,
     reader: RowReader<'p>,
-    /// Rows need values of earlier messages.
-    inherits: bool,
+    /// Rows go through [`TableReport::complete`].
+    is_completed_later: bool,
 }
 
 impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
@@ -227,7 +232,7 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
                 return FaultSummary::default();
             }
         }
-        if self.inherits {
+        if self.is_completed_later {
             return part.add_incomplete(&mut self.reader, message, rows.is_match);
         }
         self.reader.read(message, rows, &mut |row| {

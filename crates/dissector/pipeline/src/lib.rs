@@ -250,6 +250,11 @@ impl<'p> Input<'_, 'p> {
         self.filter().is_some()
     }
 
+    /// The number of messages is limited.
+    pub fn is_counted(&self) -> bool {
+        matches!(self, Self::Captures(input) if input.selection.is_counted())
+    }
+
     /// Only messages with certain numbers are processed.
     pub fn has_numbers(&self) -> bool {
         matches!(self, Self::Captures(input) if input.selection.has_numbers())
@@ -351,6 +356,8 @@ pub struct Summary {
     pub no_match: Option<String>,
     /// Names the chosen fields that had no values.
     pub empty_fields: Option<String>,
+    /// Says that a limit on the number of messages has left out rows.
+    pub uncounted_rows: Option<String>,
     /// What there was too much of to keep track.
     pub limits: Vec<&'static str>,
 }

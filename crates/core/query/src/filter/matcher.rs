@@ -331,8 +331,8 @@ impl<'p> Matcher<'p> {
                 contents |= wanted & stages.places;
             }
             if program.selected & wanted != 0 {
-                program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
-                evaluation.finish(plan.has_records() && message.missing == 0);
+                let outcome = program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
+                evaluation.finish(plan.has_records() && message.missing == 0 && outcome.is_exact());
             }
         }
         if stages.topics & evaluation.open() != 0

@@ -113,7 +113,7 @@ impl<'c> Stamp<'c> {
                 let command = second.filter(|(label, _)| *label == "Cmd");
                 Some(Self {
                     pid: Some(value),
-                    program: command.map(|(_, command)| program_in(command)),
+                    program: command.and_then(|(_, command)| program_in(command)),
                     ..Self::default()
                 })
             }
@@ -148,13 +148,14 @@ impl<'c> Stamp<'c> {
     }
 }
 
-/// The file name of a program. A process can put its arguments where its name should be, so all that may be one is cut off.
-fn program_in(command: &str) -> &str {
-    // Only the folders of a whole path are believed to have spaces.
-    let separator = if command.starts_with('/') { " -" } else { " " };
-    let path = command.split(separator).next().unwrap_or_default();
-    let path = path.split(" /").next().unwrap_or_default();
-    path.rsplit('/').next().and_then(|file| file.split(' ').next()).unwrap_or_default()
+/// The file name of a program. A process can put its arguments where its name should be, so only the first word is used.
+fn program_in(command: &str) -> Option<&str> {
+    let (path, rest) = command.split_once(' ').unwrap_or((command, ""));
+    let may_continue_path = path.starts_with('/') && rest.contains('/') && !rest.starts_with(['-', '/']);
+    if may_continue_path {
+        return None;
+    }
+    path.rsplit('/').next()
 }
 
 fn is_number(text: &str) -> bool {
@@ -206,14 +207,16 @@ mod tests {
     fn a_program_has_no_arguments() {
         for command in [
             "java",
-            "/opt/My App/bin/java",
             "/usr/bin/java -Dpassword=a/b",
             "/usr/bin/java /etc/secret",
             "/usr/bin/java secret",
             "java Main /etc/secret",
             "./java secret",
         ] {
-            assert_eq!(program_in(command), "java", "{command}");
+            assert_eq!(program_in(command), Some("java"), "{command}");
         }
+        // A folder with a space can't be told from an argument.
+        assert_eq!(program_in("/opt/My App/bin/java"), None);
+        assert_eq!(program_in("/usr/bin/python3 app.py sasl://bob:pw/secret"), None);
     }
 }

@@ -136,8 +136,7 @@ impl BrokerLearner {
     }
 
     fn store_leaders(&mut self, brokers: &[ListedBroker], sighting: &Sighting<'_, '_>, cluster: ClusterKey) {
-        let identities: HashMap<i64, BrokerIdentity> =
-            brokers.iter().map(|broker| (broker.id.into(), broker.identity())).collect();
+        let identities = identities_by_id(brokers);
         for partition in Listing::partitions(sighting.layout, sighting.frame) {
             if self.leaders.len() >= MAX_ENTRIES {
                 self.leaders.clear();
@@ -165,6 +164,20 @@ impl BrokerLearner {
             is_proof.then_some(&leader.broker)
         })
     }
+}
+
+/// What a server is known to be if it acts as each of the brokers. Brokers with one host and port are behind a load
+/// balancer, whose next connection may reach another one.
+fn identities_by_id(brokers: &[ListedBroker]) -> HashMap<i64, BrokerIdentity> {
+    let mut listings: HashMap<(&str, u16), usize> = HashMap::default();
+    for broker in brokers {
+        *listings.entry((&broker.host, broker.port)).or_default() += 1;
+    }
+    let identity = |broker: &ListedBroker| match listings.get(&(&*broker.host, broker.port)) {
+        Some(1) => broker.identity(),
+        _ => BrokerIdentity { id: None, ..broker.identity() },
+    };
+    brokers.iter().map(|broker| (broker.id.into(), identity(broker))).collect()
 }
 
 fn keys_of(partition: &ListedPartition, cluster: ClusterKey) -> impl Iterator<Item = PartitionKey> + use<> {

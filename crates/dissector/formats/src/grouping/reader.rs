@@ -269,8 +269,8 @@ impl<'r, 'p> Reader<'r, 'p> {
         let key = std::mem::take(&mut self.lookup.key);
         self.coordinator_key(&key);
         self.set(&Field::Fault, Atom::Flag(self.faults.faulty));
-        let may_have_records = self.message.layout.body.is_some_and(Plan::has_records) && self.message.missing == 0;
-        if self.records > 0 || may_have_records {
+        let is_intact = self.message.missing == 0 && !self.faults.faulty;
+        if self.records > 0 || is_intact && self.message.layout.body.is_some_and(Plan::has_records) {
             self.set(&Field::Records, Atom::Int(self.records.cast_signed()));
         }
         // A response that only matches by its request has no topic to be counted for.

@@ -27,6 +27,8 @@ impl Table {
             let is_path = !name.contains('_') && name != "source" && lookup::field(name, catalog).is_ok();
             let ty = match column.ty {
                 _ if self.has_record_error(name) => FieldType::Code("ErrorCode"),
+                // The field is empty for a request without a response.
+                _ if self.has_request_number(name) => FieldType::Number,
                 _ if find_field(name).is_some() || is_path => return None,
                 ColumnType::Flag => FieldType::Flag,
                 ColumnType::Int if name.ends_with("_size") => FieldType::Size,
@@ -38,6 +40,19 @@ impl Table {
             Some(ColumnName { name: column.name, ty })
         };
         self.columns().into_iter().filter_map(name_and_type).collect()
+    }
+
+    /// The columns whose names mean something else in a filter: a value of the whole message.
+    pub fn columns_hidden_by_fields(self) -> &'static [&'static str] {
+        match self {
+            Self::Fields => &["offset", "value"],
+            Self::Batches => &["size"],
+            Self::Messages | Self::Exchanges | Self::Records => &[],
+        }
+    }
+
+    pub(super) fn has_request_number(self, column: &str) -> bool {
+        self == Self::Exchanges && column == "request"
     }
 
     fn has_record_error(self, column: &str) -> bool {

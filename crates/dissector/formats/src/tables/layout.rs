@@ -139,7 +139,7 @@ impl TableLayout {
         // Arrays and configurations in message bodies have the names `topics` and `source` too, but are rarely meant.
         let is_named_field = field.as_ref().is_ok_and(|(field, _)| !matches!(field, Field::Path(_)));
         if let Some(column) = own
-            && (precedence == Precedence::Table || !is_named_field)
+            && (precedence == Precedence::Table || !is_named_field || self.table.has_request_number(name))
         {
             return Ok(column);
         }

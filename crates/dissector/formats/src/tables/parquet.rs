@@ -7,7 +7,6 @@ mod page;
 mod strings;
 
 use std::collections::VecDeque;
-use std::fmt::Write as _;
 use std::io::{self, Write};
 use std::num::NonZeroUsize;
 use std::ops::Range;
@@ -17,11 +16,12 @@ use std::{mem, panic};
 
 use bytes::Bytes;
 use kafkascope_document::ColumnType;
+use parquet::basic::{LogicalType, Repetition, TimeUnit, Type as PhysicalType};
 use parquet::column::writer::ColumnCloseResult;
 use parquet::errors::ParquetError;
 use parquet::file::writer::TrackedWrite;
 use parquet::schema::parser::parse_message_type;
-use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor};
+use parquet::schema::types::{SchemaDescPtr, SchemaDescriptor, Type};
 
 pub(super) use self::columns::Columns;
 use self::file::ParquetFile;
@@ -97,7 +97,7 @@ pub(super) fn encoders(table: Table, jobs: NonZeroUsize) -> usize {
 
 impl ParquetWriter {
     pub(super) fn new<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>, encoders: usize) -> io::Result<Self> {
-        let root = Arc::new(parse_message_type(&schema(columns)).map_err(failed)?);
+        let root = Arc::new(schema(columns).map_err(failed)?);
         let schema = Arc::new(SchemaDescriptor::new(Arc::clone(&root)));
         Ok(Self {
             file: ParquetFile::new(root)?,
@@ -220,31 +220,35 @@ fn failed(error: ParquetError) -> io::Error {
     io::Error::other(error)
 }
 
-/// The schema in Parquet's own notation.
-fn schema<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>) -> String {
-    let mut schema = "message kafkascope {\n".to_owned();
-    for (name, ty) in columns {
-        // Writing to a string cannot fail.
-        let _ = match ty {
-            ColumnType::Flag => writeln!(schema, "optional boolean {name};"),
-            ColumnType::Int => writeln!(schema, "optional int64 {name};"),
-            ColumnType::Float => writeln!(schema, "optional double {name};"),
-            ColumnType::Time => writeln!(schema, "optional int64 {name} (TIMESTAMP(MICROS,true));"),
-            ColumnType::Text => writeln!(schema, "optional binary {name} (STRING);"),
-            ColumnType::Bytes => writeln!(schema, "optional binary {name};"),
-            ColumnType::Texts => writeln!(
-                schema,
-                "optional group {name} (LIST) {{ repeated group list {{ required binary element (STRING); }} }}"
-            ),
-            ColumnType::Headers => writeln!(
-                schema,
-                "optional group {name} (LIST) {{ repeated group list {{ required group element {{ \
-                 required binary key (STRING); optional binary value (STRING); optional binary value_bytes; }} }} }}"
-            ),
-        };
+fn schema<'c>(columns: impl Iterator<Item = (&'c str, ColumnType)>) -> Result<Type, ParquetError> {
+    let fields = columns.map(|(name, ty)| field(name, ty).map(Arc::new)).collect::<Result<_, _>>()?;
+    Type::group_type_builder("kafkascope").with_fields(fields).build()
+}
+
+/// Parquet's notation can't quote a name, so it is only used inside of lists.
+fn field(name: &str, ty: ColumnType) -> Result<Type, ParquetError> {
+    let plain = |physical: PhysicalType, logical: Option<LogicalType>| {
+        let builder = Type::primitive_type_builder(name, physical);
+        builder.with_repetition(Repetition::OPTIONAL).with_logical_type(logical).build()
+    };
+    let list_of = |element: &str| {
+        let list = parse_message_type(&format!("message list {{ repeated group list {{ {element} }} }}"))?;
+        let builder = Type::group_type_builder(name).with_fields(list.get_fields().to_vec());
+        builder.with_repetition(Repetition::OPTIONAL).with_logical_type(Some(LogicalType::List)).build()
+    };
+    match ty {
+        ColumnType::Flag => plain(PhysicalType::BOOLEAN, None),
+        ColumnType::Int => plain(PhysicalType::INT64, None),
+        ColumnType::Float => plain(PhysicalType::DOUBLE, None),
+        ColumnType::Time => plain(PhysicalType::INT64, Some(LogicalType::timestamp(true, TimeUnit::MICROS))),
+        ColumnType::Text => plain(PhysicalType::BYTE_ARRAY, Some(LogicalType::String)),
+        ColumnType::Bytes => plain(PhysicalType::BYTE_ARRAY, None),
+        ColumnType::Texts => list_of("required binary element (STRING);"),
+        ColumnType::Headers => list_of(
+            "required group element { \
+             required binary key (STRING); optional binary value (STRING); optional binary value_bytes; }",
+        ),
     }
-    schema.push('}');
-    schema
 }
 
 #[cfg(test)]

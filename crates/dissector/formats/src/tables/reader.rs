@@ -94,8 +94,8 @@ impl<'p> RowReader<'p> {
         (stored, faults)
     }
 
-    /// Passes the rows of a message to a function. In the table of exchanges, a message has one row, with the values
-    /// that come from it.
+    /// Passes the rows of a message to a function. In the tables of messages and exchanges, a message has one row, with the
+    /// values that come from it. Only the complete row is tested against the conditions on columns.
     pub(crate) fn read(
         &mut self,
         message: &Message<'_, 'p>,
@@ -168,7 +168,7 @@ impl<'p> RowReader<'p> {
                 layout.table,
             ) {
                 (Found::Batch(batch), Table::Batches) if (Row { batch, ..row }).is_selected() => {
-                    add(&Row { batch, ..row })
+                    add(&Row { batch, ..row });
                 }
                 (Found::Record(batch, record, tallies), Table::Records)
                     if (Row { batch, record, ..row }).is_selected() =>
@@ -186,9 +186,7 @@ impl<'p> RowReader<'p> {
             row.body = body.as_deref();
             row.faults = count_faults(line);
         }
-        if row.is_selected() {
-            add(&row);
-        }
+        add(&row);
         faults
     }
 }

@@ -11,10 +11,10 @@ use kafkascope_query::records::{Batch, Found, Record};
 use kafkascope_render::fields::FieldRow;
 use kafkascope_traffic::conversation::Message;
 
+use super::TableLayout;
 use super::added::AddedValue;
 use super::column::{Column, Source};
 use super::message::References;
-use super::{Table, TableLayout};
 
 pub(crate) struct Row<'r, 'p> {
     pub(super) layout: &'r TableLayout,
@@ -78,12 +78,12 @@ impl<'r> Row<'r, '_> {
         }
     }
 
-    /// Whether it meets the conditions on its columns. An exchange is only judged when it has both of its messages.
+    /// Whether it meets the conditions on its columns.
     #[inline]
     pub(super) fn is_selected(&self) -> bool {
         let Some(conditions) = &self.layout.conditions else { return true };
         let cell = |position: usize| conditions.columns.get(position).map_or(CellRef::Null, |column| self.cell(column));
-        self.layout.table == Table::Exchanges || conditions.accept(cell)
+        conditions.accept(cell)
     }
 
     /// The record of a row in the table of records.

@@ -1,7 +1,10 @@
+use kafkascope_protocol::protocol::Catalog;
+
 use super::*;
+use crate::zone::Zone;
 
 fn parse(text: &str) -> Result<Filter, FilterError> {
-    super::parse(text, &Catalog::builtin(), &Zone::utc())
+    Filter::parse(text, &Catalog::builtin(), &Zone::utc())
 }
 
 /// The expression in prefix notation, with conditions by number.
@@ -180,7 +183,7 @@ fn values_of_wiresharks_fields_never_panic() {
         let name = random.choice(wireshark::WIRESHARK_FIELDS).unwrap().name;
         let form = random.choice(["== @", "!= \"@\"", "contains @", "matches \"@\"", "in {@}"]).unwrap();
         let value: String = (0..random.usize(..6)).map(|_| *random.choice(&pieces).unwrap()).collect();
-        if let Err(error) = super::parse(&format!("{name} {}", form.replace('@', &value)), &catalog, &Zone::utc()) {
+        if let Err(error) = Filter::parse(&format!("{name} {}", form.replace('@', &value)), &catalog, &Zone::utc()) {
             assert!(error.text.get(error.at.clone()).is_some(), "{}", error.text);
         }
     }
@@ -194,11 +197,11 @@ fn any_text_can_be_a_value() {
         "a 1 ~ = ! \" ' \\ ` “ ” ≥ – ( } , or in time > + : s kafka é".split(' ').chain([" "]).collect();
     for _ in 0..2000 {
         let text: String = (0..random.usize(..6)).map(|_| *random.choice(&pieces).unwrap()).collect();
-        let filter = super::parse(&format!("topic={} gap", literal(&text)), &catalog, &Zone::utc()).unwrap();
+        let filter = Filter::parse(&format!("topic={} gap", literal(&text)), &catalog, &Zone::utc()).unwrap();
         assert!(
             matches!(&*filter.conditions[0].values, [Value::Text(Pattern::Exact(exact))] if **exact == *text.as_bytes())
         );
-        if let Err(error) = super::parse(&text, &catalog, &Zone::utc()) {
+        if let Err(error) = Filter::parse(&text, &catalog, &Zone::utc()) {
             assert!(error.text.get(error.at.clone()).is_some(), "{text}");
         }
     }

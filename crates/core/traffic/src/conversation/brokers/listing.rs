@@ -93,7 +93,7 @@ impl Listing {
         match (field.meaning, value) {
             (Some(Meaning::Topic), Value::String(name)) => self.next.topic_name = name.map(hash),
             (Some(Meaning::TopicId), Value::Uuid(id)) => {
-                self.next.topic_id = (id != TopicId::default()).then(|| hash(&id))
+                self.next.topic_id = (id != TopicId::default()).then(|| hash(&id));
             }
             (Some(Meaning::Partition), Value::Int(index)) if self.partitions.len() < MAX_PARTITIONS => {
                 self.partitions.push(ListedPartition { index, ..self.next });
