@@ -68,6 +68,7 @@ impl Rereading<'_> {
             topics: self.topics.clone(),
             selection: Selection::new(input.numbers.clone(), None),
             filter: Some(Matcher::new(Arc::new(filter), input.decoding)),
+            batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
             ..CaptureInput::new(captures, input.catalog)
         };
         pipeline::run(pipeline::Input::Captures(Box::new(messages)), &mut trial).ok()?;

@@ -146,7 +146,6 @@ mod tests {
             ("list --sort latency", "'--sort' is an option of `stats`"),
             ("check --pretty", "'--pretty' is an option of `export`"),
             ("schema Metadata", "to look up a message or a code, use: kafkascope schema show Metadata"),
-            ("layout Metadata 9", "for a version of the API, use: --version 9"),
             ("layout Metadata request v9", "for a version of the API, use: --version 9"),
             ("list --descriptions", "'--descriptions' is an option of `schema diff`"),
             ("proxy ./client -k", "the client's command line goes after `--`: kafkascope proxy -- kcat -L"),

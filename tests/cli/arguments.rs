@@ -131,9 +131,12 @@ fn messages_are_selected_by_number() {
     for line in ["list tour -m 9999", "records tour -m 9999", "slice tour -m 5,9999"] {
         assert_refused(line, &folder.run(line), "there is no message 9999");
     }
-    // A request without its response would look unanswered.
-    for line in ["list tour -m 5 --exchanges", "list tour -m 5 --fold", "list tour -m 5 --events"] {
-        assert_refused(line, &folder.run(line), "cannot be used with");
+    // The response isn't selected, but the request must not look unanswered.
+    for view in ["--exchanges", "--fold", "--events"] {
+        assert_eq!(
+            folder.stdout(&format!("list tour -m 5 {view}")),
+            folder.stdout(&format!("list tour -f index=5 {view}"))
+        );
     }
 }
 
@@ -154,7 +157,7 @@ fn documentation_needs_no_valid_schemas_or_filters() {
 fn a_file_that_is_not_read_gets_a_note() {
     let output = Folder::new().run("-r tour layout Metadata");
     assert!(output.status.success());
-    assert_eq!(output.stderr, b"kafkascope: this command reads no file, so -r has no effect\n");
+    assert_eq!(output.stderr, b"kafkascope: --read has no effect on this command\n");
 }
 
 #[test]

@@ -222,7 +222,7 @@ fn wrong_arguments_are_explained() {
         (&["-", "-"], "only one capture"),
         (&["--follow", file, file], "--follow can't"),
         (&["-m1", file], "two messages"),
-        (&["-m1-2", file], "one message"),
+        (&["-m1-2", file], "two messages"),
         (&["-m1,2", "-f", "error", file], "--filter"),
         (&["-m1,9999", file], "linger-100ms.pcap.gz: there is no message 9999"),
     ] {

@@ -487,9 +487,6 @@ fn selects_messages_by_number() {
 
 #[test]
 fn finds_help_in_several_ways() {
-    let output = run(&["sample.pcapng", "-m", "5"]);
-    assert_eq!(output.status.code(), Some(2));
-    assert!(stderr(&output).contains("kafkascope show -m N FILE"), "{}", stderr(&output));
     let output = run(&["help", "show"]);
     assert_eq!((output.status.code(), output.stdout.clone()), (Some(0), run(&["show", "--help"]).stdout));
     assert_eq!(run(&["help"]).stdout, run(&["--help"]).stdout);

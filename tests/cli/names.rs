@@ -136,7 +136,7 @@ fn the_columns_of_a_table_select_its_rows() {
         ("records", "error=INVALID_RECORD", |row| row["error"] == "INVALID_RECORD"),
         ("records", "not error", |row| row["error"].is_null()),
         ("exchanges", "response>330", |row| row["response"].as_u64() > Some(330)),
-        ("batches", "base_offset=8", |row| row["base_offset"] == 8),
+        ("batches", "base_offset=7", |row| row["base_offset"] == 7),
         ("exchanges", "Produce request_size>1kB", |row| {
             row["api"] == "Produce" && row["request_size"].as_u64() > Some(1000)
         }),

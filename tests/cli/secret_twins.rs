@@ -151,8 +151,12 @@ fn compare_all_uses(inputs: &Inputs, command: &Command, input: &str, problems: &
     let mut combinations: Vec<[String; 2]> = formats.iter().map(|format| [format.clone(), String::new()]).collect();
     for option in others {
         let selects_output = !option.get_action().takes_values() || !option.get_possible_values().is_empty();
-        // `stats` only writes CSV for one table.
-        let formats = if selects_output || option.get_long() == Some("by") { &formats[..] } else { &[String::new()] };
+        // `stats` only writes CSV for one table, and `list` for chosen fields.
+        let formats = if selects_output || matches!(option.get_long(), Some("by" | "fields")) {
+            &formats[..]
+        } else {
+            &[String::new()]
+        };
         for other in uses_of(name, option) {
             combinations.extend(formats.iter().map(|format| [format.clone(), other.clone()]));
         }

@@ -258,7 +258,7 @@ fn columns_can_be_added() {
     for (columns, expected) in [
         ("size", "already has this column"),
         ("body.tiemoutMs", "no message has this field"),
-        ("clientid", "did you mean clientId"),
+        ("clientIdd", "did you mean clientId"),
         ("a b", "expected a path"),
     ] {
         let error = stderr_of_usage_error(&["export", "--columns", columns, path]);

@@ -74,7 +74,7 @@ pub(crate) struct CaptureOptions {
     #[arg(short, long, value_name = "COUNT", allow_negative_numbers = true,
           value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) count: Option<u64>,
-    /// Only messages with these numbers: 5, 5-9, 5-, or 1,5-9
+    /// Only these messages: 5, 5-9, 5-, or 1,5-9
     ///
     /// Numbers are those of `list`. `5-` selects all messages from 5 on.
     #[arg(short, long, value_name = "N", allow_hyphen_values = true, value_delimiter = ',')]

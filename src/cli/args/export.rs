@@ -33,12 +33,12 @@ pub(crate) struct ExportArgs {
     /// A line is {"request":{...},"response":{...}}, with null for a message that the capture doesn't have. Produced
     /// records have the offset that the broker gave them in `_logOffset`. -m and -f select an exchange by either of its
     /// messages. With CSV and Parquet, this is the same as --table exchanges.
-    #[arg(long, conflicts_with_all = ["table", "columns"])]
+    #[arg(long, conflicts_with_all = ["table", "columns"], hide_short_help = true)]
     pub(crate) exchanges: bool,
     /// The same as --table records
     #[arg(long, conflicts_with_all = ["table", "exchanges"], hide_short_help = true)]
     records: bool,
-    /// Rows of messages, exchanges, batches, records or fields
+    /// Rows: messages, exchanges, batches, records, fields
     ///
     /// For jq, databases and spreadsheets: the columns are the same for every capture. A row of fields has message, api,
     /// path, type, buffer, offset, length, hex, value and label. Its value is always text.

@@ -103,7 +103,8 @@ pub(super) fn files() -> Vec<(&'static str, Vec<u8>)> {
         ("ids.pcap", read(&project_path("tests/data/topics/production.pcap.gz"))),
         ("ids.txt", read(&project_path("tests/data/topics/described.txt.gz"))),
         ("names.pcapng", named_hosts()),
-        ("odd.pcapng", pcapng(&[(Side::Request, crate::frame(&[&[0x7f; 12]]))], &[])),
+        ("odd.pcapng", odd_request(9092)),
+        ("other-port.pcapng", odd_request(4711)),
         ("schema.json", schema.into()),
         ("wrong.toml", b"surplus = 1".into()),
         ("topics.toml", b"[topics]\npaths = [\"ids.txt\"]".into()),
@@ -130,6 +131,15 @@ fn named_hosts() -> Vec<u8> {
     let section_length = u32::from_le_bytes(slice[4..8].try_into().unwrap()) as usize;
     let record = [&[1, 0, 12, 0, 127, 0, 0, 1][..], b"own-pc\0\0", &[0; 4]].concat();
     [&slice[..section_length], &kafkascope_testing::encapsulation::block(4, &record), &slice[section_length..]].concat()
+}
+
+/// A frame that only its port shows to be Kafka's.
+fn odd_request(port: u16) -> Vec<u8> {
+    let mut capture = pcapng(&[(Side::Request, crate::frame(&[&[0x7f; 12]]))], &[]);
+    while let Some(at) = capture.windows(2).position(|bytes| port != 9092 && bytes == 9092_u16.to_be_bytes()) {
+        capture[at..at + 2].copy_from_slice(&port.to_be_bytes());
+    }
+    capture
 }
 
 /// The arguments that give a command its input.

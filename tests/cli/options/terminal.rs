@@ -22,8 +22,8 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--follow" => flag(Shows("following")),
         "--read" => with(LOGIN, Shows("and 1 more")),
         "--keylog" => with(KEYS, Shows("ApiVersions")).of(TLS),
-        "--topics" => with("@ids.txt", Shows("events.")).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
-        "--port" => with("9092", Shows("1 message")).of("@odd.pcapng"),
+        "--topics" => with("@ids.txt", Shows("events.chat.created")).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
+        "--port" => with("4711", Shows("1 message  1 connection")).of("@other-port.pcapng"),
         "--decode-as" => with("9092=none", Hides("ApiVersions")),
         "--check-checksums" => flag(Hides("ApiVersions")),
         "--max-frame" => with("10", Hides("110 messages")).of(RUNNING),
@@ -58,7 +58,11 @@ fn settled(terminal: &Terminal) -> String {
     let has_counts =
         |status: &str| ["finding", "note", "warning", "error", " 0 messages"].iter().any(|word| status.contains(word));
     let is_settled = |screen: &str| {
-        screen.lines().next().and_then(|line| line.split_once('│')).is_some_and(|(_, status)| has_counts(status))
+        screen
+            .lines()
+            .next()
+            .and_then(|line| line.split_once('│'))
+            .is_some_and(|(_, status)| has_counts(status) && !status.contains('%'))
     };
     terminal.wait("not settled", |screen| screen.contains("ENDED") || is_settled(screen))
 }

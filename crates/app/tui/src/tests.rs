@@ -373,7 +373,9 @@ fn every_byte_has_a_node_and_every_leaf_is_found_by_its_bytes() {
         }
         for (node, found) in (0..).zip(decoded.tree.nodes()) {
             if found.is_leaf() && found.span.len > 0 {
-                assert_eq!(decoded.node_at(found.span.buffer, found.span.start), Some(node));
+                // Compressed data counts as a leaf, and has the fields of its container below it.
+                let innermost = decoded.node_at(found.span.buffer, found.span.start).unwrap();
+                assert!((node..=node + found.descendants).contains(&innermost));
                 let mut pane = TreePane::new(&decoded, 10);
                 pane.select(&decoded, node, 10);
                 assert_eq!(pane.selected(), node);

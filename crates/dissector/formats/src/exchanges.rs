@@ -143,6 +143,7 @@ impl ExchangeReport<'_, '_> {
                 continue;
             }
             let matches = match (&self.filter, &item) {
+                (_, Listed::Comment(_)) if !self.numbers.selects_all() => false,
                 (None, _) => true,
                 (Some((matcher, filter)), Listed::Exchange(exchange))
                     if filter.matches(exchange) && self.destination.selects(exchange) =>

@@ -207,7 +207,7 @@ fn the_key_for_problems_stops_at_every_row_with_a_mark() {
 #[test]
 fn rows_that_are_selected_for_faults_in_records_show_them() {
     with_ui(&root().join("tests/data/malformed/crc.pcap"), (200, 50), MONOCHROME, |ui| {
-        let marks = |ui: &TestUi| ui.text().matches("! fault at 0x0044").count();
+        let marks = |ui: &TestUi| ui.text().matches("69 B; ! fault at 0x0044").count();
         assert_eq!(marks(ui), 0);
         ui.press("f");
         ui.enter("fault");

@@ -189,8 +189,9 @@ impl<'m, 'p> Evaluation<'m, 'p> {
 
     /// Evaluates conditions that depend on all values of a field. `may_have_records` says that the message has none if
     /// none were found.
-    pub(super) fn finish(&mut self, may_have_records: bool) {
-        if self.records.is_none() && !may_have_records {
+    pub(super) fn finish(&mut self, may_have_records: impl FnOnce() -> bool) {
+        let is_wanted = || self.conditions.iter().any(|condition| condition.field == filter::Field::Records);
+        if self.records.unwrap_or(0) == 0 && !(is_wanted() && may_have_records()) {
             return;
         }
         self.elements.is_counted = true;

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use kafkascope_protocol::dissect::{DecodeOptions, Visitor, dissect};
+use kafkascope_protocol::dissect::{DecodeOptions, NullVisitor, Visitor, dissect};
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_traffic::conversation::Message;
 
@@ -331,8 +331,9 @@ impl<'p> Matcher<'p> {
                 contents |= wanted & stages.places;
             }
             if program.selected & wanted != 0 {
-                let outcome = program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
-                evaluation.finish(plan.has_records() && message.missing == 0 && outcome.is_exact());
+                program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
+                let is_intact = || dissect(&message.layout, message.frame, &mut NullVisitor).is_exact();
+                evaluation.finish(|| plan.has_records() && message.missing == 0 && is_intact());
             }
         }
         if stages.topics & evaluation.open() != 0

@@ -20,8 +20,12 @@ impl NumberedExchanges {
         Self { ranges, outstanding }
     }
 
+    pub(super) fn selects_all(&self) -> bool {
+        self.ranges.is_empty()
+    }
+
     fn contains(&self, number: u64) -> bool {
-        self.ranges.is_empty() || self.ranges.iter().any(|range| range.contains(number))
+        self.selects_all() || self.ranges.iter().any(|range| range.contains(number))
     }
 
     /// Whether a message is known to be in a selected exchange.

@@ -23,8 +23,9 @@ impl Table {
     pub fn filter_columns(self, catalog: &Catalog) -> Vec<ColumnName> {
         let name_and_type = |column: Column| {
             let name = column.name.as_str();
-            // Paths in messages only have underscores as another spelling, and `source` is rarely meant as one.
-            let is_path = !name.contains('_') && name != "source" && lookup::field(name, catalog).is_ok();
+            // Paths in messages only have underscores as another spelling, and `source` and `path` are rarely meant as one.
+            let is_path =
+                !name.contains('_') && !matches!(name, "source" | "path") && lookup::field(name, catalog).is_ok();
             let ty = match column.ty {
                 _ if self.has_record_error(name) => FieldType::Code("ErrorCode"),
                 // The field is empty for a request without a response.
