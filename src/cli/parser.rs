@@ -109,7 +109,7 @@ fn show_options(command: clap::Command) -> clap::Command {
         let is_unused = unused.iter().any(|id| option.get_id() == id);
         let option = option.hide(is_unused).display_order(order.next());
         let option = match own_help(&name, option.get_id().as_str()) {
-            Some(help) => option.help(help),
+            Some(help) => with_help(option, help),
             None => option,
         };
         // Few options need no headings.
@@ -117,12 +117,26 @@ fn show_options(command: clap::Command) -> clap::Command {
     })
 }
 
+/// Replaces the help of an option. It keeps its details unless `help` has a second paragraph.
+fn with_help(option: clap::Arg, help: &'static str) -> clap::Arg {
+    if let Some((summary, _)) = help.split_once("\n\n") {
+        return option.help(summary).long_help(help);
+    }
+    let long_help = option.get_long_help().map(ToString::to_string).unwrap_or_default();
+    match long_help.split_once("\n\n") {
+        Some((_, details)) => option.help(help).long_help(format!("{help}\n\n{details}")),
+        None => option.help(help),
+    }
+}
+
 /// The help of a common option whose meaning depends on the command.
 fn own_help(command: &str, option: &str) -> Option<&'static str> {
     match (command, option) {
         ("packets", "count") => Some("Stop after COUNT packets"),
         ("packets", "message") => Some("Only the connections of these messages: 5, 5-9"),
-        ("diff", "message") => Some("Compare two messages: -m 5 -m 9"),
+        ("diff", "message") => Some(
+            "Compare two messages: -m 5 -m 9\n\nNumbers are those of `list`. With two files, the second message is in the second one.",
+        ),
         ("list" | "show" | "open", "json") => Some("Write lines of JSON, as `export` does"),
         ("live" | "proxy", "json") => Some("The same as --export"),
         ("packets", "filter") => Some("Only connections that match FILTER: packet=35"),
