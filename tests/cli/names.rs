@@ -202,6 +202,27 @@ fn a_column_of_parquet_can_have_any_name() {
 }
 
 #[test]
+fn values_work_as_they_are_printed() {
+    let unanswered = rows("export --exchanges --fields request -f response=null", "captures/44-java-acks0.pcap");
+    assert!(unanswered.contains(&json!({"request": 9})));
+    for (typed, meant) in [
+        ("compression=gzip", "codec=gzip"),
+        ("time>0.04", "time>+40ms"),
+        ("latency_ms=null", "type=request"),
+        ("latency_ms!=null", "response"),
+    ] {
+        let meant = selected(meant, SMALL);
+        assert!((1..32).contains(&meant.len()), "{typed}");
+        assert_eq!(selected(typed, SMALL), meant, "{typed}");
+    }
+    assert_eq!(
+        selected("headers.h=v", "captures/tour.pcapng"),
+        selected("records.headers.h=v", "captures/tour.pcapng")
+    );
+    assert!(selected("headers.h=v", "captures/tour.pcapng").contains(&91));
+}
+
+#[test]
 fn headings_alone_are_still_text() {
     assert_eq!(selected("no records", SMALL), selected("\"no\" records", SMALL));
     assert!(selected("message", SMALL).is_empty());

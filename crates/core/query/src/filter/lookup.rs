@@ -68,7 +68,10 @@ pub(super) fn path(name: &str, catalog: &Catalog) -> Option<Field> {
         return Some(Field::Header(header.into()));
     }
     let path = path_in_record(name, catalog).or_else(|| path_in_message(name, catalog));
-    path.or_else(|| path_in_message(&camel_case(name), catalog)).map(Field::Path)
+    let path = path.or_else(|| path_in_message(&camel_case(name), catalog));
+    // The table of records has the column `headers`.
+    let header = name.strip_prefix("headers.").filter(|header| field::is_header_name(header));
+    path.map(Field::Path).or_else(|| Some(Field::Header(header?.into())))
 }
 
 /// Tables write `base_offset` for the `baseOffset` of messages.

@@ -56,6 +56,15 @@ pub(super) struct Names<'c> {
     pub(super) zone: &'c Zone,
 }
 
+/// A time as the list prints it, such as `17.104`. A whole number isn't taken, because it may be meant as an hour.
+fn elapsed_seconds(text: &str, zone: &Zone) -> Option<TimeRange> {
+    let (whole, fraction) = text.split_once('.')?;
+    if ![whole, fraction].iter().all(|digits| digits.bytes().all(|digit| digit.is_ascii_digit())) {
+        return None;
+    }
+    TimeRange::parse(&format!("+{text}s"), zone)
+}
+
 impl FieldType {
     /// Whether its values can be compared in this way.
     pub(super) fn allows(self, operator: Operator) -> bool {
@@ -189,7 +198,7 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             one(time.map(Value::Time), "expected nanoseconds since 1970")
         }
         FieldType::Time => one(
-            TimeRange::parse(text, names.zone).map(Value::Time),
+            TimeRange::parse(text, names.zone).or_else(|| elapsed_seconds(text, names.zone)).map(Value::Time),
             "expected a time such as 18:49:31.250, 2026-11-29T18:49:31Z, 1795978171 or +5s",
         ),
         FieldType::Side => match text.to_ascii_lowercase().as_str() {

@@ -60,7 +60,9 @@ impl JsonColumn {
         let keys = keys_of(text);
         let is_name = |key: &String| !key.is_empty() && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         if !keys.iter().all(is_name) {
-            return Err("expected a path as in the JSON output, such as body.timeoutMs".to_owned());
+            return Err(format!(
+                "expected a path as in the JSON output, without indexes, such as body.timeoutMs, but found {text}"
+            ));
         }
         let (side, path) = match (table, keys.split_first()) {
             (Table::Exchanges, Some((side, path))) if side == "request" => (Some(Side::Request), path.to_vec()),

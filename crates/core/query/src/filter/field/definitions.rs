@@ -435,6 +435,7 @@ fields! {
     Codec {
         name: "codec",
         also: ["_compression"],
+        headings: ["compression"],
         about: "compression of batches",
         ty: FieldType::Code("CompressionType"),
         extent: Extent::Batch(BatchValue::Codec),

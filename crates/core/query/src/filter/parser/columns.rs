@@ -7,7 +7,8 @@ use super::{Comparison, Parser, Token};
 use crate::filter::columns::FIRST_NUMBER;
 use crate::filter::value::convert;
 use crate::filter::{
-    ColumnFilter, ColumnName, Condition, Expression, Field, FieldType, FilterError, MAX_CONDITIONS, Operator, lookup,
+    ColumnFilter, ColumnName, Condition, Expression, Field, FieldType, FilterError, MAX_CONDITIONS, Operator,
+    find_field, lookup,
 };
 
 impl<'t> Parser<'t> {
@@ -35,6 +36,10 @@ impl<'t> Parser<'t> {
             ("tombstone", "true" | "false") if is_equality && self.column(name).is_none() => {
                 (self.equality("records.value", "null", &place)?, is_negated != (value == "false"))
             }
+            (_, "null") if is_equality && let Some(field) = self.numeric_field(name) => {
+                let has_value = Condition { field, operator: Operator::Exists, values: Vec::new() };
+                (self.condition_on(name, has_value, place)?, !is_negated)
+            }
             _ => return self.comparison(name, place, comparison),
         };
         self.literal()?;
@@ -44,6 +49,17 @@ impl<'t> Parser<'t> {
     /// The column of the table that a name stands for, instead of any field.
     pub(super) fn column(&self, name: &str) -> Option<&'t ColumnName> {
         self.columns.iter().find(|column| column.name == name)
+    }
+
+    /// The field of a column or named field with numbers, which JSON prints as `null` where there is none.
+    fn numeric_field(&self, name: &str) -> Option<Field> {
+        let (field, ty) = match self.column(name) {
+            Some(column) => (column.field(), column.ty),
+            None => find_field(name).map(|info| (info.field, info.ty))?,
+        };
+        let is_numeric =
+            matches!(ty, FieldType::Number | FieldType::Size | FieldType::Duration | FieldType::DurationInMilliseconds);
+        is_numeric.then_some(field)
     }
 
     /// Adds a condition on the column or field with a name.
