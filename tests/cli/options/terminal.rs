@@ -28,7 +28,7 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--check-checksums" => flag(Hides("ApiVersions")),
         "--max-frame" => with("10", Hides("110 messages")).of(RUNNING),
         "--decode" => with("*=hex", Shows("Produce")).beside("-f records.key=6b33"),
-        "--registry" => with(REGISTRY, Shows("Produce")).beside("-f records.value.id").of(VALUES),
+        "--registry" => with(REGISTRY, Shows("orders-header[0]")).beside("-f records.value.id").of(VALUES),
         "--registry-ca" => with("@wrong.pem", IsRead("certificate")).beside("--registry https://127.0.0.1:1"),
         "--schemas" => with("@schema.json", Shows("Probe")),
         "--show-secrets" => flag(Shows("SaslAuth")).beside("-f password=throwaway").of(LOGIN),
@@ -57,12 +57,14 @@ fn settled(terminal: &Terminal) -> String {
     // Findings are only counted after that.
     let has_counts =
         |status: &str| ["finding", "note", "warning", "error", " 0 messages"].iter().any(|word| status.contains(word));
+    let is_filtering = |screen: &str| screen.contains("filtering") || screen.contains("the filter yet");
     let is_settled = |screen: &str| {
-        screen
-            .lines()
-            .next()
-            .and_then(|line| line.split_once('│'))
-            .is_some_and(|(_, status)| has_counts(status) && !status.contains('%'))
+        !is_filtering(screen)
+            && screen
+                .lines()
+                .next()
+                .and_then(|line| line.split_once('│'))
+                .is_some_and(|(_, status)| has_counts(status) && !status.contains('%'))
     };
     terminal.wait("not settled", |screen| screen.contains("ENDED") || is_settled(screen))
 }
