@@ -16,9 +16,9 @@ use super::context::Context;
 /// The options that select messages by their properties, each as a filter.
 #[derive(Default)]
 pub(super) struct FilterOptions {
-    /// That of `--filter`.
+    /// The filter that was given with `--filter`.
     pub(super) typed: Option<Filter>,
-    /// Those of the other options.
+    /// The filters that `--from`, `--to` and `--message` stand for.
     ranges: Vec<Filter>,
 }
 

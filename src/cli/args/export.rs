@@ -35,7 +35,7 @@ pub(crate) struct ExportArgs {
     /// messages. With CSV and Parquet, this is the same as --table exchanges.
     #[arg(long, conflicts_with_all = ["table", "columns"], hide_short_help = true)]
     pub(crate) exchanges: bool,
-    /// The same as --table records
+    /// Write a row for each record, as --table records does
     #[arg(long, conflicts_with_all = ["table", "exchanges"], hide_short_help = true)]
     records: bool,
     /// Rows: messages, exchanges, batches, records, fields

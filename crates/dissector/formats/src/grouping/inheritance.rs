@@ -11,7 +11,7 @@ use kafkascope_traffic::conversation::Message;
 pub(crate) struct Inheritance<V> {
     /// Where each column inherits from.
     sources: Vec<Option<Source>>,
-    /// By the number of the request.
+    /// The values of each request, keyed by its message number.
     requests: Recent<u64, Values<V>>,
     connections: Recent<u64, Values<V>>,
 }
