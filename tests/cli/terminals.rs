@@ -61,6 +61,29 @@ fn leaves_typing_to_the_shell_while_suspended() {
 }
 
 #[test]
+fn ctrl_z_stops_the_whole_pipeline() {
+    let pipeline = "(cat captures/tour.pcapng; exec sleep 50) | kafkascope -";
+    let command = format!("bash -c 'set -m; {pipeline}; echo ASKING; read line; fg'");
+    let Some(terminal) = Terminal::start("pipeline", SIZE, &command) else { return };
+    terminal.expect(&["341 messages"]);
+    terminal.press(&["C-z"]);
+    terminal.expect(&["ASKING"]);
+    terminal.press(&["Enter"]);
+    terminal.expect(&["341 messages"]);
+    terminal.press(&[":7", "Enter"]);
+    terminal.expect(&[" 7/341"]);
+}
+
+#[test]
+fn terminal_without_a_size_gets_the_size_of_the_variables() {
+    let command = format!("stty rows 0 cols 0; LINES=30 COLUMNS=100 {TOUR}");
+    let Some(terminal) = Terminal::start("no-size", SIZE, &command) else { return };
+    let screen = terminal.expect(&["341 messages", "? help"]);
+    assert!(screen.lines().nth(29).unwrap().contains("? help"), "{screen}");
+    assert!(screen.lines().all(|line| line.chars().count() <= 100), "{screen}");
+}
+
+#[test]
 fn closed_terminal_ends_with_129() {
     // While the first shell of the terminal lives, the program gets no SIGHUP, and must notice in another way.
     for (name, first_shell, program) in [

@@ -49,6 +49,8 @@ pub enum Action {
     Theme,
     HexWidth,
     Offsets,
+    Decimal,
+    Origin,
     TimeFormat,
     Columns,
     FieldColumn,
@@ -106,6 +108,7 @@ impl Action {
                 | Self::Stop
                 | Self::Start
                 | Self::TimeFormat
+                | Self::Decimal
                 | Self::Theme
                 | Self::Mouse
                 | Self::Help
@@ -303,6 +306,8 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Action::Detail, "detail", &["i"], "Show or hide details of the field or the byte"),
             entry(Action::HexWidth, "hex-width", &["w"], "Bytes per row: 8, 16, 32, or as many as fit"),
             entry(Action::Offsets, "offsets", &["o"], "Offsets in the frame, the TCP stream or the file"),
+            entry(Action::Decimal, "decimal", &[], "Offsets in decimal, or in hexadecimal again"),
+            entry(Action::Origin, "origin", &[], "Count offsets from the cursor, or from the start again"),
             entry(Action::TimeFormat, "time-format", &["t"], "Time since the start, since the previous row, or of day"),
             entry(Action::Columns, "columns", &["C"], "Choose the columns of the list"),
             entry(Action::FieldColumn, "field-column", &["I"], "Show the selected field as a column, or remove it"),
@@ -340,7 +345,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
 ];
 
 /// What people come to do, and the actions that it takes. The help lists them.
-pub const TASKS: [(&str, &[(Action, &str)]); 19] = [
+pub const TASKS: [(&str, &[(Action, &str)]); 20] = [
     ("Find what went wrong", &[(Show(ViewKind::Findings), "findings"), (Action::NextProblem, "next error or fault")]),
     ("See what repeats", &[(Show(ViewKind::Folded), "fold the exchanges"), (Action::Open, "those of a line")]),
     ("Read a message", &[(Action::Open, "its fields"), (Action::NextPane, "its bytes"), (Action::Detail, "details")]),
@@ -348,6 +353,7 @@ pub const TASKS: [(&str, &[(Action, &str)]); 19] = [
         "Inspect bytes",
         &[(Action::GoTo, "go to 0x2a"), (Action::Detail, "read as int, varint"), (Action::SelectRange, "select")],
     ),
+    ("Count as a decoder does", &[(Action::Decimal, "offsets in decimal"), (Action::Origin, "from this byte")]),
     ("Try a change", &[(Action::Set, "a value or bytes"), (Action::Escape, "the original")]),
     (
         "Read records",
@@ -415,13 +421,15 @@ pub const TREE_HINTS: Hints<16> = [
     (Action::Include, "filter by value"),
     (Action::Packet, "packet"),
 ];
-pub const BYTES_HINTS: Hints<12> = [
+pub const BYTES_HINTS: Hints<14> = [
     (Action::Detail, "read as int, varint…"),
     (Action::Search, "search"),
     (Action::Escape, "list"),
     (Action::SelectRange, "select"),
     (Action::Copy, "copy"),
+    (Action::Decimal, "offsets"),
     (Action::Set, "try bytes"),
+    (Action::Origin, "count from here"),
     (Action::Packet, "packet"),
     (Action::Page, "hide list"),
     (Action::Zoom, "zoom"),

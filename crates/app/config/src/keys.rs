@@ -43,6 +43,8 @@ const MODIFIERS: [(&str, KeyModifiers); 3] =
     [("ctrl-", KeyModifiers::CONTROL), ("alt-", KeyModifiers::ALT), ("shift-", KeyModifiers::SHIFT)];
 
 impl Key {
+    pub const ESC: Self = Self { code: KeyCode::Esc, modifiers: KeyModifiers::NONE };
+
     pub fn parse(text: &str) -> Option<Self> {
         let mut modifiers = KeyModifiers::NONE;
         let mut name = text;
@@ -95,6 +97,22 @@ impl Key {
 
     pub fn has_shift(self) -> bool {
         self.modifiers.contains(KeyModifiers::SHIFT)
+    }
+
+    /// Whether alt was pressed with it, other than as a part of `AltGr`.
+    pub fn has_alt(self) -> bool {
+        self.without_alt_gr().modifiers.contains(KeyModifiers::ALT)
+    }
+
+    #[must_use]
+    pub fn with_alt(self) -> Self {
+        Self { modifiers: self.modifiers | KeyModifiers::ALT, ..self }
+    }
+
+    /// The key that was pressed after Esc, if a terminal sends the same bytes for those two as for this one.
+    pub fn after_escape(self) -> Option<Self> {
+        let is_one_character = matches!(self.code, KeyCode::Char(_) | KeyCode::Enter | KeyCode::Tab);
+        (is_one_character && self.has_alt()).then_some(Self { modifiers: self.modifiers - KeyModifiers::ALT, ..self })
     }
 
     /// The character that the key types.
@@ -261,8 +279,18 @@ impl Keymap {
 
     /// Whether a key is bound to an action on its own.
     pub fn is_bound(&self, key: Key, action: Action) -> bool {
+        self.action_of(key) == Some(action)
+    }
+
+    /// The action that a key is bound to on its own.
+    pub fn action_of(&self, key: Key) -> Option<Action> {
         let key = self.as_bound(&[], key);
-        self.bindings.iter().any(|(keys, entry)| entry.action == action && keys.0 == [key])
+        self.bindings.iter().find(|(keys, _)| keys.0 == [key]).map(|(_, entry)| entry.action)
+    }
+
+    /// Whether any binding has a key.
+    pub fn uses(&self, key: Key) -> bool {
+        self.bindings.iter().any(|(keys, _)| keys.0.contains(&key))
     }
 
     /// The first key of an action, as text. The user may have removed all of them.

@@ -42,6 +42,8 @@ pub struct Config {
     /// The details of the selected field have a pane.
     pub detail: bool,
     pub hex_width: HexWidth,
+    /// Offsets are decimal instead of hexadecimal.
+    pub decimal: bool,
     pub mouse: bool,
     pub columns: Vec<Column>,
     /// For findings.
@@ -97,7 +99,7 @@ const HEX_WIDTHS: &Choices<HexWidth> =
 const BOOLEANS: &Choices<bool> = &[("true", true), ("false", false)];
 
 const SECTIONS: [&str; 6] = ["check", "decode", "keys", "registry", "screen", "topics"];
-const SCREEN: [&str; 8] = ["theme", "colors", "time", "layout", "hex-width", "detail", "mouse", "columns"];
+const SCREEN: [&str; 9] = ["theme", "colors", "time", "layout", "hex-width", "decimal", "detail", "mouse", "columns"];
 
 impl Config {
     /// Loads the settings from a [file](Config::path).
@@ -144,6 +146,7 @@ impl Default for Config {
             arrangement: None,
             detail: false,
             hex_width: HexWidth::default(),
+            decimal: false,
             mouse: true,
             columns: Column::ALL.map(|(column, ..)| column).into(),
             thresholds: Thresholds::default(),
@@ -259,6 +262,7 @@ impl Reader<'_> {
                 "time" => config.time = self.choice(name, value, TIMES)?,
                 "layout" => config.arrangement = self.choice(name, value, LAYOUTS)?,
                 "hex-width" => config.hex_width = self.choice(name, value, HEX_WIDTHS)?,
+                "decimal" => config.decimal = self.choice(name, value, BOOLEANS)?,
                 "detail" => config.detail = self.choice(name, value, BOOLEANS)?,
                 "mouse" => config.mouse = self.choice(name, value, BOOLEANS)?,
                 _ => config.columns = self.columns(value)?,

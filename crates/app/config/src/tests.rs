@@ -35,6 +35,7 @@ fn parses_all_settings() {
         time = "delta"
         layout = "stacked"
         hex-width = 32
+        decimal = true
         detail = true
         mouse = false
         columns = ["number", "api", "latency"]
@@ -50,7 +51,7 @@ fn parses_all_settings() {
     assert_eq!(config.time, TimeFormat::Delta);
     assert_eq!(config.arrangement, Some(Arrangement::Stacked));
     assert_eq!(config.hex_width, HexWidth::Fixed(32));
-    assert_eq!((config.detail, config.mouse), (true, false));
+    assert_eq!((config.decimal, config.detail, config.mouse), (true, true, false));
     assert_eq!(config.columns, vec![Column::Number, Column::Api, Column::Latency]);
     // With and without quotes.
     assert_eq!(parse("[screen]\ncolors = true\nhex-width = \"8\"").unwrap().depth, Some(ColorDepth::True));

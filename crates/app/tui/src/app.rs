@@ -151,6 +151,7 @@ impl App {
             inspector: &self.inspector,
             tables: &self.tables,
             mode: self.dialogs.mode(),
+            selected_entry: self.dialogs.selected_entry(),
             input: self.input.progress(),
             saves: self.input.saves(),
             typeahead: &self.typeahead,
@@ -213,6 +214,8 @@ impl App {
             | Action::SelectRange
             | Action::NextBuffer
             | Action::Offsets
+            | Action::Decimal
+            | Action::Origin
             | Action::SideBySide
             | Action::Compare
             | Action::Set
@@ -291,6 +294,10 @@ impl App {
         self.has_mouse
     }
 
+    pub(crate) fn has_decimal_offsets(&self) -> bool {
+        self.inspector.offsets().is_decimal
+    }
+
     /// Puts this UI of pasted bytes above another one, whose files must not be overwritten meanwhile.
     pub(crate) fn cover(&mut self, below: &App) {
         self.context.pasted.is_above = true;
@@ -302,6 +309,7 @@ impl App {
     pub(crate) fn uncover(&mut self, above: &App) {
         self.has_mouse = above.has_mouse;
         self.context.theme = above.context.theme;
+        self.inspector.set_decimal(above.has_decimal_offsets());
     }
 
     /// Takes the keys that were typed for this document, and what the previous one has left to say.

@@ -5,6 +5,7 @@ pub(crate) mod decoders;
 pub(crate) mod examination;
 pub(crate) mod exchanges;
 pub(crate) mod filter;
+pub(crate) mod freeing;
 pub(crate) mod last_search;
 pub(crate) mod marking;
 pub(crate) mod messages;

@@ -1,6 +1,7 @@
 //! A document as the user sees it. This only reads the components, to draw them and to say what keys would do.
 
 mod bottom_line;
+mod destination;
 mod emptiness;
 mod hints;
 mod pasted;
@@ -9,7 +10,6 @@ mod undo;
 
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
-use kafkascope_config::action::Action;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Position, Rect};
 use ratatui::style::Style;
@@ -32,7 +32,7 @@ use crate::input_progress::InputProgress;
 use crate::message::condition::Condition;
 use crate::message::pattern::Pattern;
 use crate::message::unsent::UnsentFormat;
-use crate::panes::buttons::Buttons;
+use crate::panes::buttons::{Buttons, Clickable};
 use crate::panes::columns::Columns;
 use crate::panes::list::ListOptions;
 use crate::panes::menu::Menu;
@@ -45,6 +45,8 @@ pub(crate) struct Screen<'a> {
     pub(crate) inspector: &'a Inspector,
     pub(crate) tables: &'a Tables,
     pub(crate) mode: &'a Mode,
+    /// The position of the selected entry, if the mode is a menu.
+    pub(crate) selected_entry: usize,
     pub(crate) input: &'a InputProgress,
     pub(crate) saves: &'a Saves,
     pub(crate) typeahead: &'a Typeahead,
@@ -102,13 +104,13 @@ impl Screen<'_> {
         if !self.tables.covers_panes() && !self.shows_proxy() {
             self.draw_panes(&areas, buffer);
         }
-        self.inspector.draw_overlay(buffer, context);
+        self.inspector.draw_overlay(buffer, context, &self.list.pane().zone);
         let cursor = self.draw_bottom_line(&mut buttons, areas.bottom, buffer);
-        Frame { cursor: self.draw_popup(buffer).or(cursor), buttons }
+        Frame { cursor: self.draw_popup(&mut buttons, buffer).or(cursor), buttons }
     }
 
-    /// The action whose key is shown at a position. Only drawing knows where those are.
-    pub(crate) fn button_at(&self, position: Position) -> Option<Action> {
+    /// The key or the entry that is shown at a position. Only drawing knows where those are.
+    pub(crate) fn clickable_at(&self, position: Position) -> Option<Clickable> {
         self.draw(&mut Buffer::empty(self.context.window)).buttons.at(position)
     }
 
@@ -204,6 +206,7 @@ impl Screen<'_> {
         Savable::Captured {
             has_table: !self.tables.shows_list(),
             has_selected_message: self.tables.shows_selected_message(),
+            has_selected_rows: !self.list.selected_rows().is_empty(),
             has_listed_messages: self.list.len() > 0,
         }
     }
@@ -214,14 +217,22 @@ impl Screen<'_> {
     }
 
     /// Draws the help or a menu. Returns the position of the text cursor.
-    fn draw_popup(&self, buffer: &mut Buffer) -> Option<Position> {
-        let menu = match self.mode {
-            Mode::Help(help) => return help.draw(&self.context.keymap, buffer, self.context.theme),
+    fn draw_popup(&self, buttons: &mut Buttons, buffer: &mut Buffer) -> Option<Position> {
+        if let Mode::Help(help) = self.mode {
+            return help.draw(&self.context.keymap, buffer, self.context.theme);
+        }
+        self.menu()?.draw(self.selected_entry, buttons, buffer, self.context.theme);
+        None
+    }
+
+    /// The open menu.
+    pub(crate) fn menu(&self) -> Option<Menu> {
+        Some(match self.mode {
             Mode::CopyMenu => self.inspector.copy_menu()?,
             Mode::ColumnMenu => {
                 let list = self.list.pane();
                 let items = Columns::menu(list.layout().as_ref()).into_iter().chain(list.fields.menu());
-                Menu::new("Columns", items).with_note("drag a header to resize its column")
+                Menu::new("Columns", items).with_note("Drag a header to resize its column")
             }
             Mode::ConditionMenu { conditions, is_excluded } => {
                 let title = if *is_excluded { "Exclude messages with" } else { "List only messages with" };
@@ -234,8 +245,6 @@ impl Screen<'_> {
             Mode::SaveChangedCopyMenu => Menu::new("Save the changed copy", UnsentFormat::menu()),
             Mode::Save(dialog) => dialog.menu(),
             _ => return None,
-        };
-        menu.draw(buffer, self.context.theme);
-        None
+        })
     }
 }

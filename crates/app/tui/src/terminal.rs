@@ -8,6 +8,7 @@ pub(crate) mod clipboard;
 #[cfg(any(not(unix), test))]
 #[cfg_attr(unix, allow(dead_code, reason = "the tests only check that it compiles"))]
 mod console;
+mod gnu_screen;
 mod looks;
 mod modes;
 mod panics;
@@ -34,6 +35,7 @@ use ratatui::layout::{Position, Rect};
 
 #[cfg(not(unix))]
 use self::console::Keyboard;
+use self::gnu_screen::GnuScreen;
 use self::panics::PanicReports;
 use self::screen::Screen;
 pub(crate) use self::signals::SIGHUP;
@@ -188,11 +190,21 @@ impl Terminal {
     }
 
     /// Asks the terminal to copy, with the escape sequence OSC 52. Many terminals ignore it, and none answers.
-    #[allow(clippy::unused_self, reason = "only the owner of the terminal may write to it")]
     pub(crate) fn offer_copy(&mut self, content: &[u8]) -> io::Result<()> {
+        let request = format!("\x1b]52;c;{}", STANDARD.encode(content));
+        let screen = GnuScreen::detect(|name| std::env::var(name).ok());
+        let sequence = match screen {
+            GnuScreen::Yes => gnu_screen::pass_through(&format!("{request}\x07")),
+            GnuScreen::Maybe | GnuScreen::No => format!("{request}\x1b\\"),
+        };
         let mut out = stdout().lock();
-        write!(out, "\x1b]52;c;{}\x1b\\", STANDARD.encode(content))?;
-        out.flush()
+        out.write_all(sequence.as_bytes())?;
+        out.flush()?;
+        if screen == GnuScreen::Maybe {
+            // The end of the sequence may have been printed over the UI.
+            self.clear()?;
+        }
+        Ok(())
     }
 
     /// Restores the terminal after a signal, and prints why the program still runs. Only a further signal ends it then.

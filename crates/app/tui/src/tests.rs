@@ -32,6 +32,7 @@ use super::panes::view::MessageView;
 use super::{Document, FirstInput, InputControl, InputOptions, Options, Subject};
 
 mod bytes;
+mod calm;
 mod changing;
 mod columns;
 mod commands;
@@ -43,7 +44,9 @@ mod forgetting;
 mod input;
 mod live;
 mod looks;
+mod menus;
 mod navigation;
+mod offsets;
 mod panes;
 mod pasted;
 mod picture;

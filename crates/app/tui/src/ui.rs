@@ -193,6 +193,7 @@ impl Ui {
         let mut options = Options { subject, filter: None, ..self.options.clone() };
         options.input.count = None;
         options.config.mouse = self.app.has_mouse();
+        options.config.decimal = self.app.has_decimal_offsets();
         let index = Index::new(options.decoding.catalog).with_jobs(Some(self.app.context().index.jobs()));
         App::new(&options, self.app.context().theme, Arc::new(index), FirstInput::Open(document), self.window, now)
     }

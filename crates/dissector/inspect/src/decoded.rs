@@ -6,6 +6,7 @@ pub mod mistake;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
+use kafkascope_base::time::Time;
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::{
     DecodeOptions, Member, Node, NodeKind, Part, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
@@ -34,6 +35,8 @@ pub struct DecodedMessage<'p> {
     pub title: (String, String),
     /// Number, time and endpoints.
     pub heading: String,
+    /// When its last byte was captured.
+    pub time: Option<Time>,
     /// Position of the first byte in its TCP stream.
     pub stream_offset: u64,
     /// Where the bytes were captured.
@@ -128,6 +131,7 @@ impl<'p> DecodedMessage<'p> {
             side: message.side(),
             title: title(decoding.catalog, message),
             heading: heading.trim_end().to_owned(),
+            time: Some(message.time),
             is_pasted: false,
             stream_offset: message.stream_offset,
             chunks: message.chunks.to_vec(),
@@ -222,6 +226,7 @@ impl<'p> DecodedMessage<'p> {
             side: Side::Response,
             title: Default::default(),
             heading: String::new(),
+            time: None,
             stream_offset: 0,
             chunks: Vec::new(),
             captures: 0,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::Arc;
 
-use kafkascope_document::{Block, Cell, Document, Link, Purpose, Scope, Table};
+use kafkascope_document::{Block, Cell, Document, Link, Scope, Table};
 use kafkascope_formats::document::cell;
 use kafkascope_formats::document::json::{Breaks, Json};
 use kafkascope_formats::format::FormatOptions;
@@ -98,15 +98,14 @@ pub fn linked_overview<'p>(
     let undescribed = |_| Scope::default();
 
     let mut document = beginning(source, summary);
-    document.blocks.push(Block::Table(flows));
+    // Two tables have a row for each topic, so their titles say what sets them apart.
+    document.blocks.push(Block::Table(Table { title: "Flows from producers to consumers", ..flows }));
     document.add(linked(clients::table(source, &BTreeMap::new()), as_client));
-    let apis = delays::apis(source);
-    // The screen keeps sentences together with the table after them.
-    if !apis.is_empty() {
-        document.add(Block::Sentences(Purpose::Heading, vec![DELAY_LEGEND.to_owned()]));
-    }
+    let mut apis = delays::apis(source);
+    apis.notes.push(DELAY_LEGEND.to_owned());
     document.add(linked(apis, undescribed));
-    document.add(linked(topics::table(source).select(topics::IN_OVERVIEW), as_topic));
+    let topics = Table { title: "Records and bytes of topics", ..topics::table(source).select(topics::IN_OVERVIEW) };
+    document.add(linked(topics, as_topic));
     document.add(linked(groups::table(source), as_group));
     document.add(linked(errors::table(source), undescribed));
     document.add(linked(delays::brokers(source, &BTreeMap::new()), undescribed));

@@ -7,6 +7,7 @@ use super::App;
 use crate::components::request::{Request, notify};
 use crate::draw::layout::Pane;
 use crate::following::holds_message;
+use crate::input::prompt::edit_word;
 use crate::input::typeahead::{Deferred, REST_OF_FILE};
 use crate::leave_request::{Next, Typed};
 use crate::views::{Readiness, ViewKind};
@@ -45,8 +46,23 @@ impl App {
 
     fn press(&mut self, key: Key) {
         self.notice = None;
-        let requests = self.dialogs.press(key, &mut self.context.keymap, self.input.progress());
+        let key = self.split_off_escape(key);
+        let requests = match self.screen().menu() {
+            Some(menu) => self.dialogs.press_in_menu(key, &menu, &self.context.keymap),
+            None => self.dialogs.press(key, &mut self.context.keymap, self.input.progress()),
+        };
         self.handle(requests);
+    }
+
+    /// Takes a key with alt that has no meaning for Esc and another key, which then follows. A terminal sends the same
+    /// bytes for both, and tmux joins the two keys even if they are half a second apart.
+    fn split_off_escape(&mut self, key: Key) -> Key {
+        let Some(next) = key.after_escape() else { return key };
+        if edit_word(key).is_some() || self.context.keymap.uses(key) {
+            return key;
+        }
+        self.typeahead.put_back(next);
+        Key::ESC
     }
 
     /// Runs an action for the whole document, whatever has the focus.

@@ -1,12 +1,13 @@
 //! Gives clicks, drags and the wheel to the component under the mouse.
 
 use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
-use kafkascope_config::action::Action;
+use kafkascope_config::action::{Action, Motion};
 use ratatui::layout::Position;
 
 use super::App;
 use crate::components::mode::Mode;
 use crate::draw::layout::{Border, Pane};
+use crate::panes::buttons::Clickable;
 
 /// Rows per step of the wheel.
 const WHEEL: u64 = 3;
@@ -23,12 +24,9 @@ impl App {
         self.workers.allow_retries();
         let is_click = event.kind == MouseEventKind::Down(MouseButton::Left);
         if !matches!(self.dialogs.mode(), Mode::Normal) {
-            if is_click {
-                self.dialogs.close();
-            }
-            return;
+            return self.mouse_in_dialog(event.kind, at);
         }
-        if is_click && let Some(action) = self.screen().button_at(at) {
+        if is_click && let Some(Clickable::Key(action)) = self.screen().clickable_at(at) {
             self.notice = None;
             self.submit(action);
             return;
@@ -40,6 +38,25 @@ impl App {
             _ if is_click => self.click(at),
             MouseEventKind::Drag(MouseButton::Left) => self.drag(at),
             MouseEventKind::Up(_) => self.release(at),
+            _ => {}
+        }
+    }
+
+    /// While a dialog is open, nothing behind it gets the mouse.
+    fn mouse_in_dialog(&mut self, kind: MouseEventKind, at: Position) {
+        let menu = self.screen().menu();
+        match kind {
+            MouseEventKind::ScrollDown => self.dialogs.scroll(Motion::Down, WHEEL, menu.as_ref()),
+            MouseEventKind::ScrollUp => self.dialogs.scroll(Motion::Up, WHEEL, menu.as_ref()),
+            MouseEventKind::Down(MouseButton::Left) => match self.screen().clickable_at(at) {
+                Some(Clickable::Entry(position)) => {
+                    self.notice = None;
+                    let requests = self.dialogs.click_entry(position, menu.as_ref());
+                    self.handle(requests);
+                }
+                Some(Clickable::Dialog) => {}
+                Some(Clickable::Key(_)) | None => self.dialogs.close(),
+            },
             _ => {}
         }
     }

@@ -1,6 +1,5 @@
 //! Passes requests to their components, and carries out those that concern several.
 
-use kafkascope_base::time::Time;
 use kafkascope_config::action::{Motion, ViewKind};
 
 use super::{App, around};
@@ -100,13 +99,12 @@ impl App {
 
     /// Goes to the byte, the message or the packet that was entered. Waits if it may be in the unread part of a file.
     pub(super) fn go_to(&mut self, text: String, in_bytes: bool) -> Requests {
-        if let Some(offset) = Offset::parse(&text, in_bytes) {
+        if let Some(offset) = Offset::parse(&text, in_bytes, self.inspector.offsets().radix()) {
             self.uncover_panes();
             return self.inspector.go_to_offset(offset, &self.context, &self.list);
         }
         let total = self.list.messages().total;
-        let start = self.input.progress().status().first.unwrap_or(Time::from_nanoseconds(0));
-        let end = self.context.index.entry(total).map_or(start, |entry| entry.time);
+        let (start, end) = self.screen().period().into_inner();
         let place = Place::parse(&text, start, end, &self.list.pane().zone);
         let wait = |text| Request::Wait(REST_OF_FILE, Deferred::Place { text, in_bytes }).into();
         if self.tables.shown() == ViewKind::Packets {

@@ -74,6 +74,7 @@ impl App {
         self.step(Self::inspect_selected);
         self.take_decoded();
         self.inspector.mark_matches(&self.list);
+        self.inspector.free_messages();
         self.lay_out();
     }
 

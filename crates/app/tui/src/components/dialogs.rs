@@ -1,6 +1,6 @@
 //! Prompts, menus and questions: they get the keys while they are open.
 
-use kafkascope_config::action::{Action, ViewKind};
+use kafkascope_config::action::{Action, Motion, ViewKind};
 use kafkascope_config::keys::{Key, Keymap, Pressed};
 use kafkascope_formats::slice::Level;
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -25,11 +25,14 @@ use crate::jobs::save::SaveFormat;
 use crate::jobs::worker::{Worker, Workers};
 use crate::leave_request::LeaveRequest;
 use crate::panes::buttons::unbound_hint;
+use crate::panes::menu::{Menu, MenuInput};
 use crate::panes::save_dialog::Choice;
 use crate::saving::Save;
 
 pub(crate) struct Dialogs {
     mode: Mode,
+    /// The position of the selected entry, while the mode is a menu.
+    selected_entry: usize,
     history: History,
     /// Values that occur in the capture, as suggestions for filters.
     seen: SeenValues,
@@ -43,6 +46,7 @@ impl Dialogs {
         let mut collector = Collector::default();
         Self {
             mode: Mode::Normal,
+            selected_entry: 0,
             history: History::default(),
             seen: SeenValues::default(),
             collector: workers.add("collecting suggestions", move |index, (), context| {
@@ -53,7 +57,7 @@ impl Dialogs {
         }
     }
 
-    /// Gives a key to the open dialog, or else looks up its action. The keymap remembers the start of a sequence.
+    /// Gives a key to an open dialog that is no menu, or else looks up its action. The keymap remembers the start of a sequence.
     pub(crate) fn press(&mut self, key: Key, keymap: &mut Keymap, input: &InputProgress) -> Requests {
         match (std::mem::replace(&mut self.mode, Mode::Normal), key.letter()) {
             (Mode::Normal, _) => press_bound(key, keymap),
@@ -64,14 +68,10 @@ impl Dialogs {
                     Requests::none()
                 }
             }
-            (Mode::Prompt(mut prompt), _) => match prompt.press(key) {
-                Input::Edited => {
-                    self.open_prompt(prompt);
-                    Requests::none()
-                }
-                Input::Entered(text) => self.answer(prompt.question, text),
-                Input::Cancelled => Requests::none(),
-            },
+            (Mode::Prompt(mut prompt), _) => {
+                let input = prompt.press(key);
+                self.continue_prompt(prompt, input)
+            }
             (Mode::FileName(mut prompt, save), _) => match prompt.press(key) {
                 Input::Edited => Mode::FileName(prompt, save).into(),
                 Input::Entered(name) => {
@@ -86,23 +86,76 @@ impl Dialogs {
             (Mode::SetMark, Some(letter)) => ListRequest::SetMark(letter).into(),
             (Mode::GoToMark, Some(letter)) => ListRequest::GoToMark(letter).into(),
             (Mode::Compare, Some(letter)) => InspectorRequest::CompareWith(letter).into(),
-            (Mode::CopyMenu, Some(letter)) => InspectorRequest::Copy(letter).into(),
-            (Mode::ColumnMenu, Some(letter)) => ListRequest::ToggleColumn(letter).into(),
-            (Mode::TableCopyMenu, Some(letter)) => TablesRequest::Copy(letter).into(),
-            (Mode::ConditionMenu { conditions, is_excluded }, Some(letter)) => {
+            _ => Requests::none(),
+        }
+    }
+
+    /// Keeps a prompt open, answers it or drops it, as the user's input asks.
+    fn continue_prompt(&mut self, prompt: Prompt, input: Input) -> Requests {
+        match input {
+            Input::Edited => self.open_prompt(prompt),
+            Input::Entered(text) => return self.answer(prompt.question, text),
+            Input::Cancelled => {}
+        }
+        Requests::none()
+    }
+
+    /// Gives a key to the open menu. One that it doesn't know leaves it open, so that the next keys can't go astray.
+    pub(crate) fn press_in_menu(&mut self, key: Key, menu: &Menu, keymap: &Keymap) -> Requests {
+        match menu.meaning_of(key, self.selected_entry, keymap) {
+            MenuInput::Move(motion) => self.selected_entry = menu.moved(self.selected_entry, motion),
+            MenuInput::Choose(letter) => return self.choose(letter, menu),
+            MenuInput::Close => self.close(),
+            MenuInput::Unknown => return notify(format!("the menu has no {key}; Esc closes it")),
+        }
+        Requests::none()
+    }
+
+    /// Chooses an entry of the open menu or, without one, of the list above the `:` line.
+    pub(crate) fn click_entry(&mut self, position: usize, menu: Option<&Menu>) -> Requests {
+        if let Some(menu) = menu {
+            return menu.letter_at(position).map_or_else(Requests::none, |letter| self.choose(letter, menu));
+        }
+        let Mode::Prompt(mut prompt) = std::mem::replace(&mut self.mode, Mode::Normal) else { return Requests::none() };
+        let input = prompt.choose(position);
+        self.continue_prompt(prompt, input)
+    }
+
+    /// Handles a step of the wheel, which moves the help by some lines, and the selection in a menu by one entry.
+    pub(crate) fn scroll(&mut self, motion: Motion, lines: u64, menu: Option<&Menu>) {
+        if let Some(menu) = menu {
+            self.selected_entry = menu.moved(self.selected_entry, motion);
+        } else if let Mode::Help(help) = &mut self.mode {
+            for _ in 0..lines {
+                help.scroll(motion);
+            }
+        }
+    }
+
+    /// Asks for what a letter of the open menu stands for.
+    fn choose(&mut self, letter: char, menu: &Menu) -> Requests {
+        match std::mem::replace(&mut self.mode, Mode::Normal) {
+            // It stays open, so that several columns can be chosen.
+            Mode::ColumnMenu => {
+                self.mode = Mode::ColumnMenu;
+                self.selected_entry = menu.position_of(letter).unwrap_or_default();
+                ListRequest::ToggleColumn(letter).into()
+            }
+            Mode::CopyMenu => InspectorRequest::Copy(letter).into(),
+            Mode::TableCopyMenu => TablesRequest::Copy(letter).into(),
+            Mode::ConditionMenu { conditions, is_excluded } => {
                 match conditions.iter().find(|(key, _)| *key == letter) {
                     Some((_, condition)) => ListRequest::NarrowFilter(condition.filter(is_excluded)).into(),
                     None => Requests::none(),
                 }
             }
-            (Mode::SaveMenu, Some(letter)) => Request::ChooseWhatToSave(letter).into(),
-            (Mode::SaveChangedCopyMenu, Some(letter)) => InspectorRequest::SaveChangedCopy(letter).into(),
-            (Mode::Save(dialog), Some(letter)) => match dialog.choose(letter) {
+            Mode::SaveMenu => Request::ChooseWhatToSave(letter).into(),
+            Mode::SaveChangedCopyMenu => InspectorRequest::SaveChangedCopy(letter).into(),
+            Mode::Save(dialog) => match dialog.choose(letter) {
                 Choice::Ask(dialog) => Mode::Save(dialog).into(),
                 Choice::Done { save, name } => ask_file_name(save, Question::File, name),
             },
-            // Other keys close a menu.
-            (_, None) => Requests::none(),
+            _ => Requests::none(),
         }
     }
 
@@ -122,7 +175,10 @@ impl Dialogs {
 
     pub(crate) fn handle(&mut self, request: DialogRequest) {
         match request {
-            DialogRequest::Open(mode) => self.mode = *mode,
+            DialogRequest::Open(mode) => {
+                self.mode = *mode;
+                self.selected_entry = 0;
+            }
             DialogRequest::Ask(question) => self.open_prompt(self.history.prompt(question, "")),
             DialogRequest::EditFilter(text) => {
                 self.open_prompt(self.history.prompt(Question::Filter, &text));
@@ -221,6 +277,10 @@ impl Dialogs {
         &self.mode
     }
 
+    pub(crate) fn selected_entry(&self) -> usize {
+        self.selected_entry
+    }
+
     /// Whether the `:` line is open.
     pub(crate) fn takes_command(&self) -> bool {
         matches!(&self.mode, Mode::Prompt(prompt) if prompt.question.takes_commands())
@@ -252,7 +312,7 @@ fn run_command(question: Question, text: &str) -> Requests {
             .and(TablesRequest::GoToTable(heading)),
         Ok(Command::Theme(background)) => Request::SetTheme(background).into(),
         Ok(Command::OpenFile(path)) => InputRequest::OpenFile(path.to_owned()).into(),
-        Ok(Command::Place) if question == Question::Element && Offset::parse(text, false).is_none() => {
+        Ok(Command::Place) if question == Question::Element && !Offset::is_offset(text, false) => {
             InspectorRequest::GoToElement(text.to_owned()).into()
         }
         Ok(Command::Place) => {

@@ -26,6 +26,7 @@ use crate::Options;
 use crate::draw::layout::Pane;
 use crate::jobs::copying::{CopyJob, CopyReply, render};
 use crate::jobs::decoders::{Decoded, Decoders};
+use crate::jobs::freeing::Freeing;
 use crate::jobs::marking::Marking;
 use crate::jobs::source::Source;
 use crate::jobs::worker::{Worker, Workers};
@@ -37,6 +38,7 @@ pub(crate) struct Inspector {
     panes: MessagePanes<'static>,
     decoders: Decoders,
     marking: Marking,
+    freeing: Freeing,
     overlay: Overlay,
     changer: Changer,
     copier: Worker<CopyJob, CopyReply>,
@@ -47,10 +49,12 @@ impl Inspector {
         let decoding = options.decoding;
         let mut panes = MessagePanes::default();
         panes.hex.width = options.config.hex_width;
+        panes.hex.offsets.is_decimal = options.config.decimal;
         Self {
             panes,
             decoders: Decoders::new(decoding, source, workers),
             marking: Marking::new(workers),
+            freeing: Freeing::new(workers),
             overlay: Overlay::new(source, decoding, workers),
             changer: changing::worker(decoding, workers),
             copier: source.worker(workers, "copying", move |source, job, context| {
@@ -69,6 +73,8 @@ impl Inspector {
             Action::SelectRange => return self.toggle_range(),
             Action::NextBuffer => return self.switch_buffer(context),
             Action::Offsets => return self.next_offsets(),
+            Action::Decimal => return self.toggle_decimal(),
+            Action::Origin => return self.toggle_origin(list),
             Action::SideBySide => return self.show_exchange(context, list),
             Action::Compare => return self.compare_with_mark(list),
             Action::Set => return self.ask_for_change(context, list),
@@ -154,6 +160,12 @@ impl Inspector {
                 fail(error)
             }
         }
+    }
+
+    /// Lets a worker free the large messages that are no longer shown.
+    pub(crate) fn free_messages(&mut self) {
+        let shown = self.panes.view.iter().map(|view| &view.message);
+        self.freeing.update(shown.chain(&self.panes.original).chain(self.overlay.compared()));
     }
 
     /// Says why an action can't use the fields of the selected message or packet, if the panes don't show them.

@@ -23,6 +23,7 @@ pub(super) enum Role {
     SelectedRow,
     UnfocusedRow,
     RelatedRow,
+    DifferentRow,
     Bar,
     SelectedBytes,
     OnSelectedBytes,
@@ -54,7 +55,7 @@ type Shade = (Color, Color, u32);
 
 /// The shades on dark and on light, in the order of the roles.
 #[rustfmt::skip]
-static PALETTES: [(Role, Shade, Shade); 31] = [
+static PALETTES: [(Role, Shade, Shade); 32] = [
     (Role::Page,             (Black, Indexed(234), 0x14_18_1d),        (White, Indexed(231), 0xff_ff_ff)),
     (Role::Text,             (Gray, Indexed(254), 0xe3_e7_ec),         (Black, Indexed(234), 0x1c_20_26)),
     (Role::Faint,            (DarkGray, Indexed(247), 0x9a_a1_ab),     (DarkGray, Indexed(241), 0x5c_62_6b)),
@@ -64,6 +65,7 @@ static PALETTES: [(Role, Shade, Shade); 31] = [
     (Role::SelectedRow,      (Reset, Indexed(24), 0x1f_4e_79),         (Reset, Indexed(153), 0xbb_d9_f7)),
     (Role::UnfocusedRow,     (Reset, Indexed(238), 0x3a_41_4b),        (Reset, Indexed(253), 0xdd_e1_e6)),
     (Role::RelatedRow,       (Reset, Indexed(236), 0x25_2b_33),        (Reset, Indexed(255), 0xee_f0_f3)),
+    (Role::DifferentRow,     (Reset, Indexed(53), 0x4d_26_52),         (Reset, Indexed(229), 0xff_f1_a8)),
     (Role::Bar,              (Reset, Indexed(236), 0x25_2b_33),        (Reset, Indexed(255), 0xe4_e8_ec)),
     (Role::SelectedBytes,    (Reset, Indexed(25), 0x28_62_a3),         (Reset, Indexed(25), 0x1f_5f_bf)),
     (Role::OnSelectedBytes,  (Reset, Indexed(231), 0xff_ff_ff),        (Reset, Indexed(231), 0xff_ff_ff)),

@@ -131,6 +131,17 @@ pub(crate) fn draw_title(names: &[String], area: Rect, buffer: &mut Buffer, them
     pen.put(&line.repeat(pen.room().into()), theme.faint());
 }
 
+/// The first parts of a title that fit as a whole, each with the line before it.
+pub(crate) fn fitting_title_parts(parts: impl IntoIterator<Item = String>, mut room: usize) -> Vec<String> {
+    let mut fitting = Vec::new();
+    for part in parts.into_iter().filter(|part| !part.is_empty()) {
+        let Some(left) = room.checked_sub(" - ".len() + part.width()) else { break };
+        room = left;
+        fitting.push(part);
+    }
+    fitting
+}
+
 /// Gives a style to what a regular expression matches in a drawn line.
 pub(crate) fn mark_matches(regex: &Regex, line: Rect, style: Style, buffer: &mut Buffer) {
     let mut text = String::new();

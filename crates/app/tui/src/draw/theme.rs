@@ -160,7 +160,10 @@ impl Theme {
 
     /// Fields that differ between two messages.
     pub(crate) fn different(self) -> Style {
-        self.region(Region::RecordBatch).add_modifier(Modifier::BOLD)
+        if !self.has_many_colors() {
+            return self.changed();
+        }
+        self.text(Role::Text).bg(Role::DifferentRow.placeholder())
     }
 
     /// What differs between a copy and its original.

@@ -73,10 +73,10 @@ fn candidates(word: &str) -> Vec<Name> {
 }
 
 /// Whether a text is meant as a place. In the bytes, `face` is an offset.
-fn is_place(text: &str, in_bytes: bool) -> bool {
+pub(crate) fn is_place(text: &str, in_bytes: bool) -> bool {
     let is_correlation_id = text.strip_prefix('c').is_some_and(|id| id.trim().parse::<i32>().is_ok());
     let starts_with_letter = text.starts_with(char::is_alphabetic);
-    !text.is_empty() && (!starts_with_letter || is_correlation_id || Offset::parse(text, in_bytes).is_some())
+    !text.is_empty() && (!starts_with_letter || is_correlation_id || Offset::is_offset(text, in_bytes))
 }
 
 impl<'t> Command<'t> {
@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn completes_names_and_files() {
-        assert_eq!(completion("hex", false).words, ["hex-width", "search"]);
+        assert_eq!(completion("hex", false).words, ["hex-width", "search", "decimal"]);
         assert_eq!(completion("decompressed", false).words, ["next-buffer"]);
         assert_eq!(completion("28", false).words, [""; 0]);
         let folder = tempfile::tempdir().unwrap();

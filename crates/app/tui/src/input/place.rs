@@ -5,7 +5,7 @@ use kafkascope_index::{MessageIndex, Step};
 use kafkascope_query::filter::TimeRange;
 use kafkascope_query::zone::Zone;
 
-use crate::message::offsets::Offsets;
+use crate::message::offsets::{BUFFER_PREFIX, Start};
 
 /// What was entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,50 +38,63 @@ impl Place {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Offset {
     /// An offset in the bytes that are shown, whether those are the frame or decompressed data.
-    Shown(u64),
+    Shown(i64),
     /// A buffer, and an offset in it.
-    In(u32, u64),
+    In(u32, i64),
     /// An offset in the stream or the file, however the panes count.
-    From(Offsets, u64),
+    From(Start, i64),
     /// A distance from the cursor.
     By(i64),
 }
 
 impl Offset {
-    /// Parses an offset as it is printed: `0x2a`, `#2:0x2a`, `[0x002a, 4B]`, `(42)`, `offset 42`, `file offset 42`. Also
-    /// parses the distances `+0x10` and `-4`, and in the bytes pane `2a` and `+4`, which elsewhere are a message and a
-    /// time. Distances are decimal, like the sizes of fields.
-    pub(crate) fn parse(text: &str, in_bytes: bool) -> Option<Self> {
+    /// Parses an offset as it is printed: `0x2a`, `z2:0x2a`, `#2:0x2a`, `[0x002a, 4B]`, `(42)`, `offset 42`,
+    /// `file offset 42`. Also parses the distances `+0x10` and `-4`, and in the bytes pane `20` and `+4`, which elsewhere
+    /// are a message and a time.
+    ///
+    /// Without `0x`, an offset has the `radix` of the panes. After a word it is decimal, and so is a distance, like the
+    /// sizes of fields.
+    pub(crate) fn parse(text: &str, in_bytes: bool, radix: u32) -> Option<Self> {
         let plain = |offset| if in_bytes { Self::Shown(offset) } else { Self::In(0, offset) };
         if let Some((words, digits)) = text.rsplit_once(' ')
-            && let Some(offset) = number(digits, 10)
+            && let Some(offset) = signed(digits, 10)
         {
             return match words {
                 "offset" | "byte" => Some(plain(offset)),
-                "stream offset" => Some(Self::From(Offsets::Stream, offset)),
-                "file offset" => Some(Self::From(Offsets::File, offset)),
+                "stream offset" => Some(Self::From(Start::Stream, offset)),
+                "file offset" => Some(Self::From(Start::File, offset)),
                 _ => None,
             };
         }
         if let Some(digits) = text.strip_prefix('(') {
-            return number(digits.trim_end_matches(')'), 10).map(plain);
+            return signed(digits.trim_end_matches(')'), 10).map(plain);
         }
         if let Some(place) = text.strip_prefix('[') {
-            return Self::parse(place.split([',', ']', '[']).next()?, false);
+            let offset = place.split([',', ']']).next()?.trim();
+            return Self::in_buffer(offset, radix).or_else(|| Some(Self::In(0, signed(offset, radix)?)));
         }
         let text = text.split([',', '(']).next()?.trim_end();
-        if let Some((buffer, digits)) = text.split_once(':') {
-            // Without `#` or `0x`, it is a time.
-            let buffer = if is_hex(digits) { buffer.trim_start_matches('#') } else { buffer.strip_prefix('#')? };
-            return Some(Self::In(buffer.parse().ok()?, number(digits, 16)?));
+        if text.contains(':') {
+            return Self::in_buffer(text, radix);
         }
-        let distance = |digits| number(digits, 10).map(|distance| i64::try_from(distance).unwrap_or(i64::MAX));
         match text.split_at_checked(1)? {
-            ("-", digits) => Some(Self::By(-distance(digits)?)),
-            ("+", digits) if in_bytes || is_hex(digits) => distance(digits).map(Self::By),
-            _ if in_bytes || is_hex(text) => number(text, 16).map(plain),
+            ("-", _) => signed(text, 10).map(Self::By),
+            ("+", digits) if in_bytes || is_hex(digits) => unsigned(digits, 10).map(Self::By),
+            _ if in_bytes || is_hex(text) => unsigned(text, radix).map(plain),
             _ => None,
         }
+    }
+
+    /// Whether a text is an offset in either notation.
+    pub(crate) fn is_offset(text: &str, in_bytes: bool) -> bool {
+        Self::parse(text, in_bytes, 16).is_some()
+    }
+
+    /// Parses the name of a buffer and an offset in it. Without a name's first character or `0x`, it is a time.
+    fn in_buffer(text: &str, radix: u32) -> Option<Self> {
+        let (name, digits) = text.split_once(':')?;
+        let number = name.strip_prefix([BUFFER_PREFIX, '#']).or(is_hex(digits).then_some(name))?;
+        Some(Self::In(number.parse().ok()?, signed(digits, radix)?))
     }
 }
 
@@ -89,10 +102,21 @@ fn is_hex(text: &str) -> bool {
     text.starts_with("0x") || text.starts_with("0X")
 }
 
+/// Parses a number that may have a minus sign.
+fn signed(text: &str, radix: u32) -> Option<i64> {
+    match text.strip_prefix('-') {
+        Some(digits) => Some(-unsigned(digits, radix)?),
+        None => unsigned(text, radix),
+    }
+}
+
 /// Parses a number without a sign. It has this radix unless it starts with `0x`.
-fn number(text: &str, radix: u32) -> Option<u64> {
+fn unsigned(text: &str, radix: u32) -> Option<i64> {
     let (digits, radix) = if is_hex(text) { (text.get(2..)?, 16) } else { (text, radix) };
-    if digits.starts_with('+') { None } else { u64::from_str_radix(digits, radix).ok() }
+    if digits.starts_with('+') {
+        return None;
+    }
+    Some(u64::from_str_radix(digits, radix).ok()?.try_into().unwrap_or(i64::MAX))
 }
 
 /// The first message at or after a time, if there is one. Messages are almost sorted by time.
@@ -127,7 +151,10 @@ mod tests {
             ("[0x002a,  4B]", Some(In(0, 42)), Some(In(0, 42))),
             ("#2:0x01b8", Some(In(2, 440)), Some(In(2, 440))),
             ("[#2:0x01b8, 8B]", Some(In(2, 440)), Some(In(2, 440))),
-            ("file offset 42", Some(From(Offsets::File, 42)), Some(From(Offsets::File, 42))),
+            ("file offset 42", Some(From(Start::File, 42)), Some(From(Start::File, 42))),
+            ("z2:0x01b8", Some(In(2, 440)), Some(In(2, 440))),
+            ("z2:10", Some(In(2, 16)), Some(In(2, 16))),
+            ("[-0x0004, 4B]", Some(In(0, -4)), Some(In(0, -4))),
             ("18:33", None, None),
             ("set 04", None, None),
             ("e a.pcap", None, None),
@@ -140,7 +167,27 @@ mod tests {
             ("0x+1", None, None),
             ("+-1", None, None),
         ] {
-            assert_eq!((Offset::parse(text, true), Offset::parse(text, false)), (in_bytes, elsewhere), "{text}");
+            let parsed = (Offset::parse(text, true, 16), Offset::parse(text, false, 16));
+            assert_eq!(parsed, (in_bytes, elsewhere), "{text}");
+        }
+    }
+
+    #[test]
+    fn parses_decimal_offsets() {
+        use Offset::{By, In, Shown};
+        for (text, in_bytes, elsewhere) in [
+            ("79", Some(Shown(79)), None),
+            ("79 (0x004f)", Some(Shown(79)), None),
+            ("0x4f", Some(Shown(79)), Some(In(0, 79))),
+            ("[79,  2B]", Some(In(0, 79)), Some(In(0, 79))),
+            ("[z2:440, 8B]", Some(In(2, 440)), Some(In(2, 440))),
+            ("#2:0x10", Some(In(2, 16)), Some(In(2, 16))),
+            ("byte -4", Some(Shown(-4)), Some(In(0, -4))),
+            ("-4", Some(By(-4)), Some(By(-4))),
+            ("2a", None, None),
+        ] {
+            let parsed = (Offset::parse(text, true, 10), Offset::parse(text, false, 10));
+            assert_eq!(parsed, (in_bytes, elsewhere), "{text}");
         }
     }
 

@@ -104,14 +104,20 @@ impl Prompt {
 
     pub(crate) fn press(&mut self, key: Key) -> Input {
         let (code, is_ctrl) = key.code();
-        if std::mem::take(&mut self.is_selected) && matches!(code, KeyCode::Char(_)) && !is_ctrl {
+        if std::mem::take(&mut self.is_selected) && key.letter().is_some() {
             self.line.reset();
         }
-        if code == KeyCode::Tab {
-            self.complete(key.has_shift());
+        if code == KeyCode::Tab || self.is_for_list(code) {
+            self.complete(key.has_shift() || code == KeyCode::Up);
             return Input::Edited;
         }
         self.completion.selected = None;
+        if key.has_alt() {
+            if let Some(request) = edit_word(key) {
+                self.line.handle(request);
+            }
+            return Input::Edited;
+        }
         match code {
             KeyCode::Enter => return Input::Entered(self.line.value_and_reset()),
             KeyCode::Esc => return Input::Cancelled,
@@ -127,6 +133,25 @@ impl Prompt {
             }
         }
         Input::Edited
+    }
+
+    /// Whether a key moves through the list above the `:` line. Until something in it is selected, `Up` is for the history.
+    fn is_for_list(&self, code: KeyCode) -> bool {
+        let has_selection = self.completion.selected.is_some();
+        let shows_earlier_answer = self.recalled + 1 < self.history.len();
+        match code {
+            KeyCode::Up => self.question.takes_commands() && has_selection,
+            KeyCode::Down => self.question.takes_commands() && (has_selection || !shows_earlier_answer),
+            _ => false,
+        }
+    }
+
+    /// Inserts the suggestion at a position of the list. That enters the line, unless it is a folder.
+    pub(crate) fn choose(&mut self, position: usize) -> Input {
+        let Some(word) = self.completion.words.get(position).cloned() else { return Input::Edited };
+        self.replace_from(self.completion.start, &word);
+        self.completion.selected = None;
+        if word.ends_with('/') { Input::Edited } else { Input::Entered(self.line.value_and_reset()) }
     }
 
     /// Inserts the next or the previous suggestion.
@@ -198,6 +223,17 @@ impl History {
     }
 }
 
+/// What a key with alt does to a word, as in a shell.
+pub(crate) fn edit_word(key: Key) -> Option<InputRequest> {
+    Some(match key.code() {
+        (KeyCode::Char('b') | KeyCode::Left, false) => InputRequest::GoToPrevWord,
+        (KeyCode::Char('f') | KeyCode::Right, false) => InputRequest::GoToNextWord,
+        (KeyCode::Char('d') | KeyCode::Delete, false) => InputRequest::DeleteNextWord,
+        (KeyCode::Backspace, _) | (KeyCode::Char('h'), true) => InputRequest::DeletePrevWord,
+        _ => return None,
+    })
+}
+
 /// What a key does to the line, as in a shell.
 fn edit(code: KeyCode, is_ctrl: bool) -> Option<InputRequest> {
     Some(match (code, is_ctrl) {
@@ -241,6 +277,22 @@ mod tests {
         let mut prompt = Prompt::new(Question::Filter, "fetch topic=my-orders", Vec::new());
         press(&mut prompt, "ctrl-w");
         assert_eq!(prompt.text(), "fetch ");
+    }
+
+    #[test]
+    fn alt_keys_work_on_words() {
+        for (keys, expected) in [
+            ("alt-b", ("fetch latency ", "high")),
+            ("alt-left alt-left alt-d", ("fetch ", "high")),
+            ("home alt-f", ("fetch ", "latency high")),
+            ("home alt-right", ("fetch ", "latency high")),
+            ("alt-backspace", ("fetch latency ", "")),
+            ("alt-up alt-x", ("fetch latency high", "")),
+        ] {
+            let mut prompt = Prompt::new(Question::Filter, "fetch latency high", Vec::new());
+            assert_eq!(press(&mut prompt, keys), Input::Edited);
+            assert_eq!(prompt.parts(), expected, "{keys}");
+        }
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use kafkascope_config::action::Action;
-use kafkascope_config::keys::Keymap;
+use kafkascope_config::keys::{Key, Keymap};
 
 use crate::input_progress::CatchingUp;
 use crate::jobs::target::Target;
@@ -69,6 +69,11 @@ impl Typeahead {
 
     pub(crate) fn extend(&mut self, typed: impl IntoIterator<Item = Typed>) {
         self.typed.extend(typed);
+    }
+
+    /// Puts a key before all that were typed.
+    pub(crate) fn put_back(&mut self, key: Key) {
+        self.typed.push_front(Typed::Key(key));
     }
 
     /// Puts something before all other input.

@@ -15,16 +15,16 @@ pub(crate) const RAW_BYTES: char = 'b';
 
 /// The copy menu.
 pub(crate) const COPY_MENU: [(char, &str); 10] = [
-    ('h', "hex"),
+    ('h', "bytes in hex"),
     ('v', "value"),
     ('p', "path"),
-    ('j', "JSON, including everything below"),
+    ('j', "JSON of the field and all that is in it"),
     (RAW_BYTES, "raw bytes, saved to a file"),
     ('r', "bytes as Rust code"),
     ('g', "bytes as Go code"),
     ('y', "bytes as Python code"),
     ('c', "bytes as C code"),
-    ('m', "the message, or all selected ones, as NDJSON"),
+    ('m', "the whole message, or all selected ones, as NDJSON"),
 ];
 
 /// The menu for a source. A range of bytes has the same keys, and a packet has no JSON.

@@ -9,6 +9,7 @@ use kafkascope_inspect::bits::Bits;
 use kafkascope_inspect::contents::Piece;
 use kafkascope_inspect::decoded::mistake::Mistake;
 use kafkascope_protocol::dissect::Span;
+use kafkascope_query::zone::Zone;
 use kafkascope_render::field_tree::{FieldTree, Role};
 use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
@@ -34,8 +35,12 @@ pub(crate) trait Dissection: FieldTree {
     /// `#20` or `packet 34`.
     fn reference(&self) -> String;
 
-    /// Titles for the tree, the longest first.
-    fn titles(&self) -> Vec<String>;
+    /// The parts of the tree's title that fit into `room` columns. The first one says what it is.
+    fn title(&self, room: usize, zone: &Zone) -> Vec<String>;
+
+    fn is_packet(&self) -> bool {
+        false
+    }
 
     /// The name of its type. The selected field stays from one to the next of the same type.
     fn type_name(&self) -> &str;
@@ -85,6 +90,11 @@ pub(crate) trait Dissection: FieldTree {
 
     /// Whether a node is an element of an array, or a batch among others.
     fn is_element(&self, _node: u32) -> bool {
+        false
+    }
+
+    /// Whether a node is an array, or something else that only wraps elements. The tree doesn't indent its children.
+    fn is_list(&self, _node: u32) -> bool {
         false
     }
 

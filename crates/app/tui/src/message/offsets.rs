@@ -4,10 +4,19 @@ use crate::message::dissection::Dissection;
 
 /// The digits of an offset in a small message.
 pub(crate) const MIN_DIGITS: usize = 4;
+/// The name of decompressed data is this letter and its number. With `#`, it would look like a message.
+pub(crate) const BUFFER_PREFIX: char = 'z';
+
+/// How offsets are counted and written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct Offsets {
+    pub(crate) start: Start,
+    pub(crate) is_decimal: bool,
+}
 
 /// What offsets are relative to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Offsets {
+pub(crate) enum Start {
     /// The frame, the decompressed data or the packet.
     #[default]
     Frame,
@@ -15,67 +24,143 @@ pub(crate) enum Offsets {
     Stream,
     /// The capture file.
     File,
+    /// A byte that the user has chosen. Other buffers keep their own offsets.
+    Byte(Origin),
 }
 
-impl Offsets {
+/// The byte that has the offset 0, in every message or in every packet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Origin {
+    pub(crate) is_in_packet: bool,
+    pub(crate) buffer: u32,
+    pub(crate) offset: u32,
+}
+
+impl Start {
     pub(crate) fn next(self, is_packet: bool) -> Self {
         match self {
             Self::Frame if !is_packet => Self::Stream,
             Self::Frame | Self::Stream => Self::File,
-            Self::File => Self::Frame,
+            Self::File | Self::Byte(_) => Self::Frame,
+        }
+    }
+}
+
+impl Offsets {
+    /// The radix of an offset that is typed without `0x`.
+    pub(crate) fn radix(self) -> u32 {
+        if self.is_decimal { 10 } else { 16 }
+    }
+
+    /// The same notation, counted from elsewhere.
+    pub(crate) fn counted_from(self, start: Start) -> Self {
+        Self { start, ..self }
+    }
+
+    /// The byte that the user has chosen, if the offsets of a message or packet count from it.
+    pub(crate) fn origin_in(self, message: &dyn Dissection) -> Option<Origin> {
+        match self.start {
+            Start::Byte(origin) if origin.is_in_packet == message.is_packet() => Some(origin),
+            _ => None,
         }
     }
 
-    pub(crate) fn name(self, is_packet: bool) -> &'static str {
-        match self {
-            Self::Frame | Self::Stream if is_packet => "offsets in the packet",
-            Self::Frame => "offsets in the frame",
-            Self::Stream => "offsets in the TCP stream",
-            Self::File => "offsets in the capture file, after decompression",
+    /// Says from where the offsets of a message or packet count.
+    pub(crate) fn describe_start(self, is_packet: bool) -> String {
+        let whole = if is_packet { "packet" } else { "frame" };
+        match self.start {
+            Start::Byte(Origin { is_in_packet, buffer, offset }) if is_in_packet == is_packet => {
+                let whole = if buffer == 0 { format!("the {whole}") } else { format!("{BUFFER_PREFIX}{buffer}") };
+                format!("offsets from byte {offset} of {whole}")
+            }
+            Start::Stream if !is_packet => "offsets in the TCP stream".to_owned(),
+            Start::File => "offsets in the capture file, after decompression".to_owned(),
+            Start::Frame | Start::Stream | Start::Byte(_) => format!("offsets in the {whole}"),
         }
     }
 
-    /// The offset that is shown for a byte. Decompressed data has no place in the stream or file.
-    pub(crate) fn label(self, message: &dyn Dissection, buffer: u32, offset: u32) -> Option<u64> {
-        match self {
-            Self::Stream if buffer == 0 => Some(message.stream_offset().unwrap_or(0) + u64::from(offset)),
-            Self::File if buffer == 0 && message.is_captured() => message.file_offset(offset),
-            _ => Some(offset.into()),
+    /// Whether the offsets of a buffer are those of the capture file, where its bytes needn't be adjacent.
+    fn is_in_file(self, message: &dyn Dissection, buffer: u32) -> bool {
+        self.start == Start::File && buffer == 0 && message.is_captured()
+    }
+
+    /// The offset that is shown for the first byte of a buffer. Decompressed data has no place in the stream.
+    fn first_label(self, message: &dyn Dissection, buffer: u32) -> i64 {
+        match self.origin_in(message) {
+            Some(origin) if origin.buffer == buffer => -i64::from(origin.offset),
+            _ if self.start == Start::Stream && buffer == 0 => message.stream_offset().unwrap_or(0).cast_signed(),
+            _ => 0,
         }
     }
 
-    /// The reverse of [`Offsets::label`].
-    pub(crate) fn find(self, message: &dyn Dissection, buffer: u32, label: u64) -> Option<u64> {
-        match self {
-            Self::Stream if buffer == 0 => label.checked_sub(message.stream_offset().unwrap_or(0)),
-            Self::File if buffer == 0 && message.is_captured() => message.offset_of(label),
-            _ => Some(label),
+    /// The offset that is shown for a byte. It is negative before the origin.
+    fn label(self, message: &dyn Dissection, buffer: u32, offset: u32) -> Option<i64> {
+        if self.is_in_file(message, buffer) {
+            return message.file_offset(offset).map(u64::cast_signed);
         }
+        Some(self.first_label(message, buffer) + i64::from(offset))
     }
 
-    /// The number of digits that the offsets of a buffer need.
+    /// The offset in a buffer of the byte for which `label` is shown.
+    pub(crate) fn find(self, message: &dyn Dissection, buffer: u32, label: i64) -> Option<u64> {
+        if self.is_in_file(message, buffer) {
+            return message.offset_of(label.try_into().ok()?);
+        }
+        label.checked_sub(self.first_label(message, buffer))?.try_into().ok()
+    }
+
+    /// The number of columns that the offsets of a buffer need.
     pub(crate) fn width(self, message: &dyn Dissection, buffer: u32) -> usize {
         let last = (message.buffer(buffer).len() as u32).saturating_sub(1);
         let width = |offset| self.digits(message, buffer, offset, MIN_DIGITS).len();
         width(0).max(width(last))
     }
 
-    /// The offset as at least `width` hex digits, or as many question marks.
+    /// The offset in at least `width` columns, or as many question marks.
     pub(crate) fn digits(self, message: &dyn Dissection, buffer: u32, offset: u32, width: usize) -> String {
-        self.label(message, buffer, offset).map_or_else(|| "?".repeat(width), |label| format!("{label:0width$x}"))
+        match self.label(message, buffer, offset) {
+            None => "?".repeat(width),
+            Some(label) if self.is_decimal => format!("{label:>width$}"),
+            Some(label @ 0..) => format!("{label:0width$x}"),
+            Some(label) => format!("-{:01$x}", label.unsigned_abs(), width.saturating_sub(1)),
+        }
     }
 
-    /// Formats the offset of a byte: `0x002a`, or `#1:0x002a` in decompressed data.
+    /// Formats the offset of a byte: `0x002a` or `42`, and `z1:0x002a` in decompressed data.
     pub(crate) fn text(self, message: &dyn Dissection, buffer: u32, offset: u32) -> String {
-        let name = if buffer == 0 { String::new() } else { format!("#{buffer}:") };
-        format!("{name}0x{}", self.digits(message, buffer, offset, MIN_DIGITS))
+        let name = if buffer == 0 { String::new() } else { format!("{BUFFER_PREFIX}{buffer}:") };
+        let label = self.label(message, buffer, offset);
+        name + &label.map_or_else(|| "?".repeat(MIN_DIGITS), |label| self.number(label))
     }
 
-    /// The heading of the offsets, if they don't count from the start of the shown buffer.
+    /// Formats the offset of a byte in both notations, the shown one first: `0x002a (42)`.
+    pub(crate) fn both_texts(self, message: &dyn Dissection, buffer: u32, offset: u32) -> String {
+        let text = self.text(message, buffer, offset);
+        match self.label(message, buffer, offset) {
+            Some(label) => format!("{text} ({})", self.in_other_notation().number(label)),
+            None => text,
+        }
+    }
+
+    pub(crate) fn in_other_notation(self) -> Self {
+        Self { is_decimal: !self.is_decimal, ..self }
+    }
+
+    /// Formats an offset as `0x002a` or `42`.
+    pub(crate) fn number(self, label: i64) -> String {
+        if self.is_decimal {
+            return label.to_string();
+        }
+        let sign = if label < 0 { "-" } else { "" };
+        format!("{sign}0x{:0MIN_DIGITS$x}", label.unsigned_abs())
+    }
+
+    /// The heading of the offsets, if they aren't hexadecimal ones from the start of the shown buffer.
     pub(crate) fn heading(self, message: &dyn Dissection, buffer: u32) -> &'static str {
-        match self {
-            Self::Stream if buffer == 0 && message.stream_offset().is_some() => "TCP",
-            Self::File if buffer == 0 && message.is_captured() => "file",
+        match self.start {
+            Start::Stream if buffer == 0 && message.stream_offset().is_some() => "TCP",
+            _ if self.is_in_file(message, buffer) => "file",
+            _ if self.is_decimal => "dec",
             _ => "",
         }
     }

@@ -26,7 +26,7 @@ const FORMATS: [(char, UnsentFormat, &str); 5] = [
     ('p', UnsentFormat::Pcapng, "pcapng     a capture with generated packets"),
     ('j', UnsentFormat::Json, "JSON       one indented document"),
     ('m', UnsentFormat::Ndjson, "NDJSON     one line"),
-    ('t', UnsentFormat::Tree, "tree       NDJSON with the offset of each field"),
+    ('t', UnsentFormat::Tree, "NDJSON     the tree, with the offset of each field"),
     ('b', UnsentFormat::Bytes, "bytes      as they would be sent"),
 ];
 

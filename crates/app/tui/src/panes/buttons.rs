@@ -13,10 +13,21 @@ use crate::draw::theme::Theme;
 /// An action, and what it does here in a word or two.
 pub(crate) type Hint = (Action, &'static str);
 
-/// Where keys were drawn in a frame.
+/// Where the things that take a click were drawn in a frame.
 #[derive(Debug, Default)]
 pub(crate) struct Buttons {
-    drawn: Vec<(Rect, Action)>,
+    /// Later ones cover earlier ones.
+    drawn: Vec<(Rect, Clickable)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Clickable {
+    /// The key of an action.
+    Key(Action),
+    /// The entry at this position of a menu, or of the list above the `:` line.
+    Entry(usize),
+    /// Any other part of a dialog. A click beside it closes the dialog.
+    Dialog,
 }
 
 /// The views that have a number as their key.
@@ -27,8 +38,12 @@ pub(crate) const TABS_WIDTH: u16 = 72;
 const MAX_HINTS: usize = 10;
 
 impl Buttons {
-    pub(crate) fn at(&self, position: Position) -> Option<Action> {
-        self.drawn.iter().find(|(area, _)| area.contains(position)).map(|(_, action)| *action)
+    pub(crate) fn add(&mut self, area: Rect, clickable: Clickable) {
+        self.drawn.push((area, clickable));
+    }
+
+    pub(crate) fn at(&self, position: Position) -> Option<Clickable> {
+        self.drawn.iter().rfind(|(area, _)| area.contains(position)).map(|(_, clickable)| *clickable)
     }
 
     /// Draws the tabs of the views.
@@ -49,7 +64,7 @@ impl Buttons {
             let start = pen.area_ahead();
             pen.put(&format!(" {}", keymap.key_of(action).unwrap_or_default()), style.patch(theme.heading()));
             pen.put(&format!(" {name} "), style);
-            self.drawn.push((Rect { width: start.width - pen.room(), ..start }, action));
+            self.add(Rect { width: start.width - pen.room(), ..start }, Clickable::Key(action));
         }
     }
 
@@ -76,7 +91,7 @@ impl Buttons {
             pen.put(&key, theme.heading());
             pen.put(&format!(" {text}"), theme.faint());
             pen.skip(Button::GAP);
-            self.drawn.push((Rect { width: start.width - pen.room(), ..start }, action));
+            self.add(Rect { width: start.width - pen.room(), ..start }, Clickable::Key(action));
         }
     }
 }

@@ -64,8 +64,7 @@ pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mu
 /// Draws the offset of the cursor, the selected range, and the position in the selected node.
 fn draw_cursor(view: &AnyView<'_>, offsets: Offsets, pen: &mut Pen<'_>, theme: Theme) {
     let (message, buffer, cursor) = (&view.message, view.hex.buffer, view.hex.cursor);
-    let (hex, decimal) = (offsets.text(message, buffer, cursor), offsets.label(message, buffer, cursor));
-    pen.put(&decimal.map_or_else(|| format!(" {hex}"), |decimal| format!(" {hex} ({decimal})")), theme.heading());
+    pen.put(&format!(" {}", offsets.both_texts(message, buffer, cursor)), theme.heading());
     if let Some(range) = view.hex.selection() {
         let start = offsets.text(message, buffer, range.start);
         pen.put(&format!(", {} selected from {start}", byte_count(range.len)), Style::new());

@@ -1,14 +1,18 @@
 //! The lines below the tree and the bytes that say what is wrong with a message.
 
+use std::sync::Arc;
+
 use kafkascope_base::table::wrap;
 use kafkascope_base::text::sanitize;
 use kafkascope_inspect::decoded::DecodedMessage;
-use kafkascope_protocol::dissect::Verdict;
+use kafkascope_protocol::dissect::{Span, Verdict};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::draw::text::Pen;
 use crate::draw::theme::Theme;
+use crate::message::dissection::Dissection;
+use crate::message::offsets::Offsets;
 
 const MAX_LINES: usize = 3;
 
@@ -20,10 +24,10 @@ pub(crate) struct Cause {
 
 impl Cause {
     /// `None` if there is nothing to explain.
-    pub(crate) fn of(message: &DecodedMessage<'_>, repair_key: Option<String>) -> Option<Self> {
+    pub(crate) fn of(message: &Arc<DecodedMessage<'_>>, repair_key: Option<String>, offsets: Offsets) -> Option<Self> {
         let diagnosis = message.diagnosis.as_ref();
         let cause = match &message.mistake {
-            Some(mistake) => mistake.cause.clone(),
+            Some(mistake) => with_shown_offset(&mistake.cause, mistake.bytes, message, offsets),
             None => diagnosis?.text(),
         };
         let is_harmless = message.tree.verdict() == Verdict::HarmlessFlaw;
@@ -62,5 +66,13 @@ impl Cause {
             pen.skip(1);
             pen.put(&line, if self.is_harmless { theme.faint() } else { theme.warning() });
         }
+    }
+}
+
+/// A cause may end with the offset of its wrong bytes in the frame. This counts it as the panes do.
+fn with_shown_offset(cause: &str, bytes: Span, message: &dyn Dissection, offsets: Offsets) -> String {
+    match cause.strip_suffix(&format!(" at {:#06x}", bytes.start)) {
+        Some(before) => format!("{before} at {}", offsets.text(message, bytes.buffer, bytes.start)),
+        None => cause.to_owned(),
     }
 }

@@ -3,16 +3,16 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use kafkascope_base::width::start;
 use kafkascope_config::action::Motion;
 use kafkascope_inspect::alignment::{MAX_PAIRS, Pair, align};
 use kafkascope_inspect::decoded::DecodedMessage;
+use kafkascope_query::zone::Zone;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthStr;
 
-use super::tree::guides::{Branch, Fold, Guides};
+use super::tree::guides::{Branch, Fold, Guides, Step};
 use super::tree::row::{draw_node, draw_place, places};
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_title};
@@ -42,6 +42,8 @@ pub(crate) struct Comparison<'p> {
 /// Where the branches of one of the messages end.
 #[derive(Debug)]
 struct Shape {
+    /// The node of a pair that is in this message.
+    node_of: fn(&Pair) -> Option<u32>,
     /// For each pair: the last of its children that this message has, or 0.
     last_children: Vec<u32>,
 }
@@ -56,7 +58,7 @@ impl Shape {
                 *last_child = number;
             }
         }
-        Self { last_children }
+        Self { node_of, last_children }
     }
 
     fn last_child(&self, pair: u32) -> u32 {
@@ -136,17 +138,22 @@ impl<'p> Comparison<'p> {
         }
     }
 
-    fn branch(&self, number: u32, shape: &Shape) -> Branch {
-        let mut continues = Vec::new();
+    fn branch(&self, number: u32, message: &dyn Dissection, shape: &Shape) -> Branch {
+        let mut steps = Vec::new();
         let mut child = number;
         while child > 0
             && let Some(&parent) = self.parents.get(child as usize)
         {
-            continues.push(child < shape.last_child(parent));
+            let is_into_list = self.pair(parent).and_then(shape.node_of).is_some_and(|node| message.is_list(node));
+            steps.push(Step { is_into_list, continues: child < shape.last_child(parent) });
             child = parent;
         }
-        continues.reverse();
-        Branch { continues, fold: Fold::new(self.has_children(number), self.unfolded.contains(&number)) }
+        steps.reverse();
+        Branch { steps, fold: Fold::new(self.has_children(number), self.unfolded.contains(&number)) }
+    }
+
+    pub(crate) fn messages(&self) -> [&Arc<DecodedMessage<'p>>; 2] {
+        [&self.left, &self.right]
     }
 
     fn pair(&self, pair: u32) -> Option<&Pair> {
@@ -259,16 +266,19 @@ impl<'p> Comparison<'p> {
     }
 
     /// The title of one of the messages, each of which has `width` columns.
-    fn title(&self, message: &Arc<DecodedMessage<'p>>, selected: Option<u32>, width: u16) -> String {
-        let mut end = String::new();
+    fn title(&self, half: &Half<'_>, width: u16, zone: &Zone) -> Vec<String> {
+        let mut ends = Vec::new();
         if self.pairs.len() >= MAX_PAIRS {
-            end.push_str(", only the beginning");
+            ends.push("only the beginning".to_owned());
         }
         if width < MIN_WIDTH_FOR_OFFSETS {
-            end = format!("{end} {}", places(message, &[selected], Offsets::Frame, width).concat());
+            let selected = self.pair(self.selected()).and_then(half.shape.node_of);
+            ends.extend(places(half.message, &[selected], half.offsets, width));
         }
-        let room = usize::from(width).saturating_sub(TITLE_MARGINS + end.width());
-        format!("{}{}", shortened_heading(&message.heading, room), end.trim_end())
+        ends.retain(|end| !end.is_empty());
+        let reserved: usize = ends.iter().map(|end| TITLE_MARGINS + end.width()).sum();
+        let room = usize::from(width).saturating_sub(TITLE_MARGINS + reserved);
+        [half.message.title(room, zone), ends].concat()
     }
 
     /// Scrolls so that the cursor is visible in an area, whose first line has the titles.
@@ -280,7 +290,7 @@ impl<'p> Comparison<'p> {
         self.scroll.reveal_cursor(self.rows.len() as u64, self.height.into());
     }
 
-    pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets, zone: &Zone) {
         Clear.render(area, buffer);
         if area.height == 0 || area.width <= GUTTER {
             return;
@@ -294,19 +304,14 @@ impl<'p> Comparison<'p> {
         };
         let rows: Vec<u32> =
             self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
-        let branches = |shape| -> Vec<Branch> { rows.iter().map(|number| self.branch(*number, shape)).collect() };
-        let nodes = |side: fn(&Pair) -> Option<u32>| -> Vec<Option<u32>> {
-            rows.iter().map(|number| self.pair(*number).and_then(side)).collect()
-        };
+        let left = Half { message: &self.left, shape: &self.left_shape, offsets };
+        let right = Half { message: &self.right, shape: &self.right_shape, offsets };
         let (left_area, right_area) = columns(area);
-        draw_side(&self.left, &nodes(|pair| pair.left), &branches(&self.left_shape), left_area, buffer, theme);
-        draw_side(&self.right, &nodes(|pair| pair.right), &branches(&self.right_shape), right_area, buffer, theme);
-        let selected = self.pair(self.selected());
+        self.draw_half(&left, &rows, left_area, buffer, theme);
+        self.draw_half(&right, &rows, right_area, buffer, theme);
         let (left_title, right_title) = columns(title);
-        let left_name = self.title(&self.left, selected.and_then(|pair| pair.left), width);
-        let right_name = self.title(&self.right, selected.and_then(|pair| pair.right), width);
-        draw_title(&[left_name], Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
-        draw_title(&[right_name], right_title, buffer, theme, false);
+        draw_title(&self.title(&left, width, zone), Rect { width: width + GUTTER, ..left_title }, buffer, theme, true);
+        draw_title(&self.title(&right, width, zone), right_title, buffer, theme, false);
         for (y, number) in (area.y..).zip(&rows) {
             let Some(pair) = self.pair(*number) else { continue };
             let line = Rect { y, height: 1, ..area };
@@ -331,20 +336,34 @@ impl<'p> Comparison<'p> {
         }
         self.scroll.bar(self.rows.len() as u64, area.height.into()).draw(area, buffer, theme);
     }
+
+    /// Draws the rows of one message. A row that only the other message has gets only the lines that pass it.
+    fn draw_half(&self, half: &Half<'_>, rows: &[u32], area: Rect, buffer: &mut Buffer, theme: Theme) {
+        let Half { message, shape, offsets } = *half;
+        let guides = Guides::new(area.width);
+        let nodes: Vec<Option<u32>> = rows.iter().map(|number| self.pair(*number).and_then(shape.node_of)).collect();
+        let places = places(message, &nodes, offsets, area.width);
+        for (line, ((number, node), place)) in area.rows().zip(rows.iter().zip(nodes).zip(&places)) {
+            let branch = self.branch(*number, message, shape);
+            let mut pen = Pen::new(buffer, line);
+            let Some(node) = node else {
+                pen.put(&guides.passing(&branch), theme.faint());
+                continue;
+            };
+            if area.width >= MIN_WIDTH_FOR_OFFSETS {
+                draw_place(place, &mut pen, theme);
+            }
+            pen.put(&guides.before(&branch), theme.faint());
+            draw_node(message, node, branch.fold, 0, &mut pen, theme);
+        }
+    }
 }
 
-/// Shortens `#7 TIME FROM -> TO, remarks` by whole parts, so that no address is cut.
-fn shortened_heading(heading: &str, columns: usize) -> String {
-    let mut words = heading.splitn(3, ' ');
-    let number = words.next().unwrap_or_default();
-    let after_time = words.nth(1).unwrap_or_default();
-    // Pasted bytes have no time and no addresses.
-    if !after_time.contains(" -> ") {
-        return start(heading, columns).into_owned();
-    }
-    let addresses = after_time.split(", ").next().unwrap_or_default();
-    let candidates = [heading.to_owned(), format!("{number} {after_time}"), format!("{number} {addresses}")];
-    candidates.into_iter().find(|candidate| candidate.width() <= columns).unwrap_or_else(|| number.to_owned())
+/// One of the two messages, as it is drawn.
+struct Half<'a> {
+    message: &'a dyn Dissection,
+    shape: &'a Shape,
+    offsets: Offsets,
 }
 
 /// The parent of each pair.
@@ -357,29 +376,4 @@ fn parents(pairs: &[Pair]) -> Vec<u32> {
         ancestors.push(number);
     }
     parents
-}
-
-/// Draws the rows of one message. A row that only the other message has gets no node.
-fn draw_side(
-    message: &dyn Dissection,
-    nodes: &[Option<u32>],
-    branches: &[Branch],
-    area: Rect,
-    buffer: &mut Buffer,
-    theme: Theme,
-) {
-    let guides = Guides::new(branches, area.width);
-    let places = places(message, nodes, Offsets::Frame, area.width);
-    for (y, ((node, branch), place)) in (area.y..).zip(nodes.iter().zip(branches).zip(&places)) {
-        let mut pen = Pen::new(buffer, Rect { y, height: 1, ..area });
-        let Some(node) = node else {
-            pen.put(&guides.passing(branch), theme.faint());
-            continue;
-        };
-        if area.width >= MIN_WIDTH_FOR_OFFSETS {
-            draw_place(place, &mut pen, theme);
-        }
-        pen.put(&guides.before(branch), theme.faint());
-        draw_node(message, *node, branch.fold, &mut pen, theme);
-    }
 }

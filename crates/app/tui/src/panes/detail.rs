@@ -8,6 +8,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
+use super::tree::row::without_encoding;
 use super::view::AnyView;
 use crate::draw::layout::TWO_COLUMNS;
 use crate::draw::text::{Pen, draw_title, keep_end};
@@ -18,8 +19,9 @@ use crate::message::offsets::Offsets;
 
 /// Width of the labels.
 const LABELS: usize = 8;
-/// A value of this width is whole in its row of the tree.
-const SHORT_VALUE: usize = 9;
+/// A value of this width is whole in most rows of the tree.
+const SHORT_VALUE: usize = 20;
+const SEPARATOR: &str = " · ";
 /// Minimum height for showing bytes even if other texts don't fit.
 const MIN_HEIGHT_FOR_BYTES: usize = 4;
 
@@ -73,6 +75,19 @@ pub(super) fn draw_head(
     pen: &mut Pen<'_>,
     theme: Theme,
 ) -> usize {
+    let texts = head(message, (node, offsets), line, theme);
+    for (text, style) in &texts {
+        pen.put(text, *style);
+    }
+    texts.iter().map(|(text, _)| text.width()).sum()
+}
+
+fn head(
+    message: &dyn Dissection,
+    (node, offsets): (u32, Offsets),
+    line: &NodeLine,
+    theme: Theme,
+) -> [(String, Style); 5] {
     let is_fault = message.is_fault(node);
     let place = |at: Span| format!("  [{}, {}B]", offsets.text(message, at.buffer, at.start), at.len);
     let span = message.place(node).map(place).unwrap_or_default();
@@ -82,17 +97,13 @@ pub(super) fn draw_head(
         _ if is_fault => " ",
         _ => " = ",
     };
-    let texts = [
+    [
         (format!(" {}", message.name(node)), theme.region(message.region(node))),
         (ty, theme.faint()),
         (equals.to_owned(), theme.faint()),
         (line.value.clone(), Style::new()),
         (span, theme.faint()),
-    ];
-    for (text, style) in &texts {
-        pen.put(text, *style);
-    }
-    texts.iter().map(|(text, _)| text.width()).sum()
+    ]
 }
 
 /// Draws everything in one line.
@@ -103,16 +114,29 @@ fn draw_line(
     pen: &mut Pen<'_>,
     theme: Theme,
 ) {
+    let mut remarks = message.remarks(node, line);
+    remarks.retain(|text| !text.is_empty());
+    let head = head(message, (node, offsets), line, theme);
+    let until_note = remarks.iter().position(|text| *text == line.note).map_or(0, |note| note + 1);
+    let head_width: usize = head.iter().map(|(text, _)| text.width()).sum();
+    let remarks_width: usize = remarks.iter().take(until_note).map(|text| SEPARATOR.width() + text.width()).sum();
+    let value = without_encoding(&line.value);
     // The row in the tree has the offset and a short value, but no room for the explanation.
-    if pen.room() < TWO_COLUMNS && line.value.width() <= SHORT_VALUE && !line.note.is_empty() && !message.is_fault(node)
-    {
+    let is_note_cut = until_note > 0 && head_width + remarks_width > usize::from(pen.room());
+    if is_note_cut && value.width() <= SHORT_VALUE && !message.is_fault(node) {
         pen.put(&format!(" {}", message.name(node)), theme.region(message.region(node)));
-        pen.put(&format!(" {} · ", line.ty), theme.faint());
+        let ty = format!(" {}", line.ty);
+        if ty.width() + SEPARATOR.width() + line.note.width() <= usize::from(pen.room()) {
+            pen.put(ty.trim_end(), theme.faint());
+        }
+        pen.put(SEPARATOR, theme.faint());
         return pen.put(&line.note, Style::new());
     }
-    draw_head(message, (node, offsets), line, pen, theme);
-    for text in message.remarks(node, line).into_iter().filter(|text| !text.is_empty()) {
-        pen.put(" · ", theme.faint());
+    for (text, style) in &head {
+        pen.put(text, *style);
+    }
+    for text in remarks {
+        pen.put(SEPARATOR, theme.faint());
         pen.put(&text, Style::new());
     }
 }

@@ -106,7 +106,7 @@ impl Help {
         }
     }
 
-    fn scroll(&mut self, motion: Motion) {
+    pub(crate) fn scroll(&mut self, motion: Motion) {
         let mut scroll = Scroll { cursor: self.top, top: self.top };
         scroll.apply(motion, self.lines.len() as u64, self.height);
         self.top = scroll.cursor;

@@ -10,7 +10,7 @@ use ratatui::layout::{Position, Rect};
 use crate::draw::scrollbar::Scrollbar;
 use crate::input::place::Offset;
 use crate::message::dissection::Dissection;
-use crate::message::offsets::Offsets;
+use crate::message::offsets::{BUFFER_PREFIX, Offsets};
 
 /// The visible bytes and the cursor.
 #[derive(Debug, Clone, Copy, Default)]
@@ -161,14 +161,14 @@ impl HexPane {
             Offset::By(distance) => (self.buffer, u64::from(self.cursor).checked_add_signed(distance)),
             Offset::Shown(label) => (self.buffer, offsets.find(message, self.buffer, label)),
             Offset::In(buffer, label) => (buffer, offsets.find(message, buffer, label)),
-            Offset::From(origin, label) => (0, origin.find(message, 0, label)),
+            Offset::From(start, label) => (0, offsets.counted_from(start).find(message, 0, label)),
         };
         if buffer >= message.buffers() {
-            return Err(format!("{} has no decompressed data #{buffer}", message.reference()));
+            return Err(format!("{} has no decompressed data {BUFFER_PREFIX}{buffer}", message.reference()));
         }
         let len = message.buffer(buffer).len() as u32;
         let Some(offset) = offset.filter(|offset| *offset < len.into()) else {
-            let offsets = if let Offset::From(origin, _) = to { origin } else { offsets };
+            let offsets = if let Offset::From(start, _) = to { offsets.counted_from(start) } else { offsets };
             let [first, last] = [0, len.saturating_sub(1)].map(|offset| offsets.text(message, buffer, offset));
             return Err(format!("no byte at this offset; {} has {first} to {last}", message.reference()));
         };

@@ -331,7 +331,7 @@ impl ListPane {
         }
     }
 
-    /// Draws what the rows don't have room for: the client id, the whole summary, and the other half of the exchange.
+    /// Draws what the rows don't have room for: the client id, the whole summary, the comment, and the other half of the exchange.
     pub(crate) fn draw_status(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
         let Some(row) = self.selected().and_then(|number| self.rows.get(&number)) else { return };
         let mut pen = Pen::new(buffer, area);
@@ -341,6 +341,9 @@ impl ListPane {
             pen.put(": ", theme.faint());
         }
         self.draw_half(row, &mut pen, theme);
+        if !row.get(Cell::Comment).is_empty() {
+            pen.put(&format!("  # {}", row.get(Cell::Comment)), theme.heading());
+        }
         let Some(other) = self.counterpart.and_then(|number| self.rows.get(&number)) else { return };
         let (side, latency) = match other.side {
             Some(Side::Request) => ("request", row.get(Cell::Latency)),

@@ -48,7 +48,7 @@ pub(crate) enum Choice {
 struct Item {
     letter: char,
     format: SaveFormat,
-    /// Its line in the menu. Variants of a format have none.
+    /// Its line in the menu. A further letter for a format has none.
     label: Option<&'static str>,
 }
 
@@ -57,25 +57,18 @@ fn items() -> Vec<Item> {
     let listed = |letter, format, label| Item { letter, format, label: Some(label) };
     let variant = |letter, format| Item { letter, format, label: None };
     let table = |format| SaveFormat::Table(format, Table::Messages);
+    let generated = SaveFormat::Pcapng;
     vec![
-        listed(
-            'w',
-            SaveFormat::Packets(Level::Secrets),
-            "packets    pcapng with the captured packets of whole connections…",
-        ),
-        listed(
-            'p',
-            SaveFormat::Pcapng(Level::Secrets),
-            "messages   pcapng with generated packets, without passwords and tokens",
-        ),
-        variant('r', SaveFormat::Pcapng(Level::Records)),
-        variant('a', SaveFormat::Pcapng(Level::All)),
-        variant('u', SaveFormat::Pcapng(Level::None)),
+        listed('w', SaveFormat::Packets(Level::Secrets), "pcapng     the captured packets of whole connections…"),
+        listed('p', generated(Level::Secrets), "pcapng     generated packets without passwords and tokens"),
+        listed('r', generated(Level::Records), "pcapng     generated packets without secrets and records"),
+        listed('a', generated(Level::All), "pcapng     generated packets without secrets, records and names"),
+        listed('u', generated(Level::None), "pcapng     generated packets with all secrets"),
         listed('j', SaveFormat::JsonDocument, "JSON       one indented document"),
         listed('m', SaveFormat::Report(&ndjson::FORMAT), "NDJSON     one line per message"),
         variant('n', SaveFormat::Report(&ndjson::FORMAT)),
         variant('d', table(TableFormat::Ndjson)),
-        listed('t', SaveFormat::Report(&tree_json::FORMAT), "tree       NDJSON with the offset of each field"),
+        listed('t', SaveFormat::Report(&tree_json::FORMAT), "NDJSON     the tree, with the offset of each field"),
         listed('c', table(TableFormat::Csv), "CSV        a table…"),
         #[cfg(feature = "parquet")]
         listed('q', table(TableFormat::Parquet), "Parquet    a table…"),
@@ -112,13 +105,9 @@ impl SaveDialog {
     pub(crate) fn menu(&self) -> Menu {
         match self.question {
             Question::Format => {
-                let lines = items().into_iter().filter_map(|item| Some((item.letter, item.label?)));
-                let note = if self.secrecy.allows_secrets {
-                    "like p: r omits records, a also names, u keeps all secrets"
-                } else {
-                    "like p: r omits records, a also names"
-                };
-                Menu::new(format!("Save {}", self.name), lines).with_note(note)
+                let lines = self.formats().filter_map(|item| Some((item.letter, item.label?)));
+                let letters = self.formats().map(|item| item.letter);
+                Menu::new(format!("Save {}", self.name), lines).with_other_letters(letters)
             }
             Question::Table(format) => {
                 let line = |(letter, table)| (letter, format!("{:10} {}", name_of(&table), help_of(&table)));
@@ -128,12 +117,17 @@ impl SaveDialog {
                 let choices = self.packet_choices().map(|(letter, _, label)| (letter, label));
                 let menu = Menu::new("Save the captured packets", choices);
                 if self.secrecy.is_decrypted {
-                    menu.with_note("the packets are encrypted, and need the key log")
+                    menu.with_note("The packets are encrypted, and need the key log")
                 } else {
                     menu
                 }
             }
         }
+    }
+
+    fn formats(&self) -> impl Iterator<Item = Item> {
+        let has_secrets = |item: &Item| matches!(item.format, SaveFormat::Pcapng(Level::None));
+        items().into_iter().filter(move |item| self.secrecy.allows_secrets || !has_secrets(item))
     }
 
     fn packet_choices(&self) -> impl Iterator<Item = (char, SaveFormat, &'static str)> {
@@ -164,9 +158,9 @@ impl SaveDialog {
     }
 
     fn choose_format(self, letter: char) -> Choice {
-        match items().into_iter().find(|item| item.letter == letter).map(|item| item.format) {
+        let chosen = self.formats().find(|item| item.letter == letter);
+        match chosen.map(|item| item.format) {
             None => Choice::Ask(self),
-            Some(SaveFormat::Pcapng(Level::None)) if !self.secrecy.allows_secrets => Choice::Ask(self),
             Some(SaveFormat::Table(format, _)) => Choice::Ask(Self { question: Question::Table(format), ..self }),
             Some(SaveFormat::Packets(_)) => Choice::Ask(Self { question: Question::Packets, ..self }),
             Some(format) => self.done(format),

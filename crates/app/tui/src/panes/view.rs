@@ -6,7 +6,6 @@ use kafkascope_index::Step;
 use kafkascope_inspect::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_traffic::packet_tree::Kind;
-use unicode_width::UnicodeWidthStr;
 
 use super::hex::{HexOptions, HexPane};
 use super::tree::TreePane;
@@ -331,12 +330,6 @@ impl<D: Dissection> View<D> {
 impl AnyView<'_> {
     fn field(&self) -> LastField {
         (self.message.type_name().to_owned(), self.message.path(self.tree.selected()))
-    }
-
-    /// The title of the tree in at most `room` columns.
-    pub(crate) fn tree_title(&self, room: usize) -> String {
-        let mut titles = self.message.titles().into_iter();
-        titles.find(|title| title.width() <= room).unwrap_or_else(|| self.message.reference())
     }
 
     fn select_match(&mut self, found: Match, height: u16) {

@@ -1,5 +1,7 @@
 //! A viewer for long values: wrapped text, JSON indented, with its bytes.
 
+mod headers;
+
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -15,6 +17,7 @@ use ratatui::style::Style;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthChar;
 
+use self::headers::Headers;
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
@@ -26,6 +29,8 @@ use crate::message::value_text::{Token, ValueText, json_path};
 #[derive(Debug)]
 pub(crate) struct Viewer<'p> {
     title: String,
+    /// The headers of the record that the value is in.
+    headers: Headers,
     message: Arc<DecodedMessage<'p>>,
     node: u32,
     /// The shown bytes, without a length prefix.
@@ -59,6 +64,7 @@ struct Line {
 /// Where the parts of the viewer are.
 struct Parts {
     title: Rect,
+    headers: Rect,
     lines: Rect,
     bytes: Rect,
     /// Bytes in a row.
@@ -105,6 +111,7 @@ impl<'p> Viewer<'p> {
         }
         Some(Self {
             title,
+            headers: Headers::of(message, node),
             message: Arc::clone(message),
             node,
             span: Span { start: span.end().saturating_sub(content.len() as u32), len: shown.len() as u32, ..span },
@@ -189,21 +196,22 @@ impl<'p> Viewer<'p> {
     /// Divides the area of the viewer.
     fn parts(&self, area: Rect) -> Parts {
         let title = Rect { height: area.height.min(1), ..area };
-        let area = Rect { y: area.y + title.height, height: area.height - title.height, ..area };
+        let headers = Rect { y: title.bottom(), height: self.headers.height(area.height - title.height), ..area };
+        let area = Rect { y: headers.bottom(), height: area.bottom() - headers.bottom(), ..area };
         if self.text.is_none() {
             let per_row = [32, 16, 8].into_iter().find(|count| hex_width(*count) <= area.width).unwrap_or(4);
-            return Parts { title, lines: area, bytes: area, per_row };
+            return Parts { title, headers, lines: area, bytes: area, per_row };
         }
         if area.width >= BESIDE {
             let per_row = if area.width >= WIDE { 16 } else { 8 };
             let width = area.width - hex_width(per_row) - 2;
             let right = Rect { x: area.x + width + 2, width: hex_width(per_row), ..area };
-            return Parts { title, lines: Rect { width, ..area }, bytes: right, per_row };
+            return Parts { title, headers, lines: Rect { width, ..area }, bytes: right, per_row };
         }
         let below = if area.height < 9 { 0 } else { area.height / 3 };
         let above = Rect { height: area.height - below, ..area };
         let per_row = if area.width >= hex_width(16) { 16 } else { 8 };
-        Parts { title, lines: above, bytes: Rect { y: above.bottom(), height: below, ..area }, per_row }
+        Parts { title, headers, lines: above, bytes: Rect { y: above.bottom(), height: below, ..area }, per_row }
     }
 
     /// Wraps the value for an area, scrolls to the cursor, and finds the bytes of its line.
@@ -232,8 +240,9 @@ impl<'p> Viewer<'p> {
     /// Draws the text and its bytes.
     pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets) {
         Clear.render(area, buffer);
-        let Parts { title, lines, bytes: mut bytes_area, per_row } = self.parts(area);
+        let Parts { title, headers, lines, bytes: mut bytes_area, per_row } = self.parts(area);
         draw_title(std::slice::from_ref(&self.title), title, buffer, theme, true);
+        self.headers.draw(headers, buffer, theme);
         self.scroll.bar(self.lines.len() as u64, lines.height.into()).draw(lines, buffer, theme);
         let selected = self.highlighted.map(|(_, range)| range).unwrap_or_default();
         if self.text.is_none() {

@@ -13,8 +13,8 @@ use super::Screen;
 use crate::components::mode::Mode;
 use crate::draw::text::{Pen, keep_end};
 use crate::input::prompt::{Prompt, Question};
-use crate::panes::buttons::{Buttons, Hint};
-use crate::panes::palette;
+use crate::panes::buttons::{Buttons, Clickable, Hint};
+use crate::panes::palette::{self, Palette};
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
@@ -32,6 +32,7 @@ impl Screen<'_> {
                 pen.put(&format!("{wait}{cancel}"), theme.heading());
             }
             (Mode::Prompt(prompt) | Mode::FileName(prompt, _), _) => {
+                buttons.add(area, Clickable::Dialog);
                 let (label, (before, after)) = (prompt.question.label(), prompt.parts());
                 if label.len() + MIN_INPUT <= usize::from(area.width) {
                     pen.put(label, theme.heading());
@@ -46,7 +47,10 @@ impl Screen<'_> {
                 } else if prompt.question.takes_commands() {
                     let top = self.context.panes.areas.status_bar.bottom();
                     let above = Rect { y: top, height: area.y.saturating_sub(top), ..area };
-                    palette::draw(prompt, &self.context.keymap, above, buffer, theme);
+                    let title =
+                        palette::help_of_name(prompt).map_or_else(|| self.describe_places(prompt), str::to_owned);
+                    let palette = Palette { prompt, title, keymap: &self.context.keymap };
+                    palette.draw(buttons, above, buffer, theme);
                 } else if prompt.question == Question::Search && prompt.text().is_empty() {
                     pen.put(" text, hex bytes such as 6b 65 79, or /regex/", theme.faint());
                 }

@@ -75,7 +75,7 @@ impl Screen<'_> {
         Some(match action {
             Action::Open if self.context.has_focus(Pane::Tree) => match self.inspector.enter_effect()? {
                 EnterEffect::Toggle(Fold::Unfolded) => "fold",
-                EnterEffect::Toggle(Fold::Abridged) => "unfold the rest",
+                EnterEffect::Toggle(Fold::Abridged) => "show hidden fields",
                 EnterEffect::Toggle(_) => "unfold",
                 EnterEffect::UnfoldAll => "unfold all",
                 EnterEffect::Read if is_packet => {
@@ -108,7 +108,7 @@ impl Screen<'_> {
             Pane::Tree => (
                 "tree",
                 "Each row is a field: its name, type and value, and [offset, length] of its bytes. \
-                +3 counts the fields that are hidden until you unfold the row.",
+                A hollow ▹ hides the first fields of its row until you unfold it.",
             ),
             Pane::Hex => ("bytes", "The bytes, colored as in the legend. A line marks the first byte of each field."),
             Pane::List if self.tables.shown() == ViewKind::Messages => {

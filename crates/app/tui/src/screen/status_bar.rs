@@ -15,7 +15,6 @@ use crate::draw::text::{Pen, keep_end};
 use crate::panes::buttons::{Buttons, TABS_WIDTH};
 use crate::panes::live_line::{Display, LiveLine, Source};
 use crate::saving::Progress;
-use crate::views::findings::severity_style;
 
 /// Columns that the status needs beside the views.
 const STATUS: u16 = 60;
@@ -28,7 +27,7 @@ const SHORT_NAME: usize = 16;
 
 /// Whether the status has a line of its own. That depends on the window alone, so that the panes don't move.
 pub(crate) fn needs_status_line(window: Rect) -> bool {
-    (60..160).contains(&window.width) && window.height >= 20
+    window.width >= STATUS && window.height >= 20
 }
 
 impl Screen<'_> {
@@ -155,16 +154,18 @@ impl Screen<'_> {
         (position, reserved)
     }
 
+    /// The counters are about the whole capture, so none is red: that color is for the selected thing, and for failures
+    /// of the program itself.
     fn status_items(&self) -> Vec<StatusItem> {
         let theme = self.context.theme;
         let status = self.input.status();
         let mut items = Vec::new();
         let mut add = |priority, text, style| items.push(StatusItem { priority, text, style });
         let total = self.list.messages().total;
-        add(Priority::Messages, counted(total, "message", "messages"), Style::new());
+        add(Priority::Messages, counted(total, "message", "messages"), theme.faint());
         let connections = status.conversation.connections;
         if connections > 0 {
-            add(Priority::Connections, counted(connections, "connection", "connections"), Style::new());
+            add(Priority::Connections, counted(connections, "connection", "connections"), theme.faint());
         }
         if let Some(current) = self.current_work() {
             add(Priority::Progress, current, theme.heading());
@@ -198,11 +199,12 @@ impl Screen<'_> {
             (Priority::IgnoredPackets, status.streams.before_start, "packet ignored", "packets ignored"),
         ] {
             if count > 0 {
-                add(priority, counted(count, one, many), theme.warning());
+                let style = if priority == Priority::LostTraffic { theme.heading() } else { Style::new() };
+                add(priority, counted(count, one, many), style);
             }
         }
         if status.packets.overlap.is_some_and(|overlap| overlap.skew > 0) {
-            add(Priority::AlignedClocks, "clocks aligned".to_owned(), theme.warning());
+            add(Priority::AlignedClocks, "clocks aligned".to_owned(), Style::new());
         }
         if let Some(text) = kafkascope_formats::tls_notes::searching(&self.context.subject.searches) {
             add(Priority::KeySearch, text, Style::new());
@@ -242,7 +244,7 @@ impl Screen<'_> {
         let theme = self.context.theme;
         let reports = &self.tables.views().reports;
         Some(match reports.totals {
-            Some((count, Some(worst))) => (counted(count, "finding", "findings"), severity_style(worst, theme)),
+            Some((count, Some(_))) => (counted(count, "finding", "findings"), theme.heading()),
             Some((count @ 1.., None)) => (counted(count, "note", "notes"), Style::new()),
             Some(_) if self.list.messages().kept() > 0 => ("no findings".to_owned(), Style::new()),
             None if reports.is_checking() => ("checking…".to_owned(), theme.faint()),
@@ -271,7 +273,7 @@ impl Screen<'_> {
             _ => {}
         }
         if let skipped @ 1.. = self.input.source().skipped {
-            add(Priority::LostTraffic, format!("{} not shown", counted(skipped, "packet", "packets")), theme.warning());
+            add(Priority::LostTraffic, format!("{} not shown", counted(skipped, "packet", "packets")), theme.heading());
         }
         if let discarded @ 1.. = self.input.source().discarded {
             let priority = if self.input.is_stopped() { Priority::LostTraffic } else { Priority::Unread };
@@ -285,7 +287,7 @@ impl Screen<'_> {
         if status.conversation.truncated >= self.list.messages().total / 100
             && let Some(bytes) = snap_length(&status.summary())
         {
-            add(Priority::SnapLength, format!("snap length {bytes}"), theme.warning());
+            add(Priority::SnapLength, format!("snap length {bytes}"), Style::new());
         }
         if self.context.index.is_out_of_space() {
             add(Priority::FullDisk, "TMPDIR full".to_owned(), theme.error());

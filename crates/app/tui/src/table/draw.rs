@@ -72,7 +72,7 @@ impl Table {
         self.row(index).filter(|_| !self.is_sorted(index)).map_or(&[], |row| &row.above)
     }
 
-    /// The top row always has the headings of its section. Without a theme, only the number of lines is right.
+    /// The top row always has the title and the headings of its section. Without a theme, only the number of lines is right.
     fn block(&self, index: u64, is_top: bool, (widths, theme): (&[(usize, usize)], Option<Theme>)) -> Block {
         let (mut block, number) = (Block::default(), self.section_at(index));
         let Some(section) = self.sheet.sections.get(number) else { return block };
@@ -82,6 +82,7 @@ impl Table {
             block.lines.extend((!section.above.is_empty()).then(Line::new));
         }
         if is_top || self.starts_section(index) {
+            block.lines.extend(section.title.iter().map(|(title, style)| vec![(format!(" {title}"), *style)]));
             let headings = self.headings(number, widths);
             block.heading = (block.lines.len() + headings.len()).checked_sub(1).filter(|_| !headings.is_empty());
             let style = theme.map_or_else(Style::new, Theme::heading);
@@ -97,6 +98,9 @@ impl Table {
             None => block.lines.push(Line::new()),
         }
         block.own.end = block.lines.len();
+        if index + 1 == self.len() || self.starts_section(index + 1) {
+            block.lines.extend(self.paragraphs(&section.below));
+        }
         if index + 1 == self.len() && !self.sheet.notes.is_empty() {
             block.lines.push(Line::new());
             block.lines.extend(self.paragraphs(&self.sheet.notes));
@@ -158,10 +162,7 @@ impl Table {
             } else if column.wraps && width(&cell.text) > room {
                 let mut parts = wrap(&cell.text, room, 0).into_iter();
                 line.extend(parts.next().map(|text| (text, cell.style)));
-                // The rest of a long text extends to the left, so that it takes fewer lines.
-                let (rest, window) = (parts.collect::<Vec<_>>().join(" "), usize::from(self.area.width));
-                let indent = x.min(window.saturating_sub(width(&rest)).max(window / 3));
-                below.extend(wrap(&rest, window, indent).into_iter().map(|text| vec![(text, cell.style)]));
+                below.extend(parts.map(|text| vec![(" ".repeat(x), Style::new()), (text, cell.style)]));
             } else if is_last && number > 0 && number + 1 == columns.len() {
                 // The last column has sentences and values, whose beginnings say most.
                 line.push((cut_end(&cell.text, room).into_owned(), cell.style));

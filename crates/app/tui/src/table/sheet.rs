@@ -29,10 +29,13 @@ pub(crate) struct Sheet {
 }
 
 /// Consecutive rows with the same columns.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct Section {
-    /// Paragraphs before the headings.
+    /// Paragraphs before the title.
     pub(super) above: Line,
+    pub(super) title: Option<(String, Style)>,
+    /// Paragraphs about its rows, right after them.
+    pub(super) below: Line,
     pub(super) columns: Vec<Column>,
     /// The position of its first row.
     pub(super) start: u64,
@@ -126,7 +129,7 @@ impl Rows {
 impl Sheet {
     /// One table with rows that are read on demand.
     pub(crate) fn stored(columns: Vec<Column>, source: Arc<dyn Source>) -> Self {
-        let section = Section { above: Line::new(), columns, start: 0 };
+        let section = Section { columns, ..Section::default() };
         Self { sections: vec![section], rows: Rows::Stored(source, 0), ..Self::default() }
     }
 
@@ -143,7 +146,7 @@ impl Sheet {
     /// Adds a table, unless it has no rows.
     pub(crate) fn table(&mut self, columns: Vec<Column>, rows: impl IntoIterator<Item = Row>) {
         let Rows::Made(all) = &mut self.rows else { return };
-        let (all, mut section) = (Arc::make_mut(all), Section { above: Line::new(), columns, start: 0 });
+        let (all, mut section) = (Arc::make_mut(all), Section { columns, ..Section::default() });
         section.start = all.len() as u64;
         for row in rows {
             section.measure(&row);
@@ -164,6 +167,21 @@ impl Sheet {
             rows.insert(shown, Row::new(vec![format!("… {hidden} more").into()], Target::Unfold(fold)));
         }
         self.table(columns, rows);
+    }
+
+    /// Gives the last table a title, and the notes below it.
+    pub(crate) fn caption(&mut self, title: (String, Style), notes: Line) {
+        if let Some(section) = self.sections.last_mut() {
+            section.title = Some(title);
+            section.below = notes;
+        }
+    }
+
+    /// A table that is alone needs no title besides that of its view.
+    pub(crate) fn drop_only_title(&mut self) {
+        if let [only] = self.sections.as_mut_slice() {
+            only.title = None;
+        }
     }
 
     /// The number of the section that has a row.

@@ -6,6 +6,7 @@ use kafkascope_config::Config;
 use kafkascope_config::screen::{Background, ColorDepth};
 use terminal_colorsaurus::{QueryOptions, background_color};
 
+use super::gnu_screen::GnuScreen;
 use crate::draw::charset::Charset;
 use crate::draw::theme::Theme;
 
@@ -38,11 +39,13 @@ fn detect_depth(variable: impl Fn(&str) -> Option<String>) -> ColorDepth {
     let is_set = |name: &str| variable(name).is_some_and(|value| !value.is_empty());
     let contains =
         |name: &str, words: &[&str]| variable(name).is_some_and(|value| words.iter().any(|word| value.contains(word)));
-    // Windows Terminal sets neither TERM nor COLORTERM. GNU screen in it has fewer colors.
-    let is_windows_terminal = is_set("WT_SESSION") && !contains("TERM", &["screen"]);
+    // Windows Terminal sets neither TERM nor COLORTERM.
+    let claims_true_colors =
+        contains("COLORTERM", &["truecolor", "24bit"]) || contains("TERM", &["-direct"]) || is_set("WT_SESSION");
+    let may_be_screen = GnuScreen::detect(&variable) != GnuScreen::No;
     if is_set("NO_COLOR") || contains("TERM", &["mono", "vt100", "vt220"]) {
         ColorDepth::None
-    } else if contains("COLORTERM", &["truecolor", "24bit"]) || contains("TERM", &["-direct"]) || is_windows_terminal {
+    } else if claims_true_colors && !may_be_screen {
         ColorDepth::True
     } else if contains("TERM", &["256color", "kitty", "alacritty", "ghostty", "foot", "wezterm"]) {
         ColorDepth::Palette
@@ -84,6 +87,8 @@ mod tests {
         assert_eq!(depth(&[("TERM", "linux")]), ColorDepth::Named);
         assert_eq!(depth(&[("TERM", "xterm-256color"), ("NO_COLOR", "1")]), ColorDepth::None);
         assert_eq!(depth(&[("TERM", "xterm-256color"), ("NO_COLOR", "")]), ColorDepth::Palette);
+        assert_eq!(depth(&[("TERM", "screen.xterm-256color"), ("COLORTERM", "truecolor")]), ColorDepth::Palette);
+        assert_eq!(depth(&[("TERM", "screen"), ("TMUX", "default"), ("COLORTERM", "truecolor")]), ColorDepth::True);
         assert_eq!(depth(&[("TERM", "vt100")]), ColorDepth::None);
         assert_eq!(depth(&[("WT_SESSION", "1")]), ColorDepth::True);
     }

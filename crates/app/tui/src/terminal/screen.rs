@@ -14,7 +14,7 @@ use unicode_width::UnicodeWidthStr;
 /// The largest area that is drawn, because a terminal can claim to have 65,535 columns and rows. An 8K display with a
 /// tiny font has 1536 x 480.
 const MAX_SIZE: (u16, u16) = (1600, 500);
-/// The size of a terminal that can't be asked.
+/// The size of a terminal that doesn't tell its own, if `COLUMNS` and `LINES` don't either.
 const DEFAULT_SIZE: (u16, u16) = (80, 24);
 
 /// What the terminal shows. By default, nothing is known about it.
@@ -58,8 +58,18 @@ impl Screen {
 
 /// The part of the terminal that is drawn.
 pub(super) fn area() -> Rect {
-    let (width, height) = terminal::size().unwrap_or(DEFAULT_SIZE);
+    let (columns, rows) = terminal::size().unwrap_or_default();
+    let width = known_length(columns, "COLUMNS").unwrap_or(DEFAULT_SIZE.0);
+    let height = known_length(rows, "LINES").unwrap_or(DEFAULT_SIZE.1);
     Rect::new(0, 0, width.min(MAX_SIZE.0), height.min(MAX_SIZE.1))
+}
+
+/// The length that the terminal has reported, or else that in a variable. A serial console reports 0.
+fn known_length(reported: u16, variable: &str) -> Option<u16> {
+    if reported > 0 {
+        return Some(reported);
+    }
+    std::env::var(variable).ok()?.parse().ok().filter(|length| *length > 0)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::mem::take;
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
+use kafkascope_config::keys::Key;
 
 use super::Incoming;
 
@@ -20,6 +21,9 @@ const PASTE_START: &[u8] = b"\x1b[200~";
 const PASTE_END: &[u8] = b"\x1b[201~";
 /// No key, and no answer that the UI asks for, has this many bytes.
 const MAX_SEQUENCE: usize = 256;
+/// Time for what follows the first byte of a sequence, by which the Esc key is delayed. OpenSSH on Windows splits
+/// sequences there, with 16 ms between the parts.
+const ESC_TIMEOUT: Duration = Duration::from_millis(32);
 /// Time for the rest of a sequence to arrive.
 const SEQUENCE_TIMEOUT: Duration = Duration::from_millis(250);
 /// Time for the rest of a paste to arrive. It is long because later text would run as keys.
@@ -31,6 +35,12 @@ pub(super) struct Decoder {
     /// The incomplete sequence, or the text that was pasted so far.
     pending: Vec<u8>,
     is_pasting: bool,
+    /// A further `ESC` precedes the pending sequence. That is how rxvt and `PuTTY` report alt with an arrow.
+    has_esc_before: bool,
+    /// An `ESC` has just been taken for the key, but the rest of its sequence may only be late.
+    has_given_up_esc: bool,
+    /// The Linux console sends `ESC TAB` for shift-tab.
+    is_linux_console: bool,
 }
 
 /// What a sequence is after its latest byte.
@@ -43,13 +53,26 @@ enum Progress {
 }
 
 impl Decoder {
+    /// A decoder for the terminal that has this name in `TERM`.
+    pub(super) fn for_terminal(name: &str) -> Self {
+        Self { is_linux_console: name.contains("linux"), ..Self::default() }
+    }
+
     /// Takes the bytes of one read, and returns the events that they complete.
     pub(super) fn decode(&mut self, bytes: &[u8]) -> Vec<Incoming> {
         let mut events = Vec::new();
         // The user gives up on a paste whose end was lost.
         if self.is_pasting && bytes == [CTRL_C] {
-            *self = Self::default();
+            self.is_pasting = false;
+            self.pending.clear();
             return events;
+        }
+        if take(&mut self.has_given_up_esc) && is_rest_of_sequence(bytes) {
+            self.pending.push(ESC);
+        }
+        // A sequence in a read of its own is another key, however soon it follows Esc.
+        if self.pending == [ESC] && !self.is_pasting && matches!(bytes, [ESC, _, ..]) {
+            events = self.abandon();
         }
         for byte in bytes {
             self.push(*byte, &mut events);
@@ -61,48 +84,98 @@ impl Decoder {
     pub(super) fn timeout(&self) -> Option<Duration> {
         match self.pending.as_slice() {
             _ if self.is_pasting => Some(PASTE_TIMEOUT),
-            [] => None,
-            // Waiting would delay the Esc key, and join it with the next one.
-            [ESC] => Some(Duration::ZERO),
+            [] if !self.has_given_up_esc => None,
+            [ESC] => Some(ESC_TIMEOUT),
             _ => Some(SEQUENCE_TIMEOUT),
         }
     }
 
     /// Stops waiting for more, and returns what the pending bytes mean on their own.
-    pub(super) fn expire(&mut self) -> Option<Incoming> {
-        let Self { pending, is_pasting } = take(self);
-        match pending.as_slice() {
+    pub(super) fn expire(&mut self) -> Vec<Incoming> {
+        self.has_given_up_esc = self.pending == [ESC] && !self.is_pasting;
+        self.abandon()
+    }
+
+    /// Drops the incomplete sequence, and returns what it means as it is.
+    fn abandon(&mut self) -> Vec<Incoming> {
+        let is_paste = take(&mut self.is_pasting);
+        let event = match take(&mut self.pending).as_slice() {
             [] => None,
-            text if is_pasting => Some(Incoming::Paste(String::from_utf8_lossy(text).into_owned())),
-            [ESC] => Some(key(KeyCode::Esc, KeyModifiers::NONE)),
+            text if is_paste => Some(Incoming::Paste(String::from_utf8_lossy(text).into_owned())),
+            [ESC] => Some(Incoming::Key(Key::ESC)),
             [ESC, letter] if letter.is_ascii() => typed(char::from(*letter), KeyModifiers::ALT),
             _ => None,
-        }
+        };
+        self.take_esc_before().into_iter().chain(event).collect()
+    }
+
+    /// The earlier `ESC` as a key of its own.
+    fn take_esc_before(&mut self) -> Option<Incoming> {
+        take(&mut self.has_esc_before).then_some(Incoming::Key(Key::ESC))
     }
 
     fn push(&mut self, byte: u8, events: &mut Vec<Incoming>) {
-        self.pending.push(byte);
         if self.is_pasting {
-            if let Some(text) = self.pending.strip_suffix(PASTE_END) {
-                events.push(Incoming::Paste(String::from_utf8_lossy(text).into_owned()));
-                *self = Self::default();
-            }
+            return self.push_pasted(byte, events);
+        }
+        if byte == ESC && self.pending == [ESC] {
+            events.extend(self.take_esc_before());
+            self.has_esc_before = true;
             return;
         }
+        self.pending.push(byte);
         match progress(&self.pending) {
             Progress::Incomplete => {}
-            Progress::Complete(event) => {
-                self.is_pasting = self.pending == PASTE_START;
-                self.pending.clear();
-                events.extend(event);
-            }
+            Progress::Complete(event) => self.complete(event, events),
             Progress::Interrupted => {
                 self.pending.pop();
-                events.extend(self.expire());
+                events.extend(self.abandon());
                 self.push(byte, events);
             }
         }
     }
+
+    fn push_pasted(&mut self, byte: u8, events: &mut Vec<Incoming>) {
+        self.pending.push(byte);
+        if let Some(text) = self.pending.strip_suffix(PASTE_END) {
+            events.push(Incoming::Paste(String::from_utf8_lossy(text).into_owned()));
+            self.is_pasting = false;
+            self.pending.clear();
+        }
+    }
+
+    /// Ends the pending sequence, which stands for this event.
+    fn complete(&mut self, event: Option<Incoming>, events: &mut Vec<Incoming>) {
+        let event = match (self.pending.as_slice(), event) {
+            ([ESC, b'\t'], _) if self.is_linux_console => Some(key(KeyCode::BackTab, KeyModifiers::NONE)),
+            ([ESC, b'[' | b'O', ..], Some(Incoming::Key(key))) if self.has_esc_before => {
+                self.has_esc_before = false;
+                Some(Incoming::Key(key.with_alt()))
+            }
+            (_, event) => event,
+        };
+        events.extend(self.take_esc_before());
+        events.extend(event);
+        self.is_pasting = self.pending == PASTE_START;
+        self.pending.clear();
+    }
+}
+
+/// Whether a read starts with a known sequence that lacks only its `ESC`. Typed characters come in reads of their own.
+fn is_rest_of_sequence(bytes: &[u8]) -> bool {
+    if !matches!(bytes, [b'[' | b'O', _, ..]) {
+        return false;
+    }
+    let mut sequence = vec![ESC];
+    for byte in bytes {
+        sequence.push(*byte);
+        match progress(&sequence) {
+            Progress::Incomplete => {}
+            Progress::Complete(event) => return event.is_some() || sequence == PASTE_START,
+            Progress::Interrupted => return false,
+        }
+    }
+    false
 }
 
 /// Examines a sequence that was incomplete before its last byte.
@@ -111,7 +184,7 @@ fn progress(sequence: &[u8]) -> Progress {
         _ if sequence.len() > MAX_SEQUENCE => Progress::Complete(None),
         [ESC] | [ESC, b'[' | b'O' | b']'] => Progress::Incomplete,
         [ESC, b']', b'0'..=b'9', text @ ..] => answer(text),
-        [ESC, ESC] | [ESC, b']', _] => Progress::Interrupted,
+        [ESC, b']', _] => Progress::Interrupted,
         [ESC, b'[', body @ ..] => control_sequence(body),
         [ESC, b'O', body @ ..] => with_parameters(body, application_key),
         [ESC, bytes @ ..] => character(bytes, KeyModifiers::ALT),
@@ -168,8 +241,11 @@ fn control_sequence(body: &[u8]) -> Progress {
         [b'[', letter @ b'A'..=b'E'] => {
             Progress::Complete(Some(key(KeyCode::F(letter - b'A' + 1), KeyModifiers::NONE)))
         }
-        // rxvt ends shifted keys with a byte that usually ends nothing.
-        [b'0'..=b'9', b'$'] | [b'0'..=b'9', b'0'..=b'9', b'$'] => Progress::Complete(None),
+        // rxvt has small letters for shifted arrows, and ends other shifted keys with a byte that usually ends nothing.
+        [letter @ b'a'..=b'd'] => Progress::Complete(rxvt_arrow(*letter, KeyModifiers::SHIFT)),
+        [number @ .., b'$'] if matches!(number, [b'0'..=b'9'] | [b'0'..=b'9', b'0'..=b'9']) => {
+            Progress::Complete(control_event(&String::from_utf8_lossy(number), b'$'))
+        }
         _ => with_parameters(body, control_event),
     }
 }
@@ -187,7 +263,14 @@ fn with_parameters(body: &[u8], meaning: fn(&str, u8) -> Option<Incoming>) -> Pr
 
 /// The meaning of a sequence that starts with `ESC O`.
 fn application_key(parameters: &str, last: u8) -> Option<Incoming> {
+    if let b'a'..=b'd' = last {
+        return rxvt_arrow(last, KeyModifiers::CONTROL);
+    }
     Some(key(lettered_key(last)?, key_modifiers(*numbers(parameters)?.last()?)))
+}
+
+fn rxvt_arrow(letter: u8, modifiers: KeyModifiers) -> Option<Incoming> {
+    Some(key(lettered_key(letter.to_ascii_uppercase())?, modifiers))
 }
 
 /// The meaning of a sequence that starts with `ESC [`.
@@ -206,6 +289,9 @@ fn control_event(parameters: &str, last: u8) -> Option<Incoming> {
         (b'M', &[button, column, row]) => mouse(button.checked_sub(32)?, column, row, false),
         (b'u', &[code, ..]) | (b'~', &[27, _, code]) => coded_key(code, modifiers),
         (b'~', &[number, ..]) => Some(key(numbered_key(number)?, modifiers)),
+        // rxvt puts the modifier into the last byte.
+        (b'$', &[number]) => Some(key(numbered_key(number)?, KeyModifiers::SHIFT)),
+        (b'^', &[number]) => Some(key(numbered_key(number)?, KeyModifiers::CONTROL)),
         // This reports the position of the cursor.
         (b'R', _) => None,
         (_, &[mask] | &[_, mask]) => Some(key(lettered_key(last)?, key_modifiers(mask))),

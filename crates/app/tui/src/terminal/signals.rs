@@ -9,7 +9,8 @@ use std::sync::{Arc, OnceLock};
 use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::{SigSet, Signal, raise};
+use nix::sys::signal::{SigSet, Signal, killpg, raise};
+use nix::unistd::{getpgrp, tcgetpgrp};
 pub(crate) use signal_hook::consts::SIGHUP;
 use signal_hook::consts::{SIGALRM, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGVTALRM, SIGWINCH, SIGXCPU, SIGXFSZ};
 use signal_hook::iterator::{Handle, Signals};
@@ -38,6 +39,8 @@ struct State {
     registered: Handle,
     /// Whether the UI was asked to end.
     is_ending: AtomicBool,
+    /// The next SIGTSTP is the one that the UI has sent to its own job.
+    is_stopping_job: AtomicBool,
     /// When the UI has restored the terminal to finish a save.
     released: OnceLock<Instant>,
     /// Whether the UI has returned.
@@ -62,17 +65,21 @@ impl SignalHandler {
         signal_hook::flag::register(SIGXFSZ, Arc::default())?;
         let signals = Signals::new(ENDING)?;
         let handler = Self(Arc::new(State {
-            send: send.clone(),
+            send,
             registered: signals.handle(),
             is_ending: AtomicBool::new(false),
+            is_stopping_job: AtomicBool::new(false),
             released: OnceLock::new(),
             has_returned: AtomicBool::new(false),
         }));
         let receiver = handler.clone();
         spawn(move || receiver.receive(signals));
+        let state = Arc::clone(&handler.0);
         spawn(move || {
             while suspend_signal().wait().is_ok() {
-                send(Incoming::Suspend);
+                if !state.is_stopping_job.swap(false, Ordering::Relaxed) {
+                    (state.send)(Incoming::Suspend);
+                }
             }
         });
         Ok(handler)
@@ -108,8 +115,23 @@ impl SignalHandler {
         self.0.has_returned.store(true, Ordering::Relaxed);
     }
 
-    /// Suspends the process. Returns when it's resumed.
+    /// Stops the other processes of a pipeline, as Ctrl-Z does outside of raw mode. The shell waits for all of them.
+    fn stop_job(&self) {
+        let job = getpgrp();
+        if tcgetpgrp(io::stdout()) != Ok(job) {
+            return;
+        }
+        self.0.is_stopping_job.store(true, Ordering::Relaxed);
+        if killpg(job, Signal::SIGTSTP).is_ok() {
+            // This process gets the signal too, and must not take it for another request.
+            wait_until(EXIT_TIMEOUT, || !self.0.is_stopping_job.load(Ordering::Relaxed));
+        }
+        self.0.is_stopping_job.store(false, Ordering::Relaxed);
+    }
+
+    /// Suspends the process with its job. Returns when it's resumed.
     pub(super) fn suspend(&self) -> io::Result<()> {
+        self.stop_job();
         let signal = suspend_signal();
         signal.thread_unblock()?;
         let stopped = raise(Signal::SIGTSTP);

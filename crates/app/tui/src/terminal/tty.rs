@@ -77,7 +77,7 @@ fn open() -> io::Result<File> {
 
 /// Sends events until `stop` is readable. Fails if the terminal is gone.
 fn read(mut terminal: &File, stop: &PipeReader, send: &Sink) -> io::Result<()> {
-    let mut decoder = Decoder::default();
+    let mut decoder = Decoder::for_terminal(&std::env::var("TERM").unwrap_or_default());
     let mut block = [0; 4096];
     let mut empty_reads = 0;
     while empty_reads < MAX_EMPTY_READS {

@@ -40,7 +40,7 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>) ->
     if summary.has_reached(Limit::Connections) {
         notes.push("too many connections to keep all".to_owned());
     }
-    let mut writer = Writer::new(examiner.theme.faint(), Target::Nothing);
+    let mut writer = Writer::new(examiner.theme, Target::Nothing);
     if !notes.is_empty() {
         writer.block(Block::Sentences(Purpose::Heading, vec![notes.join(", ")]));
     }

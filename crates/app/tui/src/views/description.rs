@@ -22,7 +22,7 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, su
     let mut document = describe::document(&examination.analysis, &subject.scope, &examiner.thresholds, summary);
     document.blocks.sort_by_key(|block| rank(block, &subject.scope));
 
-    let mut writer = Writer::new(examiner.theme.faint(), Target::Filter(subject.filter.clone()));
+    let mut writer = Writer::new(examiner.theme, Target::Filter(subject.filter.clone()));
     writer.block(Block::Sentences(Purpose::Remark, vec![format!("Messages with {}", subject.filter)]));
     for block in document.blocks {
         match block {

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use kafkascope_base::table::Align;
 use kafkascope_document::{self as document, Block, FilledColumn, ListItem, Purpose, Section, Table};
 use kafkascope_formats::document::cell;
+use kafkascope_render::regions::Region;
 use ratatui::style::Style;
 
+use crate::draw::theme::Theme;
 use crate::table::sheet::{Cell, Column, Line, Row, Sheet};
 use crate::table::target::Target;
 
@@ -20,7 +22,7 @@ const MIN_SUBJECT: usize = 24;
 
 pub(super) struct Writer {
     sheet: Sheet,
-    faint: Style,
+    theme: Theme,
     /// Where findings and remarks lead.
     target: Target,
     /// The findings and remarks since the last other block. They share a table, so that they can be selected.
@@ -28,8 +30,8 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    pub(super) fn new(faint: Style, target: Target) -> Self {
-        Self { sheet: Sheet::default(), faint, target, sentences: Vec::new() }
+    pub(super) fn new(theme: Theme, target: Target) -> Self {
+        Self { sheet: Sheet::default(), theme, target, sentences: Vec::new() }
     }
 
     pub(super) fn block(&mut self, block: Block) {
@@ -37,7 +39,7 @@ impl Writer {
             Block::Title(title) => self.paragraphs([title], Style::new()),
             Block::Lines(lines) => self.paragraphs(lines, Style::new()),
             Block::List(items) => self.paragraphs(items.iter().flat_map(ListItem::plain_lines), Style::new()),
-            Block::Sentences(Purpose::Heading | Purpose::Closing, texts) => self.paragraphs(texts, self.faint),
+            Block::Sentences(Purpose::Heading | Purpose::Closing, texts) => self.paragraphs(texts, self.theme.faint()),
             Block::Sentences(purpose @ (Purpose::Finding | Purpose::Remark), texts) => {
                 for text in texts {
                     let row = Row::new(vec![text.into()], self.target.clone());
@@ -64,24 +66,36 @@ impl Writer {
             let repeated = if row.continues_subject { of_subject } else { 0 };
             rows.push(Row { is_marked: row.is_marked, repeated, ..Row::new(Vec::new(), target(position)) });
         }
-        for column in &table.columns {
+        for (position, column) in table.columns.iter().enumerate() {
             // A column without a width is hidden, but still copied and saved.
             let drawing = if table.shows(column) { Line::new() } else { vec![(String::new(), Style::new())] };
             for (row, value) in rows.iter_mut().zip(&column.cells) {
                 // The screen shortens single names when it knows the width of their column.
                 let room = if matches!(value, document::Cell::Names(..)) { MAX_CELL } else { usize::MAX };
                 let text = cell::text_in(table.style, value, room);
-                row.cells.push(Cell { order: value.number(), ..Cell::drawn(text, drawing.clone()) });
+                let style = match value.number() {
+                    _ if position == 0 => self.theme.region(Region::RequestBody),
+                    _ if column.layout.is_remark && row.is_marked => self.theme.error(),
+                    Some(count) if count > 0.0 && column.heading.key == "errors" => self.theme.error(),
+                    _ if matches!(text.as_str(), "0" | "-") => self.theme.faint(),
+                    _ => Style::new(),
+                };
+                row.cells.push(Cell { order: value.number(), style, ..Cell::drawn(text, drawing.clone()) });
             }
         }
         let columns = table.columns.iter().map(|column| screen_column(table, column)).collect();
+        if rows.is_empty() {
+            return;
+        }
         self.sheet.folded_table(columns, rows, unfolded);
-        note_limit(&mut self.sheet, table.len(), self.faint);
-        self.paragraphs(table.notes.iter().cloned(), self.faint);
+        let notes = limit_note(table.len()).into_iter().chain(table.notes.iter().cloned());
+        let notes = notes.map(|note| (note, self.theme.faint())).collect();
+        self.sheet.caption((table.title.to_owned(), self.theme.focused_heading()), notes);
     }
 
     pub(super) fn finish(mut self) -> Sheet {
         self.end_sentences();
+        self.sheet.drop_only_title();
         self.sheet
     }
 
@@ -97,7 +111,10 @@ impl Writer {
         // In a line of its own, the title may extend over the second column.
         let labels = Column { heading: vec![title.clone(), String::new()], ..Column::new(title, Align::Left, 0) };
         let rows = lines.into_iter().map(|line| {
-            Row::new(vec![Cell::from(line.label).styled(self.faint), line.text.into()], Target::Filter(filter.clone()))
+            Row::new(
+                vec![Cell::from(line.label).styled(self.theme.faint()), line.text.into()],
+                Target::Filter(filter.clone()),
+            )
         });
         self.sheet.table(vec![labels, Column::wrapped("")], rows);
     }
@@ -127,9 +144,13 @@ pub(super) fn linked_target(table: &Table, row: usize) -> Target {
     }
 }
 
-/// Says how many rows of a table are missing.
+/// Says how many rows of a table are missing, after that table.
 pub(super) fn note_limit(sheet: &mut Sheet, count: usize, style: Style) {
-    if let more @ 1.. = count.saturating_sub(MAX_ROWS) {
-        sheet.text(format!("{more} more; filter the messages to see them"), style);
+    if let Some(note) = limit_note(count) {
+        sheet.text(note, style);
     }
+}
+
+fn limit_note(count: usize) -> Option<String> {
+    (count > MAX_ROWS).then(|| format!("{} more; filter the messages to see them", count - MAX_ROWS))
 }

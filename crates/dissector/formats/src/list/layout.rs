@@ -572,10 +572,23 @@ pub fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
         canvas.put(notes, Ink::Warning);
         is_first = false;
     }
-    if !comment.is_empty() && (is_first || canvas.room() >= 2 * GAP) {
-        canvas.put(if is_first { "# " } else { "  # " }, Ink::Header);
-        canvas.put(comment, Ink::Header);
+    if !comment.is_empty() {
+        draw_comment(canvas, comment, is_first);
     }
+}
+
+/// Draws a comment of the capture, or only its `#` if too little of it would fit.
+fn draw_comment(canvas: &mut impl Canvas, comment: &str, is_first: bool) {
+    /// Less of a comment wouldn't say what it is about.
+    const MIN_COMMENT: usize = 24;
+    let mark = if is_first { "#" } else { "  #" };
+    let Some(room) = canvas.room().checked_sub(mark.len()) else { return };
+    if room <= width(comment).min(MIN_COMMENT) {
+        return canvas.put(mark, Ink::Faint);
+    }
+    canvas.put(mark, Ink::Header);
+    canvas.put(" ", Ink::Header);
+    canvas.put(comment, Ink::Header);
 }
 
 #[cfg(test)]

@@ -20,9 +20,9 @@ use crate::saving::{Finished, Save};
 
 const MENU: [(char, &str); 6] = [
     ('t', "this table as CSV"),
-    ('s', "selected messages (Space selects)"),
+    ('s', "the selected messages"),
     ('m', "this message"),
-    ('e', "this exchange: request and response"),
+    ('e', "this request and its response"),
     ('c', "this connection"),
     ('a', "all listed messages"),
 ];
@@ -35,6 +35,7 @@ pub(crate) enum Savable {
     Captured {
         has_table: bool,
         has_selected_message: bool,
+        has_selected_rows: bool,
         has_listed_messages: bool,
     },
 }
@@ -43,21 +44,22 @@ impl Savable {
     pub(crate) fn menu(self) -> Menu {
         match self {
             Self::ChangedCopy => Menu::new("Save", [('m', "this changed copy")])
-                .with_note("return to the original to save captured messages"),
+                .with_note("Return to the original to save captured messages"),
             Self::Captured { .. } => Menu::new("Save", MENU.into_iter().filter(|(letter, _)| self.has(*letter)))
-                .with_note("the copy menu saves raw bytes"),
+                .with_note("The copy menu saves raw bytes"),
         }
     }
 
     /// Whether the menu has a letter.
     fn has(self, letter: char) -> bool {
-        let Self::Captured { has_table, has_selected_message, has_listed_messages } = self else {
+        let Self::Captured { has_table, has_selected_message, has_selected_rows, has_listed_messages } = self else {
             return letter == 'm';
         };
         match letter {
             't' => has_table,
             'a' => has_listed_messages,
-            's' | 'm' | 'e' | 'c' => has_selected_message,
+            's' => has_selected_message && has_selected_rows,
+            'm' | 'e' | 'c' => has_selected_message,
             _ => false,
         }
     }
@@ -83,9 +85,6 @@ impl Input {
         context: &Context,
         list: &List,
     ) -> Requests {
-        if !savable.has(letter) {
-            return notify(format!("the menu has no {letter}; nothing was saved"));
-        }
         if letter == 't' {
             return TablesRequest::Save.into();
         }
@@ -102,9 +101,7 @@ impl Input {
                 let name = format!("exchange-{}", exchange.first().unwrap_or(&number));
                 (some(exchange), name)
             }
-            's' if !list.selected_rows().is_empty() => {
-                (some(list.selected_rows().iter().copied().collect()), "selected".to_owned())
-            }
+            's' => (some(list.selected_rows().iter().copied().collect()), "selected".to_owned()),
             'c' => {
                 let Some(entry) = context.index.entry(number) else { return Requests::none() };
                 (Some(Selection::Connection(entry.connection)), format!("connection-{}", entry.connection.0))
@@ -113,7 +110,7 @@ impl Input {
                 let name = if list.filter().text.is_some() { "filtered" } else { "messages" };
                 (None, name.to_owned())
             }
-            _ => return notify("no messages are selected; Space selects them"),
+            _ => return Requests::none(),
         };
         Mode::Save(SaveDialog::new(selection, name, self.secrecy(context))).into()
     }

@@ -14,6 +14,7 @@ use crate::components::request::{DialogRequest, Request, Requests, fail, notify}
 use crate::draw::layout::Pane;
 use crate::input::prompt::Question;
 use crate::jobs::worker::{Worker, Workers};
+use crate::message::offsets::Offsets;
 
 /// The bottom line has no room for more places.
 const MAX_PLACES: usize = 8;
@@ -81,8 +82,9 @@ impl Inspector {
             Some(Err(error)) => return fail(error),
             None => return Requests::none(),
         };
-        let mut requests = notify(changed_places(&copy));
         self.panes.show_copy(copy, has_same_shape, context.has_focus(Pane::Hex), context.tree_height());
+        let places = self.panes.message().map(|copy| changed_places(copy, self.offsets()));
+        let mut requests = places.map_or_else(Requests::none, notify);
         // In the list, the next arrow key would discard the copy.
         if context.has_focus(Pane::List) {
             requests.push(Request::Focus(Pane::Tree));
@@ -134,9 +136,9 @@ pub(super) fn extent_of_changes(copy: &DecodedMessage<'_>) -> Option<String> {
 }
 
 /// Says where the frame of a copy differs. Some of these places may be off the screen.
-fn changed_places(copy: &DecodedMessage<'_>) -> String {
+fn changed_places(copy: &Arc<DecodedMessage<'_>>, offsets: Offsets) -> String {
     let spans = changed_spans(copy);
-    let place = |span: &Span| format!("[{:#06x}, {}B]", span.start, span.len);
+    let place = |span: &Span| format!("[{}, {}B]", offsets.text(copy, 0, span.start), span.len);
     let places: Vec<String> = spans.iter().take(MAX_PLACES).map(place).collect();
     match spans.len() {
         0 => extent_of_changes(copy).unwrap_or_default(),

@@ -8,7 +8,7 @@ use kafkascope_base::units::counted;
 use super::Inspector;
 use crate::components::list::List;
 use crate::components::mode::Mode;
-use crate::components::request::{Requests, ask_file_name, fail, notify};
+use crate::components::request::{Requests, ask_file_name, fail};
 use crate::event::Effect;
 use crate::input::prompt::Question;
 use crate::jobs::copying::{CopyJob, CopyReply, Copyable};
@@ -29,7 +29,8 @@ impl Inspector {
         let source = self.copy_source(view);
         let title = format!("Copy {}", sanitize(&source.label(&view.message)));
         let items = copy_menu(source, self.panes.packet.is_some());
-        Some(Menu::new(title, items).with_note("capital letter: save to a file"))
+        let capitals: Vec<char> = items.iter().map(|(letter, _)| letter.to_ascii_uppercase()).collect();
+        Some(Menu::new(title, items).with_other_letters(capitals).with_note("A capital letter saves to a file instead"))
     }
 
     /// The selected range of bytes, or else the selected field. The viewer hides the range.
@@ -45,9 +46,6 @@ impl Inspector {
         let form = letter.to_ascii_lowercase();
         let Some(view) = self.panes.shown() else { return Requests::none() };
         let source = self.copy_source(view);
-        if !copy_menu(source, self.panes.packet.is_some()).iter().any(|(known, _)| *known == form) {
-            return notify(format!("the menu has no {letter}; nothing was copied"));
-        }
         let is_file = letter != form || form == RAW_BYTES;
         if let Some(number) = self.panes.packet {
             let json = |_| Err("a packet has no JSON".to_owned());
@@ -67,7 +65,7 @@ impl Inspector {
     /// Saves a changed copy in the format with this letter.
     pub(super) fn save_changed_copy(&mut self, letter: char) -> Requests {
         let (Some(copy), Some(format)) = (self.panes.message(), UnsentFormat::with_letter(letter)) else {
-            return notify(format!("the menu has no {letter}; nothing was saved"));
+            return Requests::none();
         };
         self.copier.start(CopyJob { what: Copyable::Unsent(Arc::clone(copy), format), is_file: true });
         Requests::none()

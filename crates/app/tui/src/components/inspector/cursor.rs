@@ -12,6 +12,7 @@ use crate::components::list::List;
 use crate::components::request::{ListRequest, Request, Requests, fail, notify};
 use crate::draw::layout::Pane;
 use crate::input::place::Offset;
+use crate::message::offsets::{BUFFER_PREFIX, Offsets, Origin, Start};
 use crate::panes::tree::guides::Fold;
 use crate::panes::view::{AnyView, MessageView};
 
@@ -123,10 +124,44 @@ impl Inspector {
         Requests::none()
     }
 
+    pub(crate) fn offsets(&self) -> Offsets {
+        self.panes.hex.offsets
+    }
+
     pub(super) fn next_offsets(&mut self) -> Requests {
         let is_packet = self.panes.packet.is_some();
-        self.panes.hex.offsets = self.panes.hex.offsets.next(is_packet);
-        notify(self.panes.hex.offsets.name(is_packet))
+        let offsets = &mut self.panes.hex.offsets;
+        offsets.start = offsets.start.next(is_packet);
+        notify(offsets.describe_start(is_packet))
+    }
+
+    pub(crate) fn set_decimal(&mut self, is_decimal: bool) {
+        self.panes.hex.offsets.is_decimal = is_decimal;
+    }
+
+    pub(super) fn toggle_decimal(&mut self) -> Requests {
+        let is_decimal = !self.offsets().is_decimal;
+        self.set_decimal(is_decimal);
+        notify(if is_decimal { "offsets are decimal" } else { "offsets are hexadecimal" })
+    }
+
+    /// Counts offsets from the byte at the cursor, or from the start again.
+    pub(super) fn toggle_origin(&mut self, list: &List) -> Requests {
+        if let Some(refusal) = self.refuse_without_fields(list) {
+            return refusal;
+        }
+        let Some(view) = self.panes.shown() else { return Requests::none() };
+        let is_in_packet = view.message.is_packet();
+        let start = match (self.offsets().origin_in(&view.message), view.hex.cursor) {
+            (Some(_), _) => Start::Frame,
+            (None, 0) if self.offsets().start == Start::Frame => {
+                return notify("offsets count from this byte already; first select the byte or field that is to be 0");
+            }
+            (None, 0) => Start::Frame,
+            (None, offset) => Start::Byte(Origin { is_in_packet, buffer: view.hex.buffer, offset }),
+        };
+        self.panes.hex.offsets.start = start;
+        notify(self.offsets().describe_start(is_in_packet))
     }
 
     pub(crate) fn go_to_offset(&mut self, offset: Offset, context: &Context, list: &List) -> Requests {
@@ -147,7 +182,8 @@ impl Inspector {
         // Only this pane has a cursor on a byte.
         let mut requests = Requests::from(Request::Focus(Pane::Hex)).and(ListRequest::Follow(false));
         if let (Offset::Shown(label), 1..) = (offset, view.hex.buffer) {
-            requests.push(notify(format!("this is in the decompressed data; #0:{label:#06x} would be in the frame")));
+            let in_frame = format!("{BUFFER_PREFIX}0:{}", offsets.number(label));
+            requests.push(notify(format!("this is in the decompressed data; {in_frame} would be in the frame")));
         }
         self.panes.remember_field();
         requests

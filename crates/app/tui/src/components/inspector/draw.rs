@@ -53,7 +53,7 @@ impl Inspector {
         if entry.is_some_and(|entry| entry.flaw.is_some()) && !context.pasted.notes.is_empty() && message.is_as_sent() {
             return None;
         }
-        Cause::of(message, context.first_key(Action::Repair))
+        Cause::of(message, context.first_key(Action::Repair), self.offsets())
     }
 
     /// The scrollbar of the tree or of the bytes.
@@ -99,9 +99,13 @@ impl Inspector {
             cause.draw(areas.cause, buffer, theme);
         }
         legend.draw(message, areas.legend, buffer, theme);
-        draw_title(&[view.tree_title(room)], areas.tree_title, buffer, theme, has_focus(Pane::Tree));
+        draw_title(&message.title(room, &list.pane().zone), areas.tree_title, buffer, theme, has_focus(Pane::Tree));
         Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());
-        draw_title(&[message.buffer_name(view.hex.buffer)], areas.hex_title, buffer, theme, has_focus(Pane::Hex));
+        let mut hex_title = vec![message.buffer_name(view.hex.buffer)];
+        if let Some(origin) = self.offsets().origin_in(message).filter(|origin| origin.buffer == view.hex.buffer) {
+            hex_title.push(format!("from byte {}", origin.offset));
+        }
+        draw_title(&hex_title, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
     }
 
     /// Draws the details of the selected byte or field.
@@ -115,9 +119,12 @@ impl Inspector {
         }
     }
 
-    /// A legend that counts the changed bytes and the matches.
+    /// A legend that names the origin of the offsets, and counts the changed bytes and the matches.
     fn legend_of_marks(&self, scene: &Scene<'_>) -> Legend {
         let mut legend = Legend::default();
+        if self.offsets().origin_in(scene.message).is_some() {
+            legend.add_mark(&self.offsets().describe_start(scene.message.is_packet()), scene.theme.heading());
+        }
         if let Some(extent) = self.panes.message().and_then(|message| extent_of_changes(message)) {
             legend.add_mark(&extent, scene.theme.changed());
         }

@@ -6,7 +6,9 @@ use std::sync::atomic::AtomicBool;
 use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_index::{Step, Wanted};
+use kafkascope_inspect::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::{DecodeOptions, Member, NodeKind};
+use kafkascope_query::zone::Zone;
 use ratatui::buffer::Buffer;
 
 use super::Inspector;
@@ -71,8 +73,9 @@ const EXCHANGE_HINTS: &Hints = &[
 ];
 
 /// These mean the same whether or not something covers the panes.
-const GENERAL_ACTIONS: [Action; 9] = [
+const GENERAL_ACTIONS: [Action; 10] = [
     Action::Help,
+    Action::Decimal,
     Action::Mouse,
     Action::Theme,
     Action::Redraw,
@@ -89,6 +92,11 @@ impl Overlay {
             context.reply(compare(source, decoding, job, &context.cancelled));
         });
         Self { viewer: None, comparison: None, comparer }
+    }
+
+    /// The two messages that are side by side, if any are.
+    pub(super) fn compared(&self) -> impl Iterator<Item = &Arc<DecodedMessage<'static>>> {
+        self.comparison.iter().flat_map(Comparison::messages)
     }
 
     pub(super) fn close(&mut self) {
@@ -315,11 +323,11 @@ impl Inspector {
         }
     }
 
-    pub(crate) fn draw_overlay(&self, buffer: &mut Buffer, context: &Context) {
+    pub(crate) fn draw_overlay(&self, buffer: &mut Buffer, context: &Context, zone: &Zone) {
         if let Some(viewer) = &self.overlay.viewer {
             viewer.draw(context.body_area(), buffer, context.theme, self.panes.hex.offsets);
         } else if let Some(comparison) = &self.overlay.comparison {
-            comparison.draw(context.body_area(), buffer, context.theme);
+            comparison.draw(context.body_area(), buffer, context.theme, self.offsets(), zone);
         }
     }
 
@@ -334,7 +342,7 @@ impl Inspector {
 
 /// Says that a key isn't for the viewer or the comparison.
 fn refusal(action: Action) -> Requests {
-    notify(format!("{} doesn't apply here; Esc closes this", action.name()))
+    notify(format!("close this with Esc before you use :{}", action.name()))
 }
 
 fn next_exchange(step: Step, context: &Context, list: &List) -> Requests {

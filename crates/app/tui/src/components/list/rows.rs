@@ -7,7 +7,6 @@ use kafkascope_query::row::NO_RESPONSE;
 
 use super::List;
 use crate::components::context::Context;
-use crate::components::mode::Mode;
 use crate::components::request::{Requests, notify};
 use crate::input_progress::InputProgress;
 use crate::jobs::exchanges;
@@ -15,14 +14,14 @@ use crate::jobs::rows::Job;
 use crate::views::Readiness;
 
 impl List {
-    /// Handles a key in the menu of columns, which stays open.
+    /// Shows or hides the column that has a key in the menu of columns.
     pub(super) fn toggle_column(&mut self, key: char, context: &Context) -> Requests {
         if let Some(name) = self.pane.fields.name_of(key) {
-            return self.toggle_field(&name, context).and(Mode::ColumnMenu);
+            return self.toggle_field(&name, context);
         }
         let layout = self.pane.layout();
         self.pane.columns.toggle(key, layout.as_ref());
-        Mode::ColumnMenu.into()
+        Requests::none()
     }
 
     pub(super) fn toggle_field(&mut self, name: &str, context: &Context) -> Requests {

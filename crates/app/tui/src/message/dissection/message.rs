@@ -12,26 +12,48 @@ use kafkascope_inspect::decoded::{DecodedMessage, Variant};
 use kafkascope_inspect::node_path;
 use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span, Value};
 use kafkascope_protocol::protocol::{SchemaKind, Side};
+use kafkascope_query::zone::Zone;
 use kafkascope_render::encoding;
 use kafkascope_render::field_tree::FieldTree;
 use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
+use unicode_width::UnicodeWidthStr;
 
 use super::{Dissection, Look};
+use crate::draw::text::fitting_title_parts;
 use crate::message::copy;
 use crate::message::node_info::{Info, captured_at, describe_encoding, describe_meaning};
+use crate::message::offsets::BUFFER_PREFIX;
 
 /// A new tree is unfolded level by level up to this number of rows.
 const INITIAL_ROWS: usize = 40;
+/// Columns that a title keeps for the number of its message.
+const NUMBER_COLUMNS: usize = 6;
 
 impl Dissection for Arc<DecodedMessage<'_>> {
     fn reference(&self) -> String {
         DecodedMessage::reference(self)
     }
 
-    fn titles(&self) -> Vec<String> {
-        let short = format!("{} {}", self.reference(), self.title.0);
-        vec![self.heading.clone(), format!("{} {}", self.reference(), self.label()), short]
+    fn title(&self, room: usize, zone: &Zone) -> Vec<String> {
+        let (reference, label) = (self.reference(), self.label());
+        let name = format!("{reference} {label}");
+        if name.width() > room {
+            return vec![reference];
+        }
+        let Some(time) = self.time.filter(|_| self.is_as_sent()) else {
+            return vec![if self.heading.width() <= room { self.heading.clone() } else { name }];
+        };
+        let mut time_of_day = String::new();
+        zone.write_time_of_day(&mut time_of_day, time);
+        // The heading is `#7 TIME FROM -> TO, remarks`.
+        let after_time = self.heading.splitn(3, ' ').nth(2).unwrap_or_default();
+        let (addresses, remarks) = after_time.split_once(", ").unwrap_or((after_time, ""));
+        let details = [format!("{time_of_day} {}", zone.name()), addresses.to_owned(), remarks.to_owned()];
+        // A request gets the same parts as its response, whose name and number may be longer.
+        let longer_by = if self.side == Side::Request { "Response".len() - "Request".len() } else { 0 };
+        let used = reference.len().max(NUMBER_COLUMNS) + 1 + label.width() + longer_by;
+        [name].into_iter().chain(fitting_title_parts(details, room.saturating_sub(used))).collect()
     }
 
     fn type_name(&self) -> &str {
@@ -41,7 +63,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
     fn buffer_name(&self, number: u32) -> String {
         // It starts like the offsets in this buffer, which it thereby explains.
         if let Some(owner) = self.inflated_node(number).and_then(|inflated| self.parent(inflated)) {
-            return format!("#{number}: {} decompressed", self.name(owner));
+            return format!("{BUFFER_PREFIX}{number}: {} decompressed", self.name(owner));
         }
         let name = match self.variant {
             Variant::Repaired => "repaired frame",
@@ -126,6 +148,15 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         matches!(self.kind(node).and_then(NodeKind::member), Some(Member::Element(..)))
     }
 
+    fn is_list(&self, node: u32) -> bool {
+        // Without indentation, the elements of an array in an array would look like its siblings.
+        let wraps = matches!(
+            self.kind(node),
+            Some(NodeKind::Scope(Scope::Array(..) | Scope::Records(..) | Scope::Inflated(_)))
+        );
+        wraps && !self.is_element(node)
+    }
+
     fn record_offset(&self, node: u32) -> Option<i64> {
         // The broker has yet to choose the offsets of produced records.
         if self.side == Side::Request { None } else { self.tree.record_offset(node) }
@@ -151,6 +182,10 @@ impl Dissection for Arc<DecodedMessage<'_>> {
 
     fn line(&self, node: u32) -> NodeLine {
         let mut line = self.describer().line(node as usize);
+        // The text tree has another name for decompressed data than the offsets on the screen.
+        if let Some(NodeKind::Scope(Scope::Inflated(_))) = self.kind(node) {
+            line.value = line.value.replace("buffer #", &format!("buffer {BUFFER_PREFIX}"));
+        }
         // JSON is hard to read with a backslash before each quote.
         if line.value.contains("\\\"")
             && let Some(Value::String(Some(content)) | Value::Bytes(Some(content))) = self.value(node)

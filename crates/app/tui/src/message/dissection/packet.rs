@@ -4,12 +4,14 @@ use kafkascope_base::text::sanitize;
 use kafkascope_index::packets::DecodedPacket;
 use kafkascope_inspect::contents::Piece;
 use kafkascope_protocol::dissect::Span;
+use kafkascope_query::zone::Zone;
 use kafkascope_render::field_tree::{FieldTree, Outline};
 use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
 
 use super::{Dissection, Look};
+use crate::draw::text::fitting_title_parts;
 use crate::message::node_info::Info;
 
 /// A packet, and the mapping from its bytes to its nodes.
@@ -68,10 +70,20 @@ impl Dissection for Packet {
         format!("packet {}", self.decoded.row.number)
     }
 
-    fn titles(&self) -> Vec<String> {
-        let row = &self.decoded.row;
-        let title = || sanitize(&format!("{} {} -> {}", self.reference(), row.source, row.destination));
-        (!row.source.is_empty()).then(title).into_iter().collect()
+    fn title(&self, room: usize, zone: &Zone) -> Vec<String> {
+        let (row, name) = (&self.decoded.row, self.reference());
+        let mut time_of_day = String::new();
+        zone.write_time_of_day(&mut time_of_day, row.time);
+        let mut details = vec![format!("{time_of_day} {}", zone.name())];
+        if !row.source.is_empty() {
+            details.push(sanitize(&format!("{} -> {}", row.source, row.destination)));
+        }
+        let details = fitting_title_parts(details, room.saturating_sub(name.len()));
+        [name].into_iter().chain(details).collect()
+    }
+
+    fn is_packet(&self) -> bool {
+        true
     }
 
     fn type_name(&self) -> &'static str {

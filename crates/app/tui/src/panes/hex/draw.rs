@@ -54,7 +54,8 @@ impl HexPane {
         for column in 0..grid.bytes {
             pen.skip(u16::from(column > 0) + u16::from(column > 0 && column % 8 == 0));
             let is_at_cursor = has_focus && column == self.cursor % grid.bytes;
-            pen.put(&format!("{column:+>2x}"), if is_at_cursor { theme.heading() } else { theme.faint() });
+            let distance = if options.offsets.is_decimal { format!("{column:+>2}") } else { format!("{column:+>2x}") };
+            pen.put(&distance, if is_at_cursor { theme.heading() } else { theme.faint() });
         }
     }
 

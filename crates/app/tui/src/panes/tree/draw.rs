@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::guides::{Branch, Fold, Guides};
+use super::guides::{Branch, Fold, Guides, Step};
 use super::rows::Row;
 use super::{TreePane, bits_of, row};
 use crate::draw::text::{Pen, mark_matches};
@@ -13,8 +13,6 @@ use crate::panes::scene::Scene;
 
 /// In a narrower tree, the offsets would leave no room for names and values.
 const MIN_WIDTH_FOR_OFFSETS: u16 = 36;
-/// In a narrower tree, an abridged row only has the number of its hidden children.
-const MIN_WIDTH_FOR_WORD: u16 = 70;
 
 impl TreePane {
     pub(crate) fn draw(
@@ -27,37 +25,26 @@ impl TreePane {
     ) {
         let Scene { message, theme, .. } = *scene;
         let positions = (self.scroll.top as u32..).take(self.room(area.height) as usize);
-        let rows: Vec<Row> = positions.map_while(|position| self.rows.get(position)).collect();
-        let branches: Vec<Branch> = rows.iter().map(|row| self.branch(message, *row)).collect();
-        let guides = Guides::new(&branches, area.width);
         let pinned = self.pinned.iter().map(|node| Row { node: *node, bit: None });
+        let rows: Vec<Row> = pinned.chain(positions.map_while(|position| self.rows.get(position))).collect();
         // Bits have the place of their field.
-        let place_of = |row: Row| (row.bit.is_none() && area.width >= MIN_WIDTH_FOR_OFFSETS).then_some(row.node);
-        let nodes: Vec<Option<u32>> = pinned.chain(rows.iter().copied()).map(place_of).collect();
+        let place_of = |row: &Row| (row.bit.is_none() && area.width >= MIN_WIDTH_FOR_OFFSETS).then_some(row.node);
+        let nodes: Vec<Option<u32>> = rows.iter().map(place_of).collect();
         let places = row::places(message, &nodes, scene.options.offsets, area.width);
-        let mut lines = area.rows().zip(&places);
+        let guides = Guides::new(area.width);
 
-        for (ancestor, (line, place)) in self.pinned.iter().zip(&mut lines) {
-            legend.add(message.region(*ancestor));
+        for (position, ((row, place), line)) in rows.iter().zip(&places).zip(area.rows()).enumerate() {
+            legend.add(message.region(row.node));
+            let branch = self.branch(message, *row);
             let mut pen = Pen::new(buffer, line);
             row::draw_place(place, &mut pen, theme);
-            pen.put("▾ ", theme.faint());
-            row::draw_node(message, *ancestor, Fold::Unfolded, &mut pen, theme);
-            theme.relate_line(line, buffer);
-        }
-        for ((row, branch), (line, place)) in rows.iter().zip(&branches).zip(lines) {
-            legend.add(message.region(row.node));
-            let mut pen = Pen::new(buffer, line);
-            if branch.fold == Fold::Abridged {
-                let hidden = self.rows.hidden_children(row.node);
-                let word = if area.width >= MIN_WIDTH_FOR_WORD { " hidden" } else { "" };
-                row::draw_place(&format!("+{hidden}{word} {place}"), &mut pen, theme);
-            } else {
-                row::draw_place(place, &mut pen, theme);
-            }
-            pen.put(&guides.before(branch), theme.faint());
+            pen.put(&guides.before(&branch), theme.faint());
             let text = pen.area_ahead();
-            draw_text(scene, *row, branch.fold, &mut pen);
+            self.draw_text(scene, *row, branch.fold, &mut pen);
+            if position < self.pinned.len() {
+                theme.relate_line(line, buffer);
+                continue;
+            }
             if *row == self.row() {
                 theme.select_line(line, has_focus, buffer);
             }
@@ -69,26 +56,30 @@ impl TreePane {
 
     fn branch(&self, message: &dyn Dissection, row: Row) -> Branch {
         let last_below = |node: &u32| node + message.descendants(*node);
-        let has_next_sibling = |[parent, child]: &[u32; 2]| last_below(child) < last_below(parent);
-        let mut continues: Vec<bool> = message.lineage(row.node).array_windows().map(has_next_sibling).collect();
-        let Some(bit) = row.bit else { return Branch { continues, fold: self.rows.fold_of(message, row.node) } };
-        continues.push(usize::from(bit) + 1 < message.bits(row.node).len());
-        Branch { continues, fold: Fold::Leaf }
+        let step = |[parent, child]: &[u32; 2]| Step {
+            is_into_list: message.is_list(*parent),
+            continues: last_below(child) < last_below(parent),
+        };
+        let mut steps: Vec<Step> = message.lineage(row.node).array_windows().map(step).collect();
+        let Some(bit) = row.bit else { return Branch { steps, fold: self.rows.fold_of(message, row.node) } };
+        steps.push(Step { is_into_list: false, continues: usize::from(bit) + 1 < message.bits(row.node).len() });
+        Branch { steps, fold: Fold::Leaf }
     }
-}
 
-fn draw_text(scene: &Scene<'_>, row: Row, fold: Fold, pen: &mut Pen<'_>) {
-    let Scene { message, theme, .. } = *scene;
-    if let Some(bits) = bits_of(message, row) {
-        return row::draw_bits(&bits, theme.region(message.region(row.node)), pen, theme);
+    fn draw_text(&self, scene: &Scene<'_>, row: Row, fold: Fold, pen: &mut Pen<'_>) {
+        let Scene { message, theme, .. } = *scene;
+        if let Some(bits) = bits_of(message, row) {
+            return row::draw_bits(&bits, theme.region(message.region(row.node)), pen, theme);
+        }
+        if row.node == scene.selected
+            && let Some(found) = scene.found
+            && row::draw_excerpt(message, row.node, found, pen, theme)
+        {
+            return;
+        }
+        let hidden = if fold == Fold::Abridged { self.rows.hidden_children(row.node) } else { 0 };
+        row::draw_node(message, row.node, fold, hidden, pen, theme);
     }
-    if row.node == scene.selected
-        && let Some(found) = scene.found
-        && row::draw_excerpt(message, row.node, found, pen, theme)
-    {
-        return;
-    }
-    row::draw_node(message, row.node, fold, pen, theme);
 }
 
 /// Marks the matches in the text of a row, and puts `*` before it if it has changed bytes that no other row shows.

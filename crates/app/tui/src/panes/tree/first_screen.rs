@@ -57,9 +57,18 @@ fn abridged(message: &dyn Dissection, main: u32, height: u32) -> Rows {
     if let Some(last) = steps.pop() {
         steps.insert(0, last);
     }
+    let fits = |rows: &Rows, added: u32| rows.position(main) + added + ROWS_AFTER < height;
+    let mut hiding_one = Vec::new();
     for [parent, _] in steps {
-        let hidden = rows.hidden_children(parent);
-        if rows.position(main) + hidden + ROWS_AFTER < height {
+        match rows.hidden_children(parent) {
+            1 => hiding_one.push(parent),
+            hidden if fits(&rows, hidden) => rows.unfold(message, parent),
+            _ => {}
+        }
+    }
+    // Lengths and names are in the rows above them too, so they come last, and all or none.
+    if fits(&rows, hiding_one.len() as u32) {
+        for parent in hiding_one {
             rows.unfold(message, parent);
         }
     }

@@ -1,4 +1,15 @@
 //! The lines that connect the rows of a tree, and its fold marks.
+//!
+//! A level takes two columns. As in YAML, the elements of a list stand right below it and aren't indented, because half of
+//! the levels of a Kafka message are lists. The indentation of a row never depends on which other rows are visible.
+//!
+//! ```text
+//! ├─▾ Topics = 2 elements
+//! │ ▸ Topics[0] orders
+//! │ ▾ Topics[1] payments
+//! │ └── Name string = "payments"
+//! └── ThrottleTimeMs int32 = 0
+//! ```
 
 /// Whether a row has others below it, and whether they are shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,65 +31,74 @@ impl Fold {
     }
 }
 
+/// The way from a row to one of its children.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Step {
+    /// The row is a list, so the child isn't indented.
+    pub(crate) is_into_list: bool,
+    /// A sibling follows the child.
+    pub(crate) continues: bool,
+}
+
 /// The place of a row in its tree.
 #[derive(Debug, Clone)]
 pub(crate) struct Branch {
-    /// For each level, from the root's child down to the row: whether a sibling follows.
-    pub(crate) continues: Vec<bool>,
+    /// The way from the root down to the row.
+    pub(crate) steps: Vec<Step>,
     pub(crate) fold: Fold,
 }
 
-/// How much of the lines is drawn. In a narrow pane, deep rows need the room for their text.
+/// How much of the lines a pane has room for.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Guides {
-    /// The number of outer levels that are left out.
-    hidden: usize,
-    /// A level takes two columns instead of one.
-    is_wide: bool,
+    /// Whether the children of the root are indented.
+    has_first_level: bool,
+    /// Deeper rows lose their outer levels, and start with [`TOO_DEEP`].
+    max_levels: usize,
 }
 
-/// Columns that the lines leave for the text and the offset of a row, before they take half of the rest.
-const MIN_TEXT: usize = 46;
-/// Enough for the records of most messages, at one column per level.
-const MIN_COLUMNS: usize = 9;
-/// Levels that no visible row needs are only drawn while they leave this many of the columns for lines.
-const SPARE_COLUMNS: usize = 4;
+/// In a narrower pane, the rows need the two columns of the root's level.
+const MIN_WIDTH_FOR_FIRST_LEVEL: u16 = 60;
+/// Columns that the lines leave for the text and the offset of a row.
+const MIN_TEXT: u16 = 34;
+/// Enough for the records of most messages.
+const MIN_LEVELS: u16 = 5;
+const TOO_DEEP: &str = "… ";
 
 impl Guides {
-    /// Chooses the lines for the visible rows of a pane of this width.
-    pub(crate) fn new(rows: &[Branch], width: u16) -> Self {
-        let columns = (usize::from(width).saturating_sub(MIN_TEXT) / 2).max(MIN_COLUMNS);
-        let depths = || rows.iter().map(|row| row.continues.len());
-        let deepest = depths().max().unwrap_or_default();
-        // The levels above all visible rows say the least, so they are the first to go.
-        let is_shallow = 2 * deepest + SPARE_COLUMNS <= columns;
-        let common = if is_shallow { 0 } else { depths().min().unwrap_or_default().saturating_sub(1) };
-        let hidden = common.max(deepest.saturating_sub(columns));
-        Self { hidden, is_wide: 2 * (deepest - hidden) <= columns }
+    pub(crate) fn new(width: u16) -> Self {
+        let max_levels = (width.saturating_sub(MIN_TEXT) / 2).max(MIN_LEVELS).into();
+        Self { has_first_level: width >= MIN_WIDTH_FOR_FIRST_LEVEL, max_levels }
     }
 
     /// What precedes the name of a row, such as `│ ├─▸ `.
     pub(crate) fn before(self, row: &Branch) -> String {
-        let Some((continues, above)) = self.levels(row).split_last() else {
-            return format!("{} ", mark(row.fold, ' '));
+        let mut levels = self.verticals(row);
+        let indented_by = self.drawn_steps(row).last().filter(|step| !step.is_into_list);
+        let (Some(step), Some(innermost)) = (indented_by, levels.last_mut()) else {
+            return format!("{}{} ", levels.concat(), mark(row.fold, ' '));
         };
-        let corner = if *continues { '├' } else { '└' };
-        let line = if self.is_wide { "─" } else { "" };
-        format!("{}{corner}{line}{} ", self.verticals(above), mark(row.fold, '─'))
+        *innermost = if step.continues { "├─" } else { "└─" };
+        format!("{}{} ", levels.concat(), mark(row.fold, '─'))
     }
 
     /// The lines that pass a row which has no text.
     pub(crate) fn passing(self, row: &Branch) -> String {
-        self.verticals(self.levels(row))
+        self.verticals(row).concat()
     }
 
-    fn levels(self, row: &Branch) -> &[bool] {
-        row.continues.get(self.hidden..).unwrap_or_default()
+    fn drawn_steps(self, row: &Branch) -> &[Step] {
+        row.steps.get(usize::from(!self.has_first_level)..).unwrap_or_default()
     }
 
-    fn verticals(self, levels: &[bool]) -> String {
-        let (line, blank) = if self.is_wide { ("│ ", "  ") } else { ("│", " ") };
-        levels.iter().map(|continues| if *continues { line } else { blank }).collect()
+    /// The two columns of each level.
+    fn verticals(self, row: &Branch) -> Vec<&'static str> {
+        let indenting = self.drawn_steps(row).iter().filter(|step| !step.is_into_list);
+        let mut levels: Vec<&str> = indenting.map(|step| if step.continues { "│ " } else { "  " }).collect();
+        if levels.len() > self.max_levels {
+            levels.splice(..=levels.len() - self.max_levels, [TOO_DEEP]);
+        }
+        levels
     }
 }
 
@@ -95,30 +115,36 @@ fn mark(fold: Fold, of_leaf: char) -> char {
 mod tests {
     use super::*;
 
-    fn drawn(rows: &[(&[bool], Fold)], width: u16) -> Vec<String> {
-        let rows: Vec<Branch> =
-            rows.iter().map(|(continues, fold)| Branch { continues: continues.to_vec(), fold: *fold }).collect();
-        let guides = Guides::new(&rows, width);
-        rows.iter().map(|row| guides.before(row)).collect()
+    /// A step is `+` if a sibling follows, `.` if none does, and `e` if it leads to an element of a list.
+    fn drawn(rows: &[(&str, Fold)], width: u16) -> Vec<String> {
+        let step = |letter| Step { is_into_list: letter == 'e', continues: letter != '.' };
+        let branch = |(steps, fold): &(&str, Fold)| Branch { steps: steps.chars().map(step).collect(), fold: *fold };
+        rows.iter().map(|row| Guides::new(width).before(&branch(row))).collect()
     }
 
     #[test]
     fn connects_siblings() {
-        let rows: [(&[bool], Fold); 5] = [
-            (&[], Fold::Unfolded),
-            (&[true], Fold::Unfolded),
-            (&[true, false], Fold::Folded),
-            (&[false], Fold::Unfolded),
-            (&[false, true], Fold::Leaf),
+        let rows = [
+            ("", Fold::Unfolded),
+            ("+", Fold::Unfolded),
+            ("+.", Fold::Folded),
+            (".", Fold::Unfolded),
+            (".+", Fold::Leaf),
         ];
         assert_eq!(drawn(&rows, 80), ["▾ ", "├─▾ ", "│ └─▸ ", "└─▾ ", "  ├── "]);
+        assert_eq!(drawn(&rows, 50), ["▾ ", "▾ ", "└─▸ ", "▾ ", "├── "]);
+    }
+
+    #[test]
+    fn elements_stand_below_their_list() {
+        let rows = [("+", Fold::Unfolded), ("+e", Fold::Leaf), ("+e", Fold::Unfolded), ("+e.", Fold::Leaf)];
+        assert_eq!(drawn(&rows, 80), ["├─▾ ", "│   ", "│ ▾ ", "│ └── "]);
     }
 
     #[test]
     fn deep_rows_keep_their_room() {
-        let deep = [true; 30];
-        assert_eq!(drawn(&[(&deep[..20], Fold::Unfolded), (&deep[..21], Fold::Leaf)], 50), ["├─▾ ", "│ ├── "]);
-        assert_eq!(drawn(&[(&[], Fold::Unfolded), (&deep[..7], Fold::Leaf)], 50), ["▾ ", "││││││├─ "]);
-        assert_eq!(drawn(&[(&[], Fold::Unfolded), (&deep, Fold::Leaf)], 50), ["▾ ", "││││││││├─ "]);
+        let [fitting, deep] = [9, 30].map(|depth| "+".repeat(depth));
+        let rows = drawn(&[(&fitting, Fold::Leaf), (&deep, Fold::Leaf)], 50);
+        assert_eq!(rows, ["│ │ │ │ │ │ │ ├── ", "… │ │ │ │ │ │ ├── "]);
     }
 }

@@ -1,7 +1,7 @@
 //! The text of a row in a tree: name, type, value, explanation and `[offset, length]`.
 //!
-//! As the pane narrows, a row loses its explanation, then the notes on its encoding, and then its type. Its name, its
-//! value and its offset stay.
+//! As the pane narrows, a row loses its explanation, then the notes on its encoding, and then its type, each as a whole.
+//! Its name, its value and its offset stay.
 
 use std::borrow::Cow;
 
@@ -24,10 +24,10 @@ const EQUALS: &str = " = ";
 const MIN_VALUE: usize = 9;
 /// Less of a name wouldn't identify it.
 const MIN_NAME: usize = 9;
-/// Less of an explanation wouldn't explain anything.
-const MIN_EXPLANATION: usize = 32;
 /// In a row with this many columns, the explanations start in the middle, so that they line up.
 const ALIGNED_ROW: u16 = 96;
+/// Columns before an explanation, at least.
+const GAP: u16 = 2;
 /// Columns that a mask leaves for the name and the value of its bits.
 const AFTER_MASK: usize = 24;
 /// From this width, a pane has a column to spare after the offsets.
@@ -62,8 +62,9 @@ pub(crate) fn draw_place(place: &str, pen: &mut Pen<'_>, theme: Theme) {
     }
 }
 
-/// Draws the name of a node, then what it contains or its type and value, and then its explanation.
-pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, pen: &mut Pen<'_>, theme: Theme) {
+/// Draws the name of a node, then what it contains or its type and value, and then its explanation. An abridged row has
+/// the number of its `hidden` children instead.
+pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden: u32, pen: &mut Pen<'_>, theme: Theme) {
     let line = NodeLine { name: message.name(node), ..message.line(node) };
     let name_style = theme.region(message.region(node));
     if let Some(mask) = message.mask(node) {
@@ -90,7 +91,19 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, pen: &m
         Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
         Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
     }
-    draw_explanation(&line.note, pen, theme);
+    match hidden {
+        // A single one is the length or the name that the row has itself, so the fold mark is enough.
+        2.. => {
+            let count = format!("+{hidden} fields");
+            let has_room = count.width() + usize::from(GAP) <= pen.room().into();
+            draw_remark(if has_room { &count } else { count.trim_end_matches(" fields") }, pen, theme);
+        }
+        // Without a value, the explanation is all that a row says.
+        _ if line.value.is_empty() && fold != Fold::Folded && pen.width() < ALIGNED_ROW => {
+            draw_remark(&line.note, pen, theme);
+        }
+        _ => draw_explanation(&line.note, pen, theme),
+    }
 }
 
 /// Draws a field with the part of its text that has a match. Returns false, and draws nothing, if the ordinary row has
@@ -169,14 +182,24 @@ impl<'a> Field<'a> {
         }
         if !self.value.is_empty() {
             pen.put(EQUALS, theme.faint());
-            pen.put(&self.value, value_style);
+            let (value, encoding) = self.value.split_at(start_of_encoding(&self.value));
+            pen.put(value, value_style);
+            pen.put(encoding, theme.faint());
         }
+    }
+}
+
+/// Where the remarks of a value start if they are only about its encoding, as in `"orders" (int16 len=6)`; else its end.
+fn start_of_encoding(value: &str) -> usize {
+    match split_remarks(value) {
+        Some((content, _)) if without_encoding(value) == without_size(content) => content.len(),
+        _ => value.len(),
     }
 }
 
 /// Removes what a value says about its encoding: the size before its contents, and remarks on its length prefix or its
 /// bytes. `6 bytes "key-36" (varint len=6)` becomes `"key-36"`, and `3 (byte 06, offset 3)` becomes `3 (offset 3)`.
-fn without_encoding(value: &str) -> String {
+pub(crate) fn without_encoding(value: &str) -> String {
     let Some((content, remarks)) = split_remarks(value) else { return without_size(value).to_owned() };
     let is_about_encoding = |remark: &str| {
         let first_word = remark.split([' ', '=']).next().unwrap_or_default();
@@ -257,7 +280,7 @@ fn draw_contents(name: &str, name_style: Style, contents: &[Piece], pen: &mut Pe
     }
 }
 
-/// Draws what was expected and found. The cause is always begun, because it matters more than an explanation.
+/// Draws what was expected and found, and the cause. The lines below the panes have that too.
 fn draw_fault(line: &NodeLine, pen: &mut Pen<'_>, theme: Theme) {
     pen.put(&line.name, theme.warning());
     if !line.ty.is_empty() && line.ty.width() + line.value.width() + 2 <= usize::from(pen.room()) {
@@ -266,19 +289,25 @@ fn draw_fault(line: &NodeLine, pen: &mut Pen<'_>, theme: Theme) {
     if !line.value.is_empty() {
         pen.put(&format!(" {}", line.value), theme.warning());
     }
-    pen.skip(2);
-    pen.put(&line.note, theme.faint());
+    draw_remark(&line.note, pen, theme);
 }
 
+/// Draws an explanation in the column that a wide row has for it. Between values, it would be in the way.
 fn draw_explanation(explanation: &str, pen: &mut Pen<'_>, theme: Theme) {
-    pen.skip(2);
-    if usize::from(pen.room()) < explanation.width().min(MIN_EXPLANATION) {
+    if pen.width() < ALIGNED_ROW {
         return;
     }
-    if pen.width() >= ALIGNED_ROW {
-        pen.skip(pen.room().saturating_sub(pen.width() / 2));
+    let needed = u16::try_from(explanation.width()).unwrap_or(u16::MAX).max(pen.width() / 2);
+    pen.skip(pen.room().saturating_sub(needed).saturating_sub(GAP));
+    draw_remark(explanation, pen, theme);
+}
+
+/// Draws a text after the value if all of it fits.
+fn draw_remark(text: &str, pen: &mut Pen<'_>, theme: Theme) {
+    pen.skip(GAP);
+    if text.width() <= usize::from(pen.room()) {
+        pen.put(text, theme.explanation());
     }
-    pen.put(explanation, theme.explanation());
 }
 
 /// Draws `.... .... ...1 .... = transactional: true`. In a narrow tree, `…` replaces dots at the ends of the mask.

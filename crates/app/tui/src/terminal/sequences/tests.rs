@@ -13,12 +13,16 @@ fn decoded(input: impl AsRef<[u8]>) -> String {
         events
     });
     assert_eq!(whole, bytewise);
+    described(whole)
+}
+
+fn described(events: Vec<Incoming>) -> String {
     let describe = |event| match event {
         Incoming::Key(key) => key.to_string(),
         Incoming::Mouse(mouse) => format!("{:?}@{},{}", mouse.kind, mouse.column, mouse.row),
         other => format!("{other:?}"),
     };
-    whole.into_iter().map(describe).collect::<Vec<_>>().join(" ")
+    events.into_iter().map(describe).collect::<Vec<_>>().join(" ")
 }
 
 #[test]
@@ -32,8 +36,48 @@ fn decodes_keys() {
         ("\x1b[2~\x1b[3;3~\x1b[5~\x1b[6~", "insert alt-delete pageup pagedown"),
         ("\x1bOP\x1bOR\x1bO2S\x1b[[E\x1b[17~\x1b[24~", "f1 f3 shift-f4 f5 f6 f12"),
         ("\x1b[64;7u\x1b[27u\x1b[27;5;13~\x1b[57414u\x1b[57419u", "ctrl-alt-@ esc ctrl-enter enter up"),
+        // kUP, kDN, kDC, kUP5 and kHOM5 in the terminfo of rxvt-unicode.
+        ("\x1b[a\x1b[b\x1b[3$\x1bOa\x1b[7^", "shift-up shift-down shift-delete ctrl-up ctrl-home"),
+        ("\x1b\x1b[D\x1b\x1bOC\x1b\x1b\x1b[A", "alt-left alt-right esc alt-up"),
+        ("\x1b\x1bj\x1b\x1b[<0;1;1M\x1b\x1b[99~", "esc alt-j esc Down(Left)@0,0 esc"),
     ] {
         assert_eq!(decoded(input), expected);
+    }
+}
+
+#[test]
+fn only_the_linux_console_means_shift_tab_by_esc_tab() {
+    for (terminal, expected) in [("linux", "shift-tab"), ("screen.linux", "shift-tab"), ("xterm", "alt-tab")] {
+        assert_eq!(described(Decoder::for_terminal(terminal).decode(b"\x1b\t")), expected);
+    }
+}
+
+#[test]
+fn esc_waits_for_a_split_sequence_but_is_answered_in_time() {
+    let mut decoder = Decoder::default();
+    decoder.decode(&[ESC]);
+    assert!((17..50).contains(&decoder.timeout().unwrap().as_millis()));
+}
+
+#[test]
+fn what_follows_esc_in_a_later_read() {
+    for (rest, pauses, expected) in [
+        ("[A", 1, "esc up"),
+        ("[<32;7;4Mj", 1, "esc Drag(Left)@6,3 j"),
+        ("[", 1, "esc ["),
+        ("Ok", 1, "esc O k"),
+        ("[A", 0, "up"),
+        ("\x1b[A", 0, "esc up"),
+        ("[A", 2, "esc [ A"),
+    ] {
+        let mut decoder = Decoder::default();
+        let mut events = decoder.decode(&[ESC]);
+        for _ in 0..pauses {
+            assert!(decoder.timeout().is_some());
+            events.extend(decoder.expire());
+        }
+        events.extend(decoder.decode(rest.as_bytes()));
+        assert_eq!(described(events), expected);
     }
 }
 
@@ -50,7 +94,7 @@ fn decodes_the_mouse() {
 
 #[test]
 fn skips_unknown_sequences_and_answers() {
-    let keys = ["[E", "OE", "[99~", "[3$", "[I", "[97;1:3u", "[57441u", "[99999999999u"];
+    let keys = ["[E", "OE", "[99~", "[99$", "[I", "[97;1:3u", "[57441u", "[99999999999u"];
     let mice = ["[<128;1;1M", "[<35;1;1M", "[<0;0;0M", "[<0;-1;5M", "[<0M"];
     let answers = ["]11;rgb:0/0/0\x07", "]11;rgb:f/f/f\x1b\\", "[?62;4c", "[>1;2c", "[?997;1n", "[?1;2$y", "[1;2R"];
     for sequence in [&keys[..], &mice, &answers].concat() {
