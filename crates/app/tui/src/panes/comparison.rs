@@ -316,22 +316,22 @@ impl<'p> Comparison<'p> {
             let Some(pair) = self.pair(*number) else { continue };
             let line = Rect { y, height: 1, ..area };
             let (left, right) = columns(line);
-            if self.differs(*number) {
+            let gutter = Rect { x: left.right(), width: GUTTER, ..line };
+            let differs = self.differs(*number);
+            Pen::new(buffer, gutter).put(" │  ", theme.faint());
+            if *number == self.selected() {
+                theme.select_line(line, true, buffer);
+            } else if differs && pair.descendants == 0 {
+                buffer.set_style(left, theme.different());
+                buffer.set_style(right, theme.different());
+            }
+            if differs {
                 let sign = match (pair.left, pair.right) {
                     (Some(_), Some(_)) => " <> ",
                     (Some(_), None) => " <  ",
                     _ => "  > ",
                 };
-                Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(sign, theme.different());
-                if pair.descendants == 0 {
-                    buffer.set_style(left, theme.different());
-                    buffer.set_style(right, theme.different());
-                }
-            } else {
-                Pen::new(buffer, Rect { x: left.right(), width: GUTTER, ..line }).put(" │  ", theme.faint());
-            }
-            if *number == self.selected() {
-                theme.select_line(line, true, buffer);
+                Pen::new(buffer, gutter).put(sign, theme.different());
             }
         }
         self.scroll.bar(self.rows.len() as u64, area.height.into()).draw(area, buffer, theme);

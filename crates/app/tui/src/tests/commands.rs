@@ -42,7 +42,7 @@ fn questions_are_answered_in_the_same_line() {
 #[test]
 fn topics_and_groups_lead_to_their_tables() {
     with_tour(|ui| {
-        let heading = |ui: &TestUi| ui.text().lines().nth(3).unwrap().trim().to_owned();
+        let heading = |ui: &TestUi| ui.text().lines().nth(4).unwrap().trim().to_owned();
         ui.press(r#": "groups" enter"#);
         assert!(heading(ui).starts_with("Group "), "{}", ui.text());
         // A comparison is closed for it.

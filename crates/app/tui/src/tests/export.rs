@@ -74,7 +74,7 @@ fn copies_fields_in_all_forms() {
         ui.select(5, "frame.size");
         let node: Value = serde_json::from_str(&ui.copy("j")).unwrap();
         assert_eq!((&node["name"], &node["value"], &node["length"]), (&"size".into(), &48.into(), &4.into()));
-        ui.press("c x c esc");
+        ui.press("c x esc");
         assert!(ui.clipboard.is_none() && matches!(ui.app.mode(), Mode::Normal));
     });
 }

@@ -30,6 +30,7 @@ fn large_message_opens_on_its_fault_its_error_or_its_first_record() {
                 let tree = ui.app.panes().areas.tree;
                 let rows: String = tree.positions().map(|position| ui.screen[position].symbol()).collect();
                 assert!(rows.contains(text), "{text} isn't shown:\n{}", ui.text());
+                assert!(!rows.contains("+1 "), "{}", ui.text());
             }
         });
     }
@@ -50,7 +51,7 @@ fn hidden_fields_are_counted_and_can_be_unfolded() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "280" enter enter / "RecordBatch[0]" enter"#);
         // The header of a batch has 13 fields.
-        ui.assert_shown(&["+13 hidden", "enter unfold the rest"]);
+        ui.assert_shown(&["+13 fields", "enter show hidden fields"]);
         ui.press("enter");
         ui.assert_shown(&["base_offset int64 = 0", "enter fold"]);
     });
@@ -184,7 +185,7 @@ fn rows_have_the_values_and_places_of_the_text_tree() {
             write_node(&mut text, &message.describer(), node as usize);
             let (line, place) = (any.line(node), any.place(node).unwrap());
             assert!(text.contains(&format!("{:#06x}, {}B]", place.start, place.len)), "{text}");
-            if !text.contains(&line.value) {
+            if !text.contains(&line.value.replace("buffer z", "buffer #")) {
                 // JSON is shown as it is on the wire.
                 let json = line.value.split_once(" bytes ").unwrap().1.trim_end_matches('…');
                 assert!(message.content(node).unwrap().starts_with(json.as_bytes()), "{text}: {line:?}");

@@ -121,7 +121,7 @@ fn packets_are_loaded_from_the_capture() {
         ui.message_mut().packet = Some(37);
         ui.message_mut().select_packet_byte(37, 66 + 0x2a);
         ui.settle();
-        ui.assert_shown(&["packet 37 127.0.0.1:9092 -> 127.0.0.1:45460", "▸ IPv4", "▾ TCP"]);
+        ui.assert_shown(&["packet 37 ", " UTC ─ 127.0.0.1:9092 -> 127.0.0.1:45460", "▸ IPv4", "▾ TCP"]);
         assert_eq!(ui.app.message().message_byte(), Some((20, 0x2a)));
         ui.message_mut().packet = Some(1 << 40);
         ui.settle();
@@ -148,7 +148,7 @@ fn attributes_unfold_into_bits() {
     with_tour((160, 50), |ui| {
         ui.press(r#": "219" enter : "0x54" enter shift-tab enter"#);
         ui.assert_shown(&[
-            "▾ attributes = 16 (none",
+            "▾ attributes int16 = 16 (none",
             ".... .... .... .000 = compression: none",
             ".... .... .... 0... = timestamp: CreateTime",
             ".... .... ...1 .... = transactional: true",

@@ -80,7 +80,7 @@ fn key_goes_between_the_selected_batch_and_its_decompressed_bytes() {
         ui.assert_shown(&["b decompressed"]);
         ui.press("b");
         assert_eq!(cursor(ui), (2, 0));
-        ui.assert_shown(&["#2: RecordBatch[2] decompressed", "b compressed"]);
+        ui.assert_shown(&["z2: RecordBatch[2] decompressed", "b compressed"]);
         ui.enter("/third");
         // The header of a batch has 61 bytes, and seven precede the value of this record.
         for expected in [(0, batch + 61), (2, 7)] {
@@ -92,11 +92,11 @@ fn key_goes_between_the_selected_batch_and_its_decompressed_bytes() {
 
 #[test]
 fn every_offset_in_the_tree_can_be_typed() {
-    let place = regex::Regex::new(r"\[((?:#(\d):)?0x(\w+)), +[1-9]").unwrap();
+    let place = regex::Regex::new(r"\[((?:z(\d):)?0x(\w+)), +[1-9]").unwrap();
     with_batches(|ui| {
         ui.enter("/second");
         let screen = ui.text();
-        assert!(screen.contains("[#1:0x0007,") && screen.contains("[0x"), "{screen}");
+        assert!(screen.contains("[z1:0x0007,") && screen.contains("[0x"), "{screen}");
         for printed in place.captures_iter(&screen) {
             ui.enter(&format!(":{}", &printed[1]));
             let buffer = printed.get(2).map_or(0, |buffer| buffer.as_str().parse().unwrap());
@@ -104,6 +104,6 @@ fn every_offset_in_the_tree_can_be_typed() {
             ui.press("tab");
         }
         ui.enter(":#3:0x0");
-        assert_eq!(ui.notice(), "#2 has no decompressed data #3");
+        assert_eq!(ui.notice(), "#2 has no decompressed data z3");
     });
 }

@@ -9,7 +9,7 @@ const TO_KEY: &str = r#": "280" enter / "key-" enter tab"#;
 
 #[test]
 fn bytes_are_beside_the_tree_from_80_columns() {
-    let key = Regex::new(r#"─ key bytes = 6 bytes "key-36" .*\[0x0082, +6B\] ?[│┃]"#).unwrap();
+    let key = Regex::new(r#"─ key bytes = (6 bytes )?"key-36" .*\[0x0082, +6B\] ?[│┃]"#).unwrap();
     for (size, bytes) in [
         ((80, 24), "0080│00│0c│6b 65 79 2d 33 36"),
         ((100, 30), "0080│00│0c│6b 65 79 2d 33 36 ..key-36"),
@@ -29,7 +29,7 @@ fn bytes_are_beside_the_tree_from_80_columns() {
 /// The messages are a Produce request, a compressed one, and a Metadata response with long names.
 #[test]
 fn every_row_has_its_offset_at_every_width() {
-    let place = Regex::new(r"\[(#\d+:)?0x[0-9a-f]{4}, +\d+B\] ?$").unwrap();
+    let place = Regex::new(r"\[(z\d+:)?0x[0-9a-f]{4}, +\d+B\] ?$").unwrap();
     with_ui(&capture("tour.pcapng"), (80, 70), MONOCHROME, |ui| {
         for number in [280, 83, 324] {
             ui.press(&format!(r#"esc : "{number}" enter enter g g *"#));
@@ -49,9 +49,9 @@ fn every_row_has_its_offset_at_every_width() {
 #[test]
 fn explanations_give_way_first() {
     for (width, expected) in [
-        (200, "TransactionalId string = \"tx-p\" (compact, len+1=5)  Transactional ID (transactional.id)"),
-        (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)         [0x001c,   5B]"),
-        (100, "TransactionalId string = \"tx-p\"           [0x001c,   5B]"),
+        (200, "TimeoutMs int32 = 30000                         Maximum time for the operation, in ms"),
+        (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)       [0x001c,   5B]"),
+        (100, "TransactionalId string = \"tx-p\"         [0x001c,   5B]"),
         (80, "TopicData = 1 element           [0x0027, 379B]"),
     ] {
         with_ui(&capture("tour.pcapng"), (width, 35), MONOCHROME, |ui| {
@@ -75,9 +75,8 @@ fn result_of_an_exchange_is_on_the_first_screen() {
 
 #[test]
 fn tabs_are_numbered_without_gaps() {
-    for (size, more) in
-        [((80, 24), ""), ((120, 35), " 6 connections  7 traffic  8 records  9 events "), ((200, 50), "")]
-    {
+    let rest = " 6 connections  7 traffic  8 records  9 events ";
+    for (size, more) in [((80, 24), ""), ((120, 35), rest), ((200, 50), rest)] {
         with_ui(&capture("tour.pcapng"), size, MONOCHROME, |ui| {
             let tabs = " 1 messages  2 exchanges  3 overview  4 findings  5 ladder ";
             for keys in ["", "f \"joingroup\" enter", "4"] {
@@ -117,9 +116,9 @@ fn narrow_side_by_side_has_the_offset_of_the_selected_row() {
 #[test]
 fn titles_side_by_side_have_whole_addresses_or_none() {
     for (width, title) in [
-        (80, "► #321 [0x"),
-        (120, "► #321 127.0.0.1:34190 -> 127.0.0.1:9192 ═"),
-        (200, "► #321 2026-11-29T10:00:18.688085000Z 127.0.0.1:34190 -> 127.0.0.1:9192 ═"),
+        (80, "► #321 ═ [0x"),
+        (120, "► #321 MetadataRequest v13 ═ 10:00:18.688085 UTC ═══"),
+        (200, "► #321 MetadataRequest v13 ═ 10:00:18.688085 UTC ═ 127.0.0.1:34190 -> 127.0.0.1:9192 ═"),
     ] {
         with_ui(&capture("tour.pcapng"), (width, 24), MONOCHROME, |ui| {
             ui.press(r#": "324" enter r home"#);
