@@ -258,7 +258,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Action::Packet, "packet", &["z"], "Go from a byte or a row to its packet, or back"),
             entry(Action::SideBySide, "side-by-side", &["r"], "Show request and response side by side"),
             entry(Action::Compare, "compare", &["="], "Compare with a marked message"),
-            entry(Action::NextProblem, "next-fault", &["e"], "Next fault, error code or row with !"),
+            entry(Action::NextProblem, "next-fault", &["e"], "Next fault, row with !, or error that isn't routine"),
             entry(Action::PreviousProblem, "previous-fault", &["E"], "Previous fault or error code"),
             entry(Action::NextInConnection, "next-in-connection", &["]"], "Next message of the connection"),
             entry(Action::PreviousInConnection, "previous-in-connection", &["["], "Previous message of the connection"),

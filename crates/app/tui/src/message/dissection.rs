@@ -93,7 +93,7 @@ pub(crate) trait Dissection: FieldTree {
         false
     }
 
-    /// Whether a node is an array, or something else that only wraps elements. The tree doesn't indent its children.
+    /// Whether a node is an array, or something else that only wraps elements. A narrow tree doesn't indent its children.
     fn is_list(&self, _node: u32) -> bool {
         false
     }

@@ -9,6 +9,7 @@ use kafkascope_inspect::decoded::DecodedMessage;
 use kafkascope_query::zone::Zone;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
+use ratatui::style::Style;
 use ratatui::widgets::{Clear, Widget};
 use unicode_width::UnicodeWidthStr;
 
@@ -331,7 +332,9 @@ impl<'p> Comparison<'p> {
                     (Some(_), None) => " <  ",
                     _ => "  > ",
                 };
-                Pen::new(buffer, gutter).put(sign, theme.different());
+                // Above a difference, the sign only leads to it.
+                let style = if pair.descendants == 0 { theme.different() } else { Style::new() };
+                Pen::new(buffer, gutter).put(sign, style);
             }
         }
         self.scroll.bar(self.rows.len() as u64, area.height.into()).draw(area, buffer, theme);

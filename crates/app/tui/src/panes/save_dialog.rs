@@ -59,11 +59,11 @@ fn items() -> Vec<Item> {
     let table = |format| SaveFormat::Table(format, Table::Messages);
     let generated = SaveFormat::Pcapng;
     vec![
-        listed('w', SaveFormat::Packets(Level::Secrets), "pcapng     the captured packets of whole connections…"),
-        listed('p', generated(Level::Secrets), "pcapng     generated packets without passwords and tokens"),
-        listed('r', generated(Level::Records), "pcapng     generated packets without secrets and records"),
-        listed('a', generated(Level::All), "pcapng     generated packets without secrets, records and names"),
-        listed('u', generated(Level::None), "pcapng     generated packets with all secrets"),
+        listed('p', generated(Level::Secrets), "pcapng     these messages, without passwords and tokens"),
+        listed('r', generated(Level::Records), "pcapng     these messages, without secrets and records"),
+        listed('a', generated(Level::All), "pcapng     these messages, without secrets, records and names"),
+        listed('u', generated(Level::None), "pcapng     these messages, with all secrets"),
+        listed('w', SaveFormat::Packets(Level::Secrets), "packets    their whole connections, as they were captured…"),
         listed('j', SaveFormat::JsonDocument, "JSON       one indented document"),
         listed('m', SaveFormat::Report(&ndjson::FORMAT), "NDJSON     one line per message"),
         variant('n', SaveFormat::Report(&ndjson::FORMAT)),
@@ -107,7 +107,9 @@ impl SaveDialog {
             Question::Format => {
                 let lines = self.formats().filter_map(|item| Some((item.letter, item.label?)));
                 let letters = self.formats().map(|item| item.letter);
-                Menu::new(format!("Save {}", self.name), lines).with_other_letters(letters)
+                Menu::new(format!("Save {}", self.name), lines)
+                    .with_other_letters(letters)
+                    .with_note("Only w keeps the captured packets; the others are generated")
             }
             Question::Table(format) => {
                 let line = |(letter, table)| (letter, format!("{:10} {}", name_of(&table), help_of(&table)));

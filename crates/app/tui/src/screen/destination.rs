@@ -10,6 +10,7 @@ use super::Screen;
 use crate::input::command::is_place;
 use crate::input::place::{Offset, Place};
 use crate::input::prompt::{Prompt, Question};
+use crate::message::dissection::Dissection;
 use crate::message::offsets::{BUFFER_PREFIX, Start};
 use crate::views::ViewKind;
 
@@ -79,10 +80,18 @@ impl Screen<'_> {
             _ if buffer > 0 => format!(" in the decompressed data {BUFFER_PREFIX}{buffer}"),
             Start::Stream => " in the TCP stream".to_owned(),
             Start::File => " in the capture file".to_owned(),
+            Start::Frame if shown.is_some_and(|view| starts_with_size(&view.message)) => {
+                ", size included; see :origin".to_owned()
+            }
             Start::Frame | Start::Byte(_) => String::new(),
         };
         let (number, other) = (offsets.number(label), offsets.in_other_notation().number(label));
         let notation = if offsets.is_decimal { "hex" } else { "decimal" };
         format!("offset {number} ({notation} {other}){counting}")
     }
+}
+
+/// Whether the first bytes are the size of a frame, which many decoders leave out of their offsets.
+fn starts_with_size(message: &dyn Dissection) -> bool {
+    !message.is_packet() && message.node_at(0, 0).is_some_and(|node| message.name(node) == "size")
 }

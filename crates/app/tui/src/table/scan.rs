@@ -176,7 +176,8 @@ impl Snapshot {
                 let ranks = (1..=len).map(|step| if is_forward { cursor + step } else { cursor + len - step } % len);
                 let has_text = |_, row: &Row| {
                     let above = row.above.iter().flatten().map(|(text, _)| text);
-                    row.cells.iter().map(|cell| &cell.text).chain(above).any(|text| pattern.is_in(text.as_bytes()))
+                    let mut texts = row.cells.iter().map(|cell| &cell.text).chain(above).chain([&row.unlisted]);
+                    texts.any(|text| pattern.is_in(text.as_bytes()))
                 };
                 let found = self.find_with(ranks, (reader, Some(pattern)), has_text);
                 found.map(|rank| (rank, rank != cursor && (rank > cursor) == is_forward))

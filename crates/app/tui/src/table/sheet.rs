@@ -87,6 +87,8 @@ pub(crate) struct Row {
     pub(crate) repeated: usize,
     /// Lines before it, which start a new part of its section.
     pub(crate) above: Vec<Line>,
+    /// Text that a search finds, although no cell has it.
+    pub(crate) unlisted: String,
     /// It is hidden until the row with this [`Target::Unfold`] is opened.
     pub(crate) fold: Option<u64>,
 }

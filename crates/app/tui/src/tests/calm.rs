@@ -132,6 +132,14 @@ fn viewer_has_the_headers_of_its_record() {
 }
 
 #[test]
+fn search_among_records_finds_their_headers() {
+    with_ui(&capture("44-java-txn.pcap"), (120, 35), MONOCHROME, |ui| {
+        ui.press(r#"8 / "trace" enter v"#);
+        ui.assert_shown(&["header trace = t-"]);
+    });
+}
+
+#[test]
 fn tables_of_the_overview_have_titles_and_their_notes_follow_them() {
     with_ui(&capture("44-kafkajs-gzip.pcap"), (120, 70), MONOCHROME, |ui| {
         ui.press("3");

@@ -74,10 +74,10 @@ fn prompt_says_how_it_reads_a_number() {
     with_message(20, (80, 24), |ui| {
         for (keys, typed, reading) in [
             ("", "79", "message 79; for an offset, type byte 79"),
-            ("", "byte 79", "offset 0x004f (decimal 79)"),
+            ("", "byte 79", "offset 0x004f (decimal 79), size included; see :origin"),
             ("", "c42", "the correlation id 42"),
             ("", "10:00:05", "the first message from 2026-11-29T10:00:05.000Z"),
-            ("tab tab", "79", "offset 0x0079 (decimal 121)"),
+            ("tab tab", "79", "offset 0x0079 (decimal 121), size included; see :origin"),
             ("", "+4", "4 bytes after the cursor"),
             ("", "#2:0x10", "offset 0x0010 (decimal 16) in the decompressed data z2"),
             (r#": "4" enter : "origin" enter : "decimal" enter"#, "79", "offset 79 (hex 0x004f), counted from byte 4"),

@@ -49,9 +49,9 @@ fn every_row_has_its_offset_at_every_width() {
 #[test]
 fn explanations_give_way_first() {
     for (width, expected) in [
-        (200, "TimeoutMs int32 = 30000                         Maximum time for the operation, in ms"),
+        (200, "   Maximum time for the operation, in ms [0x0023,   4B]"),
         (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)       [0x001c,   5B]"),
-        (100, "TransactionalId string = \"tx-p\"         [0x001c,   5B]"),
+        (100, "TransactionalId string = \"tx-p\"           [0x001c,   5B]"),
         (80, "TopicData = 1 element           [0x0027, 379B]"),
     ] {
         with_ui(&capture("tour.pcapng"), (width, 35), MONOCHROME, |ui| {

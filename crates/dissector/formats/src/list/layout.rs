@@ -577,14 +577,16 @@ pub fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
     }
 }
 
-/// Draws a comment of the capture, or only its `#` if too little of it would fit.
+/// Draws a comment of the capture, or only that there is one if too little of it would fit.
 fn draw_comment(canvas: &mut impl Canvas, comment: &str, is_first: bool) {
     /// Less of a comment wouldn't say what it is about.
     const MIN_COMMENT: usize = 24;
     let mark = if is_first { "#" } else { "  #" };
     let Some(room) = canvas.room().checked_sub(mark.len()) else { return };
     if room <= width(comment).min(MIN_COMMENT) {
-        return canvas.put(mark, Ink::Faint);
+        const WORD: &str = " comment";
+        canvas.put(mark, Ink::Faint);
+        return canvas.put(if WORD.len() <= room { WORD } else { "" }, Ink::Faint);
     }
     canvas.put(mark, Ink::Header);
     canvas.put(" ", Ink::Header);

@@ -3,7 +3,7 @@
 use kafkascope_base::text::escaped;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::history::History;
-use kafkascope_query::records::text::{marker, notes, partition, readable, troubles};
+use kafkascope_query::records::text::{headers, marker, notes, partition, readable, troubles};
 use kafkascope_query::records::{Batch, Record};
 use kafkascope_traffic::conversation::Message;
 
@@ -21,6 +21,7 @@ pub struct RecordCells {
     pub has_trouble: bool,
     pub key: String,
     pub value: String,
+    pub headers: String,
 }
 
 /// Bytes of a cell at most. Thousands of rows are in memory at once.
@@ -58,6 +59,7 @@ impl RecordCells {
             has_trouble,
             key,
             value,
+            headers: cut(&headers(record)),
         }
     }
 }

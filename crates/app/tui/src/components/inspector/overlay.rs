@@ -194,7 +194,8 @@ impl Inspector {
             None if is_error_code => return notify("the broker sent no error message with this code"),
             None => {
                 let reason = if view.message.contains_secret(node) { "is a secret" } else { "has no text" };
-                return notify(format!("{} {reason}", view.message.name(node)));
+                let details = context.first_key(Action::Detail).map(|key| format!("; {key} shows its details"));
+                return notify(format!("{} {reason}{}", view.message.name(node), details.unwrap_or_default()));
             }
         }
         Requests::none()

@@ -1,7 +1,7 @@
 //! The lines that connect the rows of a tree, and its fold marks.
 //!
-//! A level takes two columns. As in YAML, the elements of a list stand right below it and aren't indented, because half of
-//! the levels of a Kafka message are lists. The indentation of a row never depends on which other rows are visible.
+//! A level takes two columns, and the indentation of a row never depends on which other rows are visible. Half of the
+//! levels of a Kafka message are lists, so in a narrow pane their elements stand right below them, as in YAML:
 //!
 //! ```text
 //! ├─▾ Topics = 2 elements
@@ -34,7 +34,7 @@ impl Fold {
 /// The way from a row to one of its children.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Step {
-    /// The row is a list, so the child isn't indented.
+    /// The row is a list, and the child is its length or one of its elements.
     pub(crate) is_into_list: bool,
     /// A sibling follows the child.
     pub(crate) continues: bool,
@@ -51,14 +51,14 @@ pub(crate) struct Branch {
 /// How much of the lines a pane has room for.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Guides {
-    /// Whether the children of the root are indented.
-    has_first_level: bool,
+    /// The children of the root and of lists aren't indented.
+    is_narrow: bool,
     /// Deeper rows lose their outer levels, and start with [`TOO_DEEP`].
     max_levels: usize,
 }
 
-/// In a narrower pane, the rows need the two columns of the root's level.
-const MIN_WIDTH_FOR_FIRST_LEVEL: u16 = 60;
+/// In a narrower pane, all levels above a record would leave too little room for its key and value.
+const MIN_WIDTH_FOR_ALL_LEVELS: u16 = 72;
 /// Columns that the lines leave for the text and the offset of a row.
 const MIN_TEXT: u16 = 34;
 /// Enough for the records of most messages.
@@ -68,13 +68,13 @@ const TOO_DEEP: &str = "… ";
 impl Guides {
     pub(crate) fn new(width: u16) -> Self {
         let max_levels = (width.saturating_sub(MIN_TEXT) / 2).max(MIN_LEVELS).into();
-        Self { has_first_level: width >= MIN_WIDTH_FOR_FIRST_LEVEL, max_levels }
+        Self { is_narrow: width < MIN_WIDTH_FOR_ALL_LEVELS, max_levels }
     }
 
     /// What precedes the name of a row, such as `│ ├─▸ `.
     pub(crate) fn before(self, row: &Branch) -> String {
         let mut levels = self.verticals(row);
-        let indented_by = self.drawn_steps(row).last().filter(|step| !step.is_into_list);
+        let indented_by = self.drawn_steps(row).last().filter(|step| self.indents(**step));
         let (Some(step), Some(innermost)) = (indented_by, levels.last_mut()) else {
             return format!("{}{} ", levels.concat(), mark(row.fold, ' '));
         };
@@ -88,12 +88,16 @@ impl Guides {
     }
 
     fn drawn_steps(self, row: &Branch) -> &[Step] {
-        row.steps.get(usize::from(!self.has_first_level)..).unwrap_or_default()
+        row.steps.get(usize::from(self.is_narrow)..).unwrap_or_default()
+    }
+
+    fn indents(self, step: Step) -> bool {
+        !(self.is_narrow && step.is_into_list)
     }
 
     /// The two columns of each level.
     fn verticals(self, row: &Branch) -> Vec<&'static str> {
-        let indenting = self.drawn_steps(row).iter().filter(|step| !step.is_into_list);
+        let indenting = self.drawn_steps(row).iter().filter(|step| self.indents(**step));
         let mut levels: Vec<&str> = indenting.map(|step| if step.continues { "│ " } else { "  " }).collect();
         if levels.len() > self.max_levels {
             levels.splice(..=levels.len() - self.max_levels, [TOO_DEEP]);
@@ -136,9 +140,10 @@ mod tests {
     }
 
     #[test]
-    fn elements_stand_below_their_list() {
-        let rows = [("+", Fold::Unfolded), ("+e", Fold::Leaf), ("+e", Fold::Unfolded), ("+e.", Fold::Leaf)];
-        assert_eq!(drawn(&rows, 80), ["├─▾ ", "│   ", "│ ▾ ", "│ └── "]);
+    fn elements_stand_below_their_list_in_a_narrow_pane() {
+        let rows = [(".+", Fold::Unfolded), (".+e", Fold::Leaf), (".+e", Fold::Unfolded), (".+e.", Fold::Leaf)];
+        assert_eq!(drawn(&rows, 50), ["├─▾ ", "│   ", "│ ▾ ", "│ └── "]);
+        assert_eq!(drawn(&rows, 80), ["  ├─▾ ", "  │ ├── ", "  │ ├─▾ ", "  │ │ └── "]);
     }
 
     #[test]

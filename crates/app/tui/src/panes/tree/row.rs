@@ -24,8 +24,8 @@ const EQUALS: &str = " = ";
 const MIN_VALUE: usize = 9;
 /// Less of a name wouldn't identify it.
 const MIN_NAME: usize = 9;
-/// In a row with this many columns, the explanations start in the middle, so that they line up.
-const ALIGNED_ROW: u16 = 96;
+/// A row with this many columns has its explanation at the right, clear of the values.
+const WIDE_ROW: u16 = 96;
 /// Columns before an explanation, at least.
 const GAP: u16 = 2;
 /// Columns that a mask leaves for the name and the value of its bits.
@@ -99,7 +99,7 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden:
             draw_remark(if has_room { &count } else { count.trim_end_matches(" fields") }, pen, theme);
         }
         // Without a value, the explanation is all that a row says.
-        _ if line.value.is_empty() && fold != Fold::Folded && pen.width() < ALIGNED_ROW => {
+        _ if line.value.is_empty() && fold != Fold::Folded && pen.width() < WIDE_ROW => {
             draw_remark(&line.note, pen, theme);
         }
         _ => draw_explanation(&line.note, pen, theme),
@@ -292,12 +292,12 @@ fn draw_fault(line: &NodeLine, pen: &mut Pen<'_>, theme: Theme) {
     draw_remark(&line.note, pen, theme);
 }
 
-/// Draws an explanation in the column that a wide row has for it. Between values, it would be in the way.
+/// Draws an explanation at the right end of a wide row. Between values, it would be in the way.
 fn draw_explanation(explanation: &str, pen: &mut Pen<'_>, theme: Theme) {
-    if pen.width() < ALIGNED_ROW {
+    if pen.width() < WIDE_ROW {
         return;
     }
-    let needed = u16::try_from(explanation.width()).unwrap_or(u16::MAX).max(pen.width() / 2);
+    let needed = u16::try_from(explanation.width()).unwrap_or(u16::MAX);
     pen.skip(pen.room().saturating_sub(needed).saturating_sub(GAP));
     draw_remark(explanation, pen, theme);
 }

@@ -113,6 +113,7 @@ impl RecordRows {
             Role::Replicated => theme.faint(),
         };
         let is_marked = cells.has_trouble;
+        let unlisted = cells.headers;
         let cells = vec![
             Cell::number(self.time.text(time, start, None, &self.zone).as_str(), time.since(start))
                 .styled(theme.faint()),
@@ -129,7 +130,7 @@ impl RecordRows {
             cells.key.into(),
             cells.value.into(),
         ];
-        Row { is_marked, ..Row::new(cells, Target::Record(run.clone())) }
+        Row { is_marked, unlisted, ..Row::new(cells, Target::Record(run.clone())) }
     }
 }
 
