@@ -4,10 +4,11 @@ use kafkascope_config::action::{Action, Motion};
 use kafkascope_config::keys::Key;
 
 use super::App;
+use crate::components::mode::Mode;
 use crate::components::request::{Request, notify};
 use crate::draw::layout::Pane;
 use crate::following::holds_message;
-use crate::input::prompt::edit_word;
+use crate::input::prompt::is_editing_key;
 use crate::input::typeahead::{Deferred, REST_OF_FILE};
 use crate::leave_request::{Next, Typed};
 use crate::views::{Readiness, ViewKind};
@@ -58,8 +59,12 @@ impl App {
     /// bytes for both, and tmux joins the two keys even if they are half a second apart.
     fn split_off_escape(&mut self, key: Key) -> Key {
         let Some(next) = key.after_escape() else { return key };
-        if edit_word(key).is_some() || self.context.keymap.uses(key) {
+        if self.dialogs.is_typing() && is_editing_key(key) || self.context.keymap.uses(key) {
             return key;
+        }
+        // Apple's Terminal sends these for Option-Left and Option-Right, which must not undo anything.
+        if matches!(self.dialogs.mode(), Mode::Normal) && matches!(next.letter(), Some('b' | 'f')) {
+            return next;
         }
         self.typeahead.put_back(next);
         Key::ESC

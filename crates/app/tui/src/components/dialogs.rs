@@ -281,6 +281,15 @@ impl Dialogs {
         self.selected_entry
     }
 
+    /// Whether keys go into a line of text.
+    pub(crate) fn is_typing(&self) -> bool {
+        match &self.mode {
+            Mode::Prompt(_) | Mode::FileName(..) => true,
+            Mode::Help(help) => help.is_typing(),
+            _ => false,
+        }
+    }
+
     /// Whether the `:` line is open.
     pub(crate) fn takes_command(&self) -> bool {
         matches!(&self.mode, Mode::Prompt(prompt) if prompt.question.takes_commands())

@@ -131,11 +131,16 @@ pub(crate) fn draw_title(names: &[String], area: Rect, buffer: &mut Buffer, them
     pen.put(&line.repeat(pen.room().into()), theme.faint());
 }
 
-/// The first parts of a title that fit as a whole, each with the line before it.
+/// The columns that a part of a title takes, with the line and the spaces around it.
+pub(crate) fn title_part_width(part: &str) -> usize {
+    " - ".len() + part.width()
+}
+
+/// The first parts of a title that fit as a whole.
 pub(crate) fn fitting_title_parts(parts: impl IntoIterator<Item = String>, mut room: usize) -> Vec<String> {
     let mut fitting = Vec::new();
     for part in parts.into_iter().filter(|part| !part.is_empty()) {
-        let Some(left) = room.checked_sub(" - ".len() + part.width()) else { break };
+        let Some(left) = room.checked_sub(title_part_width(&part)) else { break };
         room = left;
         fitting.push(part);
     }

@@ -112,7 +112,7 @@ impl Prompt {
             return Input::Edited;
         }
         self.completion.selected = None;
-        if key.has_alt() {
+        if key.has_alt() && code != KeyCode::Enter {
             if let Some(request) = edit_word(key) {
                 self.line.handle(request);
             }
@@ -223,8 +223,14 @@ impl History {
     }
 }
 
+/// Whether a shell edits or enters its line at a key with alt. A prompt ignores the ones that it lacks.
+pub(crate) fn is_editing_key(key: Key) -> bool {
+    edit_word(key).is_some()
+        || matches!(key.code().0, KeyCode::Enter | KeyCode::Char('c' | 'l' | 't' | 'u' | 'y' | '.'))
+}
+
 /// What a key with alt does to a word, as in a shell.
-pub(crate) fn edit_word(key: Key) -> Option<InputRequest> {
+fn edit_word(key: Key) -> Option<InputRequest> {
     Some(match key.code() {
         (KeyCode::Char('b') | KeyCode::Left, false) => InputRequest::GoToPrevWord,
         (KeyCode::Char('f') | KeyCode::Right, false) => InputRequest::GoToNextWord,
@@ -287,7 +293,7 @@ mod tests {
             ("home alt-f", ("fetch ", "latency high")),
             ("home alt-right", ("fetch ", "latency high")),
             ("alt-backspace", ("fetch latency ", "")),
-            ("alt-up alt-x", ("fetch latency high", "")),
+            ("alt-up alt-u", ("fetch latency high", "")),
         ] {
             let mut prompt = Prompt::new(Question::Filter, "fetch latency high", Vec::new());
             assert_eq!(press(&mut prompt, keys), Input::Edited);

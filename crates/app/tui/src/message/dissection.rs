@@ -15,6 +15,7 @@ use kafkascope_render::regions::Region;
 use kafkascope_render::tree_formatter::NodeLine;
 
 use super::node_info::Info;
+use crate::draw::text::title_part_width;
 
 /// How a node is drawn in the tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -159,6 +160,18 @@ pub(crate) trait Dissection: FieldTree {
 }
 
 impl dyn Dissection + '_ {
+    /// The [title](Dissection::title), followed by some marks, which matter more than its details.
+    pub(crate) fn marked_title(
+        &self,
+        marks: impl IntoIterator<Item = String>,
+        room: usize,
+        zone: &Zone,
+    ) -> Vec<String> {
+        let marks: Vec<String> = marks.into_iter().filter(|mark| !mark.is_empty()).collect();
+        let reserved: usize = marks.iter().map(|mark| title_part_width(mark)).sum();
+        [self.title(room.saturating_sub(reserved), zone), marks].concat()
+    }
+
     pub(crate) fn span(&self, node: u32) -> Option<Span> {
         self.outline(node).map(|outline| outline.span)
     }

@@ -58,7 +58,7 @@ impl Offsets {
     }
 
     /// The byte that the user has chosen, if the offsets of a message or packet count from it.
-    pub(crate) fn origin_in(self, message: &dyn Dissection) -> Option<Origin> {
+    fn origin_in(self, message: &dyn Dissection) -> Option<Origin> {
         match self.start {
             Start::Byte(origin) if origin.is_in_packet == message.is_packet() => Some(origin),
             _ => None,
@@ -77,6 +77,17 @@ impl Offsets {
             Start::File => "offsets in the capture file, after decompression".to_owned(),
             Start::Frame | Start::Stream | Start::Byte(_) => format!("offsets in the {whole}"),
         }
+    }
+
+    /// What a title adds if some offsets of a message or packet don't count from the start of their bytes.
+    pub(crate) fn mark(self, message: &dyn Dissection) -> Option<String> {
+        Some(match (self.start, self.origin_in(message)) {
+            (_, Some(Origin { buffer: 0, offset, .. })) => format!("from byte {offset}"),
+            (_, Some(Origin { buffer, offset, .. })) => format!("{BUFFER_PREFIX}{buffer} from byte {offset}"),
+            (Start::Stream, _) if message.stream_offset().is_some() => "TCP offsets".to_owned(),
+            _ if self.is_in_file(message, 0) => "file offsets".to_owned(),
+            _ => return None,
+        })
     }
 
     /// Whether the offsets of a buffer are those of the capture file, where its bytes needn't be adjacent.

@@ -11,7 +11,6 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::widgets::{Clear, Widget};
-use unicode_width::UnicodeWidthStr;
 
 use super::tree::guides::{Branch, Fold, Guides, Step};
 use super::tree::row::{draw_node, draw_place, places};
@@ -268,7 +267,7 @@ impl<'p> Comparison<'p> {
 
     /// The title of one of the messages, each of which has `width` columns.
     fn title(&self, half: &Half<'_>, width: u16, zone: &Zone) -> Vec<String> {
-        let mut ends = Vec::new();
+        let mut ends = Vec::from_iter(half.offsets.mark(half.message));
         if self.pairs.len() >= MAX_PAIRS {
             ends.push("only the beginning".to_owned());
         }
@@ -276,10 +275,7 @@ impl<'p> Comparison<'p> {
             let selected = self.pair(self.selected()).and_then(half.shape.node_of);
             ends.extend(places(half.message, &[selected], half.offsets, width));
         }
-        ends.retain(|end| !end.is_empty());
-        let reserved: usize = ends.iter().map(|end| TITLE_MARGINS + end.width()).sum();
-        let room = usize::from(width).saturating_sub(TITLE_MARGINS + reserved);
-        [half.message.title(room, zone), ends].concat()
+        half.message.marked_title(ends, usize::from(width).saturating_sub(TITLE_MARGINS), zone)
     }
 
     /// Scrolls so that the cursor is visible in an area, whose first line has the titles.

@@ -19,8 +19,10 @@ use crate::message::offsets::Offsets;
 
 /// Width of the labels.
 const LABELS: usize = 8;
-/// A value of this width is whole in most rows of the tree.
-const SHORT_VALUE: usize = 20;
+/// A value of this width is whole in its row of the tree.
+const SHORT_VALUE: usize = 9;
+/// A longer value matters more than the explanation of its field.
+const MAX_VALUE_BEFORE_NOTE: usize = 24;
 const SEPARATOR: &str = " · ";
 /// Minimum height for showing bytes even if other texts don't fit.
 const MIN_HEIGHT_FOR_BYTES: usize = 4;
@@ -123,10 +125,13 @@ fn draw_line(
     let value = without_encoding(&line.value);
     // The row in the tree has the offset and a short value, but no room for the explanation.
     let is_note_cut = until_note > 0 && head_width + remarks_width > usize::from(pen.room());
-    if is_note_cut && value.width() <= SHORT_VALUE && !message.is_fault(node) {
+    if is_note_cut && value.width() <= MAX_VALUE_BEFORE_NOTE && !message.is_fault(node) {
         pen.put(&format!(" {}", message.name(node)), theme.region(message.region(node)));
         let ty = format!(" {}", line.ty);
-        if ty.width() + SEPARATOR.width() + line.note.width() <= usize::from(pen.room()) {
+        if value.width() > SHORT_VALUE {
+            pen.put(" = ", theme.faint());
+            pen.put(&value, Style::new());
+        } else if ty.width() + SEPARATOR.width() + line.note.width() <= usize::from(pen.room()) {
             pen.put(ty.trim_end(), theme.faint());
         }
         pen.put(SEPARATOR, theme.faint());

@@ -97,6 +97,10 @@ impl Help {
         true
     }
 
+    pub(crate) fn is_typing(&self) -> bool {
+        self.prompt.is_some()
+    }
+
     /// Adds pasted text to the query, if that is being typed.
     pub(crate) fn paste(&mut self, text: &str) {
         if let Some(mut prompt) = self.prompt.take() {

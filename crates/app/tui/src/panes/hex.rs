@@ -157,6 +157,17 @@ impl HexPane {
     /// # Errors
     /// If there is no such byte.
     pub(crate) fn go_to(&mut self, message: &dyn Dissection, to: Offset, offsets: Offsets) -> Result<(), String> {
+        let outcome = self.go_exactly_to(message, to, offsets);
+        match (outcome, to) {
+            // The tree beside decompressed data also has offsets in the frame.
+            (Err(error), Offset::Shown(label)) => {
+                self.go_exactly_to(message, Offset::In(0, label), offsets).or(Err(error))
+            }
+            (outcome, _) => outcome,
+        }
+    }
+
+    fn go_exactly_to(&mut self, message: &dyn Dissection, to: Offset, offsets: Offsets) -> Result<(), String> {
         let (buffer, offset) = match to {
             Offset::By(distance) => (self.buffer, u64::from(self.cursor).checked_add_signed(distance)),
             Offset::Shown(label) => (self.buffer, offsets.find(message, self.buffer, label)),

@@ -241,7 +241,8 @@ impl<'p> Viewer<'p> {
     pub(crate) fn draw(&self, area: Rect, buffer: &mut Buffer, theme: Theme, offsets: Offsets) {
         Clear.render(area, buffer);
         let Parts { title, headers, lines, bytes: mut bytes_area, per_row } = self.parts(area);
-        draw_title(std::slice::from_ref(&self.title), title, buffer, theme, true);
+        let names: Vec<String> = [self.title.clone()].into_iter().chain(offsets.mark(&self.message)).collect();
+        draw_title(&names, title, buffer, theme, true);
         self.headers.draw(headers, buffer, theme);
         self.scroll.bar(self.lines.len() as u64, lines.height.into()).draw(lines, buffer, theme);
         let selected = self.highlighted.map(|(_, range)| range).unwrap_or_default();

@@ -11,7 +11,8 @@ use crate::input::command::is_place;
 use crate::input::place::{Offset, Place};
 use crate::input::prompt::{Prompt, Question};
 use crate::message::dissection::Dissection;
-use crate::message::offsets::{BUFFER_PREFIX, Start};
+use crate::message::offsets::{BUFFER_PREFIX, Offsets, Start};
+use crate::panes::view::AnyView;
 use crate::views::ViewKind;
 
 impl Screen<'_> {
@@ -51,11 +52,13 @@ impl Screen<'_> {
         }
         let (start, end) = self.period().into_inner();
         let zone = &self.list.pane().zone;
-        let row = if self.tables.shown() == ViewKind::Packets { "packet" } else { "message" };
+        let is_among_packets = self.tables.shown() == ViewKind::Packets;
+        let row = if is_among_packets { "packet" } else { "message" };
         Some(match Place::parse(text, start, end, zone)? {
             Place::Message(number) if text.starts_with('#') => format!("{row} {number}"),
             Place::Message(number) => format!("{row} {number}; for an offset, type byte {number}"),
             Place::Time(time) => format!("the first {row} from {}", with_milliseconds(time, zone)),
+            Place::Correlation(_) if is_among_packets => return None,
             Place::Correlation(id) => format!("the correlation id {id}"),
         })
     }
@@ -68,7 +71,7 @@ impl Screen<'_> {
                 let direction = if distance < 0 { "before" } else { "after" };
                 return format!("{} {direction} the cursor", byte_count(distance.unsigned_abs()));
             }
-            Offset::Shown(label) => (offsets.start, shown.map_or(0, |view| view.hex.buffer), label),
+            Offset::Shown(label) => (offsets.start, shown.map_or(0, |view| buffer_of(offset, view, offsets)), label),
             Offset::In(buffer, label) => (offsets.start, buffer, label),
             Offset::From(start, label) => (start, 0, label),
         };
@@ -78,17 +81,25 @@ impl Screen<'_> {
                 format!(", counted from byte {}", origin.offset)
             }
             _ if buffer > 0 => format!(" in the decompressed data {BUFFER_PREFIX}{buffer}"),
-            Start::Stream => " in the TCP stream".to_owned(),
+            Start::Stream if !is_packet => " in the TCP stream".to_owned(),
             Start::File => " in the capture file".to_owned(),
             Start::Frame if shown.is_some_and(|view| starts_with_size(&view.message)) => {
                 ", size included; see :origin".to_owned()
             }
-            Start::Frame | Start::Byte(_) => String::new(),
+            Start::Frame | Start::Stream | Start::Byte(_) => String::new(),
         };
         let (number, other) = (offsets.number(label), offsets.in_other_notation().number(label));
         let notation = if offsets.is_decimal { "hex" } else { "decimal" };
         format!("offset {number} ({notation} {other}){counting}")
     }
+}
+
+/// The buffer in which the cursor would be after going to an offset.
+fn buffer_of(offset: Offset, view: &AnyView<'_>, offsets: Offsets) -> u32 {
+    let mut trial = view.hex;
+    // If there is no such byte, the cursor stays.
+    let _ = trial.go_to(&view.message, offset, offsets);
+    trial.buffer
 }
 
 /// Whether the first bytes are the size of a frame, which many decoders leave out of their offsets.

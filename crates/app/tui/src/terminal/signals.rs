@@ -124,21 +124,21 @@ impl SignalHandler {
         self.0.is_stopping_job.store(true, Ordering::Relaxed);
         if killpg(job, Signal::SIGTSTP).is_ok() {
             // This process gets the signal too, and must not take it for another request.
-            wait_until(EXIT_TIMEOUT, || !self.0.is_stopping_job.load(Ordering::Relaxed));
+            wait_until(RESTORE_TIMEOUT, || !self.0.is_stopping_job.load(Ordering::Relaxed));
         }
-        self.0.is_stopping_job.store(false, Ordering::Relaxed);
     }
 
     /// Suspends the process with its job. Returns when it's resumed.
     pub(super) fn suspend(&self) -> io::Result<()> {
+        // The signal is pending until it is unblocked. If the shell resumes the job before that, the signal is discarded.
+        raise(Signal::SIGTSTP)?;
         self.stop_job();
         let signal = suspend_signal();
         signal.thread_unblock()?;
-        let stopped = raise(Signal::SIGTSTP);
         signal.thread_block()?;
-        stopped?;
         // A signal that ends a suspended process also resumes it.
         wait_until(SIGNAL_TIMEOUT, || self.is_ending());
+        self.0.is_stopping_job.store(false, Ordering::Relaxed);
         Ok(())
     }
 

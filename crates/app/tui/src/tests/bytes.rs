@@ -129,6 +129,6 @@ fn decrypted_bytes_have_no_offset_in_the_file() {
     with_ui(&capture("44-aiokafka-tls13-ng-secrets.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "0x4" enter o o i"#);
         ui.assert_shown(&[" ????, byte 1 of 2 in", "???? │00 00 00", "stream offset 4 "]);
-        assert!(!ui.text().contains("file offset"), "{}", ui.text());
+        assert!(!ui.text().contains("file offset "), "{}", ui.text());
     });
 }

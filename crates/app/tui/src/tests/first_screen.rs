@@ -51,7 +51,7 @@ fn hidden_fields_are_counted_and_can_be_unfolded() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "280" enter enter / "RecordBatch[0]" enter"#);
         // The header of a batch has 13 fields.
-        ui.assert_shown(&["+13 fields", "enter show hidden fields"]);
+        ui.assert_shown(&["transactional  +13", "enter show hidden fields"]);
         ui.press("enter");
         ui.assert_shown(&["base_offset int64 = 0", "enter fold"]);
     });

@@ -125,7 +125,9 @@ fn alt_with_a_letter_that_means_nothing_is_esc_and_that_letter() {
         assert!(matches!(ui.app.mode(), Mode::Normal));
         assert_eq!(ui.app.list().selected(), Some(2));
         ui.enter("fresponse");
-        ui.press("alt-b alt-f alt-left alt-up");
-        ui.assert_shown(&["filter: response"]);
+        ui.press("alt-b alt-f esc alt-left alt-up");
+        assert_eq!(ui.app.list().filter().text.as_deref(), Some("response"));
+        ui.press(r#"s alt-f "request" alt-u alt-enter"#);
+        assert_eq!(ui.app.list().filter().text.as_deref(), Some("request"));
     });
 }

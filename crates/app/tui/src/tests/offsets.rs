@@ -23,13 +23,29 @@ fn both_panes_and_the_bottom_line_count_alike() {
         ui.enter(":55");
         assert_eq!(ui.shown().hex.cursor, 0x3b);
         ui.assert_shown(&[" 55 (0x0037), byte 1 of 4 in Port int32 = 9092  [55, 4B]", "[55,  4B]"]);
-        ui.assert_shown(&["offsets from byte 4 of the frame", "  -4 │00 00 00 43│", " dec "]);
+        ui.assert_shown(&[" from byte 4 ", "  -4 │00 00 00 43│", " dec "]);
         ui.enter(":decimal");
         ui.assert_shown(&[" 0x0037 (55)", "[0x0037,  4B]", "-004 │00 00 00 43│"]);
         ui.enter(":origin");
         ui.assert_shown(&[" 0x003b (59)", "[0x003b,  4B]"]);
         assert!(!ui.text().contains("from byte"));
     });
+}
+
+#[test]
+fn every_screen_with_other_offsets_says_so() {
+    for size in [(60, 20), (80, 24), (200, 50)] {
+        for (command, mark) in [(":origin", " from byte 4 "), (":offsets", " TCP offsets ")] {
+            with_message(280, size, |ui| {
+                ui.enter(":0x4");
+                ui.enter(command);
+                for keys in ["j", "shift-tab", "r", r#"esc / "key-" enter v"#] {
+                    ui.press(keys);
+                    ui.assert_shown(&[mark]);
+                }
+            });
+        }
+    }
 }
 
 #[test]

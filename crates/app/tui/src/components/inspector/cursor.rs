@@ -152,13 +152,12 @@ impl Inspector {
         }
         let Some(view) = self.panes.shown() else { return Requests::none() };
         let is_in_packet = view.message.is_packet();
-        let start = match (self.offsets().origin_in(&view.message), view.hex.cursor) {
-            (Some(_), _) => Start::Frame,
-            (None, 0) if self.offsets().start == Start::Frame => {
+        let start = match (self.offsets().start, view.hex.cursor) {
+            (Start::Frame, 0) => {
                 return notify("offsets count from this byte already; first select the byte or field that is to be 0");
             }
-            (None, 0) => Start::Frame,
-            (None, offset) => Start::Byte(Origin { is_in_packet, buffer: view.hex.buffer, offset }),
+            (Start::Byte(_), _) | (_, 0) => Start::Frame,
+            (_, offset) => Start::Byte(Origin { is_in_packet, buffer: view.hex.buffer, offset }),
         };
         self.panes.hex.offsets.start = start;
         notify(self.offsets().describe_start(is_in_packet))
@@ -170,12 +169,7 @@ impl Inspector {
         }
         let offsets = self.panes.hex.offsets;
         let Some(view) = self.panes.shown_mut() else { return Requests::none() };
-        let outcome = view.hex.go_to(&view.message, offset, offsets).or_else(|error| match offset {
-            // The tree beside decompressed data also has offsets in the frame.
-            Offset::Shown(label) => view.hex.go_to(&view.message, Offset::In(0, label), offsets).or(Err(error)),
-            _ => Err(error),
-        });
-        if let Err(error) = outcome {
+        if let Err(error) = view.hex.go_to(&view.message, offset, offsets) {
             return fail(error);
         }
         view.sync_tree(context.tree_height());

@@ -99,11 +99,13 @@ impl Inspector {
             cause.draw(areas.cause, buffer, theme);
         }
         legend.draw(message, areas.legend, buffer, theme);
-        draw_title(&message.title(room, &list.pane().zone), areas.tree_title, buffer, theme, has_focus(Pane::Tree));
+        let mark = self.offsets().mark(message);
+        let title = message.marked_title(mark.clone(), room, &list.pane().zone);
+        draw_title(&title, areas.tree_title, buffer, theme, has_focus(Pane::Tree));
         Pen::new(buffer, areas.tree_title).put_right(&hint, theme.faint());
         let mut hex_title = vec![message.buffer_name(view.hex.buffer)];
-        if let Some(origin) = self.offsets().origin_in(message).filter(|origin| origin.buffer == view.hex.buffer) {
-            hex_title.push(format!("from byte {}", origin.offset));
+        if areas.tree_title.is_empty() {
+            hex_title.extend(mark);
         }
         draw_title(&hex_title, areas.hex_title, buffer, theme, has_focus(Pane::Hex));
     }
@@ -119,12 +121,9 @@ impl Inspector {
         }
     }
 
-    /// A legend that names the origin of the offsets, and counts the changed bytes and the matches.
+    /// A legend that counts the changed bytes and the matches.
     fn legend_of_marks(&self, scene: &Scene<'_>) -> Legend {
         let mut legend = Legend::default();
-        if self.offsets().origin_in(scene.message).is_some() {
-            legend.add_mark(&self.offsets().describe_start(scene.message.is_packet()), scene.theme.heading());
-        }
         if let Some(extent) = self.panes.message().and_then(|message| extent_of_changes(message)) {
             legend.add_mark(&extent, scene.theme.changed());
         }

@@ -192,10 +192,12 @@ impl Inspector {
         match found {
             Some(found) => self.open_value(found, context, list),
             None if is_error_code => return notify("the broker sent no error message with this code"),
+            None if view.message.contains_secret(node) => {
+                return notify(format!("{} is a secret", view.message.name(node)));
+            }
             None => {
-                let reason = if view.message.contains_secret(node) { "is a secret" } else { "has no text" };
                 let details = context.first_key(Action::Detail).map(|key| format!("; {key} shows its details"));
-                return notify(format!("{} {reason}{}", view.message.name(node), details.unwrap_or_default()));
+                return notify(format!("{} has no text{}", view.message.name(node), details.unwrap_or_default()));
             }
         }
         Requests::none()
