@@ -33,7 +33,7 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--schemas" => with("@schema.json", Shows("Probe")),
         "--show-secrets" => flag(Shows("SaslAuth")).beside("-f password=throwaway").of(LOGIN),
         "--max-inflate" => with("10", Hides("Produce")).beside("-f records.key=k3"),
-        "--time" => with("absolute", Shows(" 18:36:51.")),
+        "--time" => with("absolute", Shows(" 18:36:51.112682 kjs")),
         "--time-zone" => with("+09:00", Shows(" 03:36:51.")).beside("--time absolute"),
         "--names" => flag(Shows("own-pc")).of("@names.pcapng"),
         "--config" => with("@wrong.toml", IsRead("surplus")),
@@ -59,12 +59,7 @@ fn settled(terminal: &Terminal) -> String {
         |status: &str| ["finding", "note", "warning", "error", " 0 messages"].iter().any(|word| status.contains(word));
     let is_filtering = |screen: &str| screen.contains("filtering") || screen.contains("the filter yet");
     let is_settled = |screen: &str| {
-        !is_filtering(screen)
-            && screen
-                .lines()
-                .next()
-                .and_then(|line| line.split_once('│'))
-                .is_some_and(|(_, status)| has_counts(status) && !status.contains('%'))
+        !is_filtering(screen) && screen.lines().nth(1).is_some_and(|status| has_counts(status) && !status.contains('%'))
     };
     terminal.wait("not settled", |screen| screen.contains("ENDED") || is_settled(screen))
 }

@@ -35,12 +35,20 @@ pub(super) struct Decoder {
     /// The incomplete sequence, or the text that was pasted so far.
     pending: Vec<u8>,
     is_pasting: bool,
-    /// A further `ESC` precedes the pending sequence. That is how rxvt and `PuTTY` report alt with an arrow.
-    has_esc_before: bool,
-    /// An `ESC` has just been taken for the key, but the rest of its sequence may only be late.
-    has_given_up_esc: bool,
+    earlier_esc: EarlierEsc,
     /// The Linux console sends `ESC TAB` for shift-tab.
     is_linux_console: bool,
+}
+
+/// An `ESC` that isn't among the pending bytes, but may belong to the next sequence.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum EarlierEsc {
+    #[default]
+    None,
+    /// It precedes the pending sequence. That is how rxvt and `PuTTY` report alt with an arrow.
+    Undecided,
+    /// It has just been taken for the key, but the rest of its sequence may only be late.
+    Expired,
 }
 
 /// What a sequence is after its latest byte.
@@ -67,8 +75,11 @@ impl Decoder {
             self.pending.clear();
             return events;
         }
-        if take(&mut self.has_given_up_esc) && is_rest_of_sequence(bytes) {
-            self.pending.push(ESC);
+        if self.earlier_esc == EarlierEsc::Expired {
+            self.earlier_esc = EarlierEsc::None;
+            if is_rest_of_sequence(bytes) {
+                self.pending.push(ESC);
+            }
         }
         // A sequence in a read of its own is another key, however soon it follows Esc.
         if self.pending == [ESC] && !self.is_pasting && matches!(bytes, [ESC, _, ..]) {
@@ -84,7 +95,7 @@ impl Decoder {
     pub(super) fn timeout(&self) -> Option<Duration> {
         match self.pending.as_slice() {
             _ if self.is_pasting => Some(PASTE_TIMEOUT),
-            [] if !self.has_given_up_esc => None,
+            [] if self.earlier_esc == EarlierEsc::None => None,
             [ESC] => Some(ESC_TIMEOUT),
             _ => Some(SEQUENCE_TIMEOUT),
         }
@@ -92,8 +103,12 @@ impl Decoder {
 
     /// Stops waiting for more, and returns what the pending bytes mean on their own.
     pub(super) fn expire(&mut self) -> Vec<Incoming> {
-        self.has_given_up_esc = self.pending == [ESC] && !self.is_pasting;
-        self.abandon()
+        let is_esc = self.pending == [ESC] && !self.is_pasting;
+        let events = self.abandon();
+        if is_esc {
+            self.earlier_esc = EarlierEsc::Expired;
+        }
+        events
     }
 
     /// Drops the incomplete sequence, and returns what it means as it is.
@@ -106,12 +121,12 @@ impl Decoder {
             [ESC, letter] if letter.is_ascii() => typed(char::from(*letter), KeyModifiers::ALT),
             _ => None,
         };
-        self.take_esc_before().into_iter().chain(event).collect()
+        self.take_earlier_esc().into_iter().chain(event).collect()
     }
 
     /// The earlier `ESC` as a key of its own.
-    fn take_esc_before(&mut self) -> Option<Incoming> {
-        take(&mut self.has_esc_before).then_some(Incoming::Key(Key::ESC))
+    fn take_earlier_esc(&mut self) -> Option<Incoming> {
+        (take(&mut self.earlier_esc) == EarlierEsc::Undecided).then_some(Incoming::Key(Key::ESC))
     }
 
     fn push(&mut self, byte: u8, events: &mut Vec<Incoming>) {
@@ -119,8 +134,8 @@ impl Decoder {
             return self.push_pasted(byte, events);
         }
         if byte == ESC && self.pending == [ESC] {
-            events.extend(self.take_esc_before());
-            self.has_esc_before = true;
+            events.extend(self.take_earlier_esc());
+            self.earlier_esc = EarlierEsc::Undecided;
             return;
         }
         self.pending.push(byte);
@@ -148,13 +163,13 @@ impl Decoder {
     fn complete(&mut self, event: Option<Incoming>, events: &mut Vec<Incoming>) {
         let event = match (self.pending.as_slice(), event) {
             ([ESC, b'\t'], _) if self.is_linux_console => Some(key(KeyCode::BackTab, KeyModifiers::NONE)),
-            ([ESC, b'[' | b'O', ..], Some(Incoming::Key(key))) if self.has_esc_before => {
-                self.has_esc_before = false;
+            ([ESC, b'[' | b'O', ..], Some(Incoming::Key(key))) if self.earlier_esc == EarlierEsc::Undecided => {
+                self.earlier_esc = EarlierEsc::None;
                 Some(Incoming::Key(key.with_alt()))
             }
             (_, event) => event,
         };
-        events.extend(self.take_esc_before());
+        events.extend(self.take_earlier_esc());
         events.extend(event);
         self.is_pasting = self.pending == PASTE_START;
         self.pending.clear();

@@ -65,7 +65,9 @@ fn origin_holds_for_the_next_message_but_not_for_packets() {
 fn every_offset_that_is_shown_can_be_typed() {
     for commands in [&[][..], &[":decimal"], &[":0x4", ":origin"], &[":z1:0x5", ":origin", ":decimal"], &[":offsets"]] {
         with_message(83, (120, 35), |ui| {
-            commands.iter().for_each(|line| ui.enter(line));
+            for line in commands {
+                ui.enter(line);
+            }
             let offsets = ui.app.message().hex.offsets;
             for (buffer, offset) in [(0, 0), (0, 3), (0, 4), (0, 171), (1, 0), (1, 5), (1, 79)] {
                 let text = offsets.text(&ui.shown().message, buffer, offset);
