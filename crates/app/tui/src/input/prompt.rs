@@ -77,8 +77,6 @@ impl Question {
 impl Prompt {
     /// Starts with a proposed answer. The history has earlier answers, the latest at the end.
     pub(crate) fn new(question: Question, text: &str, mut history: Vec<String>) -> Self {
-        // The current filter is also the latest answer.
-        history.pop_if(|latest| latest == text);
         let recalled = history.len();
         history.push(text.to_owned());
         Self {
@@ -124,7 +122,7 @@ impl Prompt {
             KeyCode::Char('c') if is_ctrl => return Input::Cancelled,
             KeyCode::Backspace if self.text().is_empty() => return Input::Cancelled,
             KeyCode::Char('w') if is_ctrl => self.delete_to_space(),
-            KeyCode::Up => self.recall(self.recalled.checked_sub(1)),
+            KeyCode::Up => self.recall(self.earlier_answer()),
             KeyCode::Down => self.recall(Some(self.recalled + 1)),
             _ => {
                 if let Some(request) = edit(code, is_ctrl) {
@@ -185,6 +183,11 @@ impl Prompt {
         let text: String = sanitize(text.trim_matches(['\r', '\n'])).chars().take(MAX_PASTE).collect();
         self.replace_from(self.parts().0.len(), &text);
         self.completion.selected = None;
+    }
+
+    /// The position of the previous answer that differs from the line. A proposed filter is also the latest answer.
+    fn earlier_answer(&self) -> Option<usize> {
+        self.history.iter().take(self.recalled).rposition(|answer| answer != self.text())
     }
 
     /// Shows another answer of the history, if it exists.
@@ -305,9 +308,14 @@ mod tests {
     fn recalls_earlier_answers() {
         let history = ["a", "b", "c"].map(str::to_owned).to_vec();
         let mut prompt = Prompt::new(Question::Filter, "c", history);
-        for (keys, expected) in
-            [("up", "b"), ("up up up", "a"), ("x down down down", "c"), ("end d up down", "cd"), ("up up", "ax")]
-        {
+        for (keys, expected) in [
+            ("up", "b"),
+            ("up up up", "a"),
+            ("x down down down", "c"),
+            ("end d up down", "cd"),
+            ("ctrl-u up", "c"),
+            ("up up", "ax"),
+        ] {
             press(&mut prompt, keys);
             assert_eq!(prompt.text(), expected, "{keys}");
         }

@@ -133,6 +133,13 @@ fn viewer_has_the_headers_of_its_record() {
 }
 
 #[test]
+fn viewer_above_the_records_copies_its_value() {
+    with_ui(&capture("44-kafkajs-gzip.pcap"), (120, 35), MONOCHROME, |ui| {
+        assert_eq!(ui.copied("8 down v c v"), "js value 1 lorem ipsum");
+    });
+}
+
+#[test]
 fn search_among_records_finds_their_headers() {
     with_ui(&capture("44-java-txn.pcap"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#"8 / "trace" enter v"#);

@@ -133,7 +133,9 @@ impl Inspector {
             Action::GoTo if self.overlay.comparison.is_some() => {
                 return Some(DialogRequest::Ask(Question::Message).into());
             }
-            Action::NextMessage | Action::PreviousMessage | Action::Copy if self.overlay.comparison.is_some() => {
+            Action::NextMessage | Action::PreviousMessage | Action::Copy | Action::Save
+                if self.overlay.comparison.is_some() =>
+            {
                 return Some(notify("close the comparison first"));
             }
             Action::Move(motion) => viewer.apply(motion),
@@ -147,7 +149,10 @@ impl Inspector {
                 return Some(self.open_next_value(action == Action::NextMessage, context, list));
             }
             Action::GoTo => return Some(DialogRequest::Ask(Question::Element).into()),
-            Action::Search | Action::Copy | Action::Offsets => return None,
+            // A table behind the viewer would take these for itself.
+            Action::Copy | Action::Save => return Some(self.open_copy_menu(list)),
+            Action::Offsets => return Some(self.next_offsets()),
+            Action::Search => return None,
             _ => return Some(refusal(action)),
         }
         Some(Requests::none())
