@@ -3,6 +3,7 @@
 //! A capture has millions of nodes, so texts are appended to those of a line that the next node uses again.
 
 mod containers;
+mod line_key;
 mod parts;
 mod values;
 
@@ -18,6 +19,7 @@ use kafkascope_protocol::dissect::{
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, EnumerationId, Plan, SchemaKind, Side};
 
+pub use self::line_key::LineKey;
 use self::values::write_length_prefix;
 use crate::field_tree::FAULT_MARK;
 use crate::leaf::{Labels, value_type};
@@ -197,6 +199,32 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         let mut line = NodeLine { note, ..NodeLine::default() };
         write_decoded(&mut line.value, content, &json);
         Some(line)
+    }
+
+    /// The bytes of a text, a byte array, or a key or value whose fields are its children.
+    pub fn content(&self, index: usize) -> Option<&'a [u8]> {
+        match self.tree.value(self.frame, self.tree.nodes().get(index)?) {
+            Some(Value::String(content) | Value::Bytes(content)) => content,
+            _ => self.tree.schema_value(self.frame, index).map(|value| value.bytes),
+        }
+    }
+
+    /// Appends the name of an element after its array, as in `Partitions[0]`. Returns false for other nodes.
+    pub fn write_name_in_array(&self, out: &mut String, index: usize) -> bool {
+        let nodes = self.tree.nodes();
+        let Some(node) = nodes.get(index) else { return false };
+        let Some(Member::Element(_, position)) = node.kind.member() else { return false };
+        let parent = node.parent as usize;
+        let Some(NodeKind::Scope(Scope::Array(array, ..))) = nodes.get(parent).map(|parent| parent.kind) else {
+            return false;
+        };
+        match array {
+            Member::Field(field) => out.push_str(&self.catalog.caption(field).name),
+            Member::Element(..) if self.write_name_in_array(out, parent) => {}
+            Member::Element(..) => out.push_str(&member_name(array)),
+        }
+        write_element_name(out, "", position);
+        true
     }
 
     /// Returns the name of a code. For API keys, this includes APIs of user-defined schemas.

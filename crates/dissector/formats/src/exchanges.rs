@@ -7,11 +7,12 @@ mod numbers;
 mod table;
 
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_base::width::width;
-use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
+use kafkascope_pipeline::{self as pipeline, Budget, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::exchange::{Exchange, ExchangeFilter, Half, InOrder, LinkReader, Listed};
 use kafkascope_query::filter::Matcher;
@@ -82,7 +83,9 @@ fn write<'p>(
     let numbers = NumberedExchanges::new(input.take_numbers());
     let filter = matcher.as_ref().map(|matcher| (matcher, ExchangeFilter::new(matcher.filter())));
     let (decoding, exchanges) = (options.decoding, InOrder::new(options.is_live));
-    let mut report = ExchangeReport { decoding, exchanges, numbers, filter, destination, left, text: Vec::new(), out };
+    let jobs = input.jobs();
+    let mut report =
+        ExchangeReport { decoding, jobs, exchanges, numbers, filter, destination, left, text: Vec::new(), out };
     let mut summary = pipeline::run(input, &mut report)?;
     if report.left == 0 {
         // The rest of the capture, which wasn't read, may have the other numbers.
@@ -122,6 +125,7 @@ impl Destination {
 /// Workers summarize messages, which are paired when they are merged.
 struct ExchangeReport<'o, 'p> {
     decoding: DecodeOptions<'p>,
+    jobs: NonZeroUsize,
     exchanges: InOrder<Summarized>,
     numbers: NumberedExchanges,
     filter: Option<(&'o Matcher<'p>, ExchangeFilter<'o>)>,
@@ -193,6 +197,10 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
         if has_log_offsets { Unit::Exchanges } else { Unit::Messages }
     }
 
+    fn budget(&self) -> Budget {
+        if matches!(self.destination, Destination::Json(Shape::Tree)) { Budget::TREES } else { Budget::USUAL }
+    }
+
     fn renderer(&self) -> ExchangeRenderer<'p> {
         let record_check = self.filter.as_ref().and_then(|(matcher, _)| matcher.record_check());
         let reader = match &self.destination {
@@ -203,7 +211,9 @@ impl<'p> Report<'p> for ExchangeReport<'_, 'p> {
             Destination::Table(table) => HalfReader::Cells(Box::new(
                 RowReader::new(Arc::clone(&table.layout), self.decoding).with_record_check(record_check),
             )),
-            Destination::Json(shape) => HalfReader::Object(Box::new(ObjectWriter::new(*shape, self.decoding))),
+            Destination::Json(shape) => {
+                HalfReader::Object(Box::new(ObjectWriter::new(*shape, self.decoding, self.jobs)))
+            }
         };
         ExchangeRenderer {
             reader,

@@ -4,15 +4,12 @@ use std::convert::Infallible;
 use std::num::NonZeroUsize;
 use std::ops::Range;
 
-use kafkascope_pipeline::fill_in_order;
+use kafkascope_pipeline::{Budget, fill_in_order};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, Tree, TreeMemory, dissect};
 use kafkascope_render::tree_formatter::{TreeFormatter, title};
 use kafkascope_traffic::conversation::Message;
 
-/// The trees of larger messages are built one at a time. A tree takes up to ten times the size of its message, and a
-/// second one would mostly wait in memory until the text of the first one is written.
-pub(crate) const MAX_PARALLEL_TREE: usize = 2 << 20;
-/// Nodes of such a tree that a thread writes at once.
+/// Nodes of a large tree that a thread writes at once.
 const SLICE: usize = 4096;
 
 /// Takes the text so far, if that is large.
@@ -38,7 +35,8 @@ pub(crate) trait NodeFormat: Clone + Sync {
         flush: Flush<'_>,
     ) {
         let count = formatter.tree.nodes().len();
-        if formatter.frame.len() <= MAX_PARALLEL_TREE || count <= SLICE || jobs == NonZeroUsize::MIN {
+        let is_on_worker = formatter.frame.len() <= Budget::TREES.max_parallel_size;
+        if is_on_worker || count <= SLICE || jobs == NonZeroUsize::MIN {
             return self.write_nodes(out, formatter, 0..count, flush);
         }
         let slices = (0..count).step_by(SLICE).map(|first| first..count.min(first + SLICE));

@@ -17,7 +17,7 @@ use kafkascope_render::tree_formatter::{NodeLine, TreeFormatter};
 use kafkascope_traffic::conversation::Message;
 
 use super::format::{Format, write_text};
-use super::message_trees::{Flush, MAX_PARALLEL_TREE, NodeFormat, with_tree};
+use super::message_trees::{Flush, NodeFormat, with_tree};
 use super::ndjson::{write_envelope, write_faults, write_unreadable};
 
 /// One line of JSON per message, as nested nodes with byte ranges.
@@ -26,7 +26,7 @@ pub static FORMAT: Format = Format {
     about: "One line of JSON per message, as nested nodes with byte ranges",
     write: |input, options, out| {
         let jobs = input.jobs();
-        write_text(input, || TreeJsonWriter { jobs, ..TreeJsonWriter::new(options.decoding) }, out)
+        write_text(input, || TreeJsonWriter::new(options.decoding).with_jobs(jobs), out)
     },
     has_exchanges: false,
 };
@@ -35,7 +35,7 @@ impl<'p> Renderer<'p> for TreeJsonWriter<'p> {
     type Part = Vec<u8>;
 
     const SEARCHES_REPAIRS: bool = true;
-    const MAX_PARALLEL_SIZE: usize = MAX_PARALLEL_TREE;
+    const BUILDS_TREES: bool = true;
 
     fn message(
         &mut self,
@@ -68,6 +68,12 @@ impl<'p> TreeJsonWriter<'p> {
     /// Creates a writer.
     pub fn new(decoding: DecodeOptions<'p>) -> Self {
         Self { decoding, jobs: NonZeroUsize::MIN, reused: Mutex::default() }
+    }
+
+    /// Lets several threads write the nodes of a message that is too large for a worker.
+    #[must_use]
+    pub(crate) fn with_jobs(self, jobs: NonZeroUsize) -> Self {
+        Self { jobs, ..self }
     }
 
     /// Appends a message as a line. `after_node` is as in [`write_subtree_with`].

@@ -18,7 +18,7 @@ use kafkascope_render::tree_text::{TreeOptions, TreeWriter};
 use kafkascope_traffic::conversation::Message;
 
 use crate::format::{Format, FormatOptions, write_text};
-use crate::message_trees::{Flush, MAX_PARALLEL_TREE, NodeFormat, with_tree};
+use crate::message_trees::{Flush, NodeFormat, with_tree};
 
 /// An annotated tree for each message.
 pub static FORMAT: Format = Format {
@@ -68,7 +68,7 @@ impl<'p> Renderer<'p> for TreeRenderer<'_, 'p> {
     type Part = Vec<u8>;
 
     const SEARCHES_REPAIRS: bool = true;
-    const MAX_PARALLEL_SIZE: usize = MAX_PARALLEL_TREE;
+    const BUILDS_TREES: bool = true;
 
     fn message(
         &mut self,

@@ -10,6 +10,8 @@ use super::{MessageBuffer, MessageIndex};
 /// Messages that a thread takes at once. The first batches are smaller, so that the first results appear soon.
 const BATCH: usize = 256;
 const FIRST_BATCH: usize = 16;
+/// Bytes after which a batch is full, so that a few large messages are spread over the threads too.
+const BATCH_SIZE: usize = 256 << 10;
 
 /// How far reading has got.
 #[derive(Debug, Clone, Copy, Default)]
@@ -50,13 +52,15 @@ pub fn scan<'p, R: Report<'p>>(
     };
     let pool = Pool::new(index.jobs(), Feeder::Idle);
     let mut batches = (0..)
-        .map(|batch| numbers.by_ref().take(if batch < 8 { FIRST_BATCH } else { BATCH }).collect::<Vec<u64>>())
-        .take_while(|batch| !batch.is_empty())
+        .map(|batch| next_batch(index, &mut numbers, if batch < 8 { FIRST_BATCH } else { BATCH }))
+        .take_while(|(batch, _)| !batch.is_empty())
         .fuse();
+    let budget = report.budget();
     let mut total = Progress::default();
     pool.run((0..pool.workers()).map(worker).collect(), || {
         while !is_over() && !pool.has_failed() {
-            let has_added = !pool.is_full() && batches.next().map(|batch| pool.push(batch)).is_some();
+            let push = |(batch, size)| pool.push_sized(batch, size, budget);
+            let has_added = !pool.is_full() && batches.next().map(push).is_some();
             if pool.is_empty() {
                 break;
             }
@@ -72,4 +76,18 @@ pub fn scan<'p, R: Report<'p>>(
         }
     });
     total
+}
+
+/// Takes the numbers of up to `count` messages. Returns them with the size of these messages.
+fn next_batch(index: &MessageIndex<'_>, numbers: &mut dyn Iterator<Item = u64>, count: usize) -> (Vec<u64>, usize) {
+    let mut batch = Vec::with_capacity(count);
+    let mut size = 0;
+    while batch.len() < count
+        && size < BATCH_SIZE
+        && let Some(number) = numbers.next()
+    {
+        size += index.entry(number).map_or(0, |entry| entry.size as usize);
+        batch.push(number);
+    }
+    (batch, size)
 }

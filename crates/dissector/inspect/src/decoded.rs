@@ -435,10 +435,7 @@ impl<'p> DecodedMessage<'p> {
 
     /// The bytes of a text, a byte array, or a key or value whose fields are its children.
     pub fn content(&self, node: u32) -> Option<&[u8]> {
-        match self.value(node) {
-            Some(Value::String(content) | Value::Bytes(content)) => content,
-            _ => self.tree.schema_value(&self.frame, node as usize).map(|value| value.bytes),
-        }
+        self.describer().content(node as usize)
     }
 
     /// The error codes in a node that report a failure.
@@ -502,10 +499,8 @@ impl<'p> DecodedMessage<'p> {
 
     /// The name of an array element.
     pub fn element_name(&self, node: u32) -> Option<String> {
-        let Member::Element(_, position) = self.kind(node)?.member()? else { return None };
-        let parent = self.parent(node)?;
-        let is_array = matches!(self.kind(parent), Some(NodeKind::Scope(Scope::Array(..))));
-        is_array.then(|| format!("{}[{position}]", self.name(parent)))
+        let mut name = String::new();
+        self.describer().write_name_in_array(&mut name, node as usize).then_some(name)
     }
 
     /// The part of the message that a node belongs to, which determines its color.

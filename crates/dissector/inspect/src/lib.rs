@@ -1,6 +1,6 @@
 //! Single messages with their trees and bytes: from a capture, pasted, or changed by the user.
 //!
-//! The terminal UI draws them, and the commands print, compare or copy them.
+//! The terminal UI draws and searches them, and the commands print, compare or copy them.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
@@ -16,3 +16,4 @@ pub mod notation;
 pub mod pasted;
 pub mod privacy;
 pub mod reader;
+pub mod search;

@@ -11,8 +11,6 @@ use kafkascope_traffic::conversation::{Chunk, Envelope, Item, Message, SharedBuf
 /// Bytes after which a batch is full. The buffers of batches and their results are reused, and in time they all grow to the
 /// largest size that one has needed.
 const FULL: usize = 192 << 10;
-/// Bytes for which a batch counts as one more.
-const HEAVY: usize = 2 << 20;
 /// Messages and other items after which a batch is full.
 const MAX_ITEMS: usize = 256;
 
@@ -95,12 +93,12 @@ impl<'p> Batch<'p> {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.bytes.len() + self.shared >= FULL || self.items.len() >= MAX_ITEMS
+        self.size() >= FULL || self.items.len() >= MAX_ITEMS
     }
 
-    /// For how many batches it counts.
-    pub(super) fn weight(&self) -> usize {
-        1 + (self.bytes.len() + self.shared) / HEAVY
+    /// The memory of its frames.
+    pub(super) fn size(&self) -> usize {
+        self.bytes.len() + self.shared
     }
 
     pub(super) fn items(&self) -> &[Item<Stored<'p>>] {

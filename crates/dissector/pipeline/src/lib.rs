@@ -10,6 +10,7 @@
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
 mod batch;
+mod budget;
 mod collector;
 mod countdown;
 mod coverage;
@@ -26,6 +27,7 @@ use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+pub use budget::Budget;
 pub use countdown::{Count, Countdown};
 pub use coverage::Limit;
 pub use feed::{Feed, run_fed};
@@ -60,6 +62,11 @@ pub trait Report<'p> {
     /// See [`Renderer::SEARCHES_REPAIRS`]. A report overrides this if it depends on its options.
     fn searches_repairs(&self) -> bool {
         Self::Renderer::SEARCHES_REPAIRS
+    }
+
+    /// How much it may render at the same time. A report overrides this if it depends on its options.
+    fn budget(&self) -> Budget {
+        if Self::Renderer::BUILDS_TREES { Budget::TREES } else { Budget::USUAL }
     }
 
     /// Creates the renderer of one thread.
@@ -160,8 +167,8 @@ pub trait Renderer<'p>: Send {
     /// Whether it searches malformed messages for repairs, as summaries and models do. These searches have a budget.
     const SEARCHES_REPAIRS: bool = false;
 
-    /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
-    const MAX_PARALLEL_SIZE: usize = 16 << 20;
+    /// Whether it holds a message's whole tree, which is many times as large. It then gets a smaller [`Budget`].
+    const BUILDS_TREES: bool = false;
 
     /// Appends a message to `part`, and returns its faults for the closing summary: `FaultSummary::default()` if the
     /// message wasn't decoded.

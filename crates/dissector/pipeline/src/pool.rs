@@ -6,8 +6,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
+use crate::Budget;
+
 /// Batches in flight for each job.
 const BATCHES_PER_JOB: usize = 4;
+/// Bytes for which a batch counts as one more.
+const HEAVY: usize = 2 << 20;
 /// Size of the large results, for each job, that may be ready before it is their turn.
 const RESULTS_PER_JOB: usize = 4 << 20;
 /// More workers would only take memory: one thread finds their messages.
@@ -65,6 +69,8 @@ struct Slot<B, P> {
     reserved: usize,
     /// For how many batches it counts.
     weight: usize,
+    /// Only this many workers, the first ones, may take it. Each worker keeps buffers as large as it has needed.
+    workers: usize,
     is_done: bool,
 }
 
@@ -106,7 +112,7 @@ impl<B: Default, P: Default> Pool<B, P> {
                 let backlog = if number == self.jobs && self.feeder == Feeder::Busy { self.limit() / 2 } else { 1 };
                 let work = move || {
                     let _close = CloseGuard(self);
-                    while let Some((turn, mut batch)) = self.take(backlog) {
+                    while let Some((turn, mut batch)) = self.take(number, backlog) {
                         let result = work(turn, &mut batch);
                         self.finish(turn, result, batch);
                     }
@@ -123,13 +129,16 @@ impl<B: Default, P: Default> Pool<B, P> {
 
     /// Adds a batch and returns an empty one. The pool must not be [full](Pool::is_full).
     pub fn push(&self, batch: B) -> B {
-        self.push_weighted(batch, 1)
+        self.push_sized(batch, 0, Budget::USUAL)
     }
 
-    /// Like [`Pool::push`], for a batch that is as large as several.
-    pub fn push_weighted(&self, batch: B, weight: usize) -> B {
+    /// Like [`Pool::push`], for a batch with `size` bytes of messages. The larger it is, the fewer workers may take it.
+    pub fn push_sized(&self, batch: B, size: usize, budget: Budget) -> B {
+        let weight = 1 + size / HEAVY;
+        let workers = budget.workers(size).min(self.jobs);
+        let slot = Slot { batch: Some(batch), parts: Vec::new(), reserved: 0, weight, workers, is_done: false };
         let mut state = self.lock();
-        state.slots.push_back(Slot { batch: Some(batch), parts: Vec::new(), reserved: 0, weight, is_done: false });
+        state.slots.push_back(slot);
         let next = state.spare.pop().unwrap_or_default();
         drop(state);
         self.work.notify_all();
@@ -143,7 +152,9 @@ impl<B: Default, P: Default> Pool<B, P> {
 
     pub fn is_full(&self) -> bool {
         let slots = &self.lock().slots;
-        slots.len() > self.jobs && slots.iter().map(|slot| slot.weight).sum::<usize>() >= self.limit()
+        // More batches than the workers of the largest one can take would only wait in memory.
+        let workers = slots.iter().map(|slot| slot.workers).min().unwrap_or(self.jobs);
+        slots.len() > workers && slots.iter().map(|slot| slot.weight).sum::<usize>() >= workers * BATCHES_PER_JOB
     }
 
     pub fn is_empty(&self) -> bool {
@@ -188,16 +199,21 @@ impl<B: Default, P: Default> Pool<B, P> {
     }
 
     /// Waits until at least `backlog` batches have no worker, or any while the feeder waits. Returns the first of them
-    /// with its turn, or None when the pool is closed.
-    fn take(&self, backlog: usize) -> Option<(Turn, B)> {
+    /// with its turn, unless it is too large for the worker with this number. Returns None when the pool is closed.
+    fn take(&self, worker: usize, backlog: usize) -> Option<(Turn, B)> {
         let mut state = self.lock();
         loop {
             let (first, backlog) = (state.first, if state.is_waiting { 1 } else { backlog });
             let mut waiting = state.slots.iter_mut().enumerate().filter(|(_, slot)| slot.batch.is_some());
             if let Some((at, slot)) = waiting.next()
+                && worker <= slot.workers
                 && waiting.map(|(_, slot)| slot.weight).sum::<usize>() + slot.weight >= backlog
                 && let Some(batch) = slot.batch.take()
             {
+                if slot.workers < self.jobs {
+                    // The other workers may take the batches after it.
+                    self.work.notify_all();
+                }
                 return Some((Turn(first + at as u64), batch));
             }
             if state.is_closed {
@@ -332,11 +348,27 @@ mod tests {
 
     #[test]
     fn heavy_batches_fill_the_pool_once_all_workers_have_one() {
-        for (weight, expected) in [(1, 8), (2, 4), (100, 3)] {
-            let pool = pool();
-            let pushed = (0..100).take_while(|_| !pool.is_full()).map(|batch| pool.push_weighted(batch, weight));
-            assert_eq!(pushed.count(), expected);
+        for (jobs, size, expected) in [(2, 1, 8), (2, HEAVY, 4), (2, 100 * HEAVY, 3), (16, 1, 64), (16, 100 * HEAVY, 3)]
+        {
+            let pool = Pool::<u32, u32>::new(NonZeroUsize::new(jobs).unwrap(), Feeder::Idle);
+            let push = |batch| pool.push_sized(batch, size, Budget::USUAL);
+            assert_eq!((0..100).take_while(|_| !pool.is_full()).map(push).count(), expected);
         }
+    }
+
+    #[test]
+    fn only_the_first_workers_take_large_batches() {
+        let pool = Pool::<u32, u32>::new(NonZeroUsize::new(16).unwrap(), Feeder::Idle);
+        let is_large = |batch: u32| batch.is_multiple_of(3);
+        let worker = |number: u32| move |_, _: &mut u32| number;
+        let takers = pool.run((1..=16).map(worker).collect(), || {
+            for batch in 0..300 {
+                pool.push_sized(batch, if is_large(batch) { 5 << 20 } else { 1 }, Budget::TREES);
+            }
+            (0..300).flat_map(|_| pool.pop(true)).collect::<Vec<_>>()
+        });
+        assert_eq!(takers.len(), 300);
+        assert!((0..).zip(takers).all(|(batch, taker)| !is_large(batch) || taker <= 2));
     }
 
     #[test]

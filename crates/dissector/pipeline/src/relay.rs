@@ -8,7 +8,7 @@ use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
-use super::{Input, Renderer, Report, Summary, Unit, run};
+use super::{Budget, Input, Renderer, Report, Summary, Unit, run};
 
 /// Deliveries that may wait for the merging thread.
 const BACKLOG: usize = 4;
@@ -84,6 +84,10 @@ impl<'p, R: Report<'p>> Report<'p> for Relay<'_, '_, 'p, R> {
 
     fn unit(&self) -> Unit {
         lock(self.report).unit()
+    }
+
+    fn budget(&self) -> Budget {
+        lock(self.report).budget()
     }
 
     fn renderer(&self) -> R::Renderer {

@@ -13,7 +13,7 @@ use kafkascope_traffic::conversation::{Event, Item, Message};
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use super::batch::Batch;
-use super::{LARGE, Part, Renderer, Report, Rows, Summary, Unit};
+use super::{Budget, LARGE, Part, Renderer, Report, Rows, Summary, Unit};
 use crate::pool::{Feeder, Pool, Turn};
 
 /// A report with its renderers. This hides its type, so that the earlier stages are only compiled once.
@@ -44,7 +44,7 @@ pub(super) struct Demands {
     pub(super) unit: Unit,
     pub(super) bits: RowBits,
     pub(super) has_workers: bool,
-    /// See [`Renderer::MAX_PARALLEL_SIZE`].
+    /// See [`Budget::max_parallel_size`].
     pub(super) max_parallel_size: usize,
     pub(super) needs_transports: bool,
     pub(super) searches_repairs: bool,
@@ -75,6 +75,7 @@ pub(super) fn run<'p, R: Report<'p>>(
         workers.push(move |turn, batch: &mut Batch<'p>| worker.batch(pool, turn, batch));
     }
     let mut rendering = Rendering {
+        budget: report.budget(),
         report,
         error: None,
         is_incomplete: false,
@@ -200,6 +201,7 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
 
 struct Rendering<'q, 'p, R: Report<'p>> {
     report: &'q mut R,
+    budget: Budget,
     /// The first failed write; nothing is written after it.
     error: Option<io::Error>,
     /// Only a part of the last message was merged.
@@ -250,7 +252,7 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
             unit: self.worker.unit,
             bits: self.worker.bits,
             has_workers: self.pool.workers() > 0,
-            max_parallel_size: R::Renderer::MAX_PARALLEL_SIZE,
+            max_parallel_size: self.budget.max_parallel_size,
             needs_transports: self.report.needs_transports(),
             searches_repairs: self.report.searches_repairs(),
             period: self.report.period(),
@@ -265,8 +267,8 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
         while self.pool.is_full() && !self.pool.has_failed() {
             self.merge(true);
         }
-        let weight = batch.weight();
-        *batch = self.pool.push_weighted(std::mem::take(batch), weight);
+        let size = batch.size();
+        *batch = self.pool.push_sized(std::mem::take(batch), size, self.budget);
         self.merge(false);
     }
 

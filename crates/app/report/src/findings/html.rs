@@ -352,6 +352,8 @@ impl<'s, 'p> Report<'p> for CitedReport<'s, 'p> {
 impl<'p> Renderer<'p> for CitedRenderer<'_, 'p> {
     type Part = Cited;
 
+    const BUILDS_TREES: bool = true;
+
     fn message(&mut self, message: &Message<'_, 'p>, part: &mut Cited, _: &mut dyn FnMut(&mut Cited)) -> FaultSummary {
         let notes = self.summarizer.summarize(message).notes;
         let ((), faults) = with_formatter(message, self.options, |formatter| {

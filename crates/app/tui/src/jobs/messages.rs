@@ -137,7 +137,7 @@ pub(crate) fn pipeline_input<'a, 'p>(
         jobs,
         batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
         read: Box::new(move |process| {
-            let mut buffer = MessageBuffer::default();
+            let mut buffer = MessageBuffer::sequential();
             for number in numbers {
                 let outcome = index.message(number, &mut buffer).map(|message| process(&message));
                 let is_more_wanted = *outcome.as_ref().unwrap_or(&true);

@@ -1,16 +1,13 @@
 //! Searching all messages in the background, on all cores.
 
-use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::AtomicBool;
 
-use kafkascope_index::scan::scan;
 use kafkascope_index::{MessageBuffer, MessageIndex, Step};
 use kafkascope_inspect::decoded::DecodedMessage;
-use kafkascope_pipeline::{Part, Renderer, Report};
-use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
-use kafkascope_query::row::{Row, RowBuilder};
-use kafkascope_traffic::conversation::Message;
+use kafkascope_inspect::search::{Nearest, Search};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::row::RowBuilder;
 
 use super::messages::MessageList;
 use super::worker::JobContext;
@@ -102,21 +99,16 @@ pub(crate) fn search<'p>(
             return;
         }
     }
-    let nearest = AtomicU64::new(u64::MAX);
-    let searcher = Searcher { index, decoding, pattern, start, forward, nearest: Some(&nearest), cancelled };
-    let mut report = SearchReport { searcher, matches: Matches::default() };
     let (count, first) = (messages.len(), messages.row_of(start));
     let row = |step: u64| if forward { (first + step) % count } else { (first + count - step) % count };
-    let numbers = (1..=count).map_while(|step| messages.number(row(step)));
-    let unreadable = scan(index, numbers, cancelled, &mut report, |progress| {
-        context.report_progress(|| SearchReply::Progress(progress.done));
-    })
-    .unreadable;
-    context.reply(match report.matches.found {
-        Some((message, found)) => {
+    let mut numbers = (1..=count).map_while(|step| messages.number(row(step)));
+    let on_progress = |done| context.report_progress(|| SearchReply::Progress(done));
+    let search = Search { index, decoding, pattern, cancelled };
+    context.reply(match search.nearest(&mut numbers, start, forward, &on_progress) {
+        Nearest::Found { message, found } => {
             SearchReply::Found { message, found, wrapped: if forward { message <= start } else { message >= start } }
         }
-        None => SearchReply::NotFound { unreadable, partial: report.matches.partial },
+        Nearest::NotFound { unreadable, partial } => SearchReply::NotFound { unreadable, partial },
     });
 }
 
@@ -127,145 +119,8 @@ pub(crate) fn count<'p>(
     CountJob { pattern, messages }: &CountJob,
     context: &JobContext<'_, CountReply>,
 ) {
-    let cancelled = &context.cancelled;
-    let searcher = Searcher { index, decoding, pattern, start: 0, forward: true, nearest: None, cancelled };
-    let mut report = CountReport { searcher, context, all: Vec::new() };
-    let numbers = (0..messages.len()).map_while(|row| messages.number(row));
-    scan(index, numbers, cancelled, &mut report, |_| {});
-    context.reply(CountReply { count: report.all.len() as u64, all: Some(report.all) });
-}
-
-struct CountReport<'a, 'p> {
-    searcher: Searcher<'a, 'p>,
-    context: &'a JobContext<'a, CountReply>,
-    all: Vec<u64>,
-}
-
-impl<'a, 'p> Report<'p> for CountReport<'a, 'p> {
-    type Renderer = SearchRenderer<'a, 'p>;
-
-    fn renderer(&self) -> Self::Renderer {
-        self.searcher.renderer()
-    }
-
-    fn merge(&mut self, part: &mut Matches) -> io::Result<()> {
-        self.all.append(&mut part.all);
-        self.context.report_progress(|| CountReply { count: self.all.len() as u64, all: None });
-        Ok(())
-    }
-}
-
-/// Searches messages on any thread.
-#[derive(Clone, Copy)]
-struct Searcher<'a, 'p> {
-    index: &'a MessageIndex<'p>,
-    decoding: DecodeOptions<'p>,
-    pattern: &'a Pattern,
-    start: u64,
-    forward: bool,
-    /// Distance from the start to the nearest match so far. Messages after it needn't be searched. `None` to find all.
-    nearest: Option<&'a AtomicU64>,
-    cancelled: &'a Arc<AtomicBool>,
-}
-
-struct SearchReport<'a, 'p> {
-    searcher: Searcher<'a, 'p>,
-    matches: Matches,
-}
-
-#[derive(Default)]
-struct Matches {
-    /// The first match, and the number of its message.
-    found: Option<(u64, Match)>,
-    /// All messages with matches, if they are counted.
-    all: Vec<u64>,
-    partial: u64,
-}
-
-impl Part for Matches {
-    fn size(&self) -> usize {
-        0
-    }
-}
-
-impl<'a, 'p> Searcher<'a, 'p> {
-    fn renderer(self) -> SearchRenderer<'a, 'p> {
-        SearchRenderer { searcher: self, rows: RowBuilder::new(self.index.catalog()), row: Row::default() }
-    }
-}
-
-struct SearchRenderer<'a, 'p> {
-    searcher: Searcher<'a, 'p>,
-    rows: RowBuilder<'p>,
-    row: Row,
-}
-
-impl<'p> SearchRenderer<'_, 'p> {
-    /// Whether the message matches as it is listed.
-    fn is_in_row(&mut self, message: &Message<'_, 'p>) -> bool {
-        self.rows.fill(&mut self.row, message);
-        self.searcher.pattern.matches_row(&self.row)
-    }
-
-    /// The first match, in the direction of the search.
-    fn find(&self, message: &Message<'_, 'p>, partial: &mut u64) -> Option<Match> {
-        let Searcher { index, decoding, pattern, forward, cancelled, .. } = self.searcher;
-        let decoded = DecodedMessage::new(message, decoding, index, cancelled);
-        let found = pattern.find(&decoded, None, forward, cancelled);
-        *partial += u64::from(decoded.is_partial());
-        found
-    }
-}
-
-impl<'a, 'p> Report<'p> for SearchReport<'a, 'p> {
-    type Renderer = SearchRenderer<'a, 'p>;
-
-    fn renderer(&self) -> Self::Renderer {
-        self.searcher.renderer()
-    }
-
-    fn merge(&mut self, part: &mut Matches) -> io::Result<()> {
-        self.matches.found = self.matches.found.or(part.found.take());
-        self.matches.partial += std::mem::take(&mut part.partial);
-        Ok(())
-    }
-
-    fn is_done(&self) -> bool {
-        self.matches.found.is_some()
-    }
-}
-
-impl<'p> Renderer<'p> for SearchRenderer<'_, 'p> {
-    type Part = Matches;
-
-    const SEARCHES_REPAIRS: bool = true;
-
-    fn message(
-        &mut self,
-        message: &Message<'_, 'p>,
-        part: &mut Matches,
-        _: &mut dyn FnMut(&mut Matches),
-    ) -> FaultSummary {
-        let Searcher { pattern, start, forward, nearest, cancelled, .. } = self.searcher;
-        if cancelled.load(Ordering::Relaxed) || !pattern.may_match(message) {
-            return FaultSummary::default();
-        }
-        let Some(nearest) = nearest else {
-            if self.is_in_row(message) || self.find(message, &mut part.partial).is_some() {
-                part.all.push(message.index);
-            }
-            return FaultSummary::default();
-        };
-        // The start message comes last, and its distance wraps around to the maximum.
-        let distance =
-            if forward { message.index.wrapping_sub(start + 1) } else { (start - 1).wrapping_sub(message.index) };
-        if distance <= nearest.load(Ordering::Relaxed)
-            && let Some(found) =
-                self.find(message, &mut part.partial).or_else(|| self.is_in_row(message).then_some(Match::ROOT))
-        {
-            nearest.fetch_min(distance, Ordering::Relaxed);
-            part.found = part.found.or(Some((message.index, found)));
-        }
-        FaultSummary::default()
-    }
+    let mut numbers = (0..messages.len()).map_while(|row| messages.number(row));
+    let on_count = |count| context.report_progress(|| CountReply { count, all: None });
+    let all = Search { index, decoding, pattern, cancelled: &context.cancelled }.all(&mut numbers, &on_count);
+    context.reply(CountReply { count: all.len() as u64, all: Some(all) });
 }

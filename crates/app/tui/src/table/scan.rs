@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -11,6 +12,7 @@ use kafkascope_document::CellRef;
 use kafkascope_formats::escape::spreadsheet_cell;
 use kafkascope_formats::rows::csv;
 use kafkascope_index::MessageIndex;
+use kafkascope_pipeline::fill_in_order;
 use kafkascope_protocol::dissect::DecodeOptions;
 
 use super::sheet::{Column, Row, Rows};
@@ -70,8 +72,19 @@ pub(super) enum Key {
     Missing,
 }
 
-/// Rows that are read at once.
-const CHUNK: u64 = 4096;
+/// A stored row that was read.
+struct RankedRow {
+    rank: u64,
+    row: Row,
+    /// Its source has found the pattern in it.
+    has_pattern: bool,
+}
+
+/// Rows that a thread reads at once. The first chunks are smaller, so that a near match is found without reading far.
+const CHUNK: usize = 4096;
+const FIRST_CHUNK: usize = 64;
+/// One thread looks at all rows, so more readers would only take memory.
+const MAX_READERS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(3);
 /// Limits the memory of a sort to a few hundred megabytes.
 const MAX_SORTED: u64 = 2_000_000;
 /// Bytes of a text that decide its order.
@@ -140,32 +153,49 @@ impl Snapshot {
         (reader, pattern): (Reader<'_, '_>, Option<&Pattern>),
         mut is_wanted: impl FnMut(u64, &Row) -> bool,
     ) -> Option<u64> {
-        let position =
-            |rank: u64| self.order.as_ref().and_then(|order| order.get(rank as usize)).map_or(rank, |it| *it);
         if let Some(rows) = self.rows.made() {
-            let row = |rank: u64| rows.get(position(rank) as usize).filter(|row| !row.is_placeholder());
+            let row = |rank: u64| rows.get(self.position(rank) as usize).filter(|row| !row.is_placeholder());
             return ranks.find(|rank| row(*rank).is_some_and(|row| is_wanted(*rank, row)));
         }
+        let mut taken = 0;
+        let chunks = std::iter::from_fn(|| {
+            let chunk: Vec<u64> = ranks.by_ref().take(usize::clamp(taken, FIRST_CHUNK, CHUNK)).collect();
+            taken += chunk.len();
+            Some(chunk).filter(|chunk| !chunk.is_empty())
+        });
+        let Reader { index, decoding, go_on } = reader;
+        let read = |chunk: &Vec<u64>, rows: &mut Vec<RankedRow>| {
+            *rows = self.read_ranks(chunk, pattern, Reader { index, decoding, go_on: &|_| true });
+        };
         let mut done = 0;
-        while (reader.go_on)(done) {
-            // A near match is found without reading far.
-            let chunk: Vec<u64> = ranks.by_ref().take(done.clamp(64, CHUNK) as usize).collect();
-            done += Some(chunk.len() as u64).filter(|count| *count > 0)?;
-            let positions: Vec<u64> = chunk.iter().copied().map(position).collect();
-            let inside: HashSet<u64> = match (&self.rows, pattern) {
-                (Rows::Stored(source, _), Some(pattern)) => {
-                    source.search(&positions, pattern, reader.index, reader.decoding).into_iter().collect()
-                }
-                _ => HashSet::default(),
-            };
-            let mut rows = chunk.into_iter().zip(self.read(&positions, reader));
-            if let Some((rank, _)) =
-                rows.find(|(rank, (position, row))| inside.contains(position) || is_wanted(*rank, row))
-            {
-                return Some(rank);
+        // An error ends the reading, with the wanted rank or without one.
+        let end = fill_in_order(index.jobs().min(MAX_READERS), chunks, read, |rows| {
+            if !go_on(done) {
+                return Err(None);
             }
-        }
-        None
+            done += rows.len() as u64;
+            let wanted = rows.iter().find(|read| read.has_pattern || is_wanted(read.rank, &read.row));
+            wanted.map_or(Ok(()), |wanted| Err(Some(wanted.rank)))
+        });
+        end.err().flatten()
+    }
+
+    fn position(&self, rank: u64) -> u64 {
+        self.order.as_ref().and_then(|order| order.get(rank as usize)).copied().unwrap_or(rank)
+    }
+
+    fn read_ranks(&self, ranks: &[u64], pattern: Option<&Pattern>, reader: Reader<'_, '_>) -> Vec<RankedRow> {
+        let positions: Vec<u64> = ranks.iter().map(|rank| self.position(*rank)).collect();
+        // Threads that share a regular expression take a lock for each use.
+        let with_pattern: HashSet<u64> = match (&self.rows, pattern.cloned()) {
+            (Rows::Stored(source, _), Some(pattern)) => {
+                source.search(&positions, &pattern, reader.index, reader.decoding).into_iter().collect()
+            }
+            _ => HashSet::default(),
+        };
+        let rows = ranks.iter().copied().zip(self.read(&positions, reader));
+        rows.map(|(rank, (position, row))| RankedRow { rank, row, has_pattern: with_pattern.contains(&position) })
+            .collect()
     }
 
     /// The outcome is meaningless if the reader has stopped.

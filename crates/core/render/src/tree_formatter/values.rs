@@ -121,9 +121,8 @@ impl<'p> TreeFormatter<'_, 'p> {
             ("Crc", _) if let Some(batch) = self.batch_bytes(index).and_then(BatchInfo::read) => {
                 out.push_str(if batch.crc_valid { "valid" } else { "wrong" });
             }
-            // Records have attributes too, which are unused.
-            ("Attributes", ty)
-                if (ty == Type::Int16 || field.path.starts_with("MessageSet."))
+            ("Attributes", _)
+                if has_batch_flags(field)
                     && let Some(batch) = self.batch_of(index) =>
             {
                 batch.write_flags(out);
@@ -142,6 +141,21 @@ impl<'p> TreeFormatter<'_, 'p> {
         let batch = self.tree.ancestors(index).find(|node| matches!(node.kind, NodeKind::Scope(Scope::Batch(..))))?;
         Some(self.tree.bytes(self.frame, batch.span))
     }
+}
+
+/// Whether [`TreeFormatter::write_batch_meaning`] reads more than a field's own bytes.
+#[inline]
+pub(super) fn depends_on_batch(field: &Field) -> bool {
+    match &*field.name {
+        "OffsetDelta" | "TimestampDelta" | "Crc" => true,
+        "Attributes" => has_batch_flags(field),
+        _ => false,
+    }
+}
+
+/// Whether attributes are those of a batch or legacy message. Records have attributes too, which are unused.
+fn has_batch_flags(attributes: &Field) -> bool {
+    attributes.ty == Type::Int16 || attributes.path.starts_with("MessageSet.")
 }
 
 /// Appends a space, and in parentheses what a function writes, unless that is nothing.

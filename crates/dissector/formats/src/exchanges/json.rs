@@ -1,6 +1,7 @@
 //! An exchange as a line of JSON, with an object for each of its messages.
 
 use std::io::{self, Write};
+use std::num::NonZeroUsize;
 
 use kafkascope_pipeline::LARGE;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
@@ -28,8 +29,9 @@ pub(super) struct ObjectWriter<'p> {
 }
 
 impl<'p> ObjectWriter<'p> {
-    pub(super) fn new(shape: Shape, decoding: DecodeOptions<'p>) -> Self {
-        Self { shape, messages: NdjsonWriter::new(decoding), trees: TreeJsonWriter::new(decoding), line: Vec::new() }
+    pub(super) fn new(shape: Shape, decoding: DecodeOptions<'p>, jobs: NonZeroUsize) -> Self {
+        let trees = TreeJsonWriter::new(decoding).with_jobs(jobs);
+        Self { shape, messages: NdjsonWriter::new(decoding), trees, line: Vec::new() }
     }
 
     pub(super) fn object(&mut self, message: &Message<'_, 'p>, history: Option<&History>) -> (Box<[u8]>, FaultSummary) {

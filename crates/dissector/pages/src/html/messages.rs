@@ -204,6 +204,7 @@ impl<'p> Renderer<'p> for SectionRenderer<'_, 'p> {
     type Part = Sections;
 
     const SEARCHES_REPAIRS: bool = true;
+    const BUILDS_TREES: bool = true;
 
     fn message(
         &mut self,

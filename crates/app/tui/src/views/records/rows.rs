@@ -140,7 +140,7 @@ impl Source for RecordRows {
             positions.iter().filter_map(|row| runs.record(*row, self.has_replication)).collect()
         };
         let (start, mut buffer, mut rows) =
-            (index.status().first.unwrap_or_default(), MessageBuffer::default(), Vec::new());
+            (index.status().first.unwrap_or_default(), MessageBuffer::sequential(), Vec::new());
         for runs in wanted.chunk_by(|run, next| run.message == next.message) {
             let Some(Run { message: number, history, .. }) = runs.first() else { continue };
             let mut found: HashMap<_, _> =

@@ -4,16 +4,17 @@ use std::cmp;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use kafkascope_base::text::one_line;
-use kafkascope_inspect::decoded::DecodedMessage;
 use kafkascope_protocol::dissect::{NodeKind, Part, Span, Value};
 use kafkascope_query::row::{Cell, Row};
-use kafkascope_render::tree_formatter::TreeFormatter;
+use kafkascope_render::tree_formatter::{NodeLine, TreeFormatter};
 use kafkascope_traffic::conversation::Message;
 use regex::bytes::{Regex, RegexBuilder};
 
+use crate::decoded::DecodedMessage;
+
 /// Something to find in a message.
 #[derive(Debug, Clone)]
-pub(crate) enum Pattern {
+pub enum Pattern {
     /// Text in names, values and comments.
     Text(Regex),
     /// Bytes in the frame or in decompressed data.
@@ -35,23 +36,23 @@ impl PartialEq for Pattern {
 
 /// A place in a message. Matches are found in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Spot {
-    pub(crate) node: u32,
+pub struct Spot {
+    pub node: u32,
     /// An offset in the buffer of the node.
-    pub(crate) offset: u32,
+    pub offset: u32,
 }
 
 /// What a search has found in a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Match {
-    pub(crate) node: u32,
+pub struct Match {
+    pub node: u32,
     /// The matching bytes, which start in that node. `None` if its name or its value matches.
-    pub(crate) bytes: Option<Span>,
+    pub bytes: Option<Span>,
 }
 
 impl Match {
     /// A match of the message as a whole.
-    pub(crate) const ROOT: Self = Self { node: 0, bytes: None };
+    pub const ROOT: Self = Self { node: 0, bytes: None };
 
     /// Whether it is after a place or before it. A match of a whole node is at each place in that node.
     fn order(self, spot: Spot) -> cmp::Ordering {
@@ -65,7 +66,7 @@ impl Pattern {
     ///
     /// # Errors
     /// Why the pattern is invalid, as a sentence.
-    pub(crate) fn parse(text: &str, in_bytes: bool) -> Result<Self, String> {
+    pub fn parse(text: &str, in_bytes: bool) -> Result<Self, String> {
         if let Some(digits) = text.strip_prefix("0x") {
             return parse_bytes(digits).map(Self::Bytes).ok_or_else(|| format!("{text} isn't a sequence of hex bytes"));
         }
@@ -88,7 +89,7 @@ impl Pattern {
     }
 
     /// What it matches as text.
-    pub(crate) fn regex(&self) -> Option<&Regex> {
+    pub fn regex(&self) -> Option<&Regex> {
         match self {
             Self::Text(regex) | Self::TextOrBytes(regex, _) => Some(regex),
             Self::Bytes(_) | Self::Correlation(_) => None,
@@ -96,7 +97,7 @@ impl Pattern {
     }
 
     /// What it matches as bytes.
-    pub(crate) fn bytes(&self) -> Option<&[u8]> {
+    pub fn bytes(&self) -> Option<&[u8]> {
         match self {
             Self::Bytes(bytes) | Self::TextOrBytes(_, bytes) => Some(bytes),
             Self::Text(_) | Self::Correlation(_) => None,
@@ -104,18 +105,18 @@ impl Pattern {
     }
 
     /// Whether a message can contain the pattern, as far as that is known without decoding it.
-    pub(crate) fn may_match(&self, message: &Message<'_, '_>) -> bool {
+    pub fn may_match(&self, message: &Message<'_, '_>) -> bool {
         if let Self::Correlation(id) = self { message.correlation() == Some(*id) } else { true }
     }
 
     /// Whether a text or some bytes contain it.
-    pub(crate) fn is_in(&self, bytes: &[u8]) -> bool {
+    pub fn is_in(&self, bytes: &[u8]) -> bool {
         self.regex().is_some_and(|regex| regex.is_match(bytes))
             || self.bytes().is_some_and(|wanted| memchr::memmem::find(bytes, wanted).is_some())
     }
 
     /// Whether the row of a message in the list matches.
-    pub(crate) fn matches_row(&self, row: &Row) -> bool {
+    pub fn matches_row(&self, row: &Row) -> bool {
         const CELLS: [Cell; 7] =
             [Cell::Client, Cell::ClientId, Cell::Broker, Cell::Api, Cell::Errors, Cell::Summary, Cell::Notes];
         let Some(regex) = self.regex() else { return false };
@@ -124,7 +125,7 @@ impl Pattern {
 
     /// Finds the next match after `from`, or the previous one before it. Without `from`, the search starts at the first
     /// or last node. The result is meaningless if `cancelled` is set meanwhile.
-    pub(crate) fn find(
+    pub fn find(
         &self,
         message: &DecodedMessage<'_>,
         from: Option<Spot>,
@@ -145,8 +146,9 @@ impl Pattern {
     }
 
     /// The matches that start in the bytes of a node, in order. Without any, its name or its value as shown may match.
-    pub(crate) fn matches_in<'a>(&'a self, message: &'a DecodedMessage<'_>, node: u32) -> impl Iterator<Item = Match> {
-        let mut as_text = self.regex().into_iter().flat_map(move |regex| text_in(regex, message, node)).peekable();
+    pub fn matches_in<'a>(&'a self, message: &'a DecodedMessage<'_>, node: u32) -> impl Iterator<Item = Match> {
+        let in_text = move |regex| text_in(regex, &message.describer(), node as usize);
+        let mut as_text = self.regex().into_iter().flat_map(in_text).peekable();
         let mut as_bytes = self.bytes().into_iter().flat_map(move |bytes| bytes_in(bytes, message, node)).peekable();
         let is_whole = as_text.peek().is_none() && as_bytes.peek().is_none() && self.matches_line(message, node);
         let in_order = std::iter::from_fn(move || {
@@ -164,36 +166,62 @@ impl Pattern {
             return message.value(node) == Some(Value::Int((*id).into())) && message.name(node) == "correlation_id";
         }
         let Some(regex) = self.regex() else { return false };
-        let line = TreeFormatter { is_brief: true, ..message.describer() }.line(node as usize);
-        let is_match = |text: &str| regex.is_match(text.as_bytes());
-        // The line of a value with a schema repeats its fields, in which the match has its own bytes.
-        let is_in_field = || {
-            let descendants = message.tree.nodes().get(node as usize).map_or(0, |node| node.descendants);
-            message.content(node).is_some()
-                && (node + 1..=node + descendants).any(|field| text_in(regex, message, field).next().is_some())
-        };
-        is_match(&line.name)
-            || is_match(&line.value) && !is_in_field()
-            || message.element_name(node).is_some_and(|name| is_match(&name))
-            || node == 0 && message.comments.iter().any(|comment| is_match(&one_line(comment)))
+        is_in_line(regex, &message.describer(), node as usize, &mut NodeLine::default())
+            || node == 0 && is_in_comments(regex, &message.comments)
     }
 }
 
-/// Where the bytes of a leaf match as text. Numbers are matched as they are shown, and compressed data once it is
-/// decompressed.
-fn text_in<'a>(regex: &'a Regex, message: &'a DecodedMessage<'_>, node: u32) -> impl Iterator<Item = Span> {
-    let content = match message.kind(node) {
-        Some(NodeKind::Value(_)) if !message.is_secret(node) => message.content(node),
-        Some(NodeKind::Part(Part::UnknownTag(..) | Part::Undecoded(_) | Part::Trailing(_) | Part::Partial(_))) => {
-            Some(message.bytes(node))
-        }
-        _ => None,
+/// Whether a node has any match as text. `line` only lends its memory.
+pub(super) fn is_in_node(regex: &Regex, formatter: &TreeFormatter<'_, '_>, node: usize, line: &mut NodeLine) -> bool {
+    text_in(regex, formatter, node).next().is_some() || is_in_line(regex, formatter, node, line)
+}
+
+pub(super) fn is_in_comments(regex: &Regex, comments: &[String]) -> bool {
+    comments.iter().any(|comment| regex.is_match(one_line(comment).as_bytes()))
+}
+
+/// Whether the name or the value of a node matches as it is shown.
+fn is_in_line(regex: &Regex, formatter: &TreeFormatter<'_, '_>, node: usize, line: &mut NodeLine) -> bool {
+    TreeFormatter { is_brief: true, ..*formatter }.fill_line(line, node);
+    let is_match = |text: &str| regex.is_match(text.as_bytes());
+    // The line of a value with a schema repeats its fields, in which the match has its own bytes.
+    let is_in_field = || {
+        let mut fields = node + 1..node + formatter.tree.subtree(node).len();
+        formatter.content(node).is_some() && fields.any(|field| text_in(regex, formatter, field).next().is_some())
     };
-    content.zip(message.span(node)).into_iter().flat_map(|(content, span)| {
-        let start = span.end() - content.len() as u32;
-        let found = regex.find_iter(content).filter(|found| !found.is_empty());
+    if is_match(&line.name) || is_match(&line.value) && !is_in_field() {
+        return true;
+    }
+    line.name.clear();
+    formatter.write_name_in_array(&mut line.name, node) && is_match(&line.name)
+}
+
+/// Where the bytes of a leaf match as text.
+fn text_in<'a>(
+    regex: &'a Regex,
+    formatter: &TreeFormatter<'a, '_>,
+    node: usize,
+) -> impl Iterator<Item = Span> + use<'a> {
+    searchable_text(formatter, node).into_iter().flat_map(|(text, span)| {
+        let start = span.end() - text.len() as u32;
+        let found = regex.find_iter(text).filter(|found| !found.is_empty());
         found.map(move |found| Span { start: start + found.start() as u32, len: found.len() as u32, ..span })
     })
+}
+
+/// The bytes that are matched as text, and the span of their leaf, which ends with them. Numbers are matched as they are
+/// shown, and compressed data once it is decompressed.
+fn searchable_text<'a>(formatter: &TreeFormatter<'a, '_>, node: usize) -> Option<(&'a [u8], Span)> {
+    let leaf = formatter.tree.nodes().get(node)?;
+    let text = match leaf.kind {
+        _ if leaf.is_withheld => return None,
+        NodeKind::Value(_) => formatter.content(node)?,
+        NodeKind::Part(Part::UnknownTag(..) | Part::Undecoded(_) | Part::Trailing(_) | Part::Partial(_)) => {
+            formatter.tree.bytes(formatter.frame, leaf.span)
+        }
+        _ => return None,
+    };
+    Some((text, leaf.span))
 }
 
 /// The places with these bytes that start in a leaf, except those that overlap a secret.
