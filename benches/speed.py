@@ -81,6 +81,8 @@ def check(program: str, capture: Path, runs: int) -> list[bool]:
         rounds = [{task: measure(command) for task, command in commands.items()} for _ in range(runs)]
     fastest = {task: min(results[task] for results in rounds) for task in commands}
     print(f"{capture.stem}: tcpdump copies it in {fastest[COPY][0]:.3f} s")
+    for baseline in (SAVE, "slice"):
+        print(f"  {baseline}: {fastest[baseline][0]:.3f} s")
     met = []
     for goal in goals + SLICE_GOALS:
         seconds, megabytes = fastest[goal.task]

@@ -43,6 +43,7 @@ mod forgetting;
 mod input;
 mod live;
 mod looks;
+mod memory;
 mod navigation;
 mod panes;
 mod pasted;
