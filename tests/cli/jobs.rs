@@ -55,13 +55,13 @@ fn output_is_the_same_for_any_number_of_threads() {
 }
 
 /// Produce v3 with acks=0, for partition 0 of topic `t`.
-fn produce(records: Vec<Record>) -> Vec<u8> {
+pub(crate) fn produce(records: Vec<Record>) -> Vec<u8> {
     let head = b"\0\0\0\x03\0\0\0\x09\0\0\xff\xff\0\0\0\0\0\0\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0";
     frame(&[head, &frame(&[&RecordBatch::new(0, 0, records).encode()])])
 }
 
 /// A capture of requests. Its packets have the end of one frame and the start of the next.
-fn capture_of(stream: &[u8], packet_size: usize) -> NamedTempFile {
+pub(crate) fn capture_of(stream: &[u8], packet_size: usize) -> NamedTempFile {
     let mut capture = Capture::new(&[]);
     stream.chunks(packet_size).for_each(|payload| capture.push(Side::Request, payload, &[]));
     let file = NamedTempFile::new().unwrap();

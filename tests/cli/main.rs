@@ -8,6 +8,7 @@
 //! | `files`, `folders` | modes, owners, links and `ulimit` |
 //! | `follow`, `proxy_recording`, two tests in `proxy`, one in `registry` | signals or named pipes |
 //! | `live`, `live_pid`, `live_ssh`, `recorder`, `viewers` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
+//! | `memory` | `/proc` |
 //! | one test in `help` | another name for the program, as `argv[0]` |
 //! | `packages` | the licenses in `crates`, which may be symbolic links |
 //! | `terminals`, `tui` | tmux; `.ci/platforms` opens the terminal UI under wine |
@@ -74,6 +75,8 @@ mod live_ssh;
 #[cfg(unix)]
 mod look_ahead;
 mod manual;
+#[cfg(target_os = "linux")]
+mod memory;
 mod midstream;
 mod mistakes;
 mod names;

@@ -25,14 +25,14 @@ use tempfile::TempDir;
 const MANY: u32 = 12;
 /// A length, a flag and a count may be read from a secret one after another. More bytes would be a part of it.
 const MAX_LEAK: usize = 4;
+/// The input of the commands that read one capture.
+pub(crate) const CAPTURE: &str = "twin.pcapng";
 
 /// The arguments that give a command its input. `None` if it is tried elsewhere, or has no use for twins.
 #[allow(clippy::match_same_arms, reason = "each has its own reason")]
-fn input_of(command: &str) -> Option<&'static str> {
+pub(crate) fn input_of(command: &str) -> Option<&'static str> {
     match command {
-        "list" | "show" | "export" | "records" | "packets" | "stats" | "describe" | "check" | "slice" => {
-            Some("twin.pcapng")
-        }
+        "list" | "show" | "export" | "records" | "packets" | "stats" | "describe" | "check" | "slice" => Some(CAPTURE),
         "diff" => Some("first.pcapng twin.pcapng"),
         "explain" => Some("-r twin.hex"),
         // The terminal UI has its own test of twins. The other two open it, or print as `list`, `export` and `records` do.

@@ -14,7 +14,7 @@ const MIN_WORKERS: usize = 2;
 
 impl Budget {
     /// For results that are about as large as their messages, or are passed on in parts.
-    pub const USUAL: Self = Self { max_parallel_size: 16 << 20, total: 32 << 20 };
+    pub const USUAL: Self = Self { max_parallel_size: 16 << 20, total: 16 << 20 };
     /// A tree takes ten times the size of a message with ordinary records, and more with small ones. A second large tree
     /// would mostly wait in memory until the text of the first one is written.
     pub const TREES: Self = Self { max_parallel_size: 2 << 20, total: 6 << 20 };
