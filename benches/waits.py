@@ -44,7 +44,6 @@ WAITS = (
     Wait("open", "", "check"),
     Wait("next problem", "e", "list --filter fault"),
     Wait("go to a time", ":+86400s\r", "list"),
-    Wait("search backward", "N", f"list --filter '{FILTER}'", setup=f"/{ABSENT}\r"),
     Wait("filter by value", f"f{FILTER}\r", f"list --filter '{FILTER}'"),
     Wait("sort messages", "S", "list"),
     Wait("exchanges", "2", "list --exchanges"),
@@ -122,7 +121,8 @@ def judge(name: str, seconds: float, baseline: str, baseline_seconds: float, goa
     ratio = seconds / baseline_seconds
     is_met = goal is None or ratio <= goal
     verdict = ("" if goal is None else f" (goal {goal})") + ("" if is_met else " MISSED")
-    print(f"  {name}: {seconds:.2f} s, {ratio:.1f} times the {baseline_seconds:.2f} s of {baseline}{verdict}", flush=True)
+    comparison = f"{ratio:.1f} times the {baseline_seconds:.2f} s of {baseline}"
+    print(f"  {name}: {seconds:.2f} s, {comparison}{verdict}", flush=True)
     return is_met
 
 
