@@ -44,6 +44,7 @@ mod forgetting;
 mod input;
 mod live;
 mod looks;
+mod memory;
 mod menus;
 mod navigation;
 mod offsets;
