@@ -351,8 +351,12 @@ mod tests {
         for (jobs, size, expected) in [(2, 1, 8), (2, HEAVY, 4), (2, 100 * HEAVY, 3), (16, 1, 64), (16, 100 * HEAVY, 3)]
         {
             let pool = Pool::<u32, u32>::new(NonZeroUsize::new(jobs).unwrap(), Feeder::Idle);
-            let push = |batch| pool.push_sized(batch, size, Budget::USUAL);
-            assert_eq!((0..100).take_while(|_| !pool.is_full()).map(push).count(), expected);
+            let mut pushed = 0;
+            while !pool.is_full() && pushed < 100 {
+                pool.push_sized(pushed, size, Budget::USUAL);
+                pushed += 1;
+            }
+            assert_eq!(pushed, expected);
         }
     }
 

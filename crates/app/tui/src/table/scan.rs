@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{self, AtomicBool};
 
 use foldhash::HashSet;
 use kafkascope_base::table::Align;
@@ -164,18 +165,26 @@ impl Snapshot {
             Some(chunk).filter(|chunk| !chunk.is_empty())
         });
         let Reader { index, decoding, go_on } = reader;
+        // The chunks that are queued by then needn't be read.
+        let has_ended = AtomicBool::new(false);
         let read = |chunk: &Vec<u64>, rows: &mut Vec<RankedRow>| {
-            *rows = self.read_ranks(chunk, pattern, Reader { index, decoding, go_on: &|_| true });
+            if !has_ended.load(atomic::Ordering::Relaxed) {
+                *rows = self.read_ranks(chunk, pattern, Reader { index, decoding, go_on: &|_| true });
+            }
         };
         let mut done = 0;
         // An error ends the reading, with the wanted rank or without one.
+        let end_with = |rank: Option<u64>| {
+            has_ended.store(true, atomic::Ordering::Relaxed);
+            Err(rank)
+        };
         let end = fill_in_order(index.jobs().min(MAX_READERS), chunks, read, |rows| {
             if !go_on(done) {
-                return Err(None);
+                return end_with(None);
             }
             done += rows.len() as u64;
             let wanted = rows.iter().find(|read| read.has_pattern || is_wanted(read.rank, &read.row));
-            wanted.map_or(Ok(()), |wanted| Err(Some(wanted.rank)))
+            wanted.map_or(Ok(()), |wanted| end_with(Some(wanted.rank)))
         });
         end.err().flatten()
     }

@@ -57,7 +57,7 @@ impl Origin {
     }
 }
 
-impl<'p> LineKey<'p> {
+impl LineKey<'_> {
     fn new(role: Role, origin: Origin, data: impl Into<u128>) -> Self {
         Self { role, origin, data: data.into(), plans: PhantomData }
     }
