@@ -149,7 +149,7 @@ class Bench:
             run(*tmux, "new-session", "-d", "-x", "300", "-y", "50", *command)
             try:
                 sent = self.replay(rate, lambda: bool(run(*tmux, "list-sessions")))
-                return sent, find(r"│ receive0 (.*)", run(*tmux, "capture-pane", "-p"))[1]
+                return sent, find(r"(?m)^ receive0 (.*)", run(*tmux, "capture-pane", "-p"))[1]
             finally:
                 run(*tmux, "kill-server")
 
@@ -191,7 +191,7 @@ class Bench:
     def search(self, name: str) -> Trial:
         trials = [self.trial(name, None)]
         # The limit can be orders of magnitude below top speed, so the ratio is halved and not the difference.
-        low, high = max(1, trials[0].seen / trials[0].seconds / 4), trials[0].rate
+        low, high = max(1, trials[0].seen / trials[0].seconds / 8), trials[0].rate
         for _ in range(0 if trials[0].clean else self.options.steps):
             rate = math.sqrt(low * high)
             trials.append(self.trial(name, rate))

@@ -52,7 +52,7 @@ impl Offsets {
         if self.is_decimal { 10 } else { 16 }
     }
 
-    /// The same notation, counted from elsewhere.
+    /// Keeps the notation, but counts from another start.
     pub(crate) fn counted_from(self, start: Start) -> Self {
         Self { start, ..self }
     }

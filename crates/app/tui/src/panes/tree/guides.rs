@@ -61,7 +61,7 @@ pub(crate) struct Guides {
 const MIN_WIDTH_FOR_ALL_LEVELS: u16 = 72;
 /// Columns that the lines leave for the text and the offset of a row.
 const MIN_TEXT: u16 = 34;
-/// Enough for the records of most messages.
+/// These levels reach the records of most messages.
 const MIN_LEVELS: u16 = 5;
 const TOO_DEEP: &str = "… ";
 

@@ -92,7 +92,7 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden:
         Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
     }
     match hidden {
-        // A single one is the length or the name that the row has itself, so the fold mark is enough.
+        // A single hidden child is mostly a length or a name that the row has itself, so the fold mark is enough.
         2.. => {
             let count = format!("+{hidden} fields");
             let has_room = count.width() + usize::from(GAP) <= pen.room().into();
