@@ -199,7 +199,11 @@ impl<'p> Visitor<'p> for Survey<'_, 'p> {
     fn batch(&mut self, info: BatchInfo) {
         let catalog = self.exclusion.decoding.catalog;
         let look = |literal: &Literal| {
-            let plan = catalog.plan(RECORD_BATCH, MAGIC.into()).filter(|_| !catalog.is_overridden(RECORD_BATCH));
+            // The lines of a user's own schema aren't known here.
+            if catalog.is_overridden(RECORD_BATCH) {
+                return true;
+            }
+            let plan = catalog.plan(RECORD_BATCH, MAGIC.into());
             literal.may_be_in(&info.flags()) || plan.is_none_or(|plan| may_be_in_plan(literal, plan))
         };
         self.may_match |=

@@ -41,7 +41,8 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         if name.width() > room {
             return vec![reference];
         }
-        let Some(time) = self.time.filter(|_| self.is_as_sent()) else {
+        // Pasted bytes, repairs and changed copies were never captured, and their headings say what they are.
+        let (Some(time), Variant::Sent) = (self.time, &self.variant) else {
             return vec![if self.heading.width() <= room { self.heading.clone() } else { name }];
         };
         let mut time_of_day = String::new();
