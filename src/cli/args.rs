@@ -122,6 +122,12 @@ Examples:
   kafkascope show -m 5 shop.pcapng         print message 5 as a tree
   kafkascope layout Metadata               look up a message type";
 
+/// Three commands sum up the same traffic, so their pages and the program's say which one answers what.
+pub(super) const SUMMARIES: &str = "Which summary:
+  Take `stats` to count and rank: who sends most, what is slow, what fails.
+  Take `describe` to follow records to their consumers, and see where they stop.
+  Take `list --fold` to see which requests each client repeats, and the answers.";
+
 /// Subcommands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
@@ -142,6 +148,7 @@ pub(crate) enum Command {
     /// Write messages as JSON, CSV or Parquet
     Export(ExportArgs),
     /// Summarize clients, APIs, topics, groups and errors
+    #[command(after_long_help = SUMMARIES)]
     Stats(StatsArgs),
     /// Say what each client did: settings, waits, records, events
     Describe(DescribeArgs),
@@ -212,8 +219,9 @@ pub(crate) struct ListArgs {
     pub(crate) events: bool,
     /// Print a few lines per client: what it repeats
     ///
-    /// A line stands for a client's exchanges of one API, subject and outcome. Clients with errors, loops, changes or
-    /// silence come first. With --fields, each line also shows what those fields did.
+    /// Take it to see which requests each client repeats, and the answers. A line stands for a client's exchanges of one
+    /// API, subject and outcome. Clients with errors, loops, changes or silence come first. With --fields, each line also
+    /// shows what those fields did.
     #[arg(long, conflicts_with_all = ["exchanges", "events"])]
     pub(crate) fold: bool,
     /// Format of --fields or --fold [default: text]

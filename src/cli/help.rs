@@ -127,6 +127,8 @@ fn overview(root: &Command, is_long: bool) -> StyledStr {
             0,
         );
         page.blank();
+        super::args::SUMMARIES.lines().for_each(|line| page.line(line));
+        page.blank();
         EXAMPLES.lines().for_each(|line| page.line(line));
         return page.text;
     }

@@ -13,6 +13,7 @@ use super::context::Context;
 use super::exit::End;
 use super::formats::ListFormat;
 use super::reading::{self, FormatTraits, Write};
+use super::topics::SecondReading;
 use super::{export, filter};
 
 pub(super) fn run(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
@@ -39,7 +40,12 @@ fn folded(arguments: &ListArgs, context: &Context) -> anyhow::Result<End> {
             bail!("--fold has no CSV; use --format ndjson, or `kafkascope stats --by FIELD --format csv`")
         }
     };
-    let write: Write<'_> = &|input, options, out| fold::write(input, format, columns.as_ref(), options, out);
+    let write: Write<'_> = &|input, options, out| {
+        // --count is for a quick look, and the inference needs all messages.
+        let again = if context.input.count.is_some() { None } else { SecondReading::of(&input) };
+        let infer_topics = || again.as_ref().and_then(|again| again.infer_topics(options.decoding)).unwrap_or_default();
+        fold::write(input, format, columns.as_ref(), &infer_topics, options, out)
+    };
     let traits = FormatTraits { has_exchanges: true, is_whole: true, ..FormatTraits::default() };
     reading::read_as(traits, write, context)
 }

@@ -1,5 +1,6 @@
 //! The names of topics: those of `--topics` and the settings, and what to tell the user about them.
 
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -8,9 +9,11 @@ use kafkascope_base::units::counted;
 use kafkascope_config::ConfigError;
 use kafkascope_config::topics::paths;
 use kafkascope_config::values::Setting;
-use kafkascope_pipeline::Summary;
-use kafkascope_protocol::dissect::{Contradiction, MAX_TOPICS, TopicNames, uuid_text};
+use kafkascope_formats::grouping::fold::InferredTopics;
+use kafkascope_pipeline::{CaptureInput, Input, Summary};
+use kafkascope_protocol::dissect::{Contradiction, DecodeOptions, MAX_TOPICS, TopicNames, uuid_text};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_report::inferred_topics;
 use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::conversation::Options;
 use kafkascope_traffic::stream::KeyLog;
@@ -25,6 +28,44 @@ pub(super) struct TopicSources {
     settings_file: Option<PathBuf>,
     given: OnceLock<Pairs>,
     terminal: Terminal,
+}
+
+/// What it takes to read captures once more, for the names that only the models can infer.
+pub(super) struct SecondReading {
+    captures: Captures,
+    options: Options,
+    keys: KeyLog,
+    topics: TopicNames,
+    jobs: NonZeroUsize,
+}
+
+impl SecondReading {
+    /// `None` for a stream.
+    pub(super) fn of(input: &Input<'_, '_>) -> Option<Self> {
+        let Input::Captures(input) = input else { return None };
+        Some(Self {
+            captures: input.captures.opener()?()?,
+            options: input.options.clone(),
+            keys: input.keys.clone(),
+            topics: input.topics.clone(),
+            jobs: input.jobs,
+        })
+    }
+
+    /// `None` if the first reading has found a name for each id.
+    pub(super) fn infer_topics(&self, decoding: DecodeOptions<'static>) -> Option<InferredTopics> {
+        if self.topics.unnamed() == 0 {
+            return None;
+        }
+        let input = CaptureInput {
+            options: self.options.clone(),
+            keys: self.keys.clone(),
+            topics: self.topics.fork(),
+            jobs: self.jobs,
+            ..CaptureInput::new(self.captures.opener()?()?, decoding.catalog)
+        };
+        Some(inferred_topics::infer(Input::Captures(Box::new(input)), decoding))
+    }
 }
 
 impl TopicSources {

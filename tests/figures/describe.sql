@@ -1,281 +1,7 @@
--- A second computation of the figures that `describe` prints, from their words and from Kafka's semantics.
+-- A second computation of the figures that `describe` prints, from their words and the tables of facts.sql.
 --
--- The first part derives shared tables from the exported ones. Each query after it returns one row, whose columns are
--- figures. A list [low, high] is a range, as for a percentile, and NULL is a figure that the capture doesn't show.
--- If a column `x_is_exact` is false, `x` must be printed as a lower bound. Times are seconds since the first packet.
---
--- Only names come from `describe` itself: `inferred_names` has the topic ids that it marks as inferred, and
--- `node_addresses` has the addresses of each broker.
-
-CREATE TABLE origin AS SELECT min(epoch_us(time::TIMESTAMPTZ)) AS microseconds FROM packets;
-CREATE MACRO seconds(instant) AS (epoch_us(instant::TIMESTAMPTZ) - (SELECT microseconds FROM origin)) / 1e6;
-CREATE MACRO each(document, path) AS unnest(json_extract(document, path));
-CREATE MACRO number(document, path) AS json_extract(document, path)::BIGINT;
-CREATE MACRO text(document, path) AS json_extract_string(document, path);
-CREATE MACRO topic_of(document) AS
-    coalesce(text(document, 'name'), text(document, 'topic'), text(document, '_topicId'), text(document, 'topicId'));
-
--- The two values whose ranks are next to a percentile.
-CREATE MACRO neighbours(sorted, share) AS
-    [sorted[floor((len(sorted) - 1) * share)::INT + 1], sorted[ceil((len(sorted) - 1) * share)::INT + 1]];
-CREATE MACRO percentile(value, share) AS neighbours(list_sort(list(value) FILTER (value IS NOT NULL)), share);
-
--- The cluster of each address, if the capture has several clusters.
-CREATE TABLE clusters AS
-SELECT broker_ip, broker_port, any_value(text(body, 'clusterId')) AS cluster
-FROM messages WHERE api = 'Metadata' AND text(body, 'clusterId') IS NOT NULL
-GROUP BY broker_ip, broker_port QUALIFY count(DISTINCT cluster) OVER () > 1;
-CREATE MACRO matches(cluster, wanted) AS cluster = '' OR wanted IS NULL OR cluster = wanted;
-
--- Each request with its response, without the second leg of a proxy. A client is a client id on a host.
-CREATE TABLE calls AS
-SELECT exchanges.* EXCLUDE (source, client_id, client_ip, request_body, response_body),
-    coalesce(client_id, '') AS client_id, client_ip AS host, client_ip || ' ' || coalesce(client_id, '') AS client,
-    if(':' IN broker_ip, '[' || broker_ip || ']', broker_ip) || ':' || broker_port AS address,
-    coalesce(cluster, '') AS cluster, seconds(time) AS sent, seconds(response_time) AS answered,
-    request_body::JSON AS question, response_body::JSON AS answer, text(request_body, 'groupId') AS group_id
-FROM exchanges LEFT JOIN clusters USING (broker_ip, broker_port) WHERE NOT forwarded;
-
-CREATE MACRO named(topic_or_id) AS coalesce((SELECT name FROM inferred_names WHERE id = topic_or_id), topic_or_id);
-
--- What the Fetch requests of a connection say about their sender.
-CREATE TABLE fetch_connections AS
-SELECT connection,
-    coalesce(bool_or(coalesce(number(question, '$.replicaState.replicaId'), number(question, 'replicaId')) >= 0), false)
-        AS is_follower,
-    coalesce(bool_or(number(question, 'isolationLevel') = 1), false) AS reads_committed,
-    coalesce(bool_or(text(question, 'rackId') <> ''), false) AS may_use_followers
-FROM calls WHERE api IN ('Fetch', 'ShareFetch') GROUP BY ALL;
-
--- Each partition of a request or response, for the APIs whose bodies list topics with partitions.
-CREATE TABLE parts AS
-WITH bodies AS (
-    SELECT request AS message, true AS is_request, question AS body, * FROM calls
-    UNION ALL SELECT response, false, answer, * FROM calls
-), topics AS (
-    SELECT * EXCLUDE (body, question, answer), unnest(
-        json_extract(body, '$.topics[*]') || json_extract(body, '$.topicData[*]')
-            || json_extract(body, '$.responses[*]')
-    ) AS entry
-    FROM bodies WHERE api IN ('Produce', 'Fetch', 'ShareFetch', 'ListOffsets', 'OffsetCommit', 'TxnOffsetCommit',
-        'OffsetFetch', 'Metadata', 'DescribeTopicPartitions')
-), partitions AS (
-    SELECT * EXCLUDE (entry), topic_of(entry) AS topic_or_id, text(entry, 'topicId') AS topic_id, unnest(
-        json_extract(entry, '$.partitions[*]') || json_extract(entry, '$.partitionData[*]')
-        || json_extract(entry, '$.partitionResponses[*]')
-    ) AS part
-    FROM topics
-)
-SELECT message, is_request, request, response, api, connection, client, address, cluster, group_id, sent, answered,
-    topic_or_id, topic_id, named(topic_or_id) AS topic, part, coalesce(number(part, 'errorCode'), 0) AS error_code,
-    text(part, '_errorCode') AS error_name,
-    coalesce(number(part, 'partitionIndex'), number(part, 'partition'), number(part, 'index')) AS partition
-FROM partitions;
-
--- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the
--- same timestamp on another connection. The outcome is unknown without a response, after an error that can follow the
--- append, and if the only captured broker has lost the partition, because the client then tries another one.
-CREATE TABLE attempts AS
-WITH sendings AS (
-    SELECT message, calls.connection, client, cluster, named(topic) AS topic, partition, "offset", sent,
-        records.rowid AS position, seconds(timestamp) AS created,
-        hash(topic, key, value, key_bytes, value_bytes, headers) AS content,
-        row_number() OVER (PARTITION BY message, content ORDER BY position) AS twin,
-        count(DISTINCT address) OVER () = 1 AND hosts > 1
-            AND count("offset") OVER (PARTITION BY topic, partition) > 0 AS was_led_here,
-        CASE WHEN number(question, 'acks') = 0 THEN 'unconfirmed'
-            WHEN records.error IN ('REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') THEN 'unknown'
-            WHEN records.error = 'NOT_LEADER_OR_FOLLOWER' AND was_led_here THEN 'unknown'
-            WHEN records.error IS NOT NULL THEN 'refused'
-            WHEN "offset" IS NULL THEN 'unknown' ELSE 'acknowledged' END AS fate
-    FROM records JOIN calls ON message = request, (SELECT count(DISTINCT host) AS hosts FROM calls)
-    WHERE action = 'produced'
-), retries AS (
-    SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'refused')
-        OR lag(created) OVER same = created AND lag(connection) OVER same <> connection, false) AS is_retry
-    FROM sendings WINDOW same AS (PARTITION BY client, content, twin ORDER BY message)
-)
-SELECT *, NOT coalesce(lead(is_retry) OVER (PARTITION BY client, content, twin ORDER BY message), false) AS is_last
-FROM retries;
-
--- Each partition of a Fetch response that has ended. In a fetch session, the fetch offset is the last one that was
--- named.
-CREATE TABLE fetches AS
-WITH asked AS (
-    SELECT connection, topic, partition, request, number(part, 'fetchOffset') AS fetch_offset
-    FROM parts WHERE api = 'Fetch' AND is_request
-), answers AS (
-    SELECT * REPLACE (coalesce(request, 0) AS request), json_extract(part, '$.records[*]') AS batches
-    FROM parts WHERE api IN ('Fetch', 'ShareFetch') AND NOT is_request
-        AND message NOT IN (SELECT message FROM messages WHERE gap > 0 AND latency_ms IS NULL AND request IS NOT NULL)
-)
-SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_offset,
-    number(part, 'highWatermark') AS high_watermark, number(part, 'lastStableOffset') AS last_stable_offset,
-    number(part, 'logStartOffset') AS log_start_offset,
-    if(number(batches[1], 'magic') = 2, number(batches[1], 'baseOffset'), number(batches[1], '$.records[0].offset'))
-        AS first_offset,
-    list_max([number(batch, 'baseOffset') + coalesce(number(batch, 'lastOffsetDelta'), 0) + 1
-        FOR batch IN batches IF json_exists(batch, 'records')]) AS next_offset
-FROM answers ASOF LEFT JOIN asked USING (connection, topic, partition, request)
-JOIN fetch_connections USING (connection);
-
--- Each record that a consumer got, from the fetch offset on. A consumer with `read_committed` drops aborted records.
-CREATE TABLE deliveries AS
-SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetches.partition, "offset", answered,
-    seconds(timestamp) AS created, control IS NOT NULL AS is_marker,
-    control IS NULL AND reads_committed AND coalesce(aborted, false) AS is_dropped,
-    NOT is_marker AND NOT is_dropped AS is_record
-FROM records JOIN fetches
-    ON (records.message, records.topic, records.partition) = (fetches.message, topic_or_id, fetches.partition)
-WHERE NOT is_follower AND "offset" >= coalesce(fetch_offset, 0);
-
--- Each offset that a coordinator accepted. Those of a transaction only count if its next EndTxn commits it.
-CREATE TABLE commits AS
-WITH endings AS (
-    SELECT client, request, (question->'committed')::BOOLEAN AS is_committed
-    FROM calls WHERE api = 'EndTxn' AND response IS NOT NULL AND error IS NULL
-)
-SELECT asked.request, asked.sent, asked.client, asked.cluster, asked.group_id, asked.topic, asked.partition,
-    number(asked.part, 'committedOffset') AS "offset"
-FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
-ASOF LEFT JOIN endings ON asked.client = endings.client AND asked.request < endings.request
-WHERE asked.is_request AND NOT answer.is_request AND answer.error_code = 0
-    AND (asked.api = 'OffsetCommit' OR asked.api = 'TxnOffsetCommit' AND is_committed);
-
--- Each committed offset that a client looked up, which is -1 if the group has none.
-CREATE TABLE lookups AS
-WITH groups AS (
-    SELECT response, client, cluster, group_id, unnest([answer] || json_extract(answer, '$.groups[*]')) AS entry
-    FROM calls WHERE api = 'OffsetFetch'
-), topics AS (
-    SELECT response, client, cluster, coalesce(text(entry, 'groupId'), group_id) AS group_id,
-        each(entry, '$.topics[*]') AS topic FROM groups
-), partitions AS (SELECT * REPLACE (topic_of(topic) AS topic), each(topic, '$.partitions[*]') AS part FROM topics)
-SELECT response, client, cluster, group_id, named(topic) AS topic, number(part, 'partitionIndex') AS partition,
-    number(part, 'committedOffset') AS "offset"
-FROM partitions;
-
--- Each sight of the end of a log: before and after an append, in a high watermark, or as the latest offset.
-CREATE TABLE log_ends AS
-SELECT message, cluster, topic, partition, unnest([min("offset"), max("offset") + 1]) AS "offset"
-FROM attempts WHERE fate = 'acknowledged' GROUP BY message, cluster, topic, partition
-UNION ALL
-SELECT message, cluster, topic, partition, high_watermark FROM fetches WHERE error_code = 0 AND high_watermark >= 0
-UNION ALL
-SELECT answer.message, answer.cluster, topic, partition, number(answer.part, 'offset')
-FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
-WHERE asked.api = 'ListOffsets' AND asked.is_request AND NOT answer.is_request AND answer.error_code = 0
-    AND number(asked.part, 'timestamp') = -1;
-
--- If an earlier response of a fetch session omitted a partition, its log ended where its first records begin.
-INSERT INTO log_ends
-SELECT message, cluster, topic, partition, first_offset
-FROM fetches SEMI JOIN (SELECT min(message) AS message, topic, partition FROM log_ends GROUP BY ALL)
-    USING (message, topic, partition)
-WHERE fetch_offset IS NULL AND first_offset IS NOT NULL AND NOT is_follower
-    AND message > (SELECT min(response) FROM calls WHERE calls.connection = fetches.connection);
-
--- The number of partitions of each topic, as the last Metadata response gave it.
-CREATE TABLE topic_sizes AS
-SELECT cluster, topic, arg_max(size, message) AS size
-FROM (SELECT message, cluster, topic, count(*) AS size FROM parts WHERE api = 'Metadata' GROUP BY ALL) GROUP BY ALL;
-
--- The last committed offset of each group.
-CREATE TABLE group_offsets AS
-SELECT cluster, group_id, topic, partition, arg_max("offset", message) AS "offset"
-FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION ALL FROM lookups)
-WHERE "offset" >= 0 GROUP BY ALL;
-
--- The next offset that each consumer would fetch. It doesn't advance while the consumer asks for the same records
--- again, and it is unknown after a broker has sent the consumer elsewhere.
-CREATE TABLE positions AS
-SELECT client, cluster, topic, partition, max(message) AS message, arg_max_null("offset", message) AS "offset"
-FROM (
-    SELECT message, client, cluster, topic, partition, if(next_offset IS NOT NULL AND count(next_offset) OVER (
-        PARTITION BY connection, topic, partition, fetch_offset) > 1, fetch_offset, next_offset) AS "offset"
-    FROM fetches
-    WHERE next_offset IS NOT NULL OR error_name IN ('NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH')
-    UNION ALL
-    SELECT message, client, cluster, topic, partition, number(part, 'fetchOffset') FROM parts
-    WHERE api = 'Fetch' AND is_request
-) GROUP BY ALL;
-
--- The end of each log at the broker that showed it last, because a new leader may have a shorter log, and whether it
--- was known in the last 2 s. A response in a fetch session omits what hasn't changed.
-CREATE TABLE final_ends AS
-WITH by_broker AS (
-    SELECT cluster, topic, partition, max(message) AS message, max("offset") AS "offset"
-    FROM log_ends JOIN messages USING (message) GROUP BY cluster, topic, partition, broker_ip, broker_port
-), forgotten AS (
-    SELECT connection, request, topic_of(entry) AS topic_or_id, each(entry, '$.partitions[*]')::BIGINT AS partition
-    FROM (SELECT connection, request, each(question, '$.forgottenTopicsData[*]') AS entry FROM calls)
-), sessions AS (
-    SELECT cluster, topic, topic_or_id, partition, connection, max(message) AS message
-    FROM parts WHERE api = 'Fetch' GROUP BY ALL
-), sights AS (
-    SELECT cluster, topic, partition, seconds(time) AS seen FROM log_ends JOIN messages USING (message)
-    UNION ALL
-    SELECT cluster, topic, partition, (SELECT max(answered) FROM calls WHERE connection = sessions.connection)
-    FROM sessions WHERE message > ALL (
-        SELECT request FROM forgotten WHERE (connection, topic_or_id, partition)
-            = (sessions.connection, sessions.topic_or_id, sessions.partition))
-)
-SELECT cluster, topic, partition, log_end,
-    seen >= (SELECT max(seconds(time)) - 2 FROM packets WHERE tcp IS NOT NULL) AS is_current
-FROM (SELECT cluster, topic, partition, arg_max("offset", message) AS log_end FROM by_broker GROUP BY ALL)
-JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition);
-
--- The offsets after the last commit of a group or, without commits, after the last fetch of the given clients.
-CREATE MACRO lags(wanted_group, readers) AS TABLE
-WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS (
-    SELECT cluster, topic, partition, arg_max("offset", message) AS position
-    FROM positions WHERE client IN readers GROUP BY ALL
-)
-SELECT cluster, topic, partition, greatest(log_end - coalesce("offset", position), 0) AS lag, is_current
-FROM committed FULL JOIN fetched USING (cluster, topic, partition) JOIN final_ends USING (cluster, topic, partition)
-WHERE coalesce("offset", position) IS NOT NULL;
-
--- The partitions that a client reads: it asks for them, gets them, commits them, or looks up their committed offsets.
-CREATE TABLE read_partitions AS
-SELECT client, NULL AS group_id, cluster, topic, partition
-FROM parts JOIN fetch_connections USING (connection) WHERE api IN ('Fetch', 'ShareFetch') AND NOT is_follower
-UNION SELECT client, group_id, cluster, topic, partition FROM commits
-UNION SELECT client, group_id, cluster, topic, partition FROM lookups;
-
--- Each statement about the leader and the replicas of a partition, by a broker or by a controller with ZooKeeper.
-CREATE TABLE partition_states AS
-WITH topics AS (
-    SELECT request, cluster, sent, each(question, '$.topicStates[*]') AS entry FROM calls WHERE api = 'UpdateMetadata'
-), updates AS (SELECT *, each(entry, '$.partitionStates[*]') AS part FROM topics)
-SELECT message, answered AS seen, cluster, topic, partition, number(part, 'leaderId') AS leader,
-    json_array_length(part, 'isrNodes') < json_array_length(part, 'replicaNodes') AS is_under_replicated
-FROM parts WHERE api IN ('Metadata', 'DescribeTopicPartitions')
-UNION ALL
-SELECT request, sent, cluster, text(entry, 'topicName'), number(part, 'partitionIndex'), number(part, 'leader'),
-    json_array_length(part, 'isr') < json_array_length(part, 'replicas')
-FROM updates;
-
--- The requests that only a member of a group sends, or a client that wants to become one.
-CREATE TABLE group_calls AS
-FROM calls WHERE group_id IS NOT NULL AND api IN ('JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'OffsetCommit',
-    'TxnOffsetCommit', 'ConsumerGroupHeartbeat', 'ShareGroupHeartbeat', 'StreamsGroupHeartbeat', 'ShareFetch');
-
--- The TCP packets.
-CREATE TABLE segments AS
-SELECT packet, seconds(time) AS second, source, destination, protocol, tcp.stream AS stream,
-    tcp.flags AS flags, tcp.sequence AS sequence, tcp.length AS length, len(messages) > 0 AS has_message
-FROM packets WHERE tcp IS NOT NULL;
-
--- The first FIN or RST of each connection.
-CREATE TABLE closings AS
-SELECT connection, client, min(second) AS second, arg_min(source, packet) = any_value(address) AS is_by_broker
-FROM (SELECT DISTINCT connection, client, address FROM calls) JOIN (
-    SELECT *, unnest([source || '-' || destination, destination || '-' || source]) AS connection
-    FROM segments WHERE list_has_any(flags, ['FIN', 'RST'])
-) USING (connection) GROUP BY ALL;
-
--- The number of groups for which each client reads a topic.
-CREATE TABLE group_counts AS SELECT client, topic, count(DISTINCT group_id) AS groups FROM commits GROUP BY ALL;
+-- Each query returns one row, whose columns are figures. A list [low, high] is a range, as for a percentile, and NULL is
+-- a figure that the capture doesn't show. If a column `x_is_exact` is false, `x` must be printed as a lower bound.
 
 -- name: heading
 -- "34.9 s of host 10.86.0.101: 9 clients, at least 3 topics, 2 groups". Clients are counted by their ids. A topic that
@@ -290,27 +16,25 @@ WITH used AS (
     SELECT cluster, topic, bool_or(topic = topic_id) AS lacks_name,
         count(topic_id) = 0 AND topic NOT IN (FROM stated_ids) AS lacks_id
     FROM used LEFT JOIN parts USING (cluster, topic) GROUP BY cluster, topic
-), groups AS (
-    SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL 
-    UNION SELECT cluster, unnest(text(question, '$.groups[*].groupId')) FROM calls WHERE api = 'OffsetFetch'
 )
-SELECT (SELECT max(second) FROM segments) AS duration,
+SELECT until_end(0) AS duration,
     (SELECT count(DISTINCT if(client_id = '', host, client_id)) FROM calls WHERE api IS NOT NULL) AS clients,
     count(*) AS most_topics, most_topics - least(count(*) FILTER (lacks_name), count(*) FILTER (lacks_id)) AS topics,
-    topics = most_topics AS topics_is_exact, (SELECT count(*) FROM groups) AS groups
+    topics = most_topics AS topics_is_exact, (SELECT count(*) FROM named_groups) AS groups
 FROM known;
 
 -- name: broker
--- "Requests": answered ones, even if they were sent before the capture, and writes with acks=0; "last response at 7.4
--- s"
-SELECT count(*) AS requests, min(answered) AS first_response, max(answered) AS last_response
-FROM calls WHERE address IN $addresses AND (response IS NOT NULL OR outcome = 'no response requested');
+-- "Responses", "last response at 7.4 s"
+SELECT count(*) AS responses, min(answered) AS first_response, max(answered) AS last_response
+FROM calls WHERE address IN $addresses AND response IS NOT NULL;
 
 -- name: broker_delay
 -- JSON `p99_ms`: the delay of unthrottled requests that a broker answers at once, without transfer and round trip
 SELECT percentile(greatest(delay_ms - coalesce(transfer_ms, 0) - coalesce(rtt_ms, 0), 0) / 1000, 0.99) AS p99
 FROM calls
 WHERE address IN $addresses AND delay_ms IS NOT NULL AND coalesce(number(answer, 'throttleTimeMs'), 0) = 0
+    -- A broker delays the refusal of a login on purpose.
+    AND NOT (api = 'SaslAuthenticate' AND error IS NOT NULL)
     AND api IN ('Produce', 'Fetch', 'ListOffsets', 'Metadata', 'ApiVersions', 'OffsetCommit', 'OffsetFetch',
         'Heartbeat', 'ConsumerGroupHeartbeat', 'FindCoordinator', 'SaslHandshake', 'SaslAuthenticate', 'InitProducerId',
         'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn', 'ShareAcknowledge',
@@ -328,26 +52,6 @@ FROM calls WHERE response IS NOT NULL AND (
 SELECT min(second) AS since
 FROM segments WHERE destination IN $addresses AND flags = ['SYN'] AND packet > (
     SELECT coalesce(max(packet), 0) FROM segments WHERE source IN $addresses AND flags = ['SYN', 'ACK']);
-
--- name: leader
--- JSON `leads`: the partitions whose last known leader is this broker. Only a leader accepts records, or serves a
--- consumer without a rack. A deleted topic has no partitions.
-WITH leaders AS (
-    SELECT message, cluster, topic, partition, leader FROM partition_states
-    UNION ALL
-    SELECT message, cluster, topic, partition, id
-    FROM parts JOIN node_addresses USING (address) LEFT JOIN fetch_connections USING (connection)
-    WHERE NOT is_request AND error_code = 0
-        AND (api = 'Produce' OR api = 'Fetch' AND (is_follower OR NOT may_use_followers))
-), deletions AS (
-    SELECT response, each(answer, '$.responses[*]') AS entry FROM calls WHERE api = 'DeleteTopics'
-), latest AS (
-    SELECT cluster, topic, partition, arg_max_null(leader, message) AS leader FROM leaders
-    ANTI JOIN deletions ON topic = topic_of(entry) AND message < response AND number(entry, 'errorCode') = 0
-    GROUP BY ALL
-)
-SELECT count(*) AS leads FROM latest
-WHERE leader = $id AND matches(cluster, $cluster) AND topic <> '__cluster_metadata';
 
 -- name: restart
 -- "began a controlled shutdown at 22.2 s, and was back at 43.5 s", "closed its connections at 8.1 s", "was out of the
@@ -377,23 +81,19 @@ PIVOT signs ON kind IN ('shutdown', 'back', 'out', 'closed', 'unreachable', 'rea
 -- "Failed requests", "sent 3 Metadata (1 failed)": the response has an error that isn't a routine step of the protocol,
 -- or the connection was closed before the response. A client may abandon any request but Produce.
 SELECT count(request) AS count, count(*) FILTER (
-    error NOT IN ('MEMBER_ID_REQUIRED', 'CONCURRENT_TRANSACTIONS', 'ELECTION_NOT_NEEDED',
-        'OFFSET_MOVED_TO_TIERED_STORAGE')
-        AND (api, error) NOT IN (('ApiVersions', 'UNSUPPORTED_VERSION'), ('Heartbeat', 'REBALANCE_IN_PROGRESS'))
+    response IN (SELECT message FROM errors WHERE NOT is_routine)
     OR outcome = 'connection closed' AND (api = 'Produce' OR is_by_broker)
 ) AS failed
 FROM calls LEFT JOIN closings USING (connection, client) WHERE client = $client AND api = coalesce($api, api);
 
 -- name: client_end
 -- "disconnected 4.6 s before the end", "sent no Produce in the last 13 s", "last Fetch 19.8 s before the end"
-WITH own AS (FROM calls WHERE client = $client)
-SELECT max(second) - (SELECT max(second) FROM closings WHERE client = $client) AS disconnected,
-    max(second) - (SELECT max(sent) FROM own WHERE api = $api) AS silence
-FROM segments;
+SELECT until_end((SELECT max(second) FROM closings WHERE client = $client)) AS disconnected,
+    until_end((SELECT max(sent) FROM calls WHERE client = $client AND api = $api)) AS silence;
 
 -- name: stall
--- "keeps fetching from offset 28 of orders[1]", "hasn't committed past offset 216 of orders[0] for 27.7 s",
--- "nothing committed for 11.4 s": since the last commit or, without one, since the first record
+-- "keeps fetching from offset 28 of orders[1]", "hasn't committed past offset 216 of orders[0] for at least 27.7 s",
+-- "nothing committed for at least 11.4 s": since the last commit or, without one, since the first record
 WITH repeats AS (
     SELECT fetch_offset FROM fetches
     WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition)
@@ -416,7 +116,14 @@ SELECT count(DISTINCT request) AS commits FROM (
 -- name: writes
 -- "writes orders: 44 records from 0.5 s to 34.3 s, all acknowledged", "Records acked", "written 82 records by ...",
 -- "0 acknowledged, 1 refused, 2 with an unknown outcome, 3 unconfirmed (acks=0), 4 sent again in retries, 5 written
--- twice"
+-- twice". A copy that the log has without an acknowledgment leaves a hole between the acknowledged offsets.
+WITH own AS (
+    FROM attempts WHERE client = coalesce($client, client) AND topic = coalesce($topic, topic)
+        AND partition = coalesce($partition, partition) AND matches(cluster, $cluster)
+), holes AS (
+    SELECT coalesce(sum(missing), 0) FROM (
+        SELECT max("offset") - min("offset") + 1 - count(DISTINCT "offset") AS missing FROM own GROUP BY topic, partition)
+)
 SELECT count(*) FILTER (is_last) AS records, min(sent) AS first, max(sent) AS last,
     count(*) FILTER (is_last AND fate = 'acknowledged') AS acknowledged,
     count(*) FILTER (is_last AND fate = 'refused') AS refused,
@@ -424,10 +131,9 @@ SELECT count(*) FILTER (is_last) AS records, min(sent) AS first, max(sent) AS la
     count(*) FILTER (is_last AND fate = 'unconfirmed') AS unconfirmed,
     unknown + unconfirmed AS unknown_or_unconfirmed, records - acknowledged AS unacknowledged,
     count(*) FILTER (is_retry) AS resent,
-    count(DISTINCT (topic, partition, "offset")) FILTER (fate = 'acknowledged') - acknowledged AS duplicates
-FROM attempts
-WHERE client = coalesce($client, client) AND topic = coalesce($topic, topic)
-    AND partition = coalesce($partition, partition) AND matches(cluster, $cluster);
+    count(DISTINCT (topic, partition, "offset")) FILTER (fate = 'acknowledged') - acknowledged AS acknowledged_twice,
+    [acknowledged_twice, acknowledged_twice + least(resent - acknowledged_twice, (FROM holes))] AS duplicates
+FROM own;
 
 -- name: written_bytes
 -- JSON `producer.bytes`: the size of the batches, without retries. A batch with retries and new records counts in part.
@@ -437,7 +143,7 @@ WITH retries AS (
 )
 SELECT [coalesce(sum(size) FILTER (has_some IS NOT true), 0), coalesce(sum(size) FILTER (has_only IS NOT true), 0)]
     AS bytes
-FROM (SELECT *, named(topic) AS name FROM batches) JOIN calls ON message = request
+FROM (SELECT *, named_at(topic, message) AS name FROM batches) JOIN calls ON message = request
 LEFT JOIN retries USING (message, name, partition) WHERE client = $client;
 
 -- name: client_partitions
@@ -465,12 +171,12 @@ SELECT percentile(age, 0.5) AS median, max(age) AS most FROM ages WHERE age < 7 
 
 -- name: age_when_fetched
 -- "age of records when fetched: median 15 ms, at most 58 ms", "median between 10 ms and 20 ms". Records that come again
--- on the same connection don't count.
+-- on the same connection don't count. If a fetch begins inside of a batch, "at most" may be the age of that batch.
 WITH ages AS (
-    SELECT min(answered - created) AS age
+    SELECT min(answered - created) AS age, min(answered - earliest_created) AS age_of_batch
     FROM deliveries WHERE client = $client AND is_record GROUP BY connection, topic, partition, "offset"
 )
-SELECT percentile(age, 0.5) AS median, max(age) AS most FROM ages;
+SELECT percentile(age, 0.5) AS median, [max(age), max(age_of_batch)] AS most FROM ages;
 
 -- name: timestamps
 -- "in 4 of its batches, the first one is implausible; ... is older than 7 days", or it is ahead of the capture's clock
@@ -497,14 +203,16 @@ WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coa
 
 -- name: refetches
 -- "68 fetched again", "none twice": records that the client, or another member of its group, has got before. A client
--- with several groups gets each record once for each of them.
+-- with several groups gets each record once for each of them. In the paragraph of a client, "fetched again" are its `own`,
+-- and the rest were "also fetched by another client of its group".
 WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP BY ALL), repeats AS (
-    SELECT client, cluster, topic, partition
+    SELECT client, cluster, topic, partition, coalesce(groups, 1) < row_number() OVER (
+        PARTITION BY client, cluster, topic, partition, "offset" ORDER BY message) AS is_own
     FROM deliveries LEFT JOIN readers USING (client) LEFT JOIN group_counts USING (client, topic) WHERE is_record
     QUALIFY coalesce(groups, 1) < row_number() OVER (
         PARTITION BY coalesce(group_id, client), cluster, topic, partition, "offset" ORDER BY message)
 )
-SELECT count(*) AS records FROM repeats
+SELECT count(*) AS records, count(*) FILTER (is_own) AS own, records - own AS of_others FROM repeats
 WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coalesce($partition, partition)
     AND matches(cluster, $cluster);
 
@@ -528,7 +236,8 @@ WITH spans AS (
     FROM spans
     UNION ALL SELECT topic, partition, NULL, max(stop) FROM spans GROUP BY ALL
 ), committed AS (
-    SELECT topic, partition, max("offset") AS "offset" FROM commits WHERE client IN $clients GROUP BY ALL
+    SELECT topic, partition, max("offset") AS "offset" FROM commits
+    WHERE client IN $clients OR group_id IN (SELECT group_id FROM group_calls WHERE client IN $clients) GROUP BY ALL
 )
 SELECT coalesce(sum(greatest(least(resumed, "offset") - paused, 0)), 0) AS offsets
 FROM gaps JOIN committed USING (topic, partition);
@@ -540,18 +249,20 @@ WITH own AS (
     SELECT DISTINCT cluster, topic, partition FROM read_partitions
     WHERE client IN $clients AND (group_id IS NULL OR group_id = $group) AND topic = coalesce($topic, topic)
 )
-SELECT sum(lag) AS lag, bool_and(is_current) AS lag_is_exact,
-    [count(*) FILTER (is_current OR lag > 0), count(lag)] AS known,
+SELECT [coalesce(sum(lag) FILTER (is_certain), 0), sum(most)] AS lag, bool_and(is_current) AS lag_is_exact,
+    [count(*) FILTER (is_certain AND (is_current OR lag > 0)), count(lag)] AS known,
     [count(*) - known[2], count(*) - known[1]] AS unknown
 FROM own LEFT JOIN lags($group, $clients) USING (cluster, topic, partition);
 
 -- name: commits
--- "6 commits, every 6 s, answered in a median of 8.8 ms": those that the coordinator accepted
+-- "6 commits, every 6 s, answered in a median of 8.8 ms": those that the coordinator accepted. "Every" is the usual pause,
+-- and must be near the mean one.
 WITH own AS (
     SELECT latency_ms, sent - lag(sent) OVER (PARTITION BY group_id ORDER BY request) AS pause
     FROM calls WHERE client = $client AND api = 'OffsetCommit' AND response IS NOT NULL AND error IS NULL
 )
-SELECT count(*) AS count, percentile(pause, 0.5) AS every, percentile(latency_ms / 1000, 0.5) AS median FROM own;
+SELECT count(*) AS count, if(abs(avg(pause) / median(pause) - 1) < 0.3, percentile(pause, 0.5), NULL) AS every,
+    percentile(latency_ms / 1000, 0.5) AS median FROM own;
 
 -- name: transactions
 -- "5 transactions committed and 2 aborted, answered in a median of 2.0 ms", "7 transactions"
@@ -603,7 +314,8 @@ SELECT greatest(
 FROM spans;
 
 -- name: row_fetched
--- "Fetched", in offsets: the distinct offsets from each fetch offset to the end of its response
+-- "Fetched", in offsets: the distinct offsets from each fetch offset to the end of its response. If responses
+-- are missing, the consumer has also got the offsets in between.
 WITH spans AS (
     SELECT coalesce(fetch_offset, first_offset) AS start, next_offset AS stop, max(stop) OVER (
         PARTITION BY partition ORDER BY start, stop ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS covered
@@ -611,28 +323,34 @@ WITH spans AS (
     WHERE client IN $clients AND topic = $topic AND partition IN $partitions AND matches(cluster, $cluster)
         AND next_offset IS NOT NULL
 )
-SELECT coalesce(sum(greatest(stop - greatest(start, covered), 0)), 0) AS offsets FROM spans;
+SELECT coalesce(sum(greatest(stop - greatest(start, covered), 0)), 0) AS captured,
+    [captured, captured + if((FROM has_gaps), coalesce(sum(greatest(start - covered, 0)), 0), 0)] AS offsets
+FROM spans;
 
 -- name: row_committed
--- "Committed", in offsets: how far the commits moved, from the offset that was looked up or first fetched
+-- "Committed", in offsets: how far the commits moved, from the offset that was looked up or first fetched. If the request
+-- is missing, a consumer may have asked for a later offset than that at which its first batch begins.
 WITH moves AS (
     SELECT partition, min(request) AS first_request, arg_min("offset", request) AS first,
         arg_max("offset", request) AS last
     FROM commits WHERE group_id = $group AND topic = $topic AND partition IN $partitions AND matches(cluster, $cluster)
     GROUP BY ALL
-)
-SELECT coalesce(sum(last - coalesce(
-    (SELECT arg_min("offset", response) FROM lookups
+), starts AS (
+    SELECT partition, arg_min_null(fetch_offset, message) AS asked, arg_min(coalesce(fetch_offset, first_offset), message) AS got
+    FROM fetches WHERE client IN $clients AND topic = $topic AND coalesce(fetch_offset, first_offset) IS NOT NULL GROUP BY ALL
+), steps AS (
+    SELECT *, (SELECT arg_min("offset", response) FROM lookups
         WHERE (group_id, topic, partition) = ($group, $topic, moves.partition) AND response < first_request
-            AND "offset" >= 0),
-    least(first, (SELECT arg_min(coalesce(fetch_offset, first_offset), message) FROM fetches
-        WHERE client IN $clients AND (topic, partition) = ($topic, moves.partition)))
-)), 0) AS offsets
-FROM moves;
+            AND "offset" >= 0) AS looked_up
+    FROM moves LEFT JOIN starts USING (partition)
+)
+SELECT [coalesce(sum(last - coalesce(looked_up, least(first, asked))), 0),
+    coalesce(sum(last - coalesce(looked_up, least(first, got))), 0)] AS offsets
+FROM steps;
 
 -- name: row_lag
 -- "Lag", in offsets, at the end of the capture. It is exact if the ends of the logs were known in the last 2 s.
-SELECT sum(lag) AS offsets, bool_and(is_current) AS offsets_is_exact, offsets AS known_offsets
+SELECT [sum(lag), sum(most)] AS offsets, bool_and(is_current) AS offsets_is_exact, offsets AS known_offsets
 FROM lags($group, $clients) WHERE topic = $topic AND partition IN $partitions AND matches(cluster, $cluster);
 
 -- name: group_offset
@@ -663,17 +381,29 @@ FROM group_calls WHERE client = $client AND group_id = $group AND response IS NO
 
 -- name: encrypted
 -- "127.0.0.1:9392: 5 connections, sent 20.1 KiB, received 10.3 KiB", "5 TLS connections not decrypted"
-WITH streams AS (
-    SELECT stream FROM segments GROUP BY ALL HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)
-), directions AS (
-    SELECT stream, source, max(sequence + length) - min(sequence) AS bytes,
-        $address IN (source, regexp_replace(source, ':\d+$', '')) AND (split_part(source, ':', -1)::INT
-            < split_part(any_value(destination), ':', -1)::INT) = $is_broker AS is_own
-    FROM segments SEMI JOIN streams USING (stream) WHERE length > 0 GROUP BY stream, source
+WITH directions AS (
+    SELECT stream, is_from_client <> $is_broker AS is_own, max(sequence + length) - min(sequence) AS bytes
+    FROM encrypted_segments WHERE length > 0 AND coalesce($address IN (broker, client_host), true) GROUP BY ALL
 )
 SELECT count(DISTINCT stream) AS connections, sum(bytes) FILTER (is_own) AS sent,
     sum(bytes) FILTER (NOT is_own) AS received
-FROM directions WHERE $address IS NULL OR stream IN (SELECT stream FROM directions WHERE is_own);
+FROM directions;
+
+-- name: other_ports
+-- "whether 3 TLS connections to other ports are Kafka": those to ports without any message
+SELECT count(DISTINCT stream) AS connections
+FROM encrypted_segments WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT broker_port FROM calls);
+
+-- name: failed_lookups
+-- "got NXDOMAIN for kafka 8 times in 16 s (packet 36)"
+SELECT count(*) AS times, max(seconds(time)) - min(seconds(time)) AS period FROM packets
+WHERE protocol = 'DNS' AND packet >= $packet AND contains(contents, $code) AND contains(contents, '"' || $name || '"')
+    AND host_of(destination) = $host;
+
+-- name: recreation
+-- "orders exists again, 1.5 s after it was deleted (#52)": until the cited message
+SELECT seconds(time) - (SELECT max(answered) FROM calls WHERE api = 'DeleteTopics' AND response < $message) AS period
+FROM messages WHERE message = $message;
 
 -- name: citation
 -- "at 0.2 s, ... (#7)", "at 3.1 s, ... (packet 113)", "joined g in generation 3 (#250)"
@@ -694,13 +424,19 @@ WHERE client = (SELECT client FROM calls WHERE response = $message) AND response
     AND contains(concat(question, answer), coalesce('"' || $name || '"', ''));
 
 -- name: rewinds
--- "fetched from an earlier offset in reservations[0] 4 times in 32.9 s (#222)": below the end of the previous response
-WITH steps AS (
-    SELECT sent, fetch_offset < lag(next_offset) OVER (ORDER BY message) AS is_back FROM fetches
-    WHERE client = (SELECT client FROM calls WHERE $message IN (request, response))
+-- "fetched the same records again in reservations[0] 4 times in 32.9 s (#222)", "fetched what another client had fetched":
+-- responses with a record that was delivered before, unless they go on from the previous one
+WITH repeats AS (
+    SELECT message, "offset" FROM deliveries WHERE (topic, partition) = ($topic, $partition) AND is_record
+    QUALIFY message > min(message) OVER (PARTITION BY "offset")
+), steps AS (
+    SELECT message, answered, lag(next_offset) OVER (PARTITION BY connection ORDER BY message) AS reached,
+        coalesce(fetch_offset, first_offset) AS start
+    FROM fetches WHERE client = (SELECT client FROM calls WHERE $message IN (request, response))
         AND (topic, partition) = ($topic, $partition) AND next_offset IS NOT NULL
 )
-SELECT count(*) AS times, max(sent) - min(sent) AS period FROM steps WHERE is_back;
+SELECT count(*) AS times, max(answered) - min(answered) AS period FROM steps
+WHERE message >= $message AND message IN (SELECT message FROM repeats) AND (reached IS NULL OR start < reached);
 
 -- name: idle
 -- "was disconnected by 127.0.0.1:9092 after 4.2 s idle (packet 30)"
@@ -715,12 +451,15 @@ FROM (SELECT each(question, '$.topics[*]') AS entry FROM calls WHERE $message IN
 WHERE text(entry, 'name') = $topic;
 
 -- name: unhealthy_partitions
--- "6 under-replicated when last seen at 8.1 s": fewer replicas in sync than assigned; "1 offline": without a leader
+-- "6 under-replicated when last seen at 8.1 s": fewer replicas in sync than assigned; "1 offline": without a leader.
+-- While the capture follows the metadata log, it would see any change.
 WITH latest AS (
     SELECT arg_max(if($state = 'offline', leader = -1, is_under_replicated), message) AS has_state, max(seen) AS seen
     FROM partition_states GROUP BY cluster, topic, partition
 )
-SELECT count(*) AS partitions, max(seen) AS seen FROM latest WHERE has_state;
+SELECT count(*) AS partitions,
+    [max(seen), greatest(max(seen), (SELECT max(answered) FROM parts WHERE topic = '__cluster_metadata'))] AS seen
+FROM latest WHERE has_state;
 
 -- name: lost
 -- "5 truncated after their acknowledgment": a later record was acknowledged with the same offset or a lower one;
@@ -735,15 +474,9 @@ FROM written WHERE reused <= "offset" AND partition = coalesce($partition, parti
     AND message < coalesce($message, 1e18);
 
 -- name: rebalance
--- "generation 1, member joined, took 220 ms (#250)": from the first JoinGroup of the generation to the next SyncGroup
--- response. Without these requests, a heartbeat does it all.
-WITH cited AS (FROM calls WHERE $message IN (request, response)), own AS (
-    FROM group_calls WHERE group_id = (SELECT group_id FROM cited) AND error IS NULL
-), synced AS (SELECT min(answered) AS ended FROM own WHERE api = 'SyncGroup' AND response >= $message)
-SELECT coalesce(
-    ended - (SELECT min(sent) FROM own WHERE number(answer, 'generationId') = $generation AND answered <= ended),
-    (SELECT latency_ms / 1000 FROM cited)) AS took
-FROM synced;
+-- "generation 1, member joined, took 220 ms (#250)"
+SELECT took FROM rebalances WHERE generation = $generation
+    AND group_id = (SELECT group_id FROM calls WHERE $message IN (request, response));
 
 -- name: deleted
 -- "the log is empty: its 30 offsets are deleted", "deleted 30 without a fetch in this capture"

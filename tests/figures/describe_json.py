@@ -1,10 +1,11 @@
 """The claims of `describe --format json`: the keys that have the same facts as the default text."""
 
+import re
 from collections.abc import Iterator
 from datetime import datetime
 from typing import Any
 
-from describe_claims import Claim, Printed, Subject, client_key, client_keys
+from claims import Claim, Printed, Subject, client_key, client_keys
 
 Json = dict[str, Any]
 
@@ -53,6 +54,27 @@ ENCRYPTED_BROKER = {
 ENCRYPTED_HOST = ENCRYPTED_BROKER | {"broker_bytes": "encrypted.received", "client_bytes": "encrypted.sent"}
 
 
+def nodes(report: Json) -> list[Json]:
+    return [node for kind in ("brokers", "controllers", "other_servers") for node in report["cluster"][kind]]
+
+
+def cluster_of(part: Json) -> str:
+    """Returns the id of the cluster of a node, a topic or a group, as the text has it."""
+    return part.get("cluster") or "unknown"
+
+
+def client_named(printed: str, host: str, report: Json) -> str:
+    """Returns the key of a client whose id may have been escaped or shortened."""
+
+    def letters(text: str) -> str:
+        return re.sub(r"\\[nrt]|\W", "", text)
+
+    ids = [client["client_id"] or "" for client in report["clients"] if client["host"] == host]
+    wanted = "" if printed in ("client without an id", "(no id)") else printed
+    similar = (known for known in ids if letters(known) == letters(wanted))
+    return client_key(wanted if wanted in ids else next(similar, wanted), host)
+
+
 def claims(report: Json, origin: datetime) -> Iterator[Claim]:
     """Returns the claims of a report. The origin is the time of the first packet."""
     yield from broker_claims(report, origin)
@@ -81,8 +103,6 @@ def broker_claims(report: Json, origin: datetime) -> Iterator[Claim]:
     for broker in report["flows"]["brokers"]:
         yield from keys(broker, {"p99_ms": "broker_delay.p99"}, broker, "flows.brokers")
     for node in report["cluster"]["brokers"]:
-        if node["id"] is not None:
-            yield from keys(node, {"leads": "leader.leads"}, node, "cluster.brokers")
         for key in ("first_response", "last_response"):
             if node[key] is not None:
                 printed = Printed.seconds((datetime.fromisoformat(node[key]) - origin).total_seconds())
@@ -103,7 +123,7 @@ def client_claims(client: Json) -> Iterator[Claim]:
 
 
 def partition_claims(partition: Json) -> Iterator[Claim]:
-    subject = {key: partition[key] for key in ("cluster", "topic", "partition")}
+    subject = {"cluster": cluster_of(partition), "topic": partition["topic"], "partition": partition["partition"]}
     yield from keys(partition, PARTITION, subject, "partitions")
     for reader in partition["readers"]:
         readers = {"group": reader["group"], "clients": client_keys(reader["clients"])}
@@ -114,7 +134,7 @@ def partition_claims(partition: Json) -> Iterator[Claim]:
 def row_subject(topic: Json, consumer: Json | None) -> Subject:
     """Says which topic, consumer and partitions a row of the table of topics is about."""
     return {
-        "cluster": topic["cluster"],
+        "cluster": cluster_of(topic),
         "topic": topic["topic"],
         "group": consumer["group"] if consumer else None,
         "clients": client_keys(consumer["clients"]) if consumer else [],
@@ -138,4 +158,4 @@ def rate_claims(topic: Json, duration: float) -> Iterator[Claim]:
     if (rate := topic["written_per_second"]) and topic["producers"]:
         records = (rate - RATE_RESOLUTION) * duration
         printed = Printed(records, records, is_lower_bound=True)
-        yield Claim("written_records", "records", topic, printed, f"JSON written_per_second = {rate} for {duration} s")
+        yield Claim("written_records", "records", row_subject(topic, None), printed, f"JSON written_per_second = {rate} for {duration} s")

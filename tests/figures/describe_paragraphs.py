@@ -3,9 +3,9 @@
 import re
 from collections.abc import Iterator
 
-from describe_claims import Printed, Subject, client_key, client_keys
-from describe_json import Json, row_subject
-from describe_line import PARTITION, Line, own_lines, unescape
+from claims import Printed, Subject, client_keys
+from describe_json import Json, client_named, row_subject
+from line import PARTITION, Line, own_lines, unescape
 
 FATES = (
     "<acknowledged> acknowledged",
@@ -22,7 +22,7 @@ LAGS = ("lag:? <lag>", "in <known> partitions? and unknown in <unknown>")
 def title_line(title: str) -> Line:
     line = Line(title)
     line.claim("hosts", {}, r"^(?P<client_id>\S+) at .* one of <hosts> hosts with this id")
-    line.skip(r"^\S+ at \S+( \(.*\))?")
+    line.skip(r"^.* at \S+( \(.*\))?")
     return line
 
 
@@ -33,13 +33,13 @@ def paragraph_lines(title: str, block: str, report: Json) -> Iterator[Line]:
         kind, _, name = title.partition(" ")
         subject = {}
         if client := re.match(r"(.*?) at ([^ ,]+)", title):
-            key = client_key(client[1], client[2])
+            key = client_named(client[1], client[2], report)
             subject = {"client": key, "clients": [key], "group": groups[0] if groups else None}
             claim_client_line(line, subject)
         elif kind == "group":
-            claim_group_line(line, name.partition(" in cluster ")[0], report)
+            claim_group_line(line, name_and_cluster(name)[0], report)
         elif kind == "topic":
-            claim_topic_line(line, name.partition(" in cluster ")[0], report)
+            claim_topic_line(line, *name_and_cluster(name), report)
         elif kind == "cluster":
             line.claim(
                 "unhealthy_partitions", {}, "<partitions> (?P<state>under-replicated|offline) when last seen at <seen>"
@@ -99,7 +99,9 @@ def claim_fetched(line: Line, subject: Subject) -> None:
     """Reads "28 fetched, none twice, none skipped; lag 0", which clients, groups and topics have in common."""
     line.claim("reads", subject, "<records> fetched(?! again)", "<aborted> more in aborted")
     line.claim("reads", subject, "from <partitions> of its <size> partitions")
-    line.claim("refetches", subject, "<records> twice", "<records> fetched again")
+    line.claim("refetches", subject, "<records> twice")
+    line.claim("refetches", subject, "<own> fetched again" if "client" in subject else "<records> fetched again")
+    line.claim("refetches", subject, "<of_others> of them also fetched by another")
     line.claim("skipped", subject, "<offsets> skipped", "<offsets> offsets? committed without a fetch")
     line.claim("client_lag", subject, *LAGS)
 
@@ -116,14 +118,19 @@ def claim_group_line(line: Line, group: str, report: Json) -> None:
         line.claim("group", {"group": group}, "generation <generation>", "<rebalances> rebalances?")
     elif label in ("members", "refused"):
         for client_id, host in re.findall(r"(\S+) at ([^ ,]+)", text):
-            subject = {"group": group, "client": client_key(client_id, host)}
+            subject = {"group": group, "client": client_named(client_id, host, report)}
             line.add("member", "is_member", subject, Printed.count(label == "members"))
     elif label == "reads":
         claim_fetched(line, group_subject(group, text.partition(":")[0], report))
 
 
-def claim_topic_line(line: Line, topic: str, report: Json) -> None:
-    subject = {"topic": topic}
+def name_and_cluster(title: str) -> tuple[str, str | None]:
+    name, _, cluster = title.replace(" in an unknown cluster", " in cluster unknown").partition(" in cluster ")
+    return name, cluster or None
+
+
+def claim_topic_line(line: Line, topic: str, cluster: str | None, report: Json) -> None:
+    subject = {"topic": topic, "cluster": cluster}
     if line.text.startswith("written"):
         line.claim("writes", subject, "<records> records? by")
         claim_fates(line, subject)
@@ -145,8 +152,11 @@ def claim_event(line: Line, subject: Subject) -> None:
     line.claim(
         "repeated_error", subject, r'got (?P<error>[A-Z_]+)(?: for "(?P<name>[^"]*)")? <times> times in <period>'
     )
-    line.claim("rewinds", subject, f"earlier offset in {PARTITION} <times> times in <period>")
+    line.claim("rewinds", subject, f"(?:records again|had fetched) in {PARTITION} <times> times in <period>")
     line.claim("rebalance", subject, r"generation (?P<generation>\d+), .*took <took>")
+    lookups = r"(?P<host>\S+) got (?P<code>[A-Z]+) for (?P<name>[^ \"]+) <times> times in <period>"
+    line.claim("failed_lookups", subject, lookups)
+    line.claim("recreation", subject, "exists again, <period> after it was deleted")
     line.claim("idle", subject, "after <period> idle")
     line.claim("lost", subject, PARTITION + ", the (?:new )?leader reused offset <offset>(?:: <records> records)?")
     line.claim("truncation", subject, PARTITION + r", replica \d+ truncates its log from offset <before> to <after>")

@@ -3,9 +3,9 @@
 import re
 from collections.abc import Iterator
 
-from describe_claims import Subject, client_key
-from describe_json import Json, row_subject
-from describe_line import PARTITION, Line, unescape
+from claims import Subject
+from describe_json import Json, client_named, cluster_of, nodes, row_subject
+from line import PARTITION, Line, unescape
 
 
 def table_rows(block: str) -> list[dict[str, str]]:
@@ -16,12 +16,12 @@ def table_rows(block: str) -> list[dict[str, str]]:
 def table_cells(block: str, report: Json) -> Iterator[Line]:
     for row in table_rows(block):
         context = row.get("Topic") or row.get("Client") or row.get("Address", "")
-        names = ("", "Broker", "Address", "Cluster", "Topic", "Client", "Host")
+        names = ("", "Broker", "Address", "Cluster", "Topic", "Client", "Host", "Producers", "Consumers")
         figures = {column: Line(cell, f"{context}, {column}") for column, cell in row.items() if column not in names}
         if "Topic" in row:
             claim_topic_row(row, figures, report)
         elif "Client" in row:
-            claim_client_row(row, figures)
+            claim_client_row(row, figures, report)
         else:
             claim_broker_row(row, figures, report)
         yield from figures.values()
@@ -33,22 +33,21 @@ def claim_cell(cells: dict[str, Line], heading: str, query: str, subject: Subjec
 
 
 def claim_broker_row(row: dict[str, str], cells: dict[str, Line], report: Json) -> None:
-    nodes = [node for kind in ("brokers", "controllers", "other_servers") for node in report["cluster"][kind]]
     addresses = [row["Address"]]
-    for node in nodes:
-        has_id = str(node["id"]) == row.get("Broker") and row.get("Cluster") in (None, node["cluster"] or "unknown")
+    for node in nodes(report):
+        has_id = str(node["id"]) == row.get("Broker") and row.get("Cluster") in (None, cluster_of(node))
         if has_id or row["Address"] in node["addresses"]:
             addresses += node["addresses"]
     subject = {"address": row["Address"], "addresses": addresses}
-    claim_cell(cells, "Requests", "broker", subject, "^<requests>$")
+    claim_cell(cells, "Responses", "broker", subject, "^<responses>$")
     claim_cell(cells, "State", "broker", subject, "last response at <last_response>")
     claim_cell(cells, "State", "unreachable_broker", subject, "unreachable since <since>")
     if "State" in cells:
         cells["State"].imply("silent_broker", "responses", subject, "no response captured", 0)
 
 
-def claim_client_row(row: dict[str, str], cells: dict[str, Line]) -> None:
-    key = client_key(row["Client"], row["Host"])
+def claim_client_row(row: dict[str, str], cells: dict[str, Line], report: Json) -> None:
+    key = client_named(row["Client"], row["Host"], report)
     subject = {"client": key, "clients": [key]}
     claim_cell(cells, "Records acked", "writes", subject, "^<acknowledged>$")
     claim_cell(cells, "Records fetched", "client_records", subject, "^<records>$")
@@ -83,7 +82,7 @@ def topic_row_subject(row: dict[str, str], report: Json) -> Subject:
     topic = next(
         topic
         for topic in report["flows"]["topics"]
-        if topic["topic"] == row["Topic"] and row.get("Cluster") in (None, topic["cluster"] or "unknown")
+        if topic["topic"] == row["Topic"] and row.get("Cluster") in (None, cluster_of(topic))
     )
     name = re.sub(r" and [\d,]+ more$", "", row.get("Consumers", ""))
     subjects = [

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from describe_json import Json
-from describe_line import Line, own_lines, unescape
+from line import Line, own_lines, unescape
 from describe_paragraphs import claim_event, paragraph_lines, title_line
 from describe_rows import table_cells
 
@@ -33,6 +33,7 @@ def sentence(text: str, markdown: str) -> Line:
         line.claim("encrypted", {"is_broker": True}, "<connections> TLS connections? not decrypted")
         # The other counts are those of the closing summary.
         line.skip(".*")
+    line.claim("other_ports", {}, "whether <connections> TLS connections? to other ports")
     if broker := re.match(r"Broker (?:(?P<id>\d+) |(?P<address>\S+))", text):
         subject = {"id": broker["id"] and int(broker["id"]), "address": broker["address"]}
         line.claim("restart", subject, "shutdown at <shutdown>", "back (?:at|by) <back>")

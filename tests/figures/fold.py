@@ -1,14 +1,9 @@
-"""Compares each figure that `list --fold` prints with a query of fold.sql over the exported tables.
-
-Usage: fold.py PROGRAM CAPTURE...
-"""
+"""Compares the figures that `list --fold` prints with the queries of fold.sql."""
 
 import json
 import re
-import sys
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -30,12 +25,13 @@ from fold_text import (
     partitions_in,
     sums_up,
 )
-from tables import database, run
+from oracle import named_queries
+from score import Score
+from tables import run
 
 Row = tuple[Any, ...]
 
-_, *NAMED_PARTS = re.split(r"^-- name: (.+)$", Path(__file__).with_suffix(".sql").read_text(), flags=re.MULTILINE)
-QUERIES = dict(zip(NAMED_PARTS[::2], NAMED_PARTS[1::2], strict=True))
+QUERIES = named_queries("fold.sql")
 
 # Medians come from histograms.
 MEDIAN_ERROR = 0.01
@@ -86,17 +82,10 @@ WORDS_WITHOUT_VALUES = (
 )
 
 
-@dataclass
-class Score:
-    comparisons: Counter[str] = field(default_factory=Counter)
-    disagreements: Counter[str] = field(default_factory=Counter)
-
-
 class Judge:
     """Answers queries about one capture, and keeps the score."""
 
-    def __init__(self, capture: Path, connection: duckdb.DuckDBPyConnection, score: Score) -> None:
-        self.capture = capture
+    def __init__(self, connection: duckdb.DuckDBPyConnection, score: Score) -> None:
         self.connection = connection
         self.score = score
         self.results: dict[str, dict[Any, list[Row]]] = {}
@@ -116,10 +105,7 @@ class Judge:
         return [row[1] for row in self.rows(query, line.number) if row[1] is not None]
 
     def note(self, figure: str, agrees: bool, printed: object, found: object, where: str) -> None:
-        self.score.comparisons[figure] += 1
-        if not agrees:
-            self.score.disagreements[figure] += 1
-            print(f"{self.capture}: {where}: {figure}: printed {printed!r}, found {str(found)[:200]}")
+        self.score.note(f"fold: {figure}", agrees, f"{where}: printed {printed!r}, found {str(found)[:200]}")
 
 
 class Half:
@@ -205,7 +191,7 @@ class Half:
             rows = self.rows("partitions with records")
         lists = [match for match in self.take(is_part) if rows and not match["before"] and not match["after"]]
         # Partitions with different kinds of values are listed apart, as are those in version 0 of ListOffsets.
-        if len(lists) > 1 or (self.line.api == "ListOffsets" and "other values" in self.text):
+        if len(lists) > 1 or "offset none (in" in self.text or (self.line.api == "ListOffsets" and "other values" in self.text):
             for name, printed in (place for match in lists for place in re.findall(PLACE, match[0])):
                 found = {partition for topic, partition in rows if is_named(topic, name)}
                 self.note("partitions (only as a subset)", partitions_in(printed) <= found, f"{name}[{printed}]", found)
@@ -292,7 +278,7 @@ class Half:
             self.note("in N messages (only its bounds)", is_part, match[0], self.line.count)
         fields = self.fields()
         for match in self.take(r"([^ ,]+), ([^ ,]+) or (\d+) other values"):
-            counts = [len(values) for values in fields.values() if {match[1], match[2]} <= set(map(str, values))]
+            counts = [len(values) for values in fields.values() if has_all(values, match[1], match[2])]
             if self.line.api == "DNS":
                 counts = self.judge.values("looked-up names", self.line)
             elif self.line.api == "SyncGroup":
@@ -320,6 +306,10 @@ class Half:
 
 def is_named(topic: str, name: str) -> bool:
     return topic.startswith(name[:-1]) if name.endswith("…") else topic == name
+
+
+def has_all(values: set[str | int], *names: str) -> bool:
+    return all(any(is_named(str(value), name) for value in values) for name in names)
 
 
 def offsets_agree(printed: str, lowest: int, highest: int, is_rising: bool, series: int) -> bool:
@@ -391,7 +381,9 @@ def check_columns(judge: Judge, line: Line, record: dict[str, Any], start: datet
     compare("latency", line.latency, "latency_ns", 1e-9)
     compare("longest latency", "", "max_latency_ns", 1e-9)
     if record["kind"] == "exchange" or record["clients"] == 1:
-        compare("every", line.every, "every_ns", 1e-9)
+        compare("mean gap", line.gap.removesuffix("/client"), "every_ns", 1e-9)
+    if line.gap:
+        judge.note("gap of each client", line.gap.endswith("/client") == (record["clients"] > 1), line.gap, None, where)
     if record["kind"] == "exchange":
         judge.note("results", judge.values("results", line) == [True], line.summary, False, where)
     if times := judge.values("period", line):
@@ -419,7 +411,7 @@ def check_heading(judge: Judge, section: Section, record: dict[str, Any]) -> Non
     silences = dict(judge.rows("silent", section.number))
     for api, printed in re.findall(rf"(?:silent|no (\w+)) for the last ({AMOUNT})", heading):
         found = silences.get(api or None)
-        judge.note("silent", found is not None and is_rounded(printed, found), heading, found, "heading")
+        judge.note("silent", found is not None and is_between(printed, *found), heading, found, "heading")
     for words in re.findall("error responses|malformed messages|missing responses|throttled|lags behind", heading):
         found = judge.rows("reasons", section.number)
         judge.note("reasons", (words,) in found, heading, found, "heading")
@@ -487,39 +479,22 @@ def add_lines(connection: duckdb.DuckDBPyConnection, page: Page, records: list[d
         )
 
 
-def check_capture(program: Path, capture: Path, score: Score) -> None:
+def check(program: Path, capture: Path, connection: duckdb.DuckDBPyConnection, score: Score) -> None:
     page = parse(run(program, "list", "--fold", capture))
     if not page.lines:
         return
     records = [json.loads(row) for row in run(program, "list", "--fold", "--format", "ndjson", capture).splitlines()]
-    with database(program, capture) as connection:
-        connection.execute("SET TimeZone = 'UTC'")
-        add_lines(connection, page, records)
-        connection.execute(QUERIES["setup"])
-        judge = Judge(capture, connection, score)
-        [(start, exchanges, folded)] = judge.all_rows("totals")
-        judge.note(
-            "each exchange in one line", exchanges == folded, len(folded or []), len(exchanges or []), "all lines"
-        )
-        names = check_introduction(judge, page.introduction)
-        for line, record in zip(page.lines, records, strict=True):
-            if line.number == 0 or page.lines[line.number - 1].section != line.section:
-                check_heading(judge, page.sections[line.section], record)
-            judge.note("JSON summary", record["summary"] == line.summary, line.summary, record["summary"], line.first)
-            check_columns(judge, line, record, datetime.fromisoformat(f"{start}Z"))
-            check_summary(judge, line, names)
-
-
-def main() -> int:
-    program, *captures = map(Path, sys.argv[1:])
-    score = Score()
-    for capture in captures:
-        check_capture(program, capture, score)
-    for figure, count in sorted(score.comparisons.items()):
-        print(f"{count:7} compared, {score.disagreements[figure]:4} differ: {figure}")
-    print(f"{score.comparisons.total()} comparisons in {len(captures)} captures, {score.disagreements.total()} differ")
-    return 1 if score.disagreements or not score.comparisons else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    # Some of its tables have the same names as those of facts.sql.
+    connection.execute("CREATE SCHEMA fold; SET search_path = 'fold,main'")
+    add_lines(connection, page, records)
+    connection.execute(QUERIES["setup"])
+    judge = Judge(connection, score)
+    [(start, exchanges, folded)] = judge.all_rows("totals")
+    judge.note("each exchange in one line", exchanges == folded, len(folded or []), len(exchanges or []), "all lines")
+    names = check_introduction(judge, page.introduction.partition("Inferred from")[0])
+    for line, record in zip(page.lines, records, strict=True):
+        if line.number == 0 or page.lines[line.number - 1].section != line.section:
+            check_heading(judge, page.sections[line.section], record)
+        judge.note("JSON summary", record["summary"] == line.summary, line.summary, record["summary"], line.first)
+        check_columns(judge, line, record, datetime.fromisoformat(f"{start}Z"))
+        check_summary(judge, line, names)

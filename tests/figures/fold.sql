@@ -5,9 +5,6 @@
 -- that the words sum up, with the message or connection that has it. Times are in seconds.
 
 -- name: setup
-CREATE MACRO seconds(moment) AS
-    (epoch_us(moment::TIMESTAMP) - (SELECT epoch_us(time::TIMESTAMP) FROM packets WHERE packet = 1)) / 1e6;
-CREATE MACRO host(address) AS trim(regexp_replace(address, ':\d+$', ''), '[]');
 CREATE MACRO elements(body, path) AS coalesce(json_extract(body, path), []);
 
 CREATE TABLE folded AS
@@ -30,7 +27,7 @@ WITH topics AS (
     FROM halves
 ), partitions AS (
     SELECT * EXCLUDE (t),
-        coalesce(nullif(t->>'name', ''), t->>'topic', t->>'topicName', t->>'_topicId', t->>'topicId') AS topic,
+        named(coalesce(nullif(t->>'name', ''), t->>'topic', t->>'topicName', t->>'_topicId', t->>'topicId')) AS topic,
         unnest(elements(t, '$.partitions[*]') || elements(t, '$.partitionData[*]')
             || elements(t, '$.partitionResponses[*]') || elements(t, '$.partitionIndexes[*]')) AS p
     FROM topics
@@ -56,9 +53,11 @@ WITH answers AS (
         ON answers.connection = asks.connection AND answers.topic = asks.topic AND answers.partition = asks.partition
         AND answers.exchange >= asks.message
 )
-SELECT *, coalesce(greatest(next_offset, asked), max(next_offset) OVER (
-    PARTITION BY connection, topic, partition ORDER BY message)) AS position
-FROM asked WHERE high >= 0;
+-- A consumer that gets the same batches again stays at its fetch offset.
+SELECT *, coalesce(next_offset > asked AND asked = lag(if(next_offset IS NULL, NULL, asked) IGNORE NULLS) OVER earlier,
+        false) AS is_repeated,
+    if(is_repeated, asked, coalesce(greatest(next_offset, asked), max(next_offset) OVER earlier)) AS position
+FROM asked WHERE high >= 0 WINDOW earlier AS (PARTITION BY connection, topic, partition ORDER BY message);
 
 -- The partitions that messages are about, including those that a fetch session implies and that got records.
 CREATE TABLE places AS
@@ -94,7 +93,7 @@ FROM member_packets JOIN segments opening USING (packet) JOIN segments s ON s.st
 
 CREATE TABLE closings AS
 SELECT stream, min(at_time) AS closed_at, min(packet) AS packet, arg_min('RST' IN flags, packet) AS is_reset
-FROM segments WHERE 'FIN' IN flags OR 'RST' IN flags GROUP BY stream;
+FROM segments WHERE ('FIN' IN flags OR 'RST' IN flags) AND 'second copy' NOT IN notes GROUP BY stream;
 
 -- The TCP stream of each message.
 CREATE TABLE streams AS
@@ -145,9 +144,8 @@ SELECT line, NULL, arg_min(number, (at_time, number)) FROM occurrences GROUP BY 
 -- The JSON key `last_number`.
 SELECT line, NULL, arg_max(number, (at_time, number)) FROM occurrences GROUP BY line;
 
--- name: every
--- "Every 305 ms": the mean time from one to the next, for one client. Packets don't say which client opened a
--- connection.
+-- name: mean gap
+-- "Mean gap 305 ms", "3 s/client": from one to the next. Packets don't say which client opened a connection.
 SELECT line, NULL, avg(gap)
 FROM (SELECT line, at_time - lag(at_time) OVER (PARTITION BY line, client ORDER BY at_time) AS gap FROM occurrences)
 GROUP BY line;
@@ -200,8 +198,9 @@ SELECT line, NULL, bool_and(outcome IN ('capture ended', 'pending') OR latency_m
 FROM folded GROUP BY line;
 
 -- name: unanswered for
--- "still no response after 13 s": until the last packet of any connection.
-SELECT line, request, (SELECT max(at_time) FROM segments) - at_time FROM folded WHERE response IS NULL;
+-- "still no response after 13 s": until the last packet of any connection, or until the client has closed its side.
+SELECT line, request, least((SELECT max(at_time) FROM segments), closed_at) - at_time
+FROM folded JOIN streams ON message = request LEFT JOIN closings USING (stream) WHERE response IS NULL;
 
 -- name: closed after
 -- "no response: the broker closed the connection after 1 ms", "sent 24 s after the broker had closed the connection"
@@ -222,7 +221,7 @@ SELECT line, topic, partition FROM parts WHERE bytes > 0;
 
 -- name: topics
 -- "topics: orders, items and 5 more topics": (line, side, topic).
-SELECT DISTINCT line, type, unnest(topics) FROM halves;
+SELECT DISTINCT line, type, named(topic) FROM (SELECT line, type, unnest(topics) AS topic FROM halves);
 
 -- name: session topics
 -- "a, b and 5 more topics from the same offsets as before": those with a partition that an earlier request on the
@@ -230,7 +229,7 @@ SELECT DISTINCT line, type, unnest(topics) FROM halves;
 WITH changes AS (
     SELECT connection, message, topic, partition, true AS is_added FROM parts WHERE api = 'Fetch' AND type = 'request'
     UNION ALL
-    SELECT connection, message, coalesce(t->>'topic', t->>'_topicId', t->>'topicId'),
+    SELECT connection, message, named(coalesce(t->>'topic', t->>'_topicId', t->>'topicId')),
         unnest(elements(t, '$.partitions[*]'))::INT, false
     FROM (SELECT connection, message, unnest(elements(body, '$.forgottenTopicsData[*]')) AS t FROM halves)
 )
@@ -293,7 +292,7 @@ FROM marked WHERE exchange > coalesce(last_other, 0) GROUP BY line, client, topi
 -- "1 to 3 records (mostly 1)": in a partition of a message. Transaction markers aren't records.
 SELECT line, message, (
     SELECT coalesce(sum(records), 0) FROM batches b
-    WHERE b.message = parts.message AND b.topic = parts.topic AND b.partition = parts.partition
+    WHERE b.message = parts.message AND named(b.topic) = parts.topic AND b.partition = parts.partition
         AND NOT coalesce(control, false))
 FROM parts WHERE bytes > 0;
 
@@ -542,8 +541,8 @@ SELECT section, count(DISTINCT client), list(DISTINCT client_ip) FROM folded
     WHERE api != 'SaslToken' OR api IS NULL GROUP BY section;
 
 -- name: silent
--- "silent for the last 20 s", "no Produce for the last 20 s": (section, API or null, seconds until the last packet).
-SELECT section, api, (SELECT max(at_time) FROM segments) - max(seconds(coalesce(response_time, time)))
+-- "silent for the last 20 s", "no Produce for the last 20 s": (section, API or null, range of seconds until the end).
+SELECT section, api, until_end(max(seconds(coalesce(response_time, time))))
 FROM folded GROUP BY GROUPING SETS ((section), (section, api)) HAVING api IS NOT NULL OR grouping(api) = 1;
 
 -- name: reasons
@@ -559,7 +558,7 @@ SELECT section, 'lags behind' FROM deliveries JOIN lines USING (line) WHERE high
 
 -- name: hosts
 -- "All Kafka traffic is to or from 10.0.0.1": the two ends of each connection.
-SELECT client_ip, broker_ip FROM exchanges UNION SELECT host(source), host(destination) FROM traffic WHERE NOT is_copy;
+SELECT client_ip, broker_ip FROM exchanges UNION SELECT host_of(source), host_of(destination) FROM traffic WHERE NOT is_copy;
 
 -- name: addresses
 -- "Broker addresses in use: 10.0.0.1:9092": the servers that have messages, or that sent more than a RST.

@@ -4,11 +4,12 @@ use clap::Args;
 use kafkascope_query::filter::Pattern;
 use kafkascope_report::describe::{DescribeFormat, Scope};
 
+use super::SUMMARIES;
 use super::shared::Files;
 
 /// Arguments of `describe`.
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES)]
+#[command(after_help = EXAMPLES, after_long_help = format!("{SUMMARIES}\n\n{EXAMPLES}"))]
 pub(crate) struct DescribeArgs {
     #[command(flatten)]
     pub(super) files: Files,

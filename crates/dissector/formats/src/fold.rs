@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use crate::grouping::fold::{Folded, LineKind, Options, Reason, Section, Selector};
+use crate::grouping::fold::{Folded, InferredTopics, LineKind, Options, Reason, Section, Selector};
 use crate::grouping::{FieldColumns, fold};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, brief};
@@ -26,22 +26,29 @@ pub enum FoldFormat {
 }
 
 /// The titles of the columns before the summary.
-pub const TITLES: [&str; 6] = ["Count", "Period", "Every", "Latency", "First", "API"];
+pub const TITLES: [&str; 6] = ["Count", "Period", "Mean gap", "Latency", "First", "API"];
 /// On a terminal with less room beside the columns, summaries start on the next line.
 const MIN_SUMMARY: usize = 50;
 const INDENT: usize = 8;
 
-/// Folds all of the input, and then writes the lines.
+/// Folds all of the input, and then writes the lines. In between, `infer_topics` is asked for further names.
 pub fn write<'p>(
     input: Input<'_, 'p>,
     format: FoldFormat,
     fields: Option<&FieldColumns>,
+    infer_topics: &dyn Fn() -> InferredTopics,
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
     let selector = if format == FoldFormat::Ndjson { Selector::Filter } else { Selector::None };
-    let (folded, summary) =
+    let (mut folded, summary) =
         fold::fold(input, Options { decoding: options.decoding, zone: &options.zone, fields, selector })?;
+    let mut inferred = infer_topics();
+    if fields.is_some() {
+        // A field may have been chosen for the id.
+        inferred.names.clear();
+    }
+    folded.name_topics(&inferred);
     match format {
         FoldFormat::Text => write_text(&folded, options, out)?,
         FoldFormat::Ndjson => write_json(&folded, out)?,
@@ -92,10 +99,11 @@ pub fn cells(line: &fold::Line, clock: &Clock<'_>) -> [String; 6] {
         LineKind::Exchange => format!("#{}", line.first.number),
         LineKind::Connection => format!("packet {}", line.first.number),
     };
+    let each_client = if line.has_several_clients { "/client" } else { "" };
     [
         format!("{}×", units::text(units::grouped, line.count)),
         clock.period(line.first.time, line.last.time),
-        line.pace.map(brief).unwrap_or_default(),
+        line.pace.map(|gap| brief(gap) + each_client).unwrap_or_default(),
         line.median_latency.map(brief).unwrap_or_default(),
         first,
         line.action.clone(),

@@ -111,7 +111,7 @@ fn standstill(partitions: &[&Progress<'_>]) -> Option<String> {
     stall(partitions, Stage::Fetched).or_else(|| stall(partitions, Stage::Committed))
 }
 
-/// `partition 1 not fetched for 20 s`, or `nothing committed for 20 s`.
+/// `partition 1 not fetched for at least 20 s`, or `nothing committed for at least 20 s`.
 fn stall(partitions: &[&Progress<'_>], stage: Stage) -> Option<String> {
     let mut places = Vec::new();
     let mut durations = Vec::new();
@@ -126,7 +126,7 @@ fn stall(partitions: &[&Progress<'_>], stage: Stage) -> Option<String> {
     }
     let shortest = durations.into_iter().min()?;
     let which = if places.len() < partitions.len() { numbered(&places) + " not" } else { "nothing".to_owned() };
-    Some(format!("{which} {} for {shortest}", stage_name(stage)))
+    Some(format!("{which} {} for at least {shortest}", stage_name(stage)))
 }
 
 fn change(facts: &Facts<'_>, partitions: &[&Progress<'_>]) -> Option<String> {

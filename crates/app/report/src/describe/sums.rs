@@ -70,6 +70,8 @@ pub(super) struct Read {
     pub fetched: Option<u64>,
     aborted: u64,
     again: Again,
+    /// It is the part of one client, for which the records that only others had fetched are new.
+    is_share: bool,
     /// Records that came again on other connections with the same client id.
     overlap: u64,
     /// Offsets that were committed without a fetch.
@@ -101,6 +103,7 @@ impl Read {
         let Some(share) = reader.shares.get(&client) else {
             return self.add_partition(reader, reader.fetched, reader.aborted);
         };
+        self.is_share = true;
         self.add_partition(reader, Some(share.records.len()), share.aborted.len());
         self.add_detours(share);
     }
@@ -168,13 +171,19 @@ impl Read {
 
     /// The causes are inferred, so the first screen only has the sum.
     fn repeats(&self, facts: &Facts<'_>) -> String {
+        let of_others = if self.is_share { self.again.of_others } else { 0 };
+        let own = self.again.total().saturating_sub(of_others);
         if facts.is_brief() {
-            return joined([counted(self.again.total().saturating_add(self.overlap), "fetched again")]);
+            return joined([
+                counted(of_others, "of them also fetched by another client of its group"),
+                counted(own.saturating_add(self.overlap), "fetched again"),
+            ]);
         }
+        let again = if of_others > 0 { "already fetched in its group," } else { "again" };
         joined([
             counted(self.again.seek, "again after going back"),
-            counted(self.again.rebalance, "again after a rebalance or rejoin"),
-            counted(self.again.restart, "again on a new connection"),
+            counted(self.again.rebalance, &format!("{again} after a rebalance or rejoin")),
+            counted(self.again.restart, &format!("{again} on a new connection")),
             counted(self.again.concurrent, "also by another client"),
             counted(self.overlap, "again on other connections with the same client id"),
         ])

@@ -19,9 +19,6 @@ use super::source::Source;
 use super::tables::{clients, connections, delays, encrypted, errors, groups, topics};
 use super::totals;
 
-/// An overview lacks the columns of the other parts of the latency, so readers would take the delay for all of it.
-const DELAY_LEGEND: &str = "Delay is the latency without waits for data, members or earlier requests";
-
 struct Part {
     /// The name of the table in JSON.
     key: &'static str,
@@ -42,14 +39,13 @@ pub(super) fn write(
     if format == StatsFormat::Text {
         topics = topics.select(topics::IN_OVERVIEW);
     }
-    let mut apis = delays::apis(source);
-    apis.notes.push(DELAY_LEGEND.to_owned());
+    topics.notes.push(topics::RECORDS_LEGEND.to_owned());
     let parts = [
         Part { key: "clients", table: clients::table(source, &BTreeMap::new()), rows: 6 },
-        Part { key: "apis", table: apis, rows: 8 },
+        Part { key: "apis", table: explained_apis(source), rows: 8 },
         Part { key: "topics", table: topics, rows: 6 },
-        Part { key: "groups", table: groups::table(source), rows: 4 },
-        Part { key: "errors", table: errors::table(source), rows: 4 },
+        Part { key: "groups", table: explained_groups(source), rows: 4 },
+        Part { key: "errors", table: explained_errors(source), rows: 4 },
         Part { key: "encrypted_brokers", table: encrypted::brokers(&encrypted), rows: 6 },
         Part { key: "encrypted_hosts", table: encrypted::hosts(&encrypted), rows: 6 },
     ];
@@ -73,6 +69,22 @@ pub(super) fn write(
         document.add(Block::Lines(vec!["For all rows of a table, add --by api, --by client and so on".to_owned()]));
     }
     format.write_document(&document, options, out)
+}
+
+fn explained_apis(source: &Source<'_, '_>) -> Table {
+    Table { notes: delays::legend(source), ..delays::apis(source) }
+}
+
+fn explained_groups(source: &Source<'_, '_>) -> Table {
+    let mut table = groups::table(source);
+    if table.column("lag").is_some_and(|lags| lags.cells.iter().any(|lag| *lag != Cell::Null)) {
+        table.notes.push(groups::LAG_LEGEND.to_owned());
+    }
+    table
+}
+
+fn explained_errors(source: &Source<'_, '_>) -> Table {
+    Table { notes: Vec::from_iter(errors::legend(source)), ..errors::table(source) }
 }
 
 fn beginning(source: &Source<'_, '_>, summary: &Summary) -> Document {
@@ -101,13 +113,15 @@ pub fn linked_overview<'p>(
     // Two tables have a row for each topic, so their titles say what sets them apart.
     document.blocks.push(Block::Table(Table { title: "Flows from producers to consumers", ..flows }));
     document.add(linked(clients::table(source, &BTreeMap::new()), as_client));
-    let mut apis = delays::apis(source);
-    apis.notes.push(DELAY_LEGEND.to_owned());
-    document.add(linked(apis, undescribed));
-    let topics = Table { title: "Records and bytes of topics", ..topics::table(source).select(topics::IN_OVERVIEW) };
+    document.add(linked(explained_apis(source), undescribed));
+    let topics = Table {
+        title: "Records and bytes of topics",
+        notes: vec![topics::RECORDS_LEGEND.to_owned()],
+        ..topics::table(source).select(topics::IN_OVERVIEW)
+    };
     document.add(linked(topics, as_topic));
-    document.add(linked(groups::table(source), as_group));
-    document.add(linked(errors::table(source), undescribed));
+    document.add(linked(explained_groups(source), as_group));
+    document.add(linked(explained_errors(source), undescribed));
     document.add(linked(delays::brokers(source, &BTreeMap::new()), undescribed));
     document.add(linked(connections::busiest(source), undescribed));
     document.add(linked(encrypted::brokers(&encrypted), as_broker));

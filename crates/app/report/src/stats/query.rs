@@ -9,6 +9,14 @@ use kafkascope_protocol::protocol::Catalog;
 
 use super::view::{StatsTable, StatsView};
 
+static SHORT_NAMES: [Heading; 5] = [
+    Heading::new("records_produced", "produced", 0),
+    Heading::new("records_fetched", "fetched", 0),
+    Heading::new("batch_bytes", "per batch", 0),
+    Heading::new("rebalance_max_ms", "longest", 0),
+    Heading::new("partitions_without_lag", "lag unknown for", 0),
+];
+
 #[derive(Debug)]
 pub struct Query {
     pub(super) rows: Rows,
@@ -51,7 +59,7 @@ impl Query {
 
         let of_view = view.map(|view| view.headings(catalog));
         if let Some((view, headings)) = view.zip(of_view.as_ref()) {
-            if let Some(column) = Heading::position(headings, sort) {
+            if let Some(column) = Heading::position(headings, sort).or_else(|| by_short_name(headings, sort)) {
                 return Ok(Self { rows: Rows::View(view), sort: Some(column), top });
             }
             // No field has this table's name.
@@ -65,6 +73,12 @@ impl Query {
             Err(of_grouping) => Err(unknown_column(sort, &of_view.unwrap_or(of_grouping))),
         }
     }
+}
+
+/// Finds a column by a name that `--sort` accepts besides its key and its title.
+fn by_short_name(headings: &[Heading], name: &str) -> Option<usize> {
+    let position = Heading::position(&SHORT_NAMES, name)?;
+    Heading::position(headings, &SHORT_NAMES.get(position)?.key)
 }
 
 fn table_named(name: &str) -> Option<StatsTable> {

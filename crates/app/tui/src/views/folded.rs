@@ -15,6 +15,7 @@ use kafkascope_pipeline::{Input, Limit};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Matcher};
 use kafkascope_query::zone::Zone;
+use kafkascope_report::inferred_topics;
 
 use super::pace::Pace;
 use super::writer::{MAX_ROWS, note_limit};
@@ -80,7 +81,7 @@ impl FoldedView {
 fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Job, context: &JobContext<'_, Reply>) {
     let start = context.now();
     let numbers = index.forgotten().messages + 1..=job.last;
-    let mut input = pipeline_input(index, numbers, |_, _| !context.is_cancelled());
+    let mut input = pipeline_input(index, numbers.clone(), |_, _| !context.is_cancelled());
     let (events, lacks_events) = index.events(0, job.last);
     if let Input::Messages(input) = &mut input {
         input.events = events;
@@ -94,7 +95,11 @@ fn fold_index<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, job: Jo
     };
     let options = Options { decoding, zone: &job.zone, fields: None, selector: Selector::Filter };
     // Only writing could fail.
-    let Ok((folded, mut summary)) = fold::fold_stored(input, stored, options) else { return };
+    let Ok((mut folded, mut summary)) = fold::fold_stored(input, stored, options) else { return };
+    if index.topics().unnamed() > 0 {
+        let input = pipeline_input(index, numbers, |_, _| !context.is_cancelled());
+        folded.name_topics(&inferred_topics::infer(input, decoding));
+    }
     if lacks_events || lacks_transports {
         summary.add_limit(Limit::Connections);
     }

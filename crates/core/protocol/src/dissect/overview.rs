@@ -13,6 +13,8 @@ pub struct RecordsOverview {
     pub bytes: u64,
     /// Number of complete data batches (format 2).
     pub batches: u32,
+    /// Size of these batches in bytes.
+    pub batch_bytes: u64,
     /// Number of records in these batches, plus uncompressed legacy messages.
     pub records: u64,
     /// Number of compressed legacy messages. Their headers don't state the number of records.
@@ -77,6 +79,7 @@ impl RecordsOverview {
     pub fn add(&mut self, other: &Self) {
         self.bytes = self.bytes.saturating_add(other.bytes);
         self.batches = self.batches.saturating_add(other.batches);
+        self.batch_bytes = self.batch_bytes.saturating_add(other.batch_bytes);
         self.records = self.records.saturating_add(other.records);
         self.compressed_messages = self.compressed_messages.saturating_add(other.compressed_messages);
         for (own, more) in self.control_batches.iter_mut().zip(other.control_batches) {
@@ -130,6 +133,7 @@ impl RecordsOverview {
         }
         self.is_transactional |= info.is_transactional();
         self.batches += 1;
+        self.batch_bytes += batch.len() as u64;
         self.records = self.records.saturating_add(count);
         self.codecs |= 1 << codec.0;
         Some(())

@@ -30,6 +30,7 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::{Input, Report, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -39,6 +40,7 @@ use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
 use self::folder::Folder;
+pub use self::key::Rewind;
 pub use self::reasons::{Failure, Reason};
 use super::FieldColumns;
 
@@ -120,6 +122,7 @@ pub struct Line {
     pub last: Occurrence,
     /// The mean time from one to the next, for one client.
     pub pace: Option<i64>,
+    pub has_several_clients: bool,
     pub median_latency: Option<i64>,
     pub max_latency: Option<i64>,
     pub request: String,
@@ -137,6 +140,38 @@ pub struct Line {
 pub struct Occurrence {
     pub time: Time,
     pub number: u64,
+}
+
+/// The names that only the models know, because they rest on comparing fetches with commits.
+#[derive(Debug, Default)]
+pub struct InferredTopics {
+    /// Ids with their names.
+    pub names: Vec<(String, String)>,
+    /// The sentence that says so, without a period.
+    pub note: Option<String>,
+}
+
+impl Folded {
+    /// Puts the names in the place of the ids, so that topics are called as in the other reports.
+    pub fn name_topics(&mut self, inferred: &InferredTopics) {
+        self.introduction.extend(inferred.note.iter().map(|note| format!("{note}.")));
+        let names: HashMap<&str, &str> = inferred.names.iter().map(|(id, name)| (&**id, &**name)).collect();
+        for line in self.sections.iter_mut().flat_map(|section| &mut section.lines) {
+            line.request = with_names(&line.request, &names);
+            line.response = with_names(&line.response, &names);
+        }
+    }
+}
+
+fn with_names(text: &str, names: &HashMap<&str, &str>) -> String {
+    let ends_word = |letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter);
+    let mut named = String::new();
+    for piece in text.split_inclusive(ends_word) {
+        let word = piece.trim_end_matches(ends_word);
+        named.push_str(names.get(word).unwrap_or(&word));
+        named.push_str(piece.trim_start_matches(|letter| !ends_word(letter)));
+    }
+    named
 }
 
 impl Line {

@@ -9,6 +9,9 @@ use kafkascope_models::scene::{Profile, Role};
 use crate::describe::facts::Facts;
 use crate::wording::{brief, joined, number};
 
+/// The mean gap between commits may differ from their usual interval by one part in this many.
+const TOLERANCE_ONE_IN: i64 = 4;
+
 /// `median 6.2 ms, at most 36 ms`.
 fn spread(times: &Times) -> Option<String> {
     let median = brief(times.median()?);
@@ -93,9 +96,12 @@ fn add_timestamps(role: &Role<'_>, section: &mut Section) {
 }
 
 pub(super) fn commits(client: &Profile<'_>, consumer: &Role<'_>) -> Option<String> {
-    // A consumer that commits each partition by itself has many commits in one interval.
-    let usual_gap = consumer.pace.commits.gaps.median();
-    let interval = client.commit_interval().filter(|interval| usual_gap >= Some(*interval / 2));
+    let requests = &consumer.pace.commits.requests;
+    let gaps = i64::try_from(requests.count).ok().filter(|count| *count > 1).map(|count| count - 1);
+    let mean_gap = gaps.map(|gaps| requests.duration() / gaps);
+    // "Every" must fit their number. It doesn't if they pause, or come in bursts with one for each partition.
+    let fits = |interval: &Duration| mean_gap.is_some_and(|gap| (gap - *interval).abs() <= *interval / TOLERANCE_ONE_IN);
+    let interval = client.commit_interval().filter(fits);
     commit_line(client, consumer, "commit", interval)
 }
 

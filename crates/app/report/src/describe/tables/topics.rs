@@ -150,7 +150,7 @@ fn legend(table: &Table) -> String {
     let is_bound = |cell: &Cell| matches!(cell, Cell::Phrase(phrase) if phrase.text().starts_with('≥'));
     let has_bounds = table.columns.iter().any(|column| column.is_numeric() && column.cells.iter().any(is_bound));
     let bounds = if has_bounds { "; ≥ means at least" } else { "" };
-    format!("Counts are offsets (records and transaction markers); the lag is that at the end{bounds}")
+    format!("Figures count offsets, which include transaction markers; Lag is at the end of the capture{bounds}")
 }
 
 pub(in crate::describe) fn json<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = Value> {

@@ -1,5 +1,6 @@
 //! The tables of APIs and of brokers, which both show traffic and the times of responses.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
@@ -12,6 +13,9 @@ use kafkascope_models::stats::ApiStats;
 use super::encrypted;
 use crate::stats::entry::{Entry, OTHERS};
 use crate::stats::source::Source;
+use crate::wording::{brief, listed};
+
+const MAX_WAITING_APIS: usize = 3;
 
 /// An API or a broker.
 struct Served<'a, K> {
@@ -39,6 +43,26 @@ pub(in crate::stats) fn apis(source: &Source<'_, '_>) -> Table {
     columns.add("api", "API", |row| row.key.copied().unwrap_or(OTHERS));
     add_traffic_and_times(&mut columns);
     columns.table_with("APIs", &rows, Served::annotate)
+}
+
+/// An overview lacks the columns of the other parts of the latency, so readers would take the delay for all of it.
+pub(in crate::stats) fn legend(source: &Source<'_, '_>) -> Vec<String> {
+    let mut waits = Vec::new();
+    for (api, stats) in source.statistics.apis.rows() {
+        let row = Served { key: Some(api), stats: Some(stats), encrypted: None };
+        if let Some(TimeSpent { waited, .. }) = row.time_spent()
+            && waited.is_positive()
+        {
+            waits.push((Reverse(waited), *api));
+        }
+    }
+    waits.sort_unstable();
+    let mut lines = vec!["Delay is the latency without waits for data, members or earlier requests".to_owned()];
+    if !waits.is_empty() {
+        let texts = waits.iter().map(|(Reverse(waited), api)| format!("{api} {}", brief(*waited)));
+        lines.push(format!("Total waits for data or members: {}", listed(texts, MAX_WAITING_APIS)));
+    }
+    lines
 }
 
 /// The brokers with messages, and then those that only have `encrypted` traffic.
@@ -79,7 +103,7 @@ fn add_traffic_and_times<'c, 'a: 'c, K>(columns: &mut Columns<'c, Served<'a, K>>
     columns.add("p50_ms", "Delay p50", |row| row.stats?.times.percentile(50).map(Cell::Duration)).priority(2);
     columns.add("p95_ms", "Delay p95", |row| row.stats?.times.percentile(95).map(Cell::Duration)).priority(6);
     columns.add("p99_ms", "Delay p99", |row| row.stats?.times.percentile(99).map(Cell::Duration)).priority(3);
-    columns.add("max_ms", "Max", |row| row.stats?.times.max_delay.map(Cell::Duration)).priority(4);
+    columns.add("max_ms", "Max delay", |row| row.stats?.times.max_delay.map(Cell::Duration)).priority(4);
     columns.start_details();
     columns.add("queued_total_ms", "Total queued", |row| Some(row.time_spent()?.queued)).priority(10);
     columns.add("waited_total_ms", "Total waited", |row| Some(row.time_spent()?.waited)).priority(11);

@@ -31,6 +31,7 @@ fn table<A: Display>(key: &'static str, title: &'static str, by_address: &BTreeM
     let mut columns = Columns::<(&A, &Traffic)>::default();
     columns.add(key, title, |(address, _)| address.to_string());
     add_columns(&mut columns, |(_, traffic)| Some(traffic));
+    columns.start_details();
     columns.add("rtt_ms", "RTT", |(_, traffic)| traffic.round_trip).priority(4);
     columns.table("Encrypted traffic", &Vec::from_iter(by_address))
 }

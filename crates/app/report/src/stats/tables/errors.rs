@@ -16,8 +16,14 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("count", "Responses", |row| row.stats.responses);
     columns.add("apis", "APIs", |row| api_names(source, &row.stats.apis)).priority(2);
     columns.add("clients", "Clients", |row| source.client_ids(&row.stats.clients)).priority(1);
-    columns.add("routine", "Routine", |row| row.stats.routine);
+    columns.add("routine", "Of them routine", |row| row.stats.routine);
     columns.table_with("Errors", &rows, Entry::annotate)
+}
+
+/// Explains why the other tables have fewer errors, if they do.
+pub(in crate::stats) fn legend(source: &Source<'_, '_>) -> Option<String> {
+    let has_routine = source.statistics.errors.rows().any(|(_, error)| error.routine > 0);
+    has_routine.then(|| "Routine ones are steps of the protocol, and don't count as Errors above".to_owned())
 }
 
 fn api_names(source: &Source<'_, '_>, apis: &Links) -> Cell {

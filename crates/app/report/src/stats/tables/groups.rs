@@ -10,6 +10,9 @@ use kafkascope_models::observation::{Client, Symbol};
 use crate::stats::entry::Entry;
 use crate::stats::source::Source;
 
+/// A capture that ends long after a group's last fetch shows no later end of its partitions.
+pub(in crate::stats) const LAG_LEGEND: &str = "Lag counts offsets from the last commit to the end of the log as last seen";
+
 /// The groups with the most rebalances come first.
 pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let models = source.models;
@@ -21,13 +24,13 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let mut columns = Columns::<Entry<'_, Symbol, Group>>::default();
     columns.add("group", "Group", |row| row.name(|group| source.name(*group)));
     columns.add("protocol", "Protocol", |row| row.stats.protocol.name()).priority(3);
-    columns.add("members", "Members", |row| row.stats.members);
-    columns.add("generations", "Generations", |row| row.stats.generation_count()).priority(4);
-    columns.add("rebalances", "Rebalances", |row| row.stats.rebalances);
-    columns.add("rebalance_max_ms", "Longest", |row| row.stats.longest_rebalance).priority(2);
+    columns.add("members", "Member ids", |row| Cell::unless_zero(row.stats.members));
+    columns.add("generations", "Generations", |row| Cell::unless_zero(row.stats.generation_count())).priority(4);
+    columns.add("rebalances", "Rebalances", |row| row.stats.known_rebalances());
+    columns.add("rebalance_max_ms", "Longest rebalance", |row| row.stats.longest_rebalance).priority(2);
     columns.add("lag", "Lag", |row| lags.get(row.key?)?.records.map(Cell::Int)).priority(1);
     columns
-        .add("partitions_without_lag", "Lag unknown for", |row| Some(Cell::unless_zero(lags.get(row.key?)?.unknown)))
+        .add("partitions_without_lag", "Partitions with unknown lag", |row| Some(Cell::unless_zero(lags.get(row.key?)?.unknown)))
         .priority(1);
     source.add_cluster(&mut columns, |row| row.key.copied());
     columns.table_with("Groups", &rows, Entry::annotate)

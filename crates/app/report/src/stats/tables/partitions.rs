@@ -33,8 +33,8 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("topic", "Topic", |row| row.topic().map_or_else(|| OTHERS.to_owned(), |topic| source.name(topic)));
     columns.add("partition", "Partition", |row| row.place.map(|(_, number)| Cell::Id(number)));
     columns.add("leader", "Leader", |row| models.nodes.leader(row.place?).map(Cell::Id)).priority(3);
-    columns.add("records_produced", "Produced", |row| row.partition.volume.produced);
-    columns.add("records_fetched", "Fetched", |row| row.partition.volume.fetched);
+    columns.add("records_produced", "Records in", |row| row.partition.volume.produced);
+    columns.add("records_fetched", "Records out", |row| row.partition.volume.fetched);
     columns.add("records_replicated", "Replicated", |row| row.partition.volume.replicated).priority(9);
     columns.add("bytes", "Bytes", |row| Cell::Size(row.partition.volume.total.bytes)).priority(7);
     columns

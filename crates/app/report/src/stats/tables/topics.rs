@@ -9,15 +9,18 @@ use kafkascope_protocol::dissect::{Codec, uuid_text};
 use crate::stats::entry::Entry;
 use crate::stats::source::{NO_CLIENT_ID, Source};
 
+/// Without this, readers would take the records for those that the topic has gained, or that applications have got.
+pub(in crate::stats) const RECORDS_LEGEND: &str = "Records count each time they are sent, also if refused or fetched again";
+
 /// The columns in overviews. They show the bytes by direction, because a sum with replication would mislead.
 pub(in crate::stats) static IN_OVERVIEW: &[Heading] = &[
     Heading::new("topic", "Topic", 0),
-    Heading::new("records_produced", "Produced", 0),
-    Heading::new("records_fetched", "Fetched", 0),
-    Heading::new("bytes_in", "In", 1),
-    Heading::new("bytes_out", "Out", 1),
+    Heading::new("records_produced", "Records in", 0),
+    Heading::new("records_fetched", "Records out", 0),
+    Heading::new("bytes_in", "Bytes in", 1),
+    Heading::new("bytes_out", "Bytes out", 1),
     Heading::new("bytes_replicated", "Replicated", 2),
-    Heading::new("batch_bytes", "Per batch", 6),
+    Heading::new("batch_bytes", "Mean batch", 6),
     Heading::new("codecs", "Codec", 7),
     Heading::new("producers", "Producers", 3),
     Heading::new("consumers", "Consumers", 4),
@@ -31,11 +34,11 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
 
     let mut columns = Columns::<Entry<'_, Symbol, Topic>>::default();
     columns.add("topic", "Topic", |row| row.name(|topic| source.name(*topic)));
-    columns.add("records_produced", "Produced", |row| row.stats.volume.produced);
-    columns.add("records_fetched", "Fetched", |row| row.stats.volume.fetched);
+    columns.add("records_produced", "Records in", |row| row.stats.volume.produced);
+    columns.add("records_fetched", "Records out", |row| row.stats.volume.fetched);
     columns.add("bytes", "Bytes", |row| Cell::Size(row.stats.volume.total.bytes)).priority(5);
     columns.add("batches", "Batches", |row| u64::from(row.stats.volume.total.batches)).priority(8);
-    columns.add("batch_bytes", "Per batch", |row| mean_batch_size(&row.stats.volume)).priority(6);
+    columns.add("batch_bytes", "Mean batch", |row| mean_batch_size(&row.stats.volume)).priority(6);
     columns.add("codecs", "Codec", |row| codecs(&row.stats.volume)).priority(7);
     columns.add("producers", "Producers", |row| client_ids(source, &row.stats.producers)).priority(3);
     columns.add("consumers", "Consumers", |row| client_ids(source, &row.stats.consumers)).priority(4);
@@ -62,7 +65,7 @@ pub(super) fn add_identity<'a, R: 'a>(
 }
 
 fn mean_batch_size(volume: &Volume) -> Option<Cell> {
-    volume.total.bytes.checked_div(volume.total.batches.into()).map(Cell::Size)
+    volume.total.batch_bytes.checked_div(volume.total.batches.into()).map(Cell::Size)
 }
 
 fn codecs(volume: &Volume) -> Cell {

@@ -16,9 +16,9 @@ figures! {
     #[fills("Summary")]
     struct Seeks { topics: usize, again: u64, distinct: u64 }
 
-    /// `part` is the number of records with this cause, unless they are all.
+    /// `part` is the number of records with this cause, unless they are all. With `has_predecessor`, some are new to this client.
     #[fills("Summary: rebalance", "Summary: restart")]
-    struct Resumed { topics: usize, again: u64, part: Option<u64>, distinct: u64 }
+    struct Resumed { topics: usize, again: u64, part: Option<u64>, distinct: u64, has_predecessor: bool }
 
     #[fills("Summary: concurrent")]
     struct Concurrent { topics: usize, again: u64 }
@@ -92,7 +92,8 @@ fn add_by_main_cause<'c>(cases: &'c mut Cases, subject: Subject, fetched: &Fetch
     }
     if most == restart || most == rebalance {
         let part = (most < again).then_some(most);
-        let case = cases.add(subject, &fetched.rewinds, Resumed { topics, again, part, distinct });
+        let has_predecessor = fetched.again.of_others > 0;
+        let case = cases.add(subject, &fetched.rewinds, Resumed { topics, again, part, distinct, has_predecessor });
         return case.variant(if most == restart { "restart" } else { "rebalance" });
     }
     let case = cases.add(subject, &fetched.rewinds, Seeks { topics, again, distinct });

@@ -203,8 +203,11 @@ impl Step<'_, '_> {
     /// Adds the exchange to the group's last rebalance, if the member has the generation of that rebalance.
     fn take_part_in_rebalance(&mut self, previous_generation: i64) {
         let is_new_to_generation = self.member.generation != previous_generation;
-        // Static members get the current generation from JoinGroup when they return, however much later.
-        let extends_rebalance = is_new_to_generation || (self.member.is_settling && !self.is_join_group());
+        // Static members get the current generation from JoinGroup when they return or are replaced, however much later.
+        let is_static = self.request.top().name(Field::Instance).is_some();
+        let is_return = is_static && self.is_join_group() && self.request.time > self.group.generation_time;
+        let extends_rebalance =
+            (is_new_to_generation && !is_return) || (self.member.is_settling && !self.is_join_group());
         let may_get_assignment = self.is_join_group() || self.is_heartbeat();
 
         let Some(rebalance) = &mut self.group.last_rebalance else { return };

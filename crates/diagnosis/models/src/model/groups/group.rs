@@ -78,6 +78,11 @@ impl Group {
         self.earlier_generations.saturating_add(current)
     }
 
+    /// The number of rebalances. `None` if the capture has no member, in whose requests they would show.
+    pub fn known_rebalances(&self) -> Option<u64> {
+        (self.members > 0 || self.rebalances > 0).then_some(self.rebalances)
+    }
+
     /// Notes any request that names the group.
     pub(super) fn mention(&mut self, request: &Observation<'_>) {
         self.is_selected |= request.is_match;

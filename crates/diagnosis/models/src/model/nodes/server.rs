@@ -31,7 +31,9 @@ pub struct Server {
     is_controller: bool,
     first_response: Option<Time>,
     last_response: Time,
-    requests: u64,
+    responses: u64,
+    /// The writes with `acks=0`.
+    unanswered_writes: u64,
     delays: Delays,
     /// When it served partitions as their leader.
     pub(super) serving: Periods,
@@ -71,7 +73,11 @@ impl Server {
 
     /// The number of answered requests, plus writes with `acks=0`.
     pub fn requests(&self) -> u64 {
-        self.requests
+        self.responses + self.unanswered_writes
+    }
+
+    pub fn responses(&self) -> u64 {
+        self.responses
     }
 
     pub fn delays(&self) -> &Delays {
@@ -122,14 +128,14 @@ impl Server {
         self.has_removed_versions
     }
 
-    pub(super) fn count_request(&mut self) {
-        self.requests += 1;
+    pub(super) fn count_unanswered_write(&mut self) {
+        self.unanswered_writes += 1;
     }
 
     pub(super) fn response(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
         self.first_response.get_or_insert(response.time);
         self.last_response = self.last_response.max(response.time);
-        self.count_request();
+        self.responses += 1;
         let Some(api @ ApiKey(0..MAX_APIS)) = response.key else { return };
         self.is_controller |= response.is_of_metadata_log || is_for_controllers(api);
         if let Some(request) = request {

@@ -41,7 +41,7 @@ impl Nodes {
             && !message.expects_response()
             && let Some(server) = self.servers.find(&message.broker)
         {
-            server.count_request();
+            server.count_unanswered_write();
         }
         self.leaders.apply_list(message, names, timeline);
     }

@@ -32,6 +32,8 @@ pub struct Cursor {
     pub(super) highest: Offset,
     /// The fetch offset in the last request that named the partition.
     asked: Option<Offset>,
+    /// What it had asked for when it last got batches.
+    served: Option<Offset>,
     /// The numbers of the first and the last message that show a position.
     first_message: u64,
     last_message: u64,
@@ -48,6 +50,15 @@ impl Cursor {
     /// once, so this one has given up the partition, as after restoring a changelog.
     pub(super) fn has_finished(&self, partition: &Partition) -> bool {
         self.last_lag == Some(0) && (self.is_waiting || partition.reported - self.last_time > MAX_ABSENCE)
+    }
+
+    /// Returns its position after batches that reach to `end`. If it got them before, it probably doesn't get past them.
+    fn serve(&mut self, end: Offset) -> Offset {
+        let previous = std::mem::replace(&mut self.served, self.asked);
+        match self.asked {
+            Some(asked) if previous == self.asked => asked,
+            _ => end,
+        }
     }
 
     /// Whether a later cursor has taken over from this one. `cursors` are in the order in which they began.
@@ -117,6 +128,7 @@ impl Cursors {
                 first: returned.map_or(position, |(first, _)| Offset::new(first)),
                 highest: position,
                 asked: None,
+                served: None,
                 first_message: message.index,
                 last_message: message.index,
                 last_time: message.time,
@@ -125,11 +137,11 @@ impl Cursors {
                 is_selected: false,
             }
         });
-        cursor.position = position;
         cursor.highest = cursor.highest.max(position);
+        cursor.position = if message.is_request() { position } else { cursor.serve(position) };
         cursor.last_message = message.index;
         cursor.last_time = message.time;
-        cursor.last_lag = end.map(|end| (end - position).max(0));
+        cursor.last_lag = end.map(|end| (end - cursor.position).max(0));
         cursor.is_waiting = message.is_request();
         cursor.is_selected |= row.is_selected();
         if message.is_request() {

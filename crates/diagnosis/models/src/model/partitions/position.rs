@@ -96,6 +96,20 @@ pub fn short_commits<'m>(positions: impl IntoIterator<Item = &'m Position>) -> O
     (tally.count >= MIN_SHORT_COMMITS).then_some(tally)
 }
 
+/// The first offset in the partition of a Fetch response, if it has batches that the consumer must get past. Compaction may
+/// have left them without records.
+pub(super) fn first_offset_to_pass(row: Row<'_, '_>) -> Option<Offset> {
+    let all = row.carried()?.all;
+    let (first, last) = all.offsets?;
+    let has_only_markers = all.batches == 0 && all.records == 0;
+    let readable_end = row.int(Field::LastStableOffset).filter(|offset| *offset >= 0).or(row.int(Field::HighWatermark));
+    // Some libraries ask again for the markers at the end of a log until records follow, and miss nothing.
+    if has_only_markers && readable_end <= Some(last.saturating_add(1)) {
+        return None;
+    }
+    Some(Offset::new(first))
+}
+
 impl Repeats {
     fn none_at(offset: Offset) -> Self {
         Self { offset, messages: Tally::default() }
@@ -163,9 +177,8 @@ impl Position {
         asked: Option<Offset>,
         end: Option<Offset>,
     ) {
-        let Some(carried) = row.carried().filter(|carried| carried.all.records > 0) else { return };
-        let first_returned = carried.all.offsets.map(|(first, _)| Offset::new(first));
-        let Some(fetch_offset) = asked.or(first_returned) else { return };
+        let Some(first_returned) = first_offset_to_pass(row) else { return };
+        let fetch_offset = asked.unwrap_or(first_returned);
         let end = end.unwrap_or(fetch_offset);
         self.is_caught_up = row.int(Field::HighWatermark) == Some(end.get());
         let delivery = Delivery { fetch_offset, end, time: response.time, connection: response.connection };

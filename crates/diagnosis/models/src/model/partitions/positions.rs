@@ -7,14 +7,14 @@ use kafkascope_query::codes::OFFSET_OUT_OF_RANGE;
 
 use super::cursors::Cursors;
 use super::out_of_range::OutOfRange;
-use super::position::{FirstStart, Position};
+use super::position::{FirstStart, Position, first_offset_to_pass};
 use super::wire::{boundaries, valid_offset};
 use crate::model::common::Offset;
 use crate::observation::{Field, Instance, Observation, Place};
 
 #[derive(Debug, Default)]
 pub struct Positions {
-    /// A consumer gets a position when it receives records, commits, or learns that its group has no offset.
+    /// A consumer gets a position when it receives batches, commits, or learns that its group has no offset.
     pub all: Table<(Instance, Place), Position>,
     /// Errors have a table of their own, so that healthy consumers leave room for them.
     pub out_of_range: Table<(Instance, Place), OutOfRange>,
@@ -49,8 +49,8 @@ impl Positions {
             if let Some(out_of_range) = self.out_of_range.find(&key) {
                 out_of_range.response(row, cursors.asked(response.connection, place));
             }
-            let has_records = row.int(Field::Records) > Some(0);
-            let position = if has_records { self.all.entry(key) } else { self.all.find(&key) };
+            let has_batches = first_offset_to_pass(row).is_some();
+            let position = if has_batches { self.all.entry(key) } else { self.all.find(&key) };
             if let Some(start) = position.and_then(|position| position.first_start.as_mut())
                 && let Some(log_start) = valid_offset(row, Field::LogStartOffset)
             {

@@ -40,6 +40,10 @@ pub struct Reading {
     pub deliveries: Option<(Time, Time)>,
     /// The offset after the last batch.
     position: Option<Offset>,
+    /// The fetch offset of the last response with batches.
+    last_start: Option<Offset>,
+    /// The offset that it has asked for since that response. If that response only repeated the one before, its fetch offset.
+    wanted: Option<Offset>,
     /// The offset up to which the broker last had records for its isolation level.
     pub(crate) end: Option<Offset>,
     /// The records from this offset on were written in the time of the capture: its fetch session had none before.
@@ -144,7 +148,13 @@ struct Received {
 impl Reading {
     /// The offset that the consumer needs next.
     pub fn next_offset(&self) -> Option<Offset> {
-        self.position.or(self.start.map(|start| start.offset))
+        self.wanted.or(self.position)
+    }
+
+    /// Notes the fetch offset in a request.
+    pub(super) fn ask(&mut self, request: &Observation<'_>, offset: Offset) {
+        self.start.get_or_insert(FetchStart { offset, message: request.reference() });
+        self.wanted = Some(offset);
     }
 
     /// The number of offsets that the broker still had for it.
@@ -183,6 +193,9 @@ impl Reading {
             return None;
         }
 
+        // A consumer that got these batches before, and asked for them again, probably won't get past them now either.
+        let is_repeated = self.last_start.replace(start) == Some(start);
+        self.wanted = is_repeated.then_some(start);
         let news = self.group_news(fetch, data, start);
         let is_continued = self.position == Some(start);
         match self.position.replace(end) {

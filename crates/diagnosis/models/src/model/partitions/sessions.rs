@@ -11,7 +11,7 @@ use super::aborted::AbortedTransactions;
 use super::blocks::{BlockedReader, Blocks, MAX_PAUSE, Polling};
 use super::cursors::Cursors;
 use super::positions::Positions;
-use super::reading::{FetchExchange, FetchStart, PartitionData, Reading};
+use super::reading::{FetchExchange, PartitionData, Reading};
 use super::wire::is_read_committed;
 use crate::model::clients::{Activity, Served};
 use crate::model::common::{Offset, Peers, Point, Tally};
@@ -204,10 +204,14 @@ impl Sessions {
         coverage: &Coverage,
     ) -> Served {
         if request.is_none() {
-            if response.is_replication || response.has_unknown_client || !response.has_records() {
+            if response.is_replication || response.has_unknown_client {
                 return Served::default();
             }
             self.begin_with(response);
+            if !response.has_records() {
+                self.note_empty(response);
+                return Served::default();
+            }
         }
         let Some(session) = self.by_connection.find(&response.connection) else { return Served::default() };
         let has_gap = coverage.between(session.first_message, response, Aspect::Contents).is_none();
@@ -255,6 +259,13 @@ impl Sessions {
             }
         }
         fetch.served
+    }
+
+    /// After a response without records, those of the next one are known to be new.
+    fn note_empty(&mut self, response: &Observation<'_>) {
+        if let Some(session) = self.by_connection.find(&response.connection) {
+            session.last_response = response.time;
+        }
     }
 
     /// A capture can begin between a request and its response, whose records count too.
@@ -336,11 +347,10 @@ impl SessionPartition {
     fn request(&mut self, request: &Observation<'_>, row: Row<'_, '_>) {
         self.left = None;
         self.max_bytes = row.int(Field::PartitionMaxBytes);
-        if self.reading.start.is_none()
-            && !request.is_replication
+        if !request.is_replication
             && let Some(offset) = row.int(Field::FetchOffset)
         {
-            self.reading.start = Some(FetchStart { offset: Offset::new(offset), message: request.reference() });
+            self.reading.ask(request, Offset::new(offset));
         }
     }
 

@@ -37,14 +37,21 @@ impl Symbols {
         Some([format!("topic in {{{name}, {id}}}"), format!("topic={name}"), format!("topic={id}")])
     }
 
+    /// The ids with their escaped names, sorted by name.
+    pub fn inferred_names(&self) -> Vec<(String, String)> {
+        let mut all: Vec<Symbol> = self.inferences().map(|(_, name)| name).collect();
+        all.small_code_sort_by_key(|name| (self.bytes(*name), *name));
+        all.into_iter().filter_map(|name| Some((self.inferred_id(name)?.to_owned(), self.text(name)))).collect()
+    }
+
     /// A sentence without a period, for outputs that rest on these joins.
     pub fn inference_note(&self) -> Option<String> {
         const SHOWN: usize = 3;
-        let mut all: Vec<Symbol> = self.inferences().map(|(_, name)| name).collect();
-        all.small_code_sort_by_key(|name| (self.bytes(*name), *name));
-        let more = all.split_off(all.len().min(SHOWN)).len();
-        let pairs = all.iter().filter_map(|it| Some(format!("{} is {}", self.inferred_id(*it)?, self.text(*it))));
-        let list: Vec<String> = pairs.chain((more > 0).then(|| format!("and {more} more"))).collect();
+        let all = self.inferred_names();
+        let mut list: Vec<String> = all.iter().take(SHOWN).map(|(id, name)| format!("{id} is {name}")).collect();
+        if all.len() > SHOWN {
+            list.push(format!("and {} more", all.len() - SHOWN));
+        }
         (!list.is_empty()).then(|| format!("Inferred from fetches and commits: topic {}", list.join(", ")))
     }
 }

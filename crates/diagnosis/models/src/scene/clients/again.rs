@@ -18,6 +18,8 @@ pub struct Again {
     /// The records after a rebalance or restart that were more than a prefetch, see
     /// [`Reading::held`](crate::model::Reading::held).
     pub held: u64,
+    /// The records, of any cause, that only other clients of the group had fetched before.
+    pub of_others: u64,
 }
 
 impl Again {
@@ -27,6 +29,11 @@ impl Again {
 
     pub fn total(&self) -> u64 {
         self.causes().iter().map(|(_, count)| count).sum()
+    }
+
+    /// The records that the same client had fetched before.
+    pub fn own(&self) -> u64 {
+        self.total().saturating_sub(self.of_others)
     }
 
     /// Whether going back has tripled the traffic.
@@ -50,6 +57,7 @@ impl Again {
             restart: self.restart + other.restart,
             concurrent: self.concurrent + other.concurrent,
             held: self.held + other.held,
+            of_others: self.of_others + other.of_others,
         }
     }
 }

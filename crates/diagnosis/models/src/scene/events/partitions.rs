@@ -5,14 +5,14 @@ use kafkascope_base::units;
 use super::draft::Draft;
 use crate::model::{Cut, Subject, Tally};
 use crate::observation::{EventType, Place};
-use crate::scene::Description;
+use crate::scene::{Again, Description};
 
 pub(super) fn add_events(draft: &mut Draft<'_>, description: &Description<'_>) {
     for (place, account) in &description.partitions {
         for (instance, share) in account.readers.iter().flat_map(|reader| &reader.shares) {
             let consumer = Subject::of(*instance).place(*place);
-            add_seeks(draft, consumer, &share.rewinds, EventType::Rewound, "an earlier offset");
-            add_seeks(draft, consumer, &share.jumps, EventType::Jumped, "a later offset");
+            add_seeks(draft, consumer, &share.rewinds, EventType::Rewound, repeated_records(share.again));
+            add_seeks(draft, consumer, &share.jumps, EventType::Jumped, "from a later offset");
         }
         for cut in account.truncation.iter().flat_map(|truncation| &truncation.cuts) {
             add_cut(draft, *place, cut);
@@ -20,10 +20,21 @@ pub(super) fn add_events(draft: &mut Draft<'_>, description: &Description<'_>) {
     }
 }
 
-fn add_seeks(draft: &mut Draft<'_>, consumer: Subject, seeks: &Tally, kind: EventType, target: &str) {
+/// A consumer that fetches from one offset again and again doesn't go to an earlier one, and a new member repeats nothing.
+fn repeated_records(again: Again) -> &'static str {
+    if again.of_others == 0 {
+        "the same records again"
+    } else if again.own() == 0 {
+        "what another client had fetched"
+    } else {
+        "what it or another client had fetched"
+    }
+}
+
+fn add_seeks(draft: &mut Draft<'_>, consumer: Subject, seeks: &Tally, kind: EventType, what: &str) {
     if seeks.count > 0 {
         let partition = consumer.name(&draft.models.names);
-        draft.add_repeated(seeks, kind, consumer, &format!("fetched from {target} in {partition}"));
+        draft.add_repeated(seeks, kind, consumer, &format!("fetched {what} in {partition}"));
     }
 }
 

@@ -75,10 +75,7 @@ impl<'a> Progress<'a> {
     pub(super) fn new(description: &Description<'_>, inflow: &Inflow<'a>, reader: &'a Reader<'a>) -> Self {
         let mut fetches: Vec<Point> = reader.fetches.readings().flat_map(|reading| reading.track.points()).collect();
         fetches.small_code_sort_by_key(|point| point.time);
-        let last_position = match fetches.last() {
-            Some(last) => Some(last.offset),
-            None => last_answered(reader).and_then(|session| session.reading.next_offset()),
-        };
+        let last_position = last_answered(reader).and_then(|session| session.reading.next_offset());
         Self {
             place: inflow.place,
             reader,
@@ -111,9 +108,10 @@ impl<'a> Progress<'a> {
 
     fn fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
         let Some(last_fetch) = self.fetches.last() else { return self.reader.backlog };
+        // The consumer may have gone back since its last response, or not have got past it.
         let lag_then = match last_fetch.lag() {
-            Some(lag) if self.reader.stuck_at.is_none() => lag.unsigned_abs(),
-            _ => self.reader.backlog?,
+            Some(lag) => length(&(self.position?..last_fetch.offset + lag)),
+            None => self.reader.backlog?,
         };
         if self.grown.is_none_or(|grown| grown - last_fetch.time < OUTDATED) {
             return Some(lag_then);

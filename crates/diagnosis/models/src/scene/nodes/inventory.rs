@@ -42,6 +42,7 @@ pub struct Node<'m> {
     /// The addresses at which it has answered.
     pub servers: Vec<SocketAddr>,
     pub requests: u64,
+    pub responses: u64,
     /// How many nanoseconds it took for the requests that it should answer at once.
     pub delays: Spread,
 }
@@ -220,6 +221,7 @@ impl<'m> Node<'m> {
         self.add_address(address.to_string());
         self.servers.push(address);
         self.requests += server.requests();
+        self.responses += server.responses();
         self.delays.absorb(&server.delays().produce);
         self.delays.absorb(&server.delays().other);
         self.is_controller |= server.is_controller();

@@ -56,7 +56,7 @@ impl Shares {
         let mut previous = None;
         for session in &reader.fetches.sessions {
             let share = shares.by_client.entry(session.peers.instance).or_default();
-            share.add_reading(session.reading);
+            let own = share.add_reading(session.reading);
             shares.aborted.absorb(&session.reading.aborted);
             let repeated = shares.records.absorb(&session.reading.records);
             if repeated > 0
@@ -65,6 +65,7 @@ impl Shares {
                 && let Some(cause) = handover.cause(models, group)
             {
                 share.add_repeated(&handover, &cause, repeated);
+                share.again.of_others += repeated.saturating_sub(own);
             } else {
                 share.overlap += repeated;
             }
@@ -93,8 +94,8 @@ impl Shares {
 }
 
 impl Share {
-    fn add_reading(&mut self, reading: &Reading) {
-        self.records.absorb(&reading.records);
+    /// Returns how many of the records the client had got on its earlier connections.
+    fn add_reading(&mut self, reading: &Reading) -> u64 {
         self.aborted.absorb(&reading.aborted);
         if let Some(moves) = &reading.moves {
             self.again.seek += moves.after_seek;
@@ -102,6 +103,7 @@ impl Share {
             self.again.held += moves.held.min(moves.after_rebalance);
             self.rewinds.append(&moves.back);
         }
+        self.records.absorb(&reading.records)
     }
 
     fn add_repeated(&mut self, handover: &Handover<'_>, cause: &Cause, records: u64) {

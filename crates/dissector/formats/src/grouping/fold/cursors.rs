@@ -8,7 +8,7 @@ use kafkascope_traffic::stream::ConnectionId;
 
 use super::clients::ClientNumber;
 use super::connections::Connections;
-use super::key::Action;
+use super::key::{Action, Rewind};
 use super::sample::Sample;
 
 /// Consumers on one host may have the same client id, and read the same partition. This many are told apart.
@@ -42,6 +42,8 @@ struct Cursor {
     request: u64,
     /// The offset after the records that it has got since.
     reached: Option<i64>,
+    /// What it had asked for when it last got batches.
+    served: Option<i64>,
     /// How far it could have read when the partition was first in a response.
     first_limit: Option<i64>,
     /// Consecutive responses without records for it, although there were some.
@@ -53,6 +55,8 @@ struct Cursor {
 struct Delivery {
     /// The offset from an earlier request of the fetch session, for which it has records.
     implied_offset: Option<i64>,
+    /// The batches are those of the previous response again.
+    is_repeated: bool,
     /// By how many offsets the watermark is ahead.
     lead: Option<i64>,
     starved: u32,
@@ -63,13 +67,23 @@ struct Delivery {
 impl Cursor {
     fn new(sample: &Sample) -> Self {
         let Sample { connection, broker, .. } = *sample;
-        Self { connection, broker, asked: None, request: 0, reached: None, first_limit: None, starved: 0 }
+        Self { connection, broker, asked: None, request: 0, reached: None, served: None, first_limit: None, starved: 0 }
+    }
+
+    fn rewind_to(&self, offset: i64) -> Option<Rewind> {
+        if offset >= self.reached? {
+            return None;
+        }
+        Some(if self.asked == Some(offset) { Rewind::SameOffset } else { Rewind::EarlierOffset })
     }
 
     fn deliver(&mut self, watermark: &Watermark, sample: &Sample) -> Delivery {
         // Old brokers pad a converted response with a message that has no offset, so the next one may be lower.
         let position = watermark.next_offset.max(self.asked).or(self.reached);
         self.reached = self.reached.max(position);
+        let is_repeated = watermark.next_offset > self.asked && self.asked.is_some() && self.served == self.asked;
+        // A consumer that asks for the same batches again doesn't get past them.
+        let position = if is_repeated { self.asked } else { position };
         // Followers read beyond the watermark.
         let lead = position.map(|position| watermark.high.saturating_sub(position).max(0));
         let stable = if sample.key.outcome.is_replication { None } else { watermark.last_stable };
@@ -77,13 +91,14 @@ impl Cursor {
         let first_limit = *self.first_limit.get_or_insert(limit);
         if watermark.next_offset.is_some() {
             self.starved = 0;
+            self.served = self.asked;
             let implied_offset = if self.request == sample.at.number { None } else { self.asked };
-            return Delivery { implied_offset, lead, ..Delivery::default() };
+            return Delivery { implied_offset, is_repeated, lead, ..Delivery::default() };
         }
         let is_starved = limit > position.unwrap_or(first_limit);
         self.starved = if is_starved { self.starved.saturating_add(1) } else { 0 };
         let is_held = !is_starved && limit < watermark.high && lead != Some(0);
-        Delivery { implied_offset: None, lead, starved: self.starved, held_at: is_held.then_some(limit) }
+        Delivery { lead, starved: self.starved, held_at: is_held.then_some(limit), ..Delivery::default() }
     }
 }
 
@@ -95,16 +110,16 @@ impl Cursors {
     /// Completes the outcome of an exchange, and adds phrases about what only earlier exchanges reveal.
     pub(super) fn follow(&mut self, sample: &mut Sample, connections: &Connections) {
         if sample.key.client != ClientNumber::OTHERS {
-            sample.key.outcome.goes_back = self.follow_request(sample, connections);
+            sample.key.outcome.rewind = self.follow_request(sample, connections);
             self.follow_response(sample);
         }
     }
 
-    /// Returns whether it has an offset below the one that the client had reached.
-    fn follow_request(&mut self, sample: &Sample, connections: &Connections) -> bool {
-        let Some(request) = sample.request.as_ref().map(|half| &half.data.outline) else { return false };
+    /// Returns where it goes back to, if it has an offset below the one that the client had reached.
+    fn follow_request(&mut self, sample: &Sample, connections: &Connections) -> Option<Rewind> {
+        let request = &sample.request.as_ref()?.data.outline;
         let mut group = None;
-        let mut goes_back = false;
+        let mut rewind = None;
         for phrase in &request.phrases {
             let Some(place) = phrase.place else { continue };
             let Some(offset) = only_offset(request, phrase) else { continue };
@@ -113,16 +128,14 @@ impl Cursors {
                 // A new connection continues the work of the last one, unless that may be another consumer's.
                 let continued = other
                     .filter(|other| other.broker != sample.broker || connections.closing(other.connection).is_some());
-                goes_back |= cursor
-                    .reached
-                    .or(continued.and_then(|other| other.reached))
-                    .is_some_and(|reached| offset < reached);
+                let previous = if cursor.reached.is_some() { Some(*cursor) } else { continued };
+                rewind = rewind.max(previous.and_then(|previous| previous.rewind_to(offset)));
                 cursor.asked = Some(offset);
                 cursor.reached = Some(offset);
                 cursor.request = sample.at.number;
             });
         }
-        goes_back
+        rewind
     }
 
     fn follow_response(&mut self, sample: &mut Sample) {
@@ -132,6 +145,10 @@ impl Cursors {
             let mut delivery = Delivery::default();
             self.with_cursor(sample, 0, watermark.place, |cursor, _| delivery = cursor.deliver(watermark, sample));
             sample.lead = sample.lead.max(delivery.lead);
+            // In a fetch session, the request leaves out an offset that hasn't changed.
+            if delivery.is_repeated {
+                sample.key.outcome.rewind.get_or_insert(Rewind::SameOffset);
+            }
             describe(sample, watermark, &delivery);
         }
     }

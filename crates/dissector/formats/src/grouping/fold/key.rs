@@ -73,7 +73,15 @@ pub(super) struct Outcome {
     /// It has none, although the log has records to deliver.
     pub(super) is_starved: bool,
     /// The request has an offset below the one that the client had reached.
-    pub(super) goes_back: bool,
+    pub(super) rewind: Option<Rewind>,
+}
+
+/// Where a client goes back to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Rewind {
+    /// The offset of its previous request, although that was answered with batches.
+    SameOffset,
+    EarlierOffset,
 }
 
 /// What became of a request.
@@ -168,7 +176,7 @@ impl Outcome {
     /// Whether it is what a healthy loop consists of.
     pub(super) fn is_plain(self) -> bool {
         let is_complete = matches!(self.fate, Fate::Answered | Fate::NotRequested | Fate::Cut);
-        let has_remark = self.is_throttled || self.is_resend || self.is_starved || self.goes_back;
+        let has_remark = self.is_throttled || self.is_resend || self.is_starved || self.rewind.is_some();
         is_complete && self.errors == 0 && !self.has_failure && !has_remark
     }
 }

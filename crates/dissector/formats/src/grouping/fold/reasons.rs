@@ -8,7 +8,7 @@ use kafkascope_base::units::brief;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
 use super::activity::ClientActivity;
-use super::key::{Action, Fate, LineKey, Variant};
+use super::key::{Action, Fate, LineKey, Rewind, Variant};
 use super::tally::{Lead, Tally};
 
 /// From this many on, connects and requests that set something up are a loop.
@@ -36,7 +36,7 @@ pub enum Reason {
     /// In its last fetch from a broker, the watermark was far ahead.
     Behind,
     /// It fetches or commits below an offset that it had reached.
-    Rewinds,
+    Rewinds(Rewind),
     /// Its requests pause, or their pace, delay or size changes.
     Changes,
     Slow,
@@ -97,7 +97,7 @@ impl Reason {
             Self::Silent(_) => "silent",
             Self::Stopped(..) => "stopped",
             Self::Behind => "behind",
-            Self::Rewinds | Self::Changes => "changes",
+            Self::Rewinds(_) | Self::Changes => "changes",
             Self::Slow | Self::Large => "outliers",
         }
     }
@@ -114,7 +114,7 @@ impl Reason {
     pub(super) fn rank(&self) -> u8 {
         match self {
             Self::Failed(_) | Self::Throttled | Self::Loops(_) => 0,
-            Self::Silent(_) | Self::Stopped(..) | Self::Behind | Self::Rewinds | Self::Changes => 1,
+            Self::Silent(_) | Self::Stopped(..) | Self::Behind | Self::Rewinds(_) | Self::Changes => 1,
             Self::Slow | Self::Large => 2,
         }
     }
@@ -129,7 +129,8 @@ impl fmt::Display for Reason {
             Self::Throttled => formatter.write_str("throttled"),
             Self::Loops(words) => formatter.write_str(words),
             Self::Behind => formatter.write_str("lags behind"),
-            Self::Rewinds => formatter.write_str("goes back to earlier offsets"),
+            Self::Rewinds(Rewind::SameOffset) => formatter.write_str("fetches from the same offset again"),
+            Self::Rewinds(Rewind::EarlierOffset) => formatter.write_str("goes back to earlier offsets"),
             Self::Changes => formatter.write_str("traffic changes over time"),
             Self::Slow => formatter.write_str("some slow responses"),
             Self::Large => formatter.write_str("some large requests"),
@@ -184,7 +185,7 @@ impl Standing {
             _ if outcome.has_failed() => Reason::Failed(Failure::of(key)),
             _ if outcome.is_throttled => Reason::Throttled,
             _ if is_loop(key, tally, catalog) => Reason::Loops(loop_words(key, catalog)),
-            _ if outcome.goes_back => Reason::Rewinds,
+            _ if let Some(rewind) = outcome.rewind => Reason::Rewinds(rewind),
             Variant::Phase(1..) => Reason::Changes,
             Variant::Slow | Variant::SlowBroker(_) => Reason::Slow,
             Variant::Large => Reason::Large,
@@ -228,7 +229,8 @@ fn is_behind(lines: &[(LineKey, Tally)]) -> bool {
 
 fn loop_words(key: LineKey, catalog: &Catalog) -> String {
     match key.action {
-        _ if key.outcome.goes_back => "keeps going back to earlier offsets".to_owned(),
+        _ if key.outcome.rewind == Some(Rewind::SameOffset) => "keeps fetching from the same offset".to_owned(),
+        _ if key.outcome.rewind == Some(Rewind::EarlierOffset) => "keeps going back to earlier offsets".to_owned(),
         _ if key.outcome.is_starved => "fetches get nothing although the log has more".to_owned(),
         Action::Connect => "keeps connecting".to_owned(),
         action if action.is_fetch() => "fetches in a tight loop".to_owned(),
@@ -238,7 +240,7 @@ fn loop_words(key: LineKey, catalog: &Catalog) -> String {
 
 fn is_loop(key: LineKey, tally: &Tally, catalog: &Catalog) -> bool {
     let outcome = key.outcome;
-    if outcome.goes_back || outcome.is_starved || key.action.is_one_of(&[ApiKey::JOIN_GROUP]) {
+    if outcome.rewind.is_some() || outcome.is_starved || key.action.is_one_of(&[ApiKey::JOIN_GROUP]) {
         return tally.count >= MIN_COSTLY_LOOP;
     }
     if tally.count < MIN_LOOP {

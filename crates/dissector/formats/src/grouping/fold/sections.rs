@@ -198,6 +198,7 @@ impl Arrangement<'_, '_> {
     fn line(&self, key: LineKey, mut tally: Tally, owners: &[ClientNumber], brokers: usize) -> Line {
         let catalog = self.options.decoding.catalog;
         let mut line = tally.line(key, brokers, self.brokers, catalog);
+        line.has_several_clients = owners.len() > 1;
         if owners == [ClientNumber::OTHERS] {
             // The pace is that of one client, and these aren't told apart.
             line.pace = None;

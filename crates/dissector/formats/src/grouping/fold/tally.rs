@@ -13,7 +13,7 @@ use kafkascope_query::summary::outline::Outline;
 use kafkascope_traffic::conversation::AnsweredRequest;
 
 use super::brokers::Brokers;
-use super::key::{Action, LineKey, Variant};
+use super::key::{Action, LineKey, Rewind, Variant};
 use super::phrases::Phrases;
 use super::room::Room;
 use super::sample::Sample;
@@ -253,6 +253,7 @@ impl Tally {
             first: self.first,
             last: if self.lasts { Occurrence { time: self.end, ..self.last } } else { self.last },
             pace: self.pace(),
+            has_several_clients: false,
             median_latency: self.median_latency(),
             max_latency: self.latencies.percentile(100),
             request: self.request_text(key.action),
@@ -306,7 +307,8 @@ impl Tally {
     fn remarks(&self, key: LineKey) -> Vec<String> {
         let mut remarks = Vec::new();
         let labels = [
-            (key.outcome.goes_back, "back to an earlier offset"),
+            (key.outcome.rewind == Some(Rewind::SameOffset), "from the same offset again"),
+            (key.outcome.rewind == Some(Rewind::EarlierOffset), "back to an earlier offset"),
             (key.outcome.is_resend, "resends earlier batches"),
             (key.variant == Variant::Large, "unusually large"),
             (key.variant == Variant::Slow, "unusually slow"),

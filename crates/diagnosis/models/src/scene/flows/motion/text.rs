@@ -54,13 +54,14 @@ impl Scene<'_> {
             Sign::ReturnsTo(offset) => return format!("keeps fetching from offset {offset} of {partition}"),
             Sign::Stall(stall) => stall,
         };
+        // A stall only counts from when work was waiting, and until the last sign that its end would have been captured.
         let time = stall.duration();
         match (stall.stage, stall.offset) {
-            (Stage::Fetched, _) => format!("fetched none of the waiting records of {partition} for {time}"),
+            (Stage::Fetched, _) => format!("fetched none of the waiting records of {partition} for at least {time}"),
             (Stage::Committed, Some(offset)) if motion == Motion::Stuck => {
-                format!("hasn't committed past offset {offset} of {partition} for {time}")
+                format!("hasn't committed past offset {offset} of {partition} for at least {time}")
             }
-            (Stage::Committed, _) => format!("fetched, but committed nothing in {partition} for {time}"),
+            (Stage::Committed, _) => format!("fetched, but committed nothing in {partition} for at least {time}"),
         }
     }
 }

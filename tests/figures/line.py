@@ -4,14 +4,14 @@ import html
 import re
 from dataclasses import dataclass, field
 
-from describe_claims import QUANTITY, Claim, Printed, Subject
+from claims import QUANTITY, Claim, Printed, Subject
 
 # Lines whose figures belong to `check`, and settings.
 FOREIGN_LINE = re.compile(r"- \*\*!\*\*|- \*settings\*|[\d,]+ (notes?|more findings?) in check")
 # Numbers that name something, or that stand for the rest of a list of names.
 NAME = re.compile(
     r"""
-    "[^"]*" | \#\d+ | packet\ \d+ | format\ \d | acks=0
+    "(?:[^"\\]|\\.)*" | for\ \d+(?=\ \(\#) | \#\d+ | packet\ \d+ | format\ \d | acks=0
     | \d{4}-\d\d-\d\dT[\d:.]+Z                          # a timestamp of a record
     | \[[\d,\ -]+\] (?:\ to\ \d+(?:,\d+)*)?             # partitions or replicas, and the target of a reassignment
     | \d+\ \(\S+:\d+\)                                  # a broker with its address

@@ -1,0 +1,388 @@
+-- The tables that describe.sql and stats.sql share. They are derived from the exported ones, by Kafka's semantics.
+-- Times are seconds since the first packet.
+--
+-- Only names come from `describe` itself: `inferred_names` has the topic ids that it marks as inferred,
+-- `node_addresses` has the addresses of each broker, and `clusters` the cluster of each address if there are several.
+
+SET TimeZone = 'UTC';
+SET VARIABLE origin = (SELECT epoch_us(time::TIMESTAMPTZ) FROM packets WHERE packet = 1);
+CREATE MACRO seconds(instant) AS (epoch_us(instant::TIMESTAMPTZ) - getvariable('origin')) / 1e6;
+CREATE MACRO each(document, path) AS unnest(json_extract(document, path));
+CREATE MACRO number(document, path) AS json_extract(document, path)::BIGINT;
+CREATE MACRO text(document, path) AS json_extract_string(document, path);
+CREATE MACRO address_of(ip, port) AS if(':' IN ip, '[' || ip || ']', ip) || ':' || port;
+CREATE MACRO host_of(address) AS trim(regexp_replace(address, ':\d+$', ''), '[]');
+CREATE MACRO topic_of(document) AS
+    coalesce(text(document, 'name'), text(document, 'topic'), text(document, '_topicId'), text(document, 'topicId'));
+
+-- The two values whose ranks are next to a percentile.
+CREATE MACRO neighbours(sorted, share) AS
+    [sorted[floor((len(sorted) - 1) * share)::INT + 1], sorted[ceil((len(sorted) - 1) * share)::INT + 1]];
+CREATE MACRO percentile(value, share) AS neighbours(list_sort(list(value) FILTER (value IS NOT NULL)), share);
+
+CREATE MACRO matches(cluster, wanted) AS cluster = '' OR wanted IS NULL OR cluster = wanted;
+
+-- Each request with its response, without the second leg of a proxy. A client is a client id on a host.
+CREATE TABLE calls AS
+SELECT exchanges.* EXCLUDE (source, client_id, client_ip, request_body, response_body),
+    coalesce(client_id, '') AS client_id, client_ip AS host, client_ip || ' ' || coalesce(client_id, '') AS client,
+    address_of(broker_ip, broker_port) AS address,
+    coalesce(cluster, '') AS cluster, seconds(time) AS sent, seconds(response_time) AS answered,
+    request_body::JSON AS question, response_body::JSON AS answer, text(request_body, 'groupId') AS group_id
+FROM exchanges LEFT JOIN clusters ON clusters.server = address_of(broker_ip, broker_port) WHERE NOT forwarded;
+
+CREATE MACRO named(topic_or_id) AS coalesce((SELECT name FROM inferred_names WHERE id = topic_or_id), topic_or_id);
+
+-- A topic that was deleted and created again is another one, which gets a mark behind its name.
+CREATE TABLE recreations AS
+WITH changes AS (
+    SELECT api, response, answered, topic_of(entry) AS name FROM (
+        SELECT *, unnest(json_extract(answer, '$.topics[*]') || json_extract(answer, '$.responses[*]')) AS entry
+        FROM calls WHERE api IN ('CreateTopics', 'DeleteTopics')
+    ) WHERE number(entry, 'errorCode') = 0
+)
+SELECT name, response AS since, answered - lag(answered) OVER same AS pause FROM changes
+WINDOW same AS (PARTITION BY name ORDER BY response) QUALIFY api = 'CreateTopics' AND lag(api) OVER same = 'DeleteTopics';
+CREATE MACRO named_at(topic_or_id, moment) AS
+    named(topic_or_id) || repeat('''', (SELECT count(*) FROM recreations WHERE name = topic_or_id AND since < moment));
+
+-- The TCP packets.
+CREATE TABLE segments AS
+SELECT packet, seconds(time) AS second, source, destination, protocol, tcp.stream AS stream,
+    tcp.flags AS flags, tcp.sequence AS sequence, tcp.length AS length, len(messages) > 0 AS has_message,
+    list_has_any(notes::TEXT[], ['retransmitted', 'second copy']) AS is_copy
+FROM packets WHERE tcp IS NOT NULL;
+
+-- The packets of TLS connections that weren't decrypted. The client sent the SYN, or else has the higher port.
+CREATE TABLE encrypted_segments AS
+WITH streams AS (
+    SELECT stream, coalesce(arg_min(source, packet) FILTER (flags = ['SYN']),
+        arg_max(source, split_part(source, ':', -1)::INT)) AS client
+    FROM segments GROUP BY stream
+    HAVING count(DISTINCT source) FILTER (protocol = 'TLS') = 2 AND NOT bool_or(has_message)
+)
+SELECT segments.*, source = client AS is_from_client, if(is_from_client, destination, source) AS broker,
+    host_of(client) AS client_host
+FROM segments JOIN streams USING (stream);
+
+CREATE TABLE has_gaps AS
+SELECT EXISTS (FROM packets WHERE list_has_any(notes::TEXT[], ['previous segment not captured']))
+    OR EXISTS (FROM messages WHERE gap > 0);
+
+-- When the capture ends. What is only sent again, or only acknowledges, may belong to a connection that has ended.
+CREATE TABLE capture_end AS
+SELECT max(second) FILTER (NOT is_copy AND (length > 0 OR list_has_any(flags, ['SYN', 'FIN']))) AS earliest,
+    max(second) AS latest
+FROM segments;
+CREATE MACRO until_end(instant) AS [(SELECT earliest FROM capture_end) - instant, (SELECT latest FROM capture_end) - instant];
+
+-- The first FIN or RST of each connection.
+CREATE TABLE closings AS
+SELECT connection, client, min(second) AS second, arg_min(source, packet) = any_value(address) AS is_by_broker
+FROM (SELECT DISTINCT connection, client, address FROM calls) JOIN (
+    SELECT *, unnest([source || '-' || destination, destination || '-' || source]) AS connection
+    FROM segments WHERE list_has_any(flags, ['FIN', 'RST'])
+) USING (connection) GROUP BY ALL;
+
+-- What the Fetch requests of a connection say about their sender.
+CREATE TABLE fetch_connections AS
+SELECT connection,
+    coalesce(bool_or(coalesce(number(question, '$.replicaState.replicaId'), number(question, 'replicaId')) >= 0), false)
+        AS is_follower,
+    coalesce(bool_or(number(question, 'isolationLevel') = 1), false) AS reads_committed,
+    coalesce(bool_or(text(question, 'rackId') <> ''), false) AS may_use_followers
+FROM calls WHERE api IN ('Fetch', 'ShareFetch') GROUP BY ALL;
+
+-- Each error of a response. Some are routine steps of the protocol.
+CREATE TABLE errors AS
+SELECT *, name IN ('MEMBER_ID_REQUIRED', 'CONCURRENT_TRANSACTIONS', 'ELECTION_NOT_NEEDED',
+        'OFFSET_MOVED_TO_TIERED_STORAGE')
+    OR (api, name) IN (('ApiVersions', 'UNSUPPORTED_VERSION'), ('Heartbeat', 'REBALANCE_IN_PROGRESS')) AS is_routine
+FROM (
+    SELECT DISTINCT message, api, unnest([error] || regexp_extract_all(body, '"_\w*[eE]rrorCode":"([A-Z_]+)"', 1)) AS name
+    FROM messages WHERE type = 'response' AND error IS NOT NULL AND NOT forwarded
+) WHERE name <> 'NONE';
+
+-- Each message without the second leg of a proxy. A response has no client if no request of its connection was captured.
+CREATE TABLE traffic AS
+SELECT message, connection, coalesce(api, 'unknown') AS api, api_version, client_id, client_ip, size, delay_ms, waited_ms,
+    seconds(time) AS second, type = 'request' AS is_request,
+    client_id IS NOT NULL OR is_request OR request IS NOT NULL AS has_client,
+    message IN (SELECT message FROM errors WHERE NOT is_routine) AS has_failed,
+    connection IN (SELECT connection FROM fetch_connections WHERE is_follower) AS is_replication
+FROM messages WHERE NOT forwarded;
+
+-- Each partition of a request or response, for the APIs whose bodies list topics with partitions.
+CREATE TABLE parts AS
+WITH bodies AS (
+    SELECT request AS message, true AS is_request, question AS body, * FROM calls
+    UNION ALL SELECT response, false, answer, * FROM calls
+), topics AS (
+    SELECT * EXCLUDE (body, question, answer), unnest(
+        json_extract(body, '$.topics[*]') || json_extract(body, '$.topicData[*]')
+            || json_extract(body, '$.responses[*]')
+    ) AS entry
+    FROM bodies WHERE api IN ('Produce', 'Fetch', 'ShareFetch', 'ListOffsets', 'OffsetCommit', 'TxnOffsetCommit',
+        'OffsetFetch', 'Metadata', 'DescribeTopicPartitions')
+), partitions AS (
+    SELECT * EXCLUDE (entry), topic_of(entry) AS topic_or_id, text(entry, 'topicId') AS topic_id, unnest(
+        json_extract(entry, '$.partitions[*]') || json_extract(entry, '$.partitionData[*]')
+        || json_extract(entry, '$.partitionResponses[*]')
+    ) AS part
+    FROM topics
+)
+SELECT message, is_request, request, response, api, connection, client, address, cluster, group_id, sent, answered,
+    topic_or_id, topic_id, named_at(topic_or_id, message) AS topic, part, coalesce(number(part, 'errorCode'), 0) AS error_code,
+    text(part, '_errorCode') AS error_name,
+    coalesce(number(part, 'partitionIndex'), number(part, 'partition'), number(part, 'index')) AS partition,
+    request_faults > 0 AS is_faulty
+FROM partitions;
+
+-- What follows a fault in a request may be misread. It only counts if the response has the same partition.
+DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
+    NOT EXISTS (FROM parts WHERE (message, topic, partition) = (asked.response, asked.topic, asked.partition))
+    OR rowid > (SELECT min(rowid) FROM parts WHERE (message, topic, partition) = (asked.message, asked.topic, asked.partition))
+);
+
+-- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the
+-- same timestamp on a connection that the client has closed since. The outcome is unknown without a response, after an error that can follow the
+-- append, and if the only captured broker has lost the partition, because the client then tries another one.
+CREATE TABLE attempts AS
+WITH sendings AS (
+    SELECT message, calls.connection, client, cluster, named_at(topic, message) AS topic, partition, "offset", sent,
+        records.rowid AS position, seconds(timestamp) AS created,
+        hash(topic, key, value, key_bytes, value_bytes, headers) AS content,
+        row_number() OVER (PARTITION BY message, content ORDER BY position) AS twin,
+        count(DISTINCT address) OVER () = 1 AND hosts > 1
+            AND count("offset") OVER (PARTITION BY topic, partition) > 0 AS was_led_here,
+        CASE WHEN number(question, 'acks') = 0 THEN 'unconfirmed'
+            WHEN records.error IN ('REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') THEN 'unknown'
+            WHEN records.error = 'NOT_LEADER_OR_FOLLOWER' AND was_led_here THEN 'unknown'
+            WHEN records.error IS NOT NULL THEN 'refused'
+            WHEN "offset" IS NULL THEN 'unknown' ELSE 'acknowledged' END AS fate
+    FROM records JOIN calls ON message = request, (SELECT count(DISTINCT host) AS hosts FROM calls)
+    WHERE action = 'produced'
+), retries AS (
+    SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'refused')
+        OR lag(created) OVER same = created AND lag(closed) OVER same < sent, false) AS is_retry
+    FROM sendings LEFT JOIN (SELECT connection, min(second) AS closed FROM closings GROUP BY ALL) USING (connection)
+    WINDOW same AS (PARTITION BY client, content, twin ORDER BY message)
+)
+SELECT *, NOT coalesce(lead(is_retry) OVER (PARTITION BY client, content, twin ORDER BY message), false) AS is_last
+FROM retries;
+
+-- Each partition of a Fetch response. In a fetch session, the fetch offset is the last one that was named. A response
+-- that never ended shows where the logs end, but hasn't delivered its batches.
+CREATE TABLE fetches AS
+WITH asked AS (
+    SELECT connection, topic, partition, request, number(part, 'fetchOffset') AS fetch_offset
+    FROM parts WHERE api = 'Fetch' AND is_request
+), answers AS (
+    SELECT * REPLACE (coalesce(request, 0) AS request, is_cut IS NOT NULL AS is_cut),
+        if(is_cut, [], json_extract(part, '$.records[*]')) AS batches
+    FROM parts LEFT JOIN (
+        SELECT message, true AS is_cut FROM messages WHERE gap > 0 AND latency_ms IS NULL AND request IS NOT NULL
+    ) USING (message)
+    WHERE api IN ('Fetch', 'ShareFetch') AND NOT is_request
+)
+SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_offset,
+    number(part, 'highWatermark') AS high_watermark, number(part, 'lastStableOffset') AS last_stable_offset,
+    number(part, 'logStartOffset') AS log_start_offset,
+    if(number(batches[1], 'magic') = 2, number(batches[1], 'baseOffset'), number(batches[1], '$.records[0].offset'))
+        AS first_offset,
+    list_max([number(batch, 'baseOffset') + coalesce(number(batch, 'lastOffsetDelta'), 0) + 1
+        FOR batch IN batches IF json_exists(batch, 'records')]) AS next_offset
+FROM answers ASOF LEFT JOIN asked USING (connection, topic, partition, request)
+JOIN fetch_connections USING (connection);
+
+-- Each record that a consumer got, from the fetch offset on. A consumer with `read_committed` drops aborted records.
+CREATE TABLE deliveries AS
+SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetches.partition, "offset", answered,
+    seconds(timestamp) AS created, min(created) OVER (PARTITION BY records.message, records.topic, records.partition)
+        AS earliest_created, control IS NOT NULL AS is_marker,
+    control IS NULL AND reads_committed AND coalesce(aborted, false) AS is_dropped,
+    NOT is_marker AND NOT is_dropped AS is_record
+FROM records JOIN fetches
+    ON (records.message, records.topic, records.partition) = (fetches.message, topic_or_id, fetches.partition)
+WHERE NOT is_follower AND NOT is_cut QUALIFY "offset" >= coalesce(fetch_offset, 0);
+
+-- Each offset that a coordinator accepted. Those of a transaction only count if its next EndTxn commits it.
+CREATE TABLE commits AS
+WITH endings AS (
+    SELECT client, request, (question->'committed')::BOOLEAN AS is_committed
+    FROM calls WHERE api = 'EndTxn' AND response IS NOT NULL AND error IS NULL
+)
+SELECT asked.request, asked.sent, asked.client, asked.cluster, asked.group_id, asked.topic, asked.partition,
+    number(asked.part, 'committedOffset') AS "offset"
+FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
+ASOF LEFT JOIN endings ON asked.client = endings.client AND asked.request < endings.request
+WHERE asked.is_request AND NOT answer.is_request AND answer.error_code = 0
+    AND (asked.api = 'OffsetCommit' OR asked.api = 'TxnOffsetCommit' AND is_committed);
+
+-- Each committed offset that a client looked up, which is -1 if the group has none.
+CREATE TABLE lookups AS
+WITH groups AS (
+    SELECT response, client, cluster, group_id, unnest([answer] || json_extract(answer, '$.groups[*]')) AS entry
+    FROM calls WHERE api = 'OffsetFetch'
+), topics AS (
+    SELECT response, client, cluster, coalesce(text(entry, 'groupId'), group_id) AS group_id,
+        each(entry, '$.topics[*]') AS topic FROM groups
+), partitions AS (SELECT * REPLACE (topic_of(topic) AS topic), each(topic, '$.partitions[*]') AS part FROM topics)
+SELECT response, client, cluster, group_id, named(topic) AS topic, number(part, 'partitionIndex') AS partition,
+    number(part, 'committedOffset') AS "offset"
+FROM partitions;
+
+-- Each sight of the end of a log: before and after an append, in a high watermark, or as the latest offset.
+CREATE TABLE log_ends AS
+SELECT message, cluster, topic, partition, unnest([min("offset"), max("offset") + 1]) AS "offset"
+FROM attempts WHERE fate = 'acknowledged' GROUP BY message, cluster, topic, partition
+UNION ALL
+SELECT message, cluster, topic, partition, high_watermark FROM fetches WHERE error_code = 0 AND high_watermark >= 0
+UNION ALL
+SELECT answer.message, answer.cluster, topic, partition, number(answer.part, 'offset')
+FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
+WHERE asked.api = 'ListOffsets' AND asked.is_request AND NOT answer.is_request AND answer.error_code = 0
+    AND number(asked.part, 'timestamp') = -1;
+
+-- If an earlier response of a fetch session omitted a partition, its log ended where its first records begin.
+INSERT INTO log_ends
+SELECT message, cluster, topic, partition, first_offset
+FROM fetches SEMI JOIN (SELECT min(message) AS message, topic, partition FROM log_ends GROUP BY ALL)
+    USING (message, topic, partition)
+WHERE fetch_offset IS NULL AND first_offset IS NOT NULL AND NOT is_follower
+    AND message > (SELECT min(response) FROM calls WHERE calls.connection = fetches.connection);
+
+-- The number of partitions of each topic, as the last Metadata response gave it.
+CREATE TABLE topic_sizes AS
+SELECT cluster, topic, arg_max(size, message) AS size
+FROM (SELECT message, cluster, topic, count(*) AS size FROM parts WHERE api = 'Metadata' GROUP BY ALL) GROUP BY ALL;
+
+-- The last committed offset of each group.
+CREATE TABLE group_offsets AS
+SELECT cluster, group_id, topic, partition, arg_max("offset", message) AS "offset"
+FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION ALL FROM lookups)
+WHERE "offset" >= 0 GROUP BY ALL;
+
+-- The next offset that each consumer would fetch. It doesn't advance while the consumer gets the same batches again, and
+-- it is unknown after a broker has sent the consumer elsewhere. `loop_start` is an offset that it keeps going back to.
+CREATE TABLE positions AS
+WITH served AS (
+    SELECT *, lag(fetch_offset) OVER (PARTITION BY connection, topic, partition ORDER BY message) AS previous_offset,
+        count(fetch_offset) OVER (PARTITION BY client, topic, partition, fetch_offset) AS rounds
+    FROM fetches WHERE next_offset IS NOT NULL
+), steps AS (
+    SELECT message, client, cluster, topic, partition, if(fetch_offset = previous_offset, fetch_offset, next_offset) AS "offset",
+        if(rounds >= 4, fetch_offset, NULL) AS loop_start, high_watermark
+    FROM served
+    UNION ALL BY NAME
+    SELECT message, client, cluster, topic, partition FROM fetches
+    WHERE error_name IN ('NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH')
+    UNION ALL BY NAME
+    SELECT message, client, cluster, topic, partition, number(part, 'fetchOffset') AS "offset" FROM parts
+    WHERE api = 'Fetch' AND is_request
+)
+SELECT client, cluster, topic, partition, max(message) AS message, arg_max_null("offset", message) AS "offset",
+    min(loop_start) AS loop_start, arg_max(high_watermark, message) AS last_watermark
+FROM steps GROUP BY ALL;
+
+-- The end of each log at the broker that showed it last, because a new leader may have a shorter log, and whether it
+-- was known in the last 2 s. A response in a fetch session omits what hasn't changed.
+CREATE TABLE final_ends AS
+WITH by_broker AS (
+    SELECT cluster, topic, partition, max(message) AS message, max("offset") AS "offset"
+    FROM log_ends JOIN messages USING (message) GROUP BY cluster, topic, partition, broker_ip, broker_port
+), forgotten AS (
+    SELECT connection, request, topic_of(entry) AS topic_or_id, each(entry, '$.partitions[*]')::BIGINT AS partition
+    FROM (SELECT connection, request, each(question, '$.forgottenTopicsData[*]') AS entry FROM calls)
+), sessions AS (
+    SELECT cluster, topic, topic_or_id, partition, connection, max(message) AS message
+    FROM parts WHERE api = 'Fetch' GROUP BY ALL
+), sights AS (
+    SELECT cluster, topic, partition, seconds(time) AS seen FROM log_ends JOIN messages USING (message)
+    UNION ALL
+    SELECT cluster, topic, partition, (SELECT max(answered) FROM calls WHERE connection = sessions.connection)
+    FROM sessions WHERE message > ALL (
+        SELECT request FROM forgotten WHERE (connection, topic_or_id, partition)
+            = (sessions.connection, sessions.topic_or_id, sessions.partition))
+)
+SELECT cluster, topic, partition, log_end,
+    seen >= (SELECT max(seconds(time)) - 2 FROM packets WHERE tcp IS NOT NULL) AS is_current
+FROM (SELECT cluster, topic, partition, arg_max("offset", message) AS log_end FROM by_broker GROUP BY ALL)
+JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition);
+
+-- The offsets after the last commit of a group or, without commits, after the position of the given clients. A consumer in
+-- a loop has `most` at its start. One that the log has outgrown may have finished, so its lag isn't `is_certain`.
+CREATE MACRO lags(wanted_group, readers) AS TABLE
+WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS (
+    SELECT cluster, topic, partition, arg_max("offset", message) AS position, min(loop_start) AS loop_start,
+        arg_max(last_watermark, message) AS last_watermark
+    FROM positions WHERE client IN readers GROUP BY ALL
+)
+SELECT cluster, topic, partition, greatest(log_end - coalesce("offset", position), 0) AS lag,
+    greatest(log_end - coalesce("offset", loop_start), lag) AS most, is_current,
+    "offset" IS NOT NULL OR log_end = last_watermark OR position < last_watermark AS is_certain
+FROM committed FULL JOIN fetched USING (cluster, topic, partition) JOIN final_ends USING (cluster, topic, partition)
+WHERE coalesce("offset", position) IS NOT NULL;
+
+-- Each partition that a coordinator has assigned to a client.
+CREATE TABLE assignments AS
+SELECT client, group_id, cluster, named(topic_of(entry)) AS topic, each(entry, '$.partitions[*]')::BIGINT AS partition
+FROM (
+    SELECT *, unnest(json_extract(answer, '$._assignment.assignedPartitions[*]')
+        || json_extract(answer, '$.assignment.topicPartitions[*]')) AS entry
+    FROM calls WHERE api IN ('SyncGroup', 'ConsumerGroupHeartbeat')
+);
+
+-- The partitions that a client reads: it asks for them, gets them, commits them, looks up their committed offsets, or
+-- has them assigned.
+CREATE TABLE read_partitions AS
+SELECT client, NULL AS group_id, cluster, topic, partition
+FROM parts JOIN fetch_connections USING (connection) WHERE api IN ('Fetch', 'ShareFetch') AND NOT is_follower
+UNION SELECT client, group_id, cluster, topic, partition FROM commits
+UNION SELECT client, group_id, cluster, topic, partition FROM lookups
+UNION FROM assignments;
+
+-- Each statement about the leader and the replicas of a partition, by a broker or by a controller with ZooKeeper.
+CREATE TABLE partition_states AS
+WITH topics AS (
+    SELECT request, cluster, sent, each(question, '$.topicStates[*]') AS entry FROM calls WHERE api = 'UpdateMetadata'
+), updates AS (SELECT *, each(entry, '$.partitionStates[*]') AS part FROM topics)
+SELECT message, answered AS seen, cluster, topic, partition, number(part, 'leaderId') AS leader,
+    json_array_length(part, 'isrNodes') < json_array_length(part, 'replicaNodes') AS is_under_replicated
+FROM parts WHERE api IN ('Metadata', 'DescribeTopicPartitions')
+UNION ALL
+SELECT request, sent, cluster, text(entry, 'topicName'), number(part, 'partitionIndex'), number(part, 'leader'),
+    json_array_length(part, 'isr') < json_array_length(part, 'replicas')
+FROM updates;
+
+-- The requests that only a member of a group sends, or a client that wants to become one.
+CREATE TABLE group_calls AS
+FROM calls WHERE group_id IS NOT NULL AND api IN ('JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'OffsetCommit',
+    'TxnOffsetCommit', 'ConsumerGroupHeartbeat', 'ShareGroupHeartbeat', 'StreamsGroupHeartbeat', 'ShareFetch');
+
+-- The groups that any request names.
+CREATE TABLE named_groups AS
+SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL
+UNION SELECT cluster, unnest(text(question, '$.groups[*].groupId')) FROM calls WHERE api = 'OffsetFetch';
+
+-- Each rebalance, from the first request that gets its generation to the last response with an assignment. A static member
+-- that returns or is replaced gets the current generation again, which is no rebalance.
+CREATE TABLE rebalances AS
+WITH accepted AS (
+    SELECT *, coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'))
+            AS generation,
+        coalesce(nullif(text(answer, 'memberId'), ''), text(question, 'memberId')) AS member
+    FROM group_calls WHERE response IS NOT NULL AND error IS NULL
+), joins AS (
+    SELECT * FROM accepted WHERE api = 'JoinGroup' OR generation > number(question, 'memberEpoch')
+    QUALIFY api <> 'JoinGroup' OR sent <= min(answered) OVER (PARTITION BY cluster, group_id, generation)
+), endings AS (
+    SELECT joins.response, min(later.answered) FILTER (later.api = 'SyncGroup') AS synced
+    FROM joins JOIN accepted AS later USING (cluster, group_id, generation, member)
+    WHERE later.response > joins.response GROUP BY ALL
+)
+SELECT cluster, group_id, generation, min(response) AS message, max(coalesce(synced, answered)) - min(sent) AS took
+FROM joins LEFT JOIN endings USING (response) GROUP BY ALL;
+
+-- The number of groups for which each client reads a topic.
+CREATE TABLE group_counts AS SELECT client, topic, count(DISTINCT group_id) AS groups FROM commits GROUP BY ALL;

@@ -1,0 +1,119 @@
+-- A second computation of the figures that `stats` prints. The queries follow the rules of describe.sql.
+
+-- name: stats_total
+-- "21:25:48 to 21:26:02 UTC (13.1 s)", "166 messages, 86.5 KiB, 15 connections, 366 packets"
+SELECT max(second) - min(second) AS duration, count(*) AS messages, sum(size) AS bytes,
+    (SELECT count(DISTINCT stream) FROM (SELECT DISTINCT stream FROM segments WHERE has_message)) AS connections,
+    (SELECT count(*) FROM packets) AS packets
+FROM traffic;
+
+-- name: stats_most
+-- "Most bytes: client order-producer (32 %), API Fetch (42 %)": rounded down
+WITH clients AS (SELECT sum(size) AS bytes FROM traffic WHERE has_client GROUP BY client_id), apis AS (
+    SELECT api, sum(size) AS bytes FROM traffic GROUP BY api QUALIFY bytes = max(bytes) OVER ()
+)
+SELECT (SELECT max(bytes) FROM clients) * 100 // sum(size) AS client_percent,
+    (SELECT bytes FROM apis WHERE api = $api) * 100 // sum(size) AS api_percent
+FROM traffic;
+
+-- name: stats_rows
+-- "API (8 of 16)"
+SELECT (SELECT count(*) FROM (SELECT DISTINCT client_id FROM traffic WHERE has_client)) AS clients,
+    (SELECT count(DISTINCT api) FROM traffic) AS apis,
+    (SELECT count(*) FROM (
+        SELECT cluster, topic FROM parts WHERE api IN ('Produce', 'Fetch', 'ShareFetch')
+        UNION SELECT cluster, topic FROM group_offsets)) AS topics,
+    (SELECT count(*) FROM named_groups) AS groups,
+    (SELECT count(DISTINCT name) FROM errors) AS errors;
+
+-- name: stats_clients
+-- "Requests", "Responses", "Errors", "Bytes" of a client id, with its addresses and its API versions
+SELECT count(*) FILTER (is_request) AS requests, count(*) FILTER (NOT is_request) AS responses,
+    count(*) FILTER (has_failed) AS errors, sum(size) AS bytes, count(DISTINCT client_ip) AS addresses,
+    count(DISTINCT (api, api_version)) FILTER (is_request AND api NOT IN ('unknown', 'SaslToken')) AS versions
+FROM traffic WHERE has_client AND client_id IS NOT DISTINCT FROM $name;
+
+-- name: stats_apis
+-- The same for an API; "Delay p50", "Max delay", "Total waits for data or members: JoinGroup 6 s"
+WITH own AS (SELECT *, if(delay_ms >= 0, delay_ms / 1000, NULL) AS delay FROM traffic WHERE api = $name)
+SELECT count(*) FILTER (is_request) AS requests, count(*) FILTER (NOT is_request) AS responses,
+    count(*) FILTER (has_failed) AS errors, sum(size) AS bytes,
+    percentile(delay, 0.5) AS p50_ms, percentile(delay, 0.95) AS p95_ms, percentile(delay, 0.99) AS p99_ms,
+    max(delay) AS max_ms, sum(waited_ms) FILTER (delay IS NOT NULL) / 1000 AS waited
+FROM own;
+
+-- name: stats_topics
+-- "Records in", "Records out": each time they are sent. A share consumer only gets those that it has acquired.
+-- "Bytes in", "Bytes out", "Replicated"; "Mean batch": of the complete batches in format 2, without markers.
+WITH own AS (
+    SELECT message, topic_or_id, partition, parts.api, part, coalesce(client_id, '') AS client_id, has_client,
+        CASE WHEN parts.api = 'Produce' THEN 'in' WHEN is_replication THEN 'replicated' ELSE 'out' END AS way
+    FROM parts JOIN traffic USING (message)
+    WHERE topic = $name AND matches(parts.cluster, $cluster)
+        AND (parts.api = 'Produce' AND parts.is_request OR parts.api IN ('Fetch', 'ShareFetch'))
+), data AS (
+    SELECT way, own.api, batches.*
+    FROM (SELECT DISTINCT message, topic_or_id AS topic, partition, api, way FROM own) AS own
+    JOIN batches USING (message, topic, partition) WHERE NOT coalesce(control, false)
+), acquired AS (
+    SELECT message, partition, each(part, '$.acquiredRecords[*]') AS span FROM own WHERE api = 'ShareFetch'
+)
+SELECT (SELECT coalesce(sum(records), 0) FROM data WHERE way = 'in') AS records_produced,
+    (SELECT coalesce(sum(records), 0) FROM data WHERE way = 'out' AND api = 'Fetch') + (
+        SELECT count(*) FROM records JOIN acquired USING (message, partition)
+        WHERE named(topic) = $name AND control IS NULL
+            AND "offset" BETWEEN number(span, 'firstOffset') AND number(span, 'lastOffset')) AS records_fetched,
+    coalesce(sum(number(part, '_recordsSizeInBytes')) FILTER (way = 'in'), 0) AS bytes_in,
+    coalesce(sum(number(part, '_recordsSizeInBytes')) FILTER (way = 'out'), 0) AS bytes_out,
+    coalesce(sum(number(part, '_recordsSizeInBytes')) FILTER (way = 'replicated'), 0) AS bytes_replicated,
+    (SELECT sum(size) // count(*) FROM data WHERE format = 2) AS batch_bytes,
+    count(DISTINCT client_id) FILTER (way = 'in' AND has_client) AS producers,
+    count(DISTINCT client_id) FILTER (way = 'out' AND has_client) AS consumers
+FROM own;
+
+-- name: stats_groups
+-- "Member ids" and "Generations" in the requests of a group, "Rebalances", "Longest rebalance", "Lag": from the last
+-- commit to the end of the log as last seen, which is unknown if it is before the commit
+WITH own AS (
+    SELECT question, nullif(greatest(coalesce(number(question, 'generationId'), number(question, 'memberEpoch'),
+        number(question, 'generationIdOrMemberEpoch')), 0), 0) AS generation
+    FROM calls WHERE group_id = $group AND matches(cluster, $cluster)
+), ids AS (SELECT unnest([text(question, 'memberId')] || text(question, '$.members[*].memberId')) AS id FROM own),
+lags AS (
+    SELECT if(log_end >= "offset", log_end - "offset", NULL) AS lag
+    FROM group_offsets LEFT JOIN final_ends USING (cluster, topic, partition)
+    WHERE group_id = $group AND matches(cluster, $cluster)
+)
+SELECT (SELECT count(DISTINCT id) FROM ids WHERE id <> '') AS members,
+    (SELECT max(generation) - min(generation) + 1 FROM own) AS generations,
+    count(*) AS rebalances, max(took) AS rebalance_max_ms,
+    (SELECT sum(lag) FROM lags) AS lag, (SELECT count(*) FROM lags WHERE lag IS NULL) AS partitions_without_lag
+FROM rebalances WHERE group_id = $group AND matches(cluster, $cluster);
+
+-- name: stats_errors
+-- "Responses" with an error, "Of them routine", and their APIs and clients
+SELECT count(*) AS count, count(*) FILTER (is_routine) AS routine, count(DISTINCT api) AS apis,
+    count(DISTINCT coalesce(client_id, '')) FILTER (has_client) AS clients
+FROM errors JOIN traffic USING (message, api) WHERE name = $name;
+
+-- name: stats_encrypted
+-- "Encrypted" connections, bytes "To brokers" and "From brokers", "Turns": data of the broker that follows data of the
+-- client. Encrypted data doesn't show which write a reply answers, so "Longest wait" only has bounds.
+WITH own AS (
+    SELECT *, max(second) OVER (PARTITION BY stream) AS last_packet FROM encrypted_segments
+    WHERE $name IN (broker, client_host) QUALIFY length > 0 AND NOT is_copy
+), turns AS (
+    SELECT *, second - lag(second) OVER flow AS since_last_data, lag(is_from_client) OVER flow AS follows_client
+    FROM own WINDOW flow AS (PARTITION BY stream ORDER BY packet) QUALIFY is_from_client IS DISTINCT FROM follows_client
+), waits AS (
+    SELECT *, coalesce(lead(second) OVER (PARTITION BY stream ORDER BY packet), last_packet) - second AS wait FROM turns
+), directions AS (
+    SELECT is_from_client, max(sequence + length) - min(sequence) AS bytes FROM own GROUP BY stream, is_from_client
+)
+SELECT count(DISTINCT stream) AS encrypted_connections,
+    (SELECT coalesce(sum(bytes), 0) FROM directions WHERE is_from_client) AS encrypted_client_bytes,
+    (SELECT coalesce(sum(bytes), 0) FROM directions WHERE NOT is_from_client) AS encrypted_broker_bytes,
+    count(*) FILTER (follows_client) AS encrypted_turns,
+    [coalesce(max(since_last_data) FILTER (follows_client), 0), max(wait) FILTER (is_from_client)]
+        AS encrypted_longest_wait_ms
+FROM waits;
