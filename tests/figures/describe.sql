@@ -6,16 +6,13 @@
 -- name: heading
 -- "34.9 s of host 10.86.0.101: 9 clients, at least 3 topics, 2 groups". Clients are counted by their ids. A topic that
 -- is only known by id may be one that is only known by name. Stored offsets state the id of a name.
-WITH used AS (
-    SELECT cluster, topic FROM parts WHERE api IN ('Produce', 'Fetch', 'ShareFetch', 'OffsetCommit', 'TxnOffsetCommit')
-    UNION SELECT cluster, topic FROM group_offsets
-), stated_ids AS (
+WITH stated_ids AS (
     SELECT DISTINCT text(value_decoded, '_topicId') AS topic FROM records
     WHERE records.topic = '__consumer_offsets' AND text(value_decoded, '_topicId') IS NOT NULL
 ), known AS (
     SELECT cluster, topic, bool_or(topic = topic_id) AS lacks_name,
         count(topic_id) = 0 AND topic NOT IN (FROM stated_ids) AS lacks_id
-    FROM used LEFT JOIN parts USING (cluster, topic) GROUP BY cluster, topic
+    FROM used_topics LEFT JOIN parts USING (cluster, topic) GROUP BY cluster, topic
 )
 SELECT until_end(0) AS duration,
     (SELECT count(DISTINCT if(client_id = '', host, client_id)) FROM calls WHERE api IS NOT NULL) AS clients,
@@ -227,31 +224,36 @@ FROM copies LEFT JOIN group_counts USING (client, topic);
 
 -- name: skipped
 -- "none skipped": offsets that a group committed past, after its first fetch, without fetching them
-WITH spans AS (
+WITH members AS (
+    SELECT client FROM group_calls WHERE group_id IN (SELECT group_id FROM group_calls WHERE client IN $clients)
+    UNION SELECT unnest($clients::TEXT[])
+), spans AS (
     SELECT topic, partition, coalesce(fetch_offset, first_offset) AS start, next_offset AS stop
-    FROM fetches WHERE client IN $clients AND topic = coalesce($topic, topic) AND next_offset IS NOT NULL
+    FROM fetches WHERE client IN (FROM members) AND topic = coalesce($topic, topic) AND next_offset IS NOT NULL
+        AND (topic, partition) IN (SELECT topic, partition FROM read_partitions WHERE client IN $clients)
 ), gaps AS (
     SELECT topic, partition, start AS resumed, max(stop) OVER (
         PARTITION BY topic, partition ORDER BY start ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS paused
     FROM spans
     UNION ALL SELECT topic, partition, NULL, max(stop) FROM spans GROUP BY ALL
 ), committed AS (
-    SELECT topic, partition, max("offset") AS "offset" FROM commits
-    WHERE client IN $clients OR group_id IN (SELECT group_id FROM group_calls WHERE client IN $clients) GROUP BY ALL
+    SELECT topic, partition, max("offset") AS "offset" FROM commits WHERE client IN (FROM members) GROUP BY ALL
 )
 SELECT coalesce(sum(greatest(least(resumed, "offset") - paused, 0)), 0) AS offsets
 FROM gaps JOIN committed USING (topic, partition);
 
 -- name: client_lag
 -- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client reads.
--- A lag of at least 0 may be called unknown.
-WITH own AS (
-    SELECT DISTINCT cluster, topic, partition FROM read_partitions
+-- A lag of at least 0 may be called unknown. A topic that is only committed by name may be one that is fetched by id.
+WITH fetched AS (SELECT topic, topic = topic_id AS is_id FROM parts WHERE api = 'Fetch' AND client IN $clients), own AS (
+    SELECT DISTINCT cluster, topic, partition,
+        topic NOT IN (SELECT topic FROM fetched) AND EXISTS (FROM fetched WHERE is_id) AS may_be_twice
+    FROM read_partitions
     WHERE client IN $clients AND (group_id IS NULL OR group_id = $group) AND topic = coalesce($topic, topic)
 )
 SELECT [coalesce(sum(lag) FILTER (is_certain), 0), sum(most)] AS lag, bool_and(is_current) AS lag_is_exact,
     [count(*) FILTER (is_certain AND (is_current OR lag > 0)), count(lag)] AS known,
-    [count(*) - known[2], count(*) - known[1]] AS unknown
+    [count(*) FILTER (NOT may_be_twice) - known[2], count(*) - known[1]] AS unknown
 FROM own LEFT JOIN lags($group, $clients) USING (cluster, topic, partition);
 
 -- name: commits
@@ -386,17 +388,21 @@ WITH directions AS (
     FROM encrypted_segments WHERE length > 0 AND coalesce($address IN (broker, client_host), true) GROUP BY ALL
 )
 SELECT count(DISTINCT stream) AS connections, sum(bytes) FILTER (is_own) AS sent,
-    sum(bytes) FILTER (NOT is_own) AS received
+    sum(bytes) FILTER (NOT is_own) AS received,
+    (SELECT count(*) FROM (FROM segments SELECT stream GROUP BY ALL HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)))
+        AS with_handshakes
 FROM directions;
 
 -- name: other_ports
--- "whether 3 TLS connections to other ports are Kafka": those to ports without any message
+-- "whether 3 TLS connections to other ports are Kafka": those to ports without any message, except that of HTTPS
 SELECT count(DISTINCT stream) AS connections
-FROM encrypted_segments WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT broker_port FROM calls);
+FROM encrypted_segments WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT broker_port FROM calls UNION SELECT 443);
 
 -- name: failed_lookups
--- "got NXDOMAIN for kafka 8 times in 16 s (packet 36)"
-SELECT count(*) AS times, max(seconds(time)) - min(seconds(time)) AS period FROM packets
+-- "got NXDOMAIN for kafka 8 times in 16 s (packet 36)". The questions for an IPv4 and an IPv6 address are one lookup.
+SELECT greatest(count(*) FILTER (' AAAA ' IN contents), count(*) FILTER (' AAAA ' NOT IN contents)) AS times,
+    max(seconds(time)) - min(seconds(time)) AS period
+FROM packets
 WHERE protocol = 'DNS' AND packet >= $packet AND contains(contents, $code) AND contains(contents, '"' || $name || '"')
     AND host_of(destination) = $host;
 
@@ -424,19 +430,20 @@ WHERE client = (SELECT client FROM calls WHERE response = $message) AND response
     AND contains(concat(question, answer), coalesce('"' || $name || '"', ''));
 
 -- name: rewinds
--- "fetched the same records again in reservations[0] 4 times in 32.9 s (#222)", "fetched what another client had fetched":
--- responses with a record that was delivered before, unless they go on from the previous one
-WITH repeats AS (
-    SELECT message, "offset" FROM deliveries WHERE (topic, partition) = ($topic, $partition) AND is_record
-    QUALIFY message > min(message) OVER (PARTITION BY "offset")
-), steps AS (
-    SELECT message, answered, lag(next_offset) OVER (PARTITION BY connection ORDER BY message) AS reached,
-        coalesce(fetch_offset, first_offset) AS start
-    FROM fetches WHERE client = (SELECT client FROM calls WHERE $message IN (request, response))
-        AND (topic, partition) = ($topic, $partition) AND next_offset IS NOT NULL
-)
+-- "fetched the same offsets again in reservations[0] 4 times in 32.9 s (#222)", "fetched what another client had fetched":
+-- responses that begin below what had been delivered, unless they go on from the previous one. A consumer that only asks
+-- again for a marker repeats nothing.
+WITH steps AS (
+    SELECT *, coalesce(fetch_offset, first_offset) AS start,
+        lag(next_offset) OVER (PARTITION BY connection ORDER BY message) AS reached,
+        max(next_offset) OVER (ORDER BY message ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS delivered
+    FROM fetches WHERE (topic, partition) = ($topic, $partition) AND next_offset IS NOT NULL AND NOT is_follower
+), markers AS (SELECT "offset" FROM deliveries WHERE (topic, partition) = ($topic, $partition) AND NOT is_record)
 SELECT count(*) AS times, max(answered) - min(answered) AS period FROM steps
-WHERE message >= $message AND message IN (SELECT message FROM repeats) AND (reached IS NULL OR start < reached);
+WHERE client = (SELECT client FROM calls WHERE $message IN (request, response)) AND message >= $message
+    AND start < coalesce(reached, delivered)
+    AND coalesce(reached, delivered) - start
+        > (SELECT count(DISTINCT "offset") FROM markers WHERE "offset" >= start AND "offset" < coalesce(reached, delivered));
 
 -- name: idle
 -- "was disconnected by 127.0.0.1:9092 after 4.2 s idle (packet 30)"

@@ -30,7 +30,7 @@ def sentence(text: str, markdown: str) -> Line:
     if unescape(markdown).startswith(text):
         line.claim("heading", {}, "^<duration>", "<clients> clients?", "<topics> topics?", "<groups> groups?")
     if text.startswith("Incomplete"):
-        line.claim("encrypted", {"is_broker": True}, "<connections> TLS connections? not decrypted")
+        line.claim("encrypted", {"is_broker": True}, "<with_handshakes> TLS connections? not decrypted")
         # The other counts are those of the closing summary.
         line.skip(".*")
     line.claim("other_ports", {}, "whether <connections> TLS connections? to other ports")

@@ -71,9 +71,10 @@ SELECT EXISTS (FROM packets WHERE list_has_any(notes::TEXT[], ['previous segment
 
 -- When the capture ends. What is only sent again, or only acknowledges, may belong to a connection that has ended.
 CREATE TABLE capture_end AS
-SELECT max(second) FILTER (NOT is_copy AND (length > 0 OR list_has_any(flags, ['SYN', 'FIN']))) AS earliest,
+SELECT max(second) FILTER (NOT is_copy AND (length > 0 OR 'SYN' IN flags) OR packet = first_closing) AS earliest,
     max(second) AS latest
-FROM segments;
+FROM (SELECT *, min(packet) FILTER (list_has_any(flags, ['FIN', 'RST'])) OVER (PARTITION BY stream) AS first_closing
+    FROM segments);
 CREATE MACRO until_end(instant) AS [(SELECT earliest FROM capture_end) - instant, (SELECT latest FROM capture_end) - instant];
 
 -- The first FIN or RST of each connection.
@@ -112,6 +113,11 @@ SELECT message, connection, coalesce(api, 'unknown') AS api, api_version, client
     connection IN (SELECT connection FROM fetch_connections WHERE is_follower) AS is_replication
 FROM messages WHERE NOT forwarded;
 
+-- The requests that only a member of a group sends, or a client that wants to become one.
+CREATE TABLE group_calls AS
+FROM calls WHERE group_id IS NOT NULL AND api IN ('JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'OffsetCommit',
+    'TxnOffsetCommit', 'ConsumerGroupHeartbeat', 'ShareGroupHeartbeat', 'StreamsGroupHeartbeat', 'ShareFetch');
+
 -- Each partition of a request or response, for the APIs whose bodies list topics with partitions.
 CREATE TABLE parts AS
 WITH bodies AS (
@@ -135,8 +141,10 @@ SELECT message, is_request, request, response, api, connection, client, address,
     topic_or_id, topic_id, named_at(topic_or_id, message) AS topic, part, coalesce(number(part, 'errorCode'), 0) AS error_code,
     text(part, '_errorCode') AS error_name,
     coalesce(number(part, 'partitionIndex'), number(part, 'partition'), number(part, 'index')) AS partition,
-    request_faults > 0 AS is_faulty
-FROM partitions;
+    request_faults > 0 AS is_faulty,
+    -- Missing bytes cut the records of the last partition short.
+    message IN (SELECT message FROM messages WHERE gap > 0) AND place = max(place) OVER (PARTITION BY message) AS is_partial
+FROM (SELECT *, row_number() OVER () AS place FROM partitions);
 
 -- What follows a fault in a request may be misread. It only counts if the response has the same partition.
 DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
@@ -178,8 +186,8 @@ WITH asked AS (
     SELECT connection, topic, partition, request, number(part, 'fetchOffset') AS fetch_offset
     FROM parts WHERE api = 'Fetch' AND is_request
 ), answers AS (
-    SELECT * REPLACE (coalesce(request, 0) AS request, is_cut IS NOT NULL AS is_cut),
-        if(is_cut, [], json_extract(part, '$.records[*]')) AS batches
+    SELECT * REPLACE (coalesce(request, 0) AS request, is_cut IS NOT NULL OR is_partial AS is_cut),
+        if(is_cut OR is_partial, [], json_extract(part, '$.records[*]')) AS batches
     FROM parts LEFT JOIN (
         SELECT message, true AS is_cut FROM messages WHERE gap > 0 AND latency_ms IS NULL AND request IS NOT NULL
     ) USING (message)
@@ -246,11 +254,9 @@ WHERE asked.api = 'ListOffsets' AND asked.is_request AND NOT answer.is_request A
 
 -- If an earlier response of a fetch session omitted a partition, its log ended where its first records begin.
 INSERT INTO log_ends
-SELECT message, cluster, topic, partition, first_offset
-FROM fetches SEMI JOIN (SELECT min(message) AS message, topic, partition FROM log_ends GROUP BY ALL)
-    USING (message, topic, partition)
-WHERE fetch_offset IS NULL AND first_offset IS NOT NULL AND NOT is_follower
-    AND message > (SELECT min(response) FROM calls WHERE calls.connection = fetches.connection);
+SELECT message, cluster, topic, partition, first_offset FROM fetches
+WHERE fetch_offset IS NULL AND next_offset = high_watermark AND NOT is_follower
+    AND message > (SELECT min(response) FROM calls WHERE calls.connection = fetches.connection AND api = 'Fetch');
 
 -- The number of partitions of each topic, as the last Metadata response gave it.
 CREATE TABLE topic_sizes AS
@@ -316,7 +322,8 @@ CREATE MACRO lags(wanted_group, readers) AS TABLE
 WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS (
     SELECT cluster, topic, partition, arg_max("offset", message) AS position, min(loop_start) AS loop_start,
         arg_max(last_watermark, message) AS last_watermark
-    FROM positions WHERE client IN readers GROUP BY ALL
+    FROM positions
+    WHERE client IN readers OR client IN (SELECT client FROM group_calls WHERE group_id = wanted_group) GROUP BY ALL
 )
 SELECT cluster, topic, partition, greatest(log_end - coalesce("offset", position), 0) AS lag,
     greatest(log_end - coalesce("offset", loop_start), lag) AS most, is_current,
@@ -355,10 +362,10 @@ SELECT request, sent, cluster, text(entry, 'topicName'), number(part, 'partition
     json_array_length(part, 'isr') < json_array_length(part, 'replicas')
 FROM updates;
 
--- The requests that only a member of a group sends, or a client that wants to become one.
-CREATE TABLE group_calls AS
-FROM calls WHERE group_id IS NOT NULL AND api IN ('JoinGroup', 'SyncGroup', 'Heartbeat', 'LeaveGroup', 'OffsetCommit',
-    'TxnOffsetCommit', 'ConsumerGroupHeartbeat', 'ShareGroupHeartbeat', 'StreamsGroupHeartbeat', 'ShareFetch');
+-- The topics that are written, read or committed. A write whose request precedes the capture doesn't count.
+CREATE TABLE used_topics AS
+SELECT cluster, topic FROM parts WHERE api IN ('Fetch', 'ShareFetch') OR api = 'Produce' AND is_request
+UNION SELECT cluster, topic FROM group_offsets;
 
 -- The groups that any request names.
 CREATE TABLE named_groups AS

@@ -66,24 +66,40 @@ UNION ALL
 SELECT line, 'request', exchange, exchange, client, topic, partition, asked FROM deliveries
 WHERE asked_in < exchange AND next_offset IS NOT NULL AND exchange < message;
 
--- Behind NAT, a connection has several legs, whose SYNs are copies of the one before. They count as one stream.
+-- Behind NAT, a connection has several legs, which count as one stream: that with the addresses of its messages. The SYN of
+-- a leg without messages is a copy of the one before.
 CREATE TABLE segments AS
-WITH openings AS (
+WITH carriers AS (
+    SELECT DISTINCT leg, connection, connection IN (source || '-' || destination, destination || '-' || source) AS is_own,
+        message, address_of(broker_ip, broker_port) AS broker
+    FROM (SELECT tcp.stream AS leg, source, destination, unnest(messages::BIGINT[]) AS message FROM packets)
+    JOIN (SELECT message, connection, broker_ip, broker_port FROM messages) USING (message)
+), by_messages AS (
+    SELECT copy.leg AS copy, arg_min(own.leg, abs(own.message - copy.message)) AS original
+    FROM (SELECT leg, connection, min(message) AS message FROM carriers WHERE NOT is_own GROUP BY ALL) AS copy
+    JOIN (SELECT leg, connection, min(message) AS message FROM carriers WHERE is_own GROUP BY ALL) AS own USING (connection)
+    GROUP BY ALL
+), openings AS (
     SELECT tcp.stream, min(packet) AS opened, bool_and('second copy' IN notes::TEXT[]) AS is_copy
     FROM packets WHERE tcp.flags = ['SYN'] GROUP BY ALL
 ), originals AS (
-    SELECT stream AS copy, arg_max(stream, opened) FILTER (NOT is_copy) OVER (ORDER BY opened) AS original
-    FROM openings QUALIFY is_copy
+    FROM by_messages
+    UNION ALL
+    SELECT stream, arg_max(stream, opened) FILTER (NOT is_copy) OVER (ORDER BY opened)
+    FROM openings QUALIFY is_copy AND stream NOT IN (SELECT leg FROM carriers)
 )
 SELECT packet, seconds(time) AS at_time, source, destination, notes::TEXT[] AS notes,
     coalesce(original, tcp.stream) AS stream, tcp.stream AS leg, copy IS NOT NULL AS is_copy, tcp.flags, tcp.sequence,
     tcp.acknowledgment, tcp.length, tcp.rawWindow AS raw_window
 FROM packets LEFT JOIN originals ON copy = tcp.stream WHERE tcp IS NOT NULL;
 
--- The packets of each line's connections. The client sent the SYN, or else has the higher port.
+-- The packets of each line's connections. The client sent the SYN or got its answer, or else has the higher port.
 CREATE TABLE traffic AS
 WITH clients AS (
     SELECT leg, coalesce(arg_min(source, packet) FILTER (flags = ['SYN']),
+        arg_min(destination, packet) FILTER (flags = ['SYN', 'ACK']),
+        any_value(destination) FILTER (source IN (SELECT address FROM calls)),
+        any_value(source) FILTER (destination IN (SELECT address FROM calls)),
         arg_max(source, regexp_extract(source, '\d+$')::INT)) AS client
     FROM segments GROUP BY leg
 )
@@ -91,9 +107,12 @@ SELECT line, s.*, s.source = client AS is_from_client
 FROM member_packets JOIN segments opening USING (packet) JOIN segments s ON s.stream = opening.stream
     JOIN clients ON clients.leg = s.leg;
 
+-- A RST during the handshake only rejects a segment of an earlier connection.
 CREATE TABLE closings AS
 SELECT stream, min(at_time) AS closed_at, min(packet) AS packet, arg_min('RST' IN flags, packet) AS is_reset
-FROM segments WHERE ('FIN' IN flags OR 'RST' IN flags) AND 'second copy' NOT IN notes GROUP BY stream;
+FROM (
+    FROM segments QUALIFY packet > coalesce(min(packet) FILTER (flags = ['SYN', 'ACK']) OVER (PARTITION BY stream), 0)
+) WHERE 'FIN' IN flags OR 'RST' IN flags GROUP BY stream;
 
 -- The TCP stream of each message.
 CREATE TABLE streams AS
@@ -104,7 +123,7 @@ FROM (SELECT unnest(messages::BIGINT[]) AS message, packet FROM packets) JOIN se
 CREATE TABLE occurrences AS
 SELECT line, exchange AS number, at_time, client FROM folded
 UNION ALL
-SELECT line, min(packet), min(at_time), NULL FROM traffic JOIN lines USING (line) WHERE api = 'connect'
+SELECT line, min(packet), min(at_time), NULL FROM traffic JOIN lines USING (line) WHERE api = 'connect' AND NOT is_copy
     GROUP BY line, stream
 UNION ALL
 SELECT DISTINCT line, closings.packet, closed_at, NULL
@@ -116,9 +135,10 @@ FROM member_packets JOIN lines USING (line) JOIN packets USING (packet) WHERE ap
 CREATE TABLE latencies AS
 SELECT line, latency_ms / 1e3 AS latency FROM folded WHERE latency_ms >= 0
 UNION ALL
-SELECT line, min(at_time) FILTER (flags = ['SYN', 'ACK']) - min(at_time) FILTER (flags = ['SYN'])
-FROM traffic JOIN lines USING (line) WHERE api = 'connect' GROUP BY line, stream
-HAVING count(*) FILTER (flags = ['SYN'] AND 'retransmitted' IN notes) = 0;
+SELECT line, min(at_time) FILTER (flags = ['SYN', 'ACK']) - min(at_time) FILTER (flags = ['SYN']) AS round_trip
+FROM traffic JOIN lines USING (line) WHERE api = 'connect' AND NOT is_copy GROUP BY line, stream
+-- Some captures give several packets the same time.
+HAVING count(*) FILTER (flags = ['SYN'] AND 'retransmitted' IN notes) = 0 AND round_trip > 0;
 
 -- name: totals
 -- (the time of the first packet, all exchanges, those of all lines)
@@ -425,7 +445,7 @@ FROM traffic JOIN closings USING (stream, packet);
 -- name: open for
 -- "had been open for 36 to 64 ms": from the SYN to the first FIN or RST.
 SELECT line, stream, any_value(closed_at) - min(at_time) FROM traffic JOIN closings USING (stream)
-WHERE flags = ['SYN'] GROUP BY line, stream;
+WHERE 'SYN' IN flags GROUP BY line, stream;
 
 -- name: last exchange
 -- "last exchange completed 4.9 s earlier": before the close. Shorter times than a second aren't printed.
@@ -492,6 +512,13 @@ WITH waits AS (
                 AS last_length
         FROM traffic JOIN lines USING (line) WHERE api = 'TCP'
     ) sent WHERE length > 0 OR 'keep-alive' IN notes
+    UNION ALL BY NAME
+    -- At the receiver, a segment that was lost only shows as a hole before the next one.
+    SELECT line, stream, is_from_client, (SELECT max(at_time) FROM segments) - at_time AS wait,
+        sequence - acknowledged AS last_length
+    FROM traffic JOIN (SELECT stream, destination AS source, max(acknowledgment) AS acknowledged FROM segments GROUP BY ALL)
+        USING (stream, source)
+    WHERE 'previous segment not captured' IN notes AND sequence > acknowledged
 )
 SELECT line, stream, max(wait), arg_max(last_length, wait), arg_max(idle, wait)
 FROM waits WHERE wait >= 1 GROUP BY line, stream, is_from_client;

@@ -81,4 +81,4 @@ def own_lines(block: str) -> list[str]:
 
 
 def unescape(markdown: str) -> str:
-    return html.unescape(re.sub(r"\\(.)", r"\1", markdown))
+    return re.sub(r"\\(.)|&#?\w+;", lambda escape: escape[1] or html.unescape(escape[0]), markdown)

@@ -1,9 +1,15 @@
 -- A second computation of the figures that `stats` prints. The queries follow the rules of describe.sql.
 
 -- name: stats_total
--- "21:25:48 to 21:26:02 UTC (13.1 s)", "166 messages, 86.5 KiB, 15 connections, 366 packets"
+-- "21:25:48 to 21:26:02 UTC (13.1 s)", "166 messages, 86.5 KiB, 15 connections, 366 packets". Two ends can be used again.
+WITH openings AS (
+    SELECT source || '-' || destination AS connection, second, packet FROM segments WHERE flags = ['SYN'] AND NOT is_copy
+), connections AS (
+    SELECT count(DISTINCT (connection, packet))
+    FROM (SELECT connection, seconds(time) AS second FROM messages) ASOF LEFT JOIN openings USING (connection, second)
+)
 SELECT max(second) - min(second) AS duration, count(*) AS messages, sum(size) AS bytes,
-    (SELECT count(DISTINCT stream) FROM (SELECT DISTINCT stream FROM segments WHERE has_message)) AS connections,
+    (FROM connections) AS connections,
     (SELECT count(*) FROM packets) AS packets
 FROM traffic;
 
@@ -20,9 +26,7 @@ FROM traffic;
 -- "API (8 of 16)"
 SELECT (SELECT count(*) FROM (SELECT DISTINCT client_id FROM traffic WHERE has_client)) AS clients,
     (SELECT count(DISTINCT api) FROM traffic) AS apis,
-    (SELECT count(*) FROM (
-        SELECT cluster, topic FROM parts WHERE api IN ('Produce', 'Fetch', 'ShareFetch')
-        UNION SELECT cluster, topic FROM group_offsets)) AS topics,
+    (SELECT count(*) FROM used_topics) AS topics,
     (SELECT count(*) FROM named_groups) AS groups,
     (SELECT count(DISTINCT name) FROM errors) AS errors;
 
@@ -44,9 +48,11 @@ FROM own;
 
 -- name: stats_topics
 -- "Records in", "Records out": each time they are sent. A share consumer only gets those that it has acquired.
+-- Partitions that missing bytes have cut short don't count.
 -- "Bytes in", "Bytes out", "Replicated"; "Mean batch": of the complete batches in format 2, without markers.
 WITH own AS (
-    SELECT message, topic_or_id, partition, parts.api, part, coalesce(client_id, '') AS client_id, has_client,
+    SELECT message, topic_or_id, if(is_partial, NULL, partition) AS partition, parts.api, if(is_partial, NULL, part) AS part,
+        coalesce(client_id, '') AS client_id, has_client,
         CASE WHEN parts.api = 'Produce' THEN 'in' WHEN is_replication THEN 'replicated' ELSE 'out' END AS way
     FROM parts JOIN traffic USING (message)
     WHERE topic = $name AND matches(parts.cluster, $cluster)

@@ -228,9 +228,9 @@ impl Pace {
         self.clock.add(State::Broker, request.time..service_start);
         self.clock.add(State::Broker, service_start..response.time);
         self.clock.add(State::Transfer, first_byte..request.time);
+        self.write_latencies.add(Duration::from_nanoseconds(answer.latency));
         if request.has_records() {
             self.data.add(request, request.time.min(first_byte)..response.time, waited);
-            self.write_latencies.add(Duration::from_nanoseconds(answer.latency));
             self.data.transfer += transfer;
             self.data.service += (response.time - service_start).max(Duration::ZERO);
         }

@@ -67,7 +67,8 @@ impl Draft<'_> {
         subject: Subject,
         text: &str,
     ) -> Option<&mut StoryEvent> {
-        let first = tally.citations.first()?;
+        // The tally may have been put together from those of several connections.
+        let first = tally.citations.iter().min_by_key(|citation| citation.message)?;
         let sighting = Sighting {
             time: first.time,
             evidence: Evidence::Message(first.message),

@@ -23,7 +23,7 @@ pub(super) fn add_events(draft: &mut Draft<'_>, description: &Description<'_>) {
 /// A consumer that fetches from one offset again and again doesn't go to an earlier one, and a new member repeats nothing.
 fn repeated_records(again: Again) -> &'static str {
     if again.of_others == 0 {
-        "the same records again"
+        "the same offsets again"
     } else if again.own() == 0 {
         "what another client had fetched"
     } else {
