@@ -373,22 +373,26 @@ SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL
 UNION SELECT cluster, unnest(text(question, '$.groups[*].groupId')) FROM calls WHERE api = 'OffsetFetch';
 
 -- Each rebalance, from the first request that gets its generation to the last response with an assignment. A static member
--- that returns or is replaced gets the current generation again, which is no rebalance.
+-- that returns or is replaced gets the current generation again, which is no rebalance. A group that was created again has
+-- its generations a second time, with another leader.
 CREATE TABLE rebalances AS
 WITH accepted AS (
     SELECT *, coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'))
             AS generation,
-        coalesce(nullif(text(answer, 'memberId'), ''), text(question, 'memberId')) AS member
+        coalesce(nullif(text(answer, 'memberId'), ''), text(question, 'memberId')) AS member, text(answer, 'leader') AS leader,
+        generation = max(generation) OVER (PARTITION BY cluster, group_id ORDER BY response) AS is_latest
     FROM group_calls WHERE response IS NOT NULL AND error IS NULL
 ), joins AS (
-    SELECT * FROM accepted WHERE api = 'JoinGroup' OR generation > number(question, 'memberEpoch')
-    QUALIFY api <> 'JoinGroup' OR sent <= min(answered) OVER (PARTITION BY cluster, group_id, generation)
+    FROM accepted WHERE api = 'JoinGroup' OR generation > number(question, 'memberEpoch')
+    QUALIFY api <> 'JoinGroup' OR sent <= min(answered) OVER (
+        PARTITION BY cluster, group_id, generation, if(text(question, 'groupInstanceId') IS NULL, leader, ''))
 ), endings AS (
-    SELECT joins.response, min(later.answered) FILTER (later.api = 'SyncGroup') AS synced
+    SELECT joins.response, coalesce(min(later.answered) FILTER (later.api = 'SyncGroup'),
+        max(later.answered) FILTER (text(later.answer, 'assignment') IS NOT NULL AND later.is_latest)) AS assigned
     FROM joins JOIN accepted AS later USING (cluster, group_id, generation, member)
     WHERE later.response > joins.response GROUP BY ALL
 )
-SELECT cluster, group_id, generation, min(response) AS message, max(coalesce(synced, answered)) - min(sent) AS took
+SELECT cluster, group_id, generation, leader, max(coalesce(assigned, answered)) - min(sent) AS took
 FROM joins LEFT JOIN endings USING (response) GROUP BY ALL;
 
 -- The number of groups for which each client reads a topic.

@@ -109,7 +109,7 @@ FROM member_packets JOIN segments opening USING (packet) JOIN segments s ON s.st
 
 -- A RST during the handshake only rejects a segment of an earlier connection.
 CREATE TABLE closings AS
-SELECT stream, min(at_time) AS closed_at, min(packet) AS packet, arg_min('RST' IN flags, packet) AS is_reset
+SELECT stream, arg_min(at_time, packet) AS closed_at, min(packet) AS packet, arg_min('RST' IN flags, packet) AS is_reset
 FROM (
     FROM segments QUALIFY packet > coalesce(min(packet) FILTER (flags = ['SYN', 'ACK']) OVER (PARTITION BY stream), 0)
 ) WHERE 'FIN' IN flags OR 'RST' IN flags GROUP BY stream;
@@ -135,8 +135,9 @@ FROM member_packets JOIN lines USING (line) JOIN packets USING (packet) WHERE ap
 CREATE TABLE latencies AS
 SELECT line, latency_ms / 1e3 AS latency FROM folded WHERE latency_ms >= 0
 UNION ALL
-SELECT line, min(at_time) FILTER (flags = ['SYN', 'ACK']) - min(at_time) FILTER (flags = ['SYN']) AS round_trip
-FROM traffic JOIN lines USING (line) WHERE api = 'connect' AND NOT is_copy GROUP BY line, stream
+SELECT line, arg_min(at_time, packet) FILTER (flags = ['SYN', 'ACK'])
+    - min(at_time) FILTER (flags = ['SYN'] AND NOT is_copy) AS round_trip
+FROM traffic JOIN lines USING (line) WHERE api = 'connect' GROUP BY line, stream
 -- Some captures give several packets the same time.
 HAVING count(*) FILTER (flags = ['SYN'] AND 'retransmitted' IN notes) = 0 AND round_trip > 0;
 

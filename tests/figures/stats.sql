@@ -48,19 +48,22 @@ FROM own;
 
 -- name: stats_topics
 -- "Records in", "Records out": each time they are sent. A share consumer only gets those that it has acquired.
--- Partitions that missing bytes have cut short don't count.
+-- Partitions that missing bytes have cut short don't count, and the last one before such bytes may be among them.
 -- "Bytes in", "Bytes out", "Replicated"; "Mean batch": of the complete batches in format 2, without markers.
 WITH own AS (
-    SELECT message, topic_or_id, if(is_partial, NULL, partition) AS partition, parts.api, if(is_partial, NULL, part) AS part,
-        coalesce(client_id, '') AS client_id, has_client,
-        CASE WHEN parts.api = 'Produce' THEN 'in' WHEN is_replication THEN 'replicated' ELSE 'out' END AS way
+    SELECT message, topic_or_id, partition, parts.api, part, is_partial, coalesce(client_id, '') AS client_id, has_client,
+        CASE WHEN parts.api = 'Produce' THEN 'in' WHEN is_replication THEN 'replicated' ELSE 'out' END AS way,
+        coalesce(number(part, '_recordsSizeInBytes'), 0) AS bytes
     FROM parts JOIN traffic USING (message)
     WHERE topic = $name AND matches(parts.cluster, $cluster)
         AND (parts.api = 'Produce' AND parts.is_request OR parts.api IN ('Fetch', 'ShareFetch'))
 ), data AS (
     SELECT way, own.api, batches.*
-    FROM (SELECT DISTINCT message, topic_or_id AS topic, partition, api, way FROM own) AS own
+    FROM (SELECT DISTINCT message, topic_or_id AS topic, partition, api, way FROM own WHERE NOT is_partial) AS own
     JOIN batches USING (message, topic, partition) WHERE NOT coalesce(control, false)
+), sizes AS (
+    SELECT way, [coalesce(sum(bytes) FILTER (NOT is_partial), 0), coalesce(sum(bytes), 0)] AS bytes
+    FROM unnest(['in', 'out', 'replicated']) AS ways(way) LEFT JOIN own USING (way) GROUP BY way
 ), acquired AS (
     SELECT message, partition, each(part, '$.acquiredRecords[*]') AS span FROM own WHERE api = 'ShareFetch'
 )
@@ -69,9 +72,8 @@ SELECT (SELECT coalesce(sum(records), 0) FROM data WHERE way = 'in') AS records_
         SELECT count(*) FROM records JOIN acquired USING (message, partition)
         WHERE named(topic) = $name AND control IS NULL
             AND "offset" BETWEEN number(span, 'firstOffset') AND number(span, 'lastOffset')) AS records_fetched,
-    coalesce(sum(number(part, '_recordsSizeInBytes')) FILTER (way = 'in'), 0) AS bytes_in,
-    coalesce(sum(number(part, '_recordsSizeInBytes')) FILTER (way = 'out'), 0) AS bytes_out,
-    coalesce(sum(number(part, '_recordsSizeInBytes')) FILTER (way = 'replicated'), 0) AS bytes_replicated,
+    (SELECT bytes FROM sizes WHERE way = 'in') AS bytes_in, (SELECT bytes FROM sizes WHERE way = 'out') AS bytes_out,
+    (SELECT bytes FROM sizes WHERE way = 'replicated') AS bytes_replicated,
     (SELECT sum(size) // count(*) FROM data WHERE format = 2) AS batch_bytes,
     count(DISTINCT client_id) FILTER (way = 'in' AND has_client) AS producers,
     count(DISTINCT client_id) FILTER (way = 'out' AND has_client) AS consumers
@@ -91,7 +93,7 @@ lags AS (
     WHERE group_id = $group AND matches(cluster, $cluster)
 )
 SELECT (SELECT count(DISTINCT id) FROM ids WHERE id <> '') AS members,
-    (SELECT max(generation) - min(generation) + 1 FROM own) AS generations,
+    (SELECT max(generation) - min(generation) + 1 FROM own) + count(*) - count(DISTINCT generation) AS generations,
     count(*) AS rebalances, max(took) AS rebalance_max_ms,
     (SELECT sum(lag) FROM lags) AS lag, (SELECT count(*) FROM lags WHERE lag IS NULL) AS partitions_without_lag
 FROM rebalances WHERE group_id = $group AND matches(cluster, $cluster);

@@ -276,7 +276,7 @@ impl Partitions {
             let Some(partition) = self.partitions.entry(place) else { continue };
             let end = Offset::new(base.get().saturating_add_unsigned(carried.all.records));
             partition.note_server(response, true);
-            partition.acknowledge(end, response.time, is_replicated);
+            partition.acknowledge(response, end, is_replicated);
             if needs.findings {
                 partition.track_initial_end(request.time, base);
                 partition.track_end(response.time);

@@ -42,6 +42,7 @@ pub struct Partition {
     pub last_stable_offset: Option<Offset>,
     /// The offset after the last record that a broker has acknowledged.
     pub(super) acknowledged: Option<Offset>,
+    acknowledged_by: Option<SocketAddr>,
     /// The lowest offset that a broker has acknowledged. A watermark that came before the response may already include it.
     pub(crate) first_acknowledged: Option<Offset>,
     oldest_unreplicated: Option<Unreplicated>,
@@ -144,7 +145,12 @@ impl Partition {
     }
 
     /// Records are replicated if they were sent with `acks=all`: the high watermark passes them before they are acknowledged.
-    pub(super) fn acknowledge(&mut self, end: Offset, time: Time, is_replicated: bool) {
+    pub(super) fn acknowledge(&mut self, response: &Observation<'_>, end: Offset, is_replicated: bool) {
+        let time = response.time;
+        // A new leader may have a shorter log.
+        if self.acknowledged_by.replace(response.broker) != Some(response.broker) {
+            self.acknowledged = None;
+        }
         self.acknowledged = self.acknowledged.max(Some(end));
         if is_replicated {
             self.oldest_unreplicated = None;
