@@ -4,7 +4,7 @@ use kafkascope::dissect::{NullVisitor, dissect, fit_request, fit_response};
 use kafkascope::protocol::Side;
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
-use kafkascope_protocol::encode::{EncodedMessage, PlacedMessage};
+use kafkascope_protocol::encode::EncodedMessage;
 
 /// The input is that of `kafkascope encode`.
 pub fn run(data: &[u8]) {
@@ -13,10 +13,11 @@ pub fn run(data: &[u8]) {
     let mut packets = Vec::new();
     let mut capture = EncodedCapture::new(catalog, &mut packets);
     while let Ok(Some(mut source)) = input.read() {
-        let result = source.take_encoded(catalog).and_then(|messages| {
-            messages.into_iter().try_for_each(|PlacedMessage { mut message, place, .. }| {
-                check_decodes(&message);
-                capture.write(&mut packets, &mut message, &place).map_err(|error| source.locate(&error))
+        let result = source.take_encoded(catalog).and_then(|mut messages| {
+            input.add_times(&source, &mut messages);
+            messages.into_iter().try_for_each(|mut placed| {
+                check_decodes(&placed.message);
+                capture.write(&mut packets, &mut placed).map_err(|error| source.locate(&error))
             })
         });
         if let Err(error) = result {

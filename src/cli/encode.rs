@@ -8,9 +8,8 @@ use anyhow::{Context as _, bail};
 use kafkascope_formats::encoded_capture::EncodedCapture;
 use kafkascope_formats::json_input::JsonInput;
 use kafkascope_inspect::notation::{Listing, Notation};
-use kafkascope_protocol::encode::{EncodeError, EncodedMessage, PlacedMessage};
+use kafkascope_protocol::encode::{EncodeError, PlacedMessage};
 use kafkascope_protocol::protocol::Catalog;
-use serde_json::Value;
 
 use super::args::EncodeArgs;
 use super::context::Context;
@@ -29,13 +28,16 @@ pub(super) fn run(arguments: &EncodeArgs, context: &Context) -> anyhow::Result<E
     let mut warnings = Warnings::default();
     let mut count = 0;
     while let Some(mut source) = input.read()? {
-        if source.has_log_time() && matches!(writer, Writer::Capture(_)) {
-            warnings.print(context, source.first_line(), "reading times without a time zone as UTC");
+        let mut messages = source.take_encoded(catalog)?;
+        if matches!(writer, Writer::Capture(_)) {
+            for warning in input.add_times(&source, &mut messages) {
+                warnings.print(context, source.first_line(), warning);
+            }
         }
-        for PlacedMessage { mut message, place, .. } in source.take_encoded(catalog)? {
+        for mut placed in messages {
             count += 1;
-            writer.write(&mut buffer, count, &mut message, &place).map_err(|error| source.locate(&error))?;
-            for warning in &message.warnings {
+            writer.write(&mut buffer, count, &mut placed).map_err(|error| source.locate(&error))?;
+            for warning in &placed.message.warnings {
                 warnings.print(context, source.first_line(), warning);
             }
             output.write_all(&buffer)?;
@@ -105,13 +107,8 @@ impl<'c> Writer<'c> {
         Self::Text(Listing::new(notation))
     }
 
-    fn write(
-        &mut self,
-        out: &mut Vec<u8>,
-        number: u64,
-        message: &mut EncodedMessage,
-        place: &Value,
-    ) -> Result<(), EncodeError> {
+    fn write(&mut self, out: &mut Vec<u8>, number: u64, placed: &mut PlacedMessage) -> Result<(), EncodeError> {
+        let message = &placed.message;
         match self {
             Self::Raw => out.extend_from_slice(&message.frame),
             Self::Text(listing) => {
@@ -119,7 +116,7 @@ impl<'c> Writer<'c> {
                 // Only captures have a header that waits in the buffer, so a long text needs no copy.
                 *out = listing.entry(number, &about, &message.frame).into_bytes();
             }
-            Self::Capture(capture) => capture.write(out, message, place)?,
+            Self::Capture(capture) => capture.write(out, placed)?,
         }
         Ok(())
     }

@@ -7,6 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_report::findings::Only;
+use kafkascope_traffic::capture::Generator;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{Endpoint, Options};
 use kafkascope_traffic::pcapng::{GeneratedTcp, PacketBuilder};
@@ -90,7 +91,7 @@ impl std::error::Error for Violations {}
 
 /// Applies the rules to a capture of a new connection with these bytes.
 fn examine(request: &[u8], response: Option<&[u8]>) -> Result<Report, Error> {
-    let (mut capture, mut tcp) = (Vec::new(), GeneratedTcp::new(CLIENT, BROKER, 0).marked());
+    let (mut capture, mut tcp) = (Vec::new(), GeneratedTcp::new(CLIENT, BROKER, 0).marked_as(Generator::Json));
     PacketBuilder::new(&mut capture);
     tcp.handshake(&mut capture, Time::default());
     tcp.data(&mut capture, Side::Request, request, Time::default());

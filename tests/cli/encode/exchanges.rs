@@ -106,7 +106,7 @@ fn damaged_log_lines_give_messages_or_an_error_with_a_line() {
             Ok(messages) => {
                 assert_eq!(messages.len(), 2);
                 for mut placed in messages {
-                    let written = capture.write(&mut Vec::new(), &mut placed.message, &placed.place);
+                    let written = capture.write(&mut Vec::new(), &mut placed);
                     assert!(written.err().is_none_or(|error| ["time", "connection"].contains(&error.path())));
                 }
             }

@@ -14,6 +14,7 @@ mod context;
 pub mod cost;
 mod decode;
 mod decoders;
+mod error_token;
 mod fault;
 mod fit;
 mod format;
@@ -48,6 +49,7 @@ pub use container::{BitField, ContainerFault, ContainerField, ContainerRow, Fiel
 pub use context::{DecodeContext, ShortName, short_name};
 pub use decode::{dissect, dissect_payload, dissect_records, dissect_value, leading_ints};
 pub use decoders::{DecoderError, Decoders};
+pub use error_token::has_error_token;
 pub use fault::{Excerpt, Fault, FaultKind, FaultSummary, ValueFault};
 pub(crate) use fit::has_unsupported_version;
 pub use fit::{

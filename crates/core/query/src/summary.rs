@@ -36,6 +36,7 @@ use program::Program;
 use rule::Rule;
 pub use slot::write_text;
 use text::Collected;
+pub use token::refusal_reason;
 
 static SUMMARIES: &str = include_str!("../data/summaries.tsv");
 /// Rules by message name.
@@ -43,6 +44,8 @@ static RULES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| rules().collect()
 
 /// Maximum length of a rule's text, in characters.
 const MAX_SUMMARY: usize = 400;
+
+const RECORDS_NOT_LOGGED: &str = "records not in the request log";
 
 /// Summarizes messages.
 #[derive(Debug)]
@@ -182,6 +185,7 @@ impl<'p> Summarizer<'p> {
         let Collected { state, collector } = collected;
         let mut interpreter = Interpreter { program, catalog, topics, bytes: frame, payloads, state, collector };
         program.selection.read((&message.layout, frame), message.size(), &mut interpreter);
+        collected.state.anomalies.is_incomplete |= message.lacks_records();
         collected.write(program, &mut self.text);
         if let Some(topics) = message.session_topics() {
             let shown = topics.get(..slot::MAX_TEXTS as usize).unwrap_or(&topics);
@@ -198,6 +202,9 @@ impl<'p> Summarizer<'p> {
         // Results for something else aren't "ok".
         let side = Some(message.side()).filter(|_| !message.layout.marks.has(Marks::OTHER_SUBJECTS));
         write_outcome(program, collected, catalog, side, &mut self.errors, &mut self.text);
+        if message.has_error_token() && self.errors.is_empty() {
+            std::mem::swap(&mut self.errors, &mut self.text);
+        }
     }
 }
 
@@ -258,6 +265,7 @@ fn remarks(text: &mut String, message: &Message<'_, '_>) {
     let is_earlier = message.answers_earlier_request();
     for (applies, remark) in [
         (message.is_forwarded(), "forwarded"),
+        (message.lacks_records(), RECORDS_NOT_LOGGED),
         (is_earlier, "requested before the capture"),
         (is_earlier && message.layout.marks.has(Marks::UNKNOWN_VERSION), "version guessed"),
         (message.inferred && message.follows_gap(), "after a gap"),

@@ -25,6 +25,7 @@ mod file;
 mod fingerprint;
 mod folders;
 mod fragments;
+mod generator;
 mod ip;
 mod layers;
 mod links;
@@ -69,6 +70,7 @@ pub use error::{Alteration, CaptureError};
 pub use extras::Extras;
 pub(crate) use fingerprint::{Fingerprint, Viewpoint};
 pub use folders::{expand_folders, is_capture};
+pub use generator::Generator;
 pub(crate) use multipath::{Mapping, MultipathOption};
 pub use names::{Interface, InterfaceId, Names};
 pub use notice::{Answer, Notice, NoticeKind};
@@ -95,7 +97,3 @@ pub use waiting::Poll;
 
 #[cfg(test)]
 mod tests;
-
-/// The TCP option of segments that were generated from a proxy's streams: an experimental kind (RFC 6994), its length,
-/// and an identifier.
-pub(crate) const GENERATED_OPTION: [u8; 4] = [253, 4, b'K', b'S'];

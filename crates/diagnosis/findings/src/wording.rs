@@ -83,7 +83,8 @@ impl<'a> Wording<'a> {
         }
         let mut sentences = Vec::new();
         if !info.first_step.is_empty() {
-            sentences.push(self.fill("First step", &info.first_step));
+            // A step in brackets only applies to some cases.
+            sentences.extend(Some(self.fill("First step", &info.first_step)).filter(|step| !step.is_empty()));
         }
         sentences.extend(advice.sentences(self.library.unwrap_or(Library::Java)));
         Steps { sentences, assume_java: has_settings && self.library.is_none() }

@@ -80,6 +80,10 @@ pub struct Observation<'p> {
     pub(crate) framing: Framing,
     /// Only with [`Needs::findings`].
     step: Option<Box<Step>>,
+    /// It is from a request log, which has left out its records. It is incomplete then.
+    pub lacks_records: bool,
+    /// It refuses a login in its SASL token.
+    pub has_error_token: bool,
     /// Its layout is known, and all of its bytes were captured.
     pub is_decoded: bool,
     /// Its request was sent before the capture began, or the capture or, for a response, the connection ended while
@@ -364,9 +368,9 @@ impl<'p> Observation<'p> {
         }
     }
 
-    /// Whether it has an error code that isn't routine.
+    /// Whether it has an error code that isn't routine, or refuses a login without one.
     pub fn has_failure(&self) -> bool {
-        self.rows_with(Field::Error).any(|(_, error)| !error.is_routine())
+        self.has_error_token || self.rows_with(Field::Error).any(|(_, error)| !error.is_routine())
     }
 
     /// The first error code.

@@ -16,7 +16,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_traffic::conversation::AnsweredRequest;
 pub use part::Part;
-pub use part::{Interval, ProxyTime, Traffic};
+pub use part::{ERROR_IN_TOKEN, Interval, ProxyTime, Traffic};
 
 use self::part::{Api, FlowKey};
 

@@ -7,12 +7,14 @@ use std::str::FromStr;
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{MessageLayout, fit_response, leading_ints};
-use kafkascope_protocol::encode::{EncodeError, EncodedMessage};
+use kafkascope_protocol::encode::{EncodeError, EncodedMessage, PlacedMessage};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_render::json_import::message_from_json;
-use kafkascope_traffic::capture::LinkType;
+use kafkascope_traffic::capture::{Generator, LinkType};
 use kafkascope_traffic::conversation::Envelope;
-use kafkascope_traffic::pcapng::{GeneratedTcp, PLACEHOLDER_COMMENT, Resolution, interface, section_header};
+use kafkascope_traffic::pcapng::{
+    GeneratedTcp, PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, Resolution, interface, section_header,
+};
 use serde_json::{Value, json};
 
 // These addresses are reserved for documentation (RFC 5737).
@@ -22,7 +24,7 @@ const FIRST_PORT: u16 = 49_152;
 const PORTS: u64 = 16_384;
 
 /// The time of a first message without one: 2000-01-01. A fixed time makes the file reproducible.
-const START: Time = Time::from_nanoseconds(946_684_800 * Time::SECOND);
+pub(crate) const START: Time = Time::from_nanoseconds(946_684_800 * Time::SECOND);
 
 /// Maximum number of connections, and of requests without a response.
 const MAX_TRACKED: usize = 1_000_000;
@@ -39,6 +41,8 @@ pub struct EncodedCapture<'c> {
     unanswered: HashMap<ExchangeId, VecDeque<(ApiKey, i16)>>,
     unanswered_count: usize,
     next_time: Time,
+    has_stated_time: bool,
+    has_default_time: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -70,21 +74,25 @@ impl<'c> EncodedCapture<'c> {
             unanswered: HashMap::default(),
             unanswered_count: 0,
             next_time: START,
+            has_stated_time: false,
+            has_default_time: false,
         }
     }
 
-    /// Writes the packets of a message that was encoded from `json`. It may get another warning.
-    pub fn write(&mut self, out: &mut Vec<u8>, message: &mut EncodedMessage, json: &Value) -> Result<(), EncodeError> {
+    /// Writes the packets of a message. It may get more warnings.
+    pub fn write(&mut self, out: &mut Vec<u8>, placed: &mut PlacedMessage) -> Result<(), EncodeError> {
         if self.connections.len().max(self.unanswered_count) >= MAX_TRACKED {
             return Err(invalid("", &format!("reached the limit of {MAX_TRACKED} connections or unanswered requests")));
         }
+        let comments = if placed.lacks_records() { vec![RECORDS_NOT_LOGGED_COMMENT.to_owned()] } else { Vec::new() };
+        let generator = if placed.is_logged { Generator::RequestLog } else { Generator::Json };
+        let PlacedMessage { message, place: json, .. } = placed;
         let connection = Connection::read(json)?;
-        let time = stated_time(json)?.unwrap_or(self.next_time);
-        self.next_time = time.after(Time::MILLISECOND);
+        let time = self.time_of(message, json)?;
         let placeholder = self.pair(connection, message, json)?;
         let ordinal = self.connections.len() as u64;
         let tcp = self.connections.entry(connection).or_insert_with(|| {
-            let mut tcp = GeneratedTcp::new(connection.client, connection.broker, ordinal).marked();
+            let mut tcp = GeneratedTcp::new(connection.client, connection.broker, ordinal).marked_as(generator);
             tcp.handshake(out, time);
             tcp
         });
@@ -92,8 +100,21 @@ impl<'c> EncodedCapture<'c> {
             tcp.commented_data(out, Side::Request, &request, time, &[PLACEHOLDER_COMMENT.to_owned()]);
             message.warnings.insert("adding a placeholder request before each response that has none".to_owned());
         }
-        tcp.data(out, message.side, &message.frame, time);
+        tcp.commented_data(out, message.side, &message.frame, time, &comments);
         Ok(())
+    }
+
+    /// The stated time of a message, or else one that follows the previous message.
+    fn time_of(&mut self, message: &mut EncodedMessage, json: &Value) -> Result<Time, EncodeError> {
+        let stated = stated_time(json)?;
+        self.has_stated_time |= stated.is_some();
+        self.has_default_time |= stated.is_none();
+        if self.has_stated_time && self.has_default_time {
+            message.warnings.insert("only some messages have a time; making up those of the others".to_owned());
+        }
+        let time = stated.unwrap_or(self.next_time);
+        self.next_time = time.after(Time::MILLISECOND);
+        Ok(time)
     }
 
     /// Matches responses with requests. Returns a request for a response that has none, because readers take a
@@ -176,9 +197,10 @@ impl<'c> EncodedCapture<'c> {
 pub fn capture_of(catalog: &Catalog, envelope: &Envelope<'_>, frame: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
     let MessageLayout { side, header, body, .. } = envelope.layout;
     let api = header.and(body).and_then(|body| Some((ApiKey(body.api_key?), body.version)));
-    let mut message = EncodedMessage { frame, side, api, label: String::new(), warnings: BTreeSet::new() };
+    let message = EncodedMessage { frame, side, api, label: String::new(), warnings: BTreeSet::new() };
+    let mut placed = PlacedMessage { message, place: json!({}), total_time_ms: None, is_logged: false };
     let mut capture = Vec::new();
-    EncodedCapture::with_comment(catalog, COPY_COMMENT, &mut capture).write(&mut capture, &mut message, &json!({}))?;
+    EncodedCapture::with_comment(catalog, COPY_COMMENT, &mut capture).write(&mut capture, &mut placed)?;
     Ok(capture)
 }
 

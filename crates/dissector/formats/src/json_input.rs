@@ -2,18 +2,20 @@
 //! request log.
 
 mod log_line;
+mod log_time;
 mod text;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::{self, Read};
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 use kafkascope_protocol::encode::{EncodeError, Json, PathStep, PlacedMessage, is_same_name};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_render::json_import::messages_from_json;
 use serde_json::value::RawValue;
 
+use self::log_time::{LogClock, LogTime};
 use self::text::Text;
 
 /// Maximum length of one message's JSON. It is more than the longest line of `export`.
@@ -26,6 +28,7 @@ const MAX_VALUES: usize = 2_000_000;
 pub struct JsonInput<'r> {
     text: Text<'r>,
     place: Place,
+    clock: LogClock,
 }
 
 /// Where the reader is, outside of messages.
@@ -43,14 +46,14 @@ enum Place {
 pub struct InputMessage {
     json: Json,
     /// The time before an entry of the request log, at which the response had been sent.
-    logged_at: Option<Timestamp>,
+    logged_at: Option<LogTime>,
     text: Vec<u8>,
     first_line: usize,
 }
 
 impl<'r> JsonInput<'r> {
     pub fn new(reader: impl Read + 'r) -> io::Result<Self> {
-        Ok(Self { text: Text::new(reader)?, place: Place::TopLevel })
+        Ok(Self { text: Text::new(reader)?, place: Place::TopLevel, clock: LogClock::default() })
     }
 
     /// Reads the next message, without waiting for anything after it.
@@ -95,7 +98,32 @@ impl<'r> JsonInput<'r> {
         let parsed = Json::parse(&mut b"{".chain(&mut recorder), MAX_VALUES);
         let text = recorder.recorded;
         let json = parsed.map_err(|error| self.syntax_error(&error, first_line))?;
-        Ok(InputMessage { json, logged_at: None, text, first_line })
+        let Some((entry, logged_at)) = log_line::unwrap(&text) else {
+            return Ok(InputMessage { json, logged_at: None, text, first_line });
+        };
+        let json =
+            Json::parse(&mut entry.as_bytes(), MAX_VALUES).map_err(|error| self.syntax_error(&error, first_line))?;
+        Ok(InputMessage { json, logged_at, text: entry.into_bytes(), first_line })
+    }
+
+    /// Gives the messages of an entry of the request log their times. Returns warnings about what was assumed.
+    pub fn add_times(&mut self, entry: &InputMessage, messages: &mut [PlacedMessage]) -> Vec<&'static str> {
+        let mut warnings = Vec::new();
+        let duration = |message: &PlacedMessage| {
+            SignedDuration::try_from_secs_f64(message.total_time_ms.unwrap_or(0.0) / 1000.0).unwrap_or_default()
+        };
+        let Some(first) = messages.first() else { return warnings };
+        if first.place.get("time").is_some() || !first.is_logged && entry.logged_at.is_none() {
+            return warnings;
+        }
+        let completed = self.clock.next(entry.logged_at, duration(first), &mut warnings);
+        for message in messages {
+            let time = completed.checked_sub(duration(message)).unwrap_or(completed);
+            if let Some(place) = message.place.as_object_mut() {
+                place.entry("time").or_insert_with(|| time.to_string().into());
+            }
+        }
+        warnings
     }
 
     fn syntax_error(&self, error: &serde_json::Error, first_line: usize) -> io::Error {
@@ -121,21 +149,7 @@ impl InputMessage {
     /// Encodes the message, or both sides of the exchange. This uses up the parsed JSON, to make room for the output.
     pub fn take_encoded(&mut self, catalog: &Catalog) -> io::Result<Vec<PlacedMessage>> {
         let json = std::mem::take(&mut self.json);
-        let mut messages = messages_from_json(catalog, json).map_err(|error| self.locate(&error))?;
-        let Some(logged_at) = self.logged_at else { return Ok(messages) };
-        for message in &mut messages {
-            let age = SignedDuration::try_from_secs_f64(message.total_time_ms.unwrap_or(0.0) / 1000.0);
-            let time = age.and_then(|age| logged_at.checked_sub(age)).unwrap_or(logged_at);
-            if let Some(place) = message.place.as_object_mut() {
-                place.entry("time").or_insert_with(|| time.to_string().into());
-            }
-        }
-        Ok(messages)
-    }
-
-    /// Whether the times of the messages come from the start of a line in a log.
-    pub fn has_log_time(&self) -> bool {
-        self.logged_at.is_some()
+        messages_from_json(catalog, json).map_err(|error| self.locate(&error))
     }
 
     pub fn first_line(&self) -> usize {

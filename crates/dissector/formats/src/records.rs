@@ -64,10 +64,14 @@ pub fn write<'p>(
         let has_left_out_copies = summary.forwarded > 0 && !shows_forwarded;
         let hint =
             if has_left_out_copies { ", apart from any copies that a proxy forwarded (-f forwarded)" } else { "" };
-        summary.no_match = Some(format!("{without_records}{hint}"));
+        let reason = if summary.messages.records_not_logged > 0 { NOT_LOGGED } else { without_records };
+        summary.no_match = Some(format!("{reason}{hint}"));
     }
     Ok(summary)
 }
+
+/// Why there are no records to show in a capture that `encode` has made from a request log.
+pub const NOT_LOGGED: &str = "the capture was made from a request log, which leaves out the records";
 
 struct RecordsReport<'o, 'p> {
     format: RecordsFormat,

@@ -37,7 +37,7 @@ use kafkascope_index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_traffic::conversation::{Message, Options};
-use kafkascope_traffic::pcapng::PLACEHOLDER_COMMENT;
+use kafkascope_traffic::pcapng::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT};
 use kafkascope_traffic::topic_sources::{self, Pairs};
 pub use messages::SavedMessages;
 pub use omissions::Omissions;
@@ -167,7 +167,8 @@ impl<'p> Attempt<'_, '_, 'p> {
 
     /// Whether the comment of a packet is written. Even our own text isn't if a password happens to be a part of it.
     fn may_keep(&self, comment: &str) -> bool {
-        (self.redactor.level == Level::None || comment == PLACEHOLDER_COMMENT) && !self.has_secret(comment)
+        let is_own = [PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT].contains(&comment);
+        (self.redactor.level == Level::None || is_own) && !self.has_secret(comment)
     }
 
     fn has_secret(&self, text: &str) -> bool {

@@ -1,7 +1,7 @@
 //! The part of indexing that runs on any thread: checking messages for errors and compressing pages.
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Interest, Member, MessageLayout, SecretAccess, Span, Value, Verdict, Visitor, dissect,
+    DecodeOptions, Interest, Marks, Member, MessageLayout, SecretAccess, Span, Value, Verdict, Visitor, dissect,
 };
 use kafkascope_protocol::protocol::{Plan, Side};
 use kafkascope_traffic::conversation::Message;
@@ -94,7 +94,7 @@ impl<'i, 'p> Checker<'i, 'p> {
         std::mem::take(problems)
     }
 
-    /// Notes whether a message has faults and error codes.
+    /// Notes whether a message has faults and errors.
     fn check_message(&mut self, record: &mut Record, frame: &[u8]) -> Problems {
         let number = record.message_type as usize;
         if number >= self.types.len() {
@@ -118,7 +118,7 @@ impl<'i, 'p> Checker<'i, 'p> {
             Verdict::of_message(options, &layout, frame)
         };
         entry.has_faults = matches!(verdict, Verdict::Malformed(_) | Verdict::Incomplete);
-        entry.has_errors = may_have_errors && visitor.has_errors;
+        entry.has_errors = may_have_errors && visitor.has_errors || layout.marks.has(Marks::ERROR_TOKEN);
         Problems { faulty: verdict.is_malformed().into(), failed: entry.has_errors.into() }
     }
 }

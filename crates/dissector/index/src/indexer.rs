@@ -402,8 +402,8 @@ impl<'p> MessageSink<'p> for Writer<'_, 'p> {
         if is_first_in_page && self.connections.insert(connection, message.index).is_none() {
             self.index.state_mut().connections.insert(connection, Endpoints { client, broker, tls });
         }
-        if message.request.is_none()
-            && message.side() == Side::Response
+        let is_unmatched = message.request.is_none() && message.side() == Side::Response;
+        if (is_unmatched || message.kind == MessageKind::SaslToken)
             && let Some(id) = message.client_id()
         {
             self.index.state_mut().client_ids.entry(connection).or_insert_with(|| id.for_storage().into());

@@ -65,7 +65,7 @@ pub(super) struct State<'p> {
     pub(super) transports: TransportLog,
     pub(super) types: Vec<MessageType<'p>>,
     pub(super) connections: HashMap<ConnectionId, Endpoints>,
-    /// The client ids of connections that have responses without a request.
+    /// The client ids of connections that have bare SASL tokens, or responses without a request.
     pub(super) client_ids: HashMap<ConnectionId, Arc<[u8]>>,
     /// In packet order.
     pub(super) comments: Vec<PacketComments>,

@@ -51,7 +51,7 @@ pub(super) struct IndexedMessage<'p> {
     pub(super) request: Option<(Entry, Vec<Chunk>)>,
     pub(super) message_type: MessageType<'p>,
     pub(super) endpoints: Endpoints,
-    /// That of its connection, for a response without a request.
+    /// That of its connection, for a bare SASL token or a response without a request.
     pub(super) client_id: Option<Arc<[u8]>>,
     pub(super) sources: Arc<[Source]>,
     pub(super) topics: TopicNames,
@@ -120,7 +120,9 @@ impl<'p> IndexedMessage<'p> {
     ) -> Result<(MessageKind, Option<&'b [u8]>), IndexError> {
         let MessageType { layout, assumed, is_token } = self.message_type;
         if is_token {
-            return Ok((MessageKind::SaslToken, None));
+            request.clear();
+            request.extend_from_slice(self.client_id.as_deref().unwrap_or_default());
+            return Ok((MessageKind::SaslToken, self.client_id.as_ref().map(|_| request.as_slice())));
         }
         let is_unsized = layout.marks.has(Marks::UNSIZED);
         let own_head = || match head_of(frame) {

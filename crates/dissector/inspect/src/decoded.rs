@@ -9,7 +9,7 @@ use std::sync::atomic::AtomicBool;
 use kafkascope_base::time::Time;
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Member, Node, NodeKind, Part, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
+    DecodeOptions, Member, NodeKind, Part, Scope, Span, TopicNames, Tree, Value, dissect, value_of,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::repair::{Diagnosis, Repairer};
@@ -211,13 +211,11 @@ impl<'p> DecodedMessage<'p> {
                 leaves.push(number);
             }
         }
-        let is_error = |node: &Node<'_>| {
-            let field = node.kind.member().and_then(Member::field);
-            field.filter(|field| field.is_error_code).is_some_and(
-                |field| matches!(tree.value(&frame, node), Some(Value::Int(code)) if field.is_failure(code)),
-            )
-        };
-        let errors = (0..).zip(tree.nodes()).filter(|(_, node)| is_error(node)).map(|(number, _)| number).collect();
+        let errors = (0..)
+            .zip(tree.nodes())
+            .filter(|(_, node)| tree.is_failure(&frame, node))
+            .map(|(number, _)| number)
+            .collect();
         let has_secrets = tree.nodes().iter().any(|node| node.is_withheld);
         Self {
             number: 0,

@@ -73,7 +73,14 @@ impl Summary {
     pub fn rare_losses(&self) -> impl Iterator<Item = Loss> {
         let text = "busy connection(s) given up to keep up with the traffic";
         let overload = Loss { key: "given_up_connections", count: self.streams.given_up, text };
-        [overload, self.multipath()].into_iter().filter(|loss| loss.count > 0).chain(self.interruption())
+        let losses = [overload, self.multipath(), self.records_not_logged()];
+        losses.into_iter().filter(|loss| loss.count > 0).chain(self.interruption())
+    }
+
+    /// The messages that `encode` has made from a request log, and that had records.
+    pub fn records_not_logged(&self) -> Loss {
+        let text = "message(s) without records (the request log leaves them out)";
+        Loss { key: "records_not_logged", count: self.messages.records_not_logged, text }
     }
 
     /// The subflows that aren't decoded from some point on, because each has only pieces of a stream.

@@ -250,7 +250,7 @@ fn generated_packets_say_nothing_about_the_network() {
     exchange(&session.open(), 1);
     for capture in session.finish() {
         let transport = capture.transports.last().unwrap();
-        assert!(transport.is_generated);
+        assert!(transport.is_generated());
         for peer in [&transport.client, &transport.server] {
             let Sent { packets, syns, segments, bytes, closed, .. } = peer.sent;
             assert_eq!(peer.sent, Sent { packets, syns, segments, bytes, closed, ..Sent::default() });

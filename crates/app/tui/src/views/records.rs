@@ -214,6 +214,9 @@ impl View for Records {
         let (search, yet) = (self.search.as_ref()?, if context.status.finished { "" } else { " yet" });
         Some(match (&search.error, &context.filter.parsed) {
             (Some(error), _) => error.clone(),
+            _ if context.status.conversation.records_not_logged > 0 => {
+                kafkascope_formats::records::NOT_LOGGED.to_owned()
+            }
             (None, Some(filter)) => {
                 let mut parts = vec![format!("no record matches the filter{yet}")];
                 parts.extend(filter.topic_hint(&context.index.topics()).map(str::to_owned));

@@ -3,7 +3,7 @@
 /// A set of facts about a message that don't change its layout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Marks {
-    flags: u16,
+    flags: u32,
     /// In microseconds, plus one; 0 if there is none.
     proxy_time: u32,
 }
@@ -45,8 +45,12 @@ impl Marks {
     /// A part or a repaired copy of a malformed message whose text was withheld. It may fit its layout, but a name in it
     /// may still be a secret.
     pub const OUT_OF_STEP: Self = Self::of(1 << 15);
+    /// A response that [refuses a login in its SASL token](super::has_error_token), whatever its error code is.
+    pub const ERROR_TOKEN: Self = Self::of(1 << 16);
+    /// The message was made from a request log, which has no records. The real one had some.
+    pub const RECORDS_NOT_LOGGED: Self = Self::of(1 << 17);
 
-    const fn of(flags: u16) -> Self {
+    const fn of(flags: u32) -> Self {
         Self { flags, proxy_time: 0 }
     }
 

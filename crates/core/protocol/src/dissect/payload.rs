@@ -11,9 +11,9 @@ use super::state::{DecodeState, SecretPolicy, ValueSchema};
 use super::token::MAX_TOKEN;
 use super::topic_schemas::TopicSchemas;
 use super::walk::{Halt, Walker};
-use super::{DecodeOptions, Member, NullVisitor, Part, RequestHead, SchemaValue, Scope, Span, Value, Visitor};
+use super::{DecodeOptions, Format, Member, NullVisitor, Part, RequestHead, SchemaValue, Scope, Span, Value, Visitor};
 use crate::protocol::{Catalog, Field, FieldRole, PayloadSchema, Plan, Prefix, SchemaKind, Side, TopicFormat, Type};
-use crate::values::framing::{RecordPart, SchemaHeader};
+use crate::values::framing::{RecordPart, SchemaHeader, likely_id};
 use crate::wire::{self, Bytes};
 
 impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
@@ -271,6 +271,11 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
             return;
         }
         let format = if part == RecordPart::Key { self.state.formats.key } else { self.state.formats.value };
+        // In Kafka's own topics, a leading zero is part of a type or version, and no sign of a schema id.
+        if format.is_none() && self.state.topic.is_some() && likely_id(bytes).is_some() {
+            self.visitor.content(member, bytes, Format::Hex, at);
+            return;
+        }
         if let Some(reading) = self.schemas.as_mut().and_then(|schemas| schemas.read(part, format, header, bytes)) {
             let inflated = reading.compressed(bytes).map(|compressed| self.inflate_value(compressed, options));
             let inflated = inflated.as_ref().map(|(bytes, result)| (self.buffers, bytes.as_slice(), *result));

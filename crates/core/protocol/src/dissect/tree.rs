@@ -212,6 +212,15 @@ impl<'p> Tree<'p> {
         self.formats.get(position).map(|(_, format)| *format)
     }
 
+    /// Whether a node reports a failure: it is an error code that isn't routine, or the refusal in a SASL token.
+    pub fn is_failure(&self, frame: &[u8], node: &Node<'p>) -> bool {
+        let NodeKind::Value(Member::Field(field)) = node.kind else { return false };
+        if !field.is_error_code {
+            return field.is_login_refusal();
+        }
+        matches!(self.value(frame, node), Some(Value::Int(code)) if field.is_failure(code))
+    }
+
     /// The options that records are decoded with.
     pub fn decode_options(&self) -> Option<DecodeOptions<'p>> {
         self.options

@@ -3,6 +3,8 @@
 //! In the first, `request` and `response` are whole messages. In the second, they are bodies, and the keys beside them
 //! say which ones. Source: `RequestConvertToJson` in Apache Kafka.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Map, Value};
 
 use super::encoded::EncodedMessage;
@@ -11,7 +13,7 @@ use super::identity::{in_header, stated_side};
 use super::json::members::{Converted, wrong};
 use super::keys::{Keys, is_spelling};
 use super::message::{MESSAGE, encode_reviewed, normalize};
-use super::reconcile::{PayloadJson, Reconciler};
+use super::reconcile::{PayloadJson, RECORDS_NOT_LOGGED, Reconciler};
 use super::value::{Json, Object};
 use crate::protocol::{Catalog, Side};
 
@@ -38,6 +40,15 @@ pub struct PlacedMessage {
     pub place: Value,
     /// For a request in the request log, the milliseconds until the broker had completed it.
     pub total_time_ms: Option<f64>,
+    /// It is from Kafka's request log.
+    pub is_logged: bool,
+}
+
+impl PlacedMessage {
+    /// Whether the real message had records, which its JSON leaves out.
+    pub fn lacks_records(&self) -> bool {
+        self.message.warnings.contains(RECORDS_NOT_LOGGED)
+    }
 }
 
 /// Encodes an object that is either a message, as for [`exported_message`](super::exported_message), or an exchange.
@@ -50,11 +61,12 @@ pub fn exported_messages(catalog: &Catalog, json: Json, payload_json: PayloadJso
         return encode_exchange(catalog, object, payload_json);
     }
     let message = encode_reviewed(Reconciler::new(catalog, payload_json, &object), &mut object)?;
-    Ok(vec![PlacedMessage { message, place: place(&object), total_time_ms: None }])
+    Ok(vec![PlacedMessage { message, place: place(&object), total_time_ms: None, is_logged: false }])
 }
 
 fn encode_exchange(catalog: &Catalog, mut shared: Object, payload_json: PayloadJson) -> Converted<Vec<PlacedMessage>> {
     let is_logged = shared.contains_key("requestHeader");
+    let is_forwarded = is_logged && shared.get("isForwarded").and_then(Json::as_bool) == Some(true);
     let mut total_time_ms = shared.get("totalTimeMs").and_then(Json::as_f64);
     if is_logged {
         // Without the log's other times, this is a misplaced field of the response.
@@ -80,9 +92,13 @@ fn encode_exchange(catalog: &Catalog, mut shared: Object, payload_json: PayloadJ
         shared.remove("correlationId");
         let mut reconciler = Reconciler::new(catalog, payload_json, &half.message);
         reconciler.is_logged = is_logged;
-        let message = encode_reviewed(reconciler, &mut half.message).map_err(|error| half.relocate(error))?;
+        let mut message = encode_reviewed(reconciler, &mut half.message).map_err(|error| half.relocate(error))?;
         inherited = defaults_for_response(&half.message, &message);
-        let placed = PlacedMessage { message, place: place(&half.message), total_time_ms: total_time_ms.take() };
+        if is_forwarded {
+            message = in_envelope(catalog, payload_json, message, inherited.get("correlationId"))?;
+        }
+        let placed =
+            PlacedMessage { message, place: place(&half.message), total_time_ms: total_time_ms.take(), is_logged };
         if half.form != Form::HeaderOnly {
             messages.push(placed);
         }
@@ -91,6 +107,35 @@ fn encode_exchange(catalog: &Catalog, mut shared: Object, payload_json: PayloadJ
         return Err(invalid("expected an object in request or response"));
     }
     Ok(messages)
+}
+
+/// A controller logs the contents of an Envelope as if it had got them directly. The header of the Envelope isn't logged,
+/// so it gets the correlation id of its contents, and no client id.
+fn in_envelope(
+    catalog: &Catalog,
+    payload_json: PayloadJson,
+    contents: EncodedMessage,
+    correlation_id: Option<&Json>,
+) -> Converted<EncodedMessage> {
+    let without_size = contents.frame.get(size_of::<i32>()..).unwrap_or_default();
+    let mut body = Object::default();
+    let key = if contents.side == Side::Request { "requestData" } else { "responseData" };
+    body.insert(key, Json::text(STANDARD.encode(without_size)));
+
+    let mut envelope = Object::default();
+    envelope.insert("api", Json::text("Envelope"));
+    envelope.insert("apiVersion", Json::integer(0));
+    envelope.insert("type", Json::text(contents.side.as_str()));
+    envelope.insert("correlationId", correlation_id.cloned().unwrap_or(Json::integer(0)));
+    if contents.side == Side::Request {
+        envelope.insert("clientId", Json::Null);
+    }
+    envelope.insert("body", Json::Object(body));
+
+    let mut reconciler = Reconciler::new(catalog, payload_json, &envelope);
+    reconciler.warnings = contents.warnings;
+    reconciler.warn("putting a forwarded request back into an Envelope, whose other fields the request log lacks");
+    encode_reviewed(reconciler, &mut envelope)
 }
 
 /// One side of an exchange, rearranged as a message.

@@ -10,7 +10,7 @@ use super::identity::{HEADER, Identity, SIDES, identify, stated_side};
 use super::json::members::{Converted, SECRET, bytes, integer, number, objects, wrong};
 use super::keys::{Keys, is_spelling};
 use super::path::PathStep;
-use super::reconcile::{PayloadJson, Reconciler};
+use super::reconcile::{PayloadJson, RECORDS_NOT_LOGGED, Reconciler};
 use super::review::review;
 use super::value::{Json, Object};
 use super::write::with_size;
@@ -69,7 +69,8 @@ pub fn exported_message(catalog: &Catalog, json: &mut Value, payload_json: Paylo
 /// Encodes a message that isn't inside another one, and gives it all warnings.
 pub(super) fn encode_reviewed(mut reconciler: Reconciler<'_>, message: &mut Object) -> Converted<EncodedMessage> {
     let mut encoded = encode_message(&mut reconciler, message).map_err(|error| with_found_value(error, message))?;
-    reconciler.warnings.extend(review(reconciler.catalog, &encoded));
+    let has_records = !reconciler.warnings.contains(RECORDS_NOT_LOGGED);
+    reconciler.warnings.extend(review(reconciler.catalog, &encoded, has_records));
     encoded.warnings = reconciler.warnings;
     Ok(encoded)
 }

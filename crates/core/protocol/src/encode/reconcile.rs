@@ -42,7 +42,7 @@ use crate::protocol::{
 };
 
 const UNKNOWN_TAGS: &str = "_unknownTaggedFields";
-const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
+pub(super) const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
 
 /// Decodes a payload to the JSON object that `export` has for it. With a side, the payload is a message without its size.
 pub type PayloadJson = fn(&Catalog, &Plan, Option<Side>, &[u8]) -> Vec<u8>;
@@ -181,9 +181,14 @@ impl<'c> Reconciler<'c> {
         }
     }
 
-    fn check_precision(&self, json: &Json) -> Converted<()> {
+    fn check_precision(&mut self, json: &Json) -> Converted<()> {
         let Json::Number(number) = json else { return Ok(()) };
         if self.is_precise || !looks_rounded(json) {
+            return Ok(());
+        }
+        // Kafka logs integers exactly.
+        if self.is_logged && number.is_i64() {
+            self.warn("taking large integers as exact, which they aren't if the log has passed through jq 1.6");
             return Ok(());
         }
         let problem = if number.is_i64() { "looks rounded" } else { "is out of range or rounded" };

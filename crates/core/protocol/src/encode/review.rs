@@ -10,8 +10,8 @@ use crate::dissect::{
 };
 use crate::protocol::{ApiKey, Catalog, Meaning, Side};
 
-/// A warning if the message isn't sound, and one for each rule that its batches break.
-pub(super) fn review(catalog: &Catalog, message: &EncodedMessage) -> Vec<String> {
+/// A warning if the message isn't sound, and one for each rule that its batches break, unless its source has no records.
+pub(super) fn review(catalog: &Catalog, message: &EncodedMessage, has_records: bool) -> Vec<String> {
     let Some((key, version)) = message.api else { return Vec::new() };
     let fit = if message.side == Side::Request { fit_request } else { fit_response };
     let layout = fit(catalog, key, version, &message.frame, true, 0).layout;
@@ -26,6 +26,7 @@ pub(super) fn review(catalog: &Catalog, message: &EncodedMessage) -> Vec<String>
     }
 
     let carrier = match (key, message.side) {
+        _ if !has_records => return warnings,
         (ApiKey::PRODUCE, Side::Request) => Carrier::Produce { version, is_transactional: false },
         (ApiKey::FETCH, Side::Response) => Carrier::Fetch(version),
         (ApiKey::SHARE_FETCH, Side::Response) => Carrier::Fetch(i16::MAX),

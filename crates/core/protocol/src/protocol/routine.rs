@@ -43,6 +43,12 @@ impl Field {
     pub fn is_failure(&self, code: i64) -> bool {
         self.is_error_code && code != 0 && !self.is_routine(code)
     }
+
+    /// Whether the field is the part of a SASL token in which a server refuses a login: the error of OAUTHBEARER
+    /// (RFC 7628, section 3.2.2) or of SCRAM (RFC 5802, section 7). Other tokens don't have it.
+    pub fn is_login_refusal(&self) -> bool {
+        matches!(&*self.path, "SaslOauthbearerError.Error" | "SaslScramServerFinal.Error")
+    }
 }
 
 #[cfg(test)]

@@ -333,7 +333,14 @@ impl<'p> Matcher<'p> {
             if program.selected & wanted != 0 {
                 program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
                 let is_intact = || dissect(&message.layout, message.frame, &mut NullVisitor).is_exact();
-                evaluation.finish(|| plan.has_records() && message.missing == 0 && is_intact());
+                let has_all_records = message.missing == 0 && !message.lacks_records();
+                evaluation.finish(|| plan.has_records() && has_all_records && is_intact());
+            }
+        }
+        if message.has_error_token() {
+            for (number, condition) in (0..).zip(&filter.conditions) {
+                // It is an error, but equals no code.
+                evaluation.note(number, condition.field == Field::Error, |_| condition.operator == Operator::Exists);
             }
         }
         if stages.topics & evaluation.open() != 0

@@ -26,6 +26,14 @@ pub(super) fn write_token(out: &mut String, catalog: &Catalog, layout: &MessageL
     token.write(layout.side, out);
 }
 
+/// The reason in a token that refuses a login, such as `invalid_token`. It is short, and safe to print.
+pub fn refusal_reason(error: &[u8]) -> String {
+    let status = str::from_utf8(error).ok().and_then(|json| string_member(json, "status"));
+    let mut reason = String::new();
+    write_text(&mut reason, status.as_deref().map_or(error, str::as_bytes), MAX_TEXT);
+    reason
+}
+
 /// Describes the fields of a token.
 struct Token<'p> {
     options: DecodeOptions<'p>,
@@ -98,10 +106,7 @@ impl Token<'_> {
                     self.part("sub", Type::Text, subject.as_bytes());
                 }
             }
-            "error" => {
-                let status = str::from_utf8(text).ok().and_then(|json| string_member(json, "status"));
-                self.part("error", Type::Text, status.as_deref().map_or(text, str::as_bytes));
-            }
+            _ if field.is_login_refusal() => self.text.extend([", error ", &refusal_reason(text)]),
             _ => {}
         }
     }

@@ -1,6 +1,6 @@
 //! Counts of packets for the closing summary.
 
-use super::{GENERATED_OPTION, LinkType, Overlap, Packet, Segment, SkipReason, UdpPort};
+use super::{Generator, LinkType, Overlap, Packet, Segment, SkipReason, UdpPort};
 
 /// Number of packets by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -69,7 +69,8 @@ impl PayloadCounters {
     #[cold]
     pub(crate) fn count_incomplete(&mut self, packet: &Packet<'_>, are_slices: &[bool]) {
         // Slices and the recordings of a proxy write bare headers for the bytes that they lack or withhold.
-        if are_slices.get(usize::from(packet.place.capture)) == Some(&true) || packet.data.ends_with(&GENERATED_OPTION)
+        if are_slices.get(usize::from(packet.place.capture)) == Some(&true)
+            || packet.data.ends_with(&Generator::Proxy.option())
         {
             return;
         }

@@ -62,6 +62,8 @@ impl InterfaceId {
     pub const NONE: Self = Self(0);
     /// The packet was on no interface: it carries a [placeholder](crate::pcapng::is_placeholder).
     pub(crate) const PLACEHOLDER: Self = Self(u32::MAX);
+    /// The packet was on no interface: it starts a message whose records a request log has left out.
+    pub(crate) const RECORDS_NOT_LOGGED: Self = Self(u32::MAX - 1);
 }
 
 /// Name and description of an interface. Either may be empty, and may contain any characters.

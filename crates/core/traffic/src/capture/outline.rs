@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::layers::{Content, LayerParser};
 use super::tcp_options::TcpOptions;
-use super::{GENERATED_OPTION, MultipathOption, Packet, Segment};
+use super::{Generator, MultipathOption, Packet, Segment};
 
 /// A segment with the rest of its header.
 #[derive(Clone, Copy, Debug)]
@@ -24,9 +24,9 @@ impl<'a> TcpOutline<'a> {
         Some(Self { segment, flags_and_window: flags_and_window(ip.payload), options })
     }
 
-    /// Whether a proxy has marked it as generated.
+    /// Whether kafkascope has marked it as generated.
     pub fn is_generated(&self) -> bool {
-        self.options == GENERATED_OPTION
+        Generator::of(self.options).is_some()
     }
 
     /// The shift of windows that a SYN announces (RFC 7323).

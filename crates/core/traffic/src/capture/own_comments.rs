@@ -5,6 +5,9 @@ use kafkascope_protocol::dissect::{TopicId, topic_name, uuid_of};
 /// The comment on the packet of a request that `encode` has made up.
 pub const PLACEHOLDER_COMMENT: &str = "Placeholder request that gives the next response its API and version.";
 
+/// The comment on the first packet of a message whose records `encode` didn't get.
+pub const RECORDS_NOT_LOGGED_COMMENT: &str = "The real message had records, which the request log leaves out.";
+
 /// The comment on a file whose packets were generated from messages.
 pub(crate) const SYNTHETIC_COMMENT: &str = "Synthetic packets generated from Kafka messages. Addresses, ports, timestamps \
                                             and payloads are from the original capture, other header fields aren't.";

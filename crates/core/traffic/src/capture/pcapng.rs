@@ -13,7 +13,7 @@ use kafkascope_base::time::Time;
 
 use super::bytes::{ByteOrder, padded};
 use super::extras::{Extra, Extras};
-use super::own_comments::{PLACEHOLDER_COMMENT, SYNTHETIC_COMMENT, parse_topics};
+use super::own_comments::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SYNTHETIC_COMMENT, parse_topics};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
 use super::{CaptureError, Comments, InterfaceId, LinkType, Names};
@@ -206,6 +206,9 @@ impl PcapNg {
         for (code, value) in (Options { options, order: self.order }) {
             match code {
                 COMMENT if value == PLACEHOLDER_COMMENT.as_bytes() => range.interface_id = InterfaceId::PLACEHOLDER,
+                COMMENT if value == RECORDS_NOT_LOGGED_COMMENT.as_bytes() => {
+                    range.interface_id = InterfaceId::RECORDS_NOT_LOGGED;
+                }
                 COMMENT => self.note(Extra::PacketComments),
                 _ => self.note(Extra::PacketOptions),
             }

@@ -2,11 +2,10 @@
 
 use super::layers::{Content, LayerParser};
 use super::tcp_options::TcpOptions;
-use super::{GENERATED_OPTION, Packet, Segment};
+use super::{Generator, Packet, Segment};
 
 /// Window, options and identification of a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[allow(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Signals {
     /// The sender can't take any more data.
     pub(crate) is_window_closed: bool,
@@ -22,8 +21,8 @@ pub(crate) struct Signals {
     pub(crate) reports_gap: bool,
     /// The sender has received data twice (D-SACK, RFC 2883).
     pub(crate) reports_duplicate: bool,
-    /// The segment was never on a network.
-    pub(crate) is_generated: bool,
+    /// Set if the segment was never on a network.
+    pub(crate) generator: Option<Generator>,
 }
 
 impl Signals {
@@ -45,7 +44,7 @@ impl Signals {
             // Nearly all segments have just these.
             return Self { timestamp: Some(u32::from_be_bytes([a, b, c, d])), ..signals };
         }
-        signals.is_generated = options == GENERATED_OPTION;
+        signals.generator = Generator::of(options);
         let options = TcpOptions(options);
         signals.timestamp = options.timestamps().map(|[a, b, c, d, ..]| u32::from_be_bytes([a, b, c, d]));
         signals.window_scale = options.window_scale();

@@ -14,7 +14,7 @@ mod stray;
 use std::collections::VecDeque;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLayout};
+use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLayout, has_error_token};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
@@ -36,6 +36,7 @@ use super::shared::{MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::timing::Backlogs;
 use super::unawaited::UnawaitedRequests;
+use crate::capture::InterfaceId;
 use crate::stream::{Close, Connection, Direction, End, Extent, Gap, Origin};
 
 /// A connection that was identified as Kafka.
@@ -618,7 +619,7 @@ impl KafkaConnection {
         let stream = self.stream(side);
         let [resynced, follows_gap, is_cut] =
             [&mut stream.resynced, &mut stream.follows_gap, &mut stream.is_cut].map(std::mem::take);
-        let marks = std::mem::take(&mut stream.marks);
+        let mut marks = std::mem::take(&mut stream.marks);
         stream.unaccounted = stream.unaccounted.saturating_sub(length - gap);
         if resynced {
             stream.guess = correlation_id(bytes).map(|id| (stream_offset + length, id));
@@ -628,6 +629,10 @@ impl KafkaConnection {
         let time = stream.buffered.origins(stream_offset, stream_offset + length, &mut shared.origins);
         if follows_gap && let Some(first) = shared.origins.chunks.first_mut() {
             first.follows_gap = true;
+        }
+        if shared.origins.chunks.first().is_some_and(|first| first.place.interface == InterfaceId::RECORDS_NOT_LOGGED) {
+            marks = marks.with(Marks::RECORDS_NOT_LOGGED, true);
+            shared.counters.records_not_logged += 1;
         }
         if marks.has(Marks::CUT_BY_END) {
             shared.counters.cut_by_end += 1;
@@ -652,14 +657,14 @@ impl KafkaConnection {
     ) -> u64 {
         let body = shared.catalog.plan("SaslToken", 0);
         let (truncated, marks) = (frame.missing(), frame.marks);
-        let layout = MessageLayout { body, truncated, context, marks, ..MessageLayout::unknown(side) };
+        let mut layout = MessageLayout { body, truncated, context, marks, ..MessageLayout::unknown(side) };
+        if side == Side::Response {
+            layout.marks = marks.with(Marks::ERROR_TOKEN, has_error_token(shared.catalog, &layout, frame.bytes));
+        }
         let fit = &LayoutMatch { layout, assumed_version: None };
-        self.message(
-            shared,
-            frame,
-            &Identity { kind: MessageKind::SaslToken, fit, client_id: IdSource::Header(None) },
-            request,
-        )
+        // A token has no header, so it belongs to the client that has opened the connection.
+        let client_id = IdSource::Stored(&StoredId::First);
+        self.message(shared, frame, &Identity { kind: MessageKind::SaslToken, fit, client_id }, request)
     }
 
     /// Passes a message to the sink and returns its number.

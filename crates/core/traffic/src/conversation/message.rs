@@ -242,7 +242,8 @@ impl<'a> Framed<'a> for Message<'a, '_> {
 }
 
 impl<'a> Message<'a, '_> {
-    /// The client id; for a response, that of its request, or else that of all requests on its connection.
+    /// The client id; for a response, that of its request, or else that of all requests on its connection. A bare SASL
+    /// token has the first one of its connection.
     #[inline]
     pub fn client_id(&self) -> Option<ClientId<'a>> {
         self.client_id.map(ClientId::new)
@@ -333,6 +334,18 @@ impl<'a> Message<'a, '_> {
     #[inline]
     pub fn proxy_time(&self) -> Option<i64> {
         self.layout.marks.proxy_time()
+    }
+
+    /// Whether it refuses a login in its SASL token. That is a failure, although it has no error code.
+    #[inline]
+    pub fn has_error_token(&self) -> bool {
+        self.layout.marks.has(Marks::ERROR_TOKEN)
+    }
+
+    /// Whether it is from a request log, which has left out its records. Their number and size are unknown.
+    #[inline]
+    pub fn lacks_records(&self) -> bool {
+        self.layout.marks.has(Marks::RECORDS_NOT_LOGGED)
     }
 
     /// Whether its start or API was inferred, and nothing has confirmed that.

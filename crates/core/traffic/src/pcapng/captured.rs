@@ -37,8 +37,11 @@ impl CapturedPackets {
 
     /// Writes a packet that was read from `place`.
     pub fn packet(&mut self, out: &mut Vec<u8>, place: Location, link: LinkType, packet: &WrittenPacket<'_>) {
-        // That is no interface, but the result of a comment.
-        let id = if place.interface == InterfaceId::PLACEHOLDER { InterfaceId(1) } else { place.interface };
+        let id = match place.interface {
+            // These are no interfaces, but the results of comments.
+            InterfaceId::PLACEHOLDER | InterfaceId::RECORDS_NOT_LOGGED => InterfaceId(1),
+            id => id,
+        };
         let next = self.interfaces.len() as u32;
         let number = *self.interfaces.entry(Interface { capture: place.capture, id, link }).or_insert_with(|| {
             let known = self.names.interface(id).filter(|known| !known.name.is_empty());

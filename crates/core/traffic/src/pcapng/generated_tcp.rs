@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
 
 use super::{Resolution, WrittenPacket, packet};
-use crate::capture::GENERATED_OPTION;
+use crate::capture::Generator;
 
 /// Writes a connection as packets for an interface of raw IP with times in nanoseconds.
 ///
@@ -18,7 +18,7 @@ pub struct GeneratedTcp {
     endpoints: [SocketAddr; 2],
     /// Their next sequence numbers.
     next: [u32; 2],
-    is_marked: bool,
+    mark: Option<Generator>,
 }
 
 /// Maximum payload of an IPv4 or IPv6 packet without options.
@@ -49,13 +49,19 @@ impl GeneratedTcp {
     pub fn new(client: SocketAddr, broker: SocketAddr, number: u64) -> Self {
         // Far from the sequence numbers of earlier connections on the same ports.
         let start = (number as u32).wrapping_mul(0x1000_0000);
-        Self { endpoints: [client, broker], next: [start; 2], is_marked: false }
+        Self { endpoints: [client, broker], next: [start; 2], mark: None }
     }
 
-    /// Gives every segment a TCP option which tells readers that it says nothing about the network.
+    /// Marks the segments as those of a proxy.
     #[must_use]
     pub fn marked(self) -> Self {
-        Self { is_marked: true, ..self }
+        self.marked_as(Generator::Proxy)
+    }
+
+    /// Gives every segment a TCP option which tells readers what it was generated from.
+    #[must_use]
+    pub fn marked_as(self, generator: Generator) -> Self {
+        Self { mark: Some(generator), ..self }
     }
 
     /// Writes a handshake that takes no time.
@@ -105,7 +111,7 @@ impl GeneratedTcp {
     }
 
     fn max_payload(&self) -> usize {
-        MAX_PAYLOAD - if self.is_marked { GENERATED_OPTION.len() } else { 0 }
+        MAX_PAYLOAD - if self.mark.is_some() { Generator::OPTION_SIZE } else { 0 }
     }
 
     fn next(&mut self, side: Side) -> &mut u32 {
@@ -131,9 +137,9 @@ impl GeneratedTcp {
         tcp.psh = kind == Kind::Data;
         tcp.ack = kind != Kind::Syn;
         tcp.acknowledgment_number = if tcp.ack { acknowledged } else { 0 };
-        if self.is_marked {
+        if let Some(generator) = self.mark {
             // Four bytes of options always fit.
-            let _ = tcp.set_options_raw(&GENERATED_OPTION);
+            let _ = tcp.set_options_raw(&generator.option());
         }
         let length = tcp.header_len_u16().saturating_add(data.len() as u16).saturating_add(missing);
         let mut bytes = Vec::with_capacity(64 + data.len());

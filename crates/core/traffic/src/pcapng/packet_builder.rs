@@ -6,8 +6,8 @@ use kafkascope_protocol::protocol::Side;
 
 use super::generated_tcp::opposite;
 use super::{GeneratedTcp, Resolution, commented_section_header, interface};
-use crate::capture::LinkType;
 use crate::capture::own_comments::SYNTHETIC_COMMENT;
+use crate::capture::{Generator, LinkType};
 use crate::conversation::{ConnectionEvent, ConnectionEventKind, Message};
 use crate::stream::ConnectionId;
 
@@ -28,6 +28,7 @@ pub struct PacketBuilder {
     /// The last packet of the previous message, and the comments written with it.
     last: (u64, Vec<String>),
     is_marked: bool,
+    generators: HashMap<ConnectionId, Generator>,
 }
 
 impl PacketBuilder {
@@ -44,12 +45,17 @@ impl PacketBuilder {
         let comments = std::iter::once(Self::COMMENT).chain(comments.iter().map(String::as_str));
         commented_section_header(out, comments, Some(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))));
         interface(out, LinkType::RAW, Resolution::Nanoseconds);
-        Self { connections: HashMap::new(), last: (0, Vec::new()), is_marked: false }
+        Self { connections: HashMap::new(), last: (0, Vec::new()), is_marked: false, generators: HashMap::new() }
     }
 
     /// [Marks](GeneratedTcp::marked) the packets of further connections.
     pub fn mark(&mut self) {
         self.is_marked = true;
+    }
+
+    /// [Marks](GeneratedTcp::marked_as) the packets of one connection, as they were marked in the original capture.
+    pub fn mark_as(&mut self, connection: ConnectionId, generator: Generator) {
+        self.generators.insert(connection, generator);
     }
 
     /// Writes the packets of a message. `frame` replaces the one of the message; if it is shorter, the rest counts as
@@ -68,7 +74,9 @@ impl PacketBuilder {
         let connection = message.connection;
         let tcp = self.connections.entry(connection).or_insert_with(|| {
             let mut tcp = GeneratedTcp::new(message.client, message.broker, connection.0);
-            if self.is_marked {
+            if let Some(generator) = self.generators.get(&connection) {
+                tcp = tcp.marked_as(*generator);
+            } else if self.is_marked {
                 tcp = tcp.marked();
             }
             if !is_unmatched && (!message.inferred || message.follows_gap()) {

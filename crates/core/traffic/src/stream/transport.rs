@@ -21,6 +21,7 @@ pub use self::turns::{Unheard, Usage, Waits};
 pub(super) use self::watch::{Watch, Watcher};
 use super::sink::{ConnectionId, Direction, FirstClose, Mark};
 use super::tls::Handshake;
+use crate::capture::Generator;
 
 /// The state of a connection at some time. Later ones with the same first packet replace it. Durations are in
 /// nanoseconds.
@@ -50,8 +51,15 @@ pub struct Transport {
     pub has_tls_records: bool,
     /// Whether its server is a broker, if the user or a proxy has said so.
     pub is_kafka: Option<bool>,
-    /// Its packets were generated from the streams of a proxy. They show neither the network nor TLS.
-    pub is_generated: bool,
+    /// What its packets were generated from, unless they were captured.
+    pub generator: Option<Generator>,
+}
+
+impl Transport {
+    /// Whether its packets were generated, so that they show neither the network nor TLS.
+    pub fn is_generated(&self) -> bool {
+        self.generator.is_some()
+    }
 }
 
 /// How a connection began.

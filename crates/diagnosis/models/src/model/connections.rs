@@ -28,7 +28,7 @@ use kafkascope_traffic::conversation::ConnectionEvent;
 use kafkascope_traffic::stream::{Stage, Start, Transport};
 
 pub use self::brokers::Brokers;
-pub use self::connection::{Connection, with_transports};
+pub use self::connection::{Connection, Ticket, with_transports};
 pub(crate) use self::network::DnsQuery;
 pub use self::network::{IcmpError, LookupRun, Network};
 pub use self::progress::Progress;

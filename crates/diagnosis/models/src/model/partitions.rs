@@ -410,6 +410,10 @@ impl Partitions {
             topic.volume.add(role, &carried.selected);
             partition.volume.add(role, &carried.selected);
         }
+        if message.lacks_records {
+            topic.volume.note_unknown(role);
+            partition.volume.note_unknown(role);
+        }
         if !message.has_unknown_client {
             topic.add_client(role, message.client_id);
         }

@@ -4,6 +4,7 @@ use kafkascope_protocol::dissect::{
     DecodeOptions, Fault, Member, Scope, Span, Value, Visitor, dissect, dissect_payload, payload_plan, sasl_name,
 };
 use kafkascope_protocol::protocol::{self, ApiKey, Catalog, Side, Type};
+use kafkascope_query::summary::refusal_reason;
 use kafkascope_traffic::conversation::{Message, MessageKind};
 
 use super::Field;
@@ -11,6 +12,8 @@ use super::Field;
 /// The random part of a nonce is at least this long.
 const MIN_NONCE: usize = 8;
 const MAX_NONCE: usize = 128;
+/// Longer principals of Kerberos are cut off. A host name has at most 253 bytes.
+const MAX_PRINCIPAL: usize = 512;
 
 /// A number or a name.
 pub(super) enum Found<'v> {
@@ -24,6 +27,9 @@ struct Enclosed<'p, F> {
     /// Payloads around the current value, and the latest array.
     depth: u8,
     array: Option<&'p str>,
+    /// The realm of a Kerberos ticket, and the parts of the name that follows it.
+    realm: Vec<u8>,
+    service: Vec<u8>,
     add: F,
 }
 
@@ -37,11 +43,20 @@ pub(super) fn read<'p>(
             matches!(message.key(), Some(ApiKey::SASL_AUTHENTICATE | ApiKey::JOIN_GROUP))
                 || message.kind == MessageKind::SaslToken
         }
-        Side::Response => matches!(message.key(), Some(ApiKey::ENVELOPE | ApiKey::SYNC_GROUP)),
+        Side::Response => {
+            matches!(message.key(), Some(ApiKey::ENVELOPE | ApiKey::SYNC_GROUP)) || message.has_error_token()
+        }
     };
     if has_any {
-        let mut visitor =
-            Enclosed { options: DecodeOptions::new(catalog), key: message.key(), depth: 0, array: None, add };
+        let mut visitor = Enclosed {
+            options: DecodeOptions::new(catalog),
+            key: message.key(),
+            depth: 0,
+            array: None,
+            realm: Vec::new(),
+            service: Vec::new(),
+            add,
+        };
         dissect::<dyn Visitor<'p>>(&message.layout, message.frame, &mut visitor);
     }
 }
@@ -114,8 +129,27 @@ impl<'p, F: FnMut(Field, Member<'p>, Found<'_>, Span)> Visitor<'p> for Enclosed<
         {
             return (self.add)(Field::AssignedPartition, member, Found::Int(number), span);
         }
+        if let (Some("servicePrincipal"), Member::Element(_, index), Value::String(Some(part))) =
+            (self.array, member, value)
+        {
+            self.service.extend((index > 0).then_some(b'/'));
+            self.service.extend(part);
+            self.service.truncate(MAX_PRINCIPAL);
+        }
         let Some(field) = member.field().filter(|_| self.depth > 0) else { return };
         match (field.key(), value) {
+            (_, Value::String(Some(error))) if field.is_login_refusal() => {
+                (self.add)(Field::Refusal, member, Found::Name(refusal_reason(error).as_bytes()), span);
+            }
+            ("realm", Value::String(Some(realm))) => self.realm = realm.iter().copied().take(MAX_PRINCIPAL).collect(),
+            // This is the field after the name.
+            (_, _) if &*field.path == "SaslGssapiRequest.Ticket.EncryptionType" => {
+                let principal = [&self.service, b"@".as_slice(), &self.realm].concat();
+                (self.add)(Field::Service, member, Found::Name(&principal), span);
+            }
+            (_, Value::Int(version)) if &*field.path == "SaslGssapiRequest.Ticket.KeyVersion" => {
+                (self.add)(Field::KeyVersion, member, Found::Int(version), span);
+            }
             (_, Value::Int(code)) if field.is_error_code && code != 0 && self.key == Some(ApiKey::ENVELOPE) => {
                 (self.add)(Field::Error, member, Found::Int(code), span);
             }

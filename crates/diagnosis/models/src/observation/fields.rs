@@ -114,6 +114,11 @@ pub enum Field {
     User,
     /// A SCRAM token has the client's nonce twice: 1.
     RepeatedNonce,
+    /// The reason in a SASL token that refuses a login.
+    Refusal,
+    /// The service principal of a Kerberos ticket, and the version of the key that it is encrypted with.
+    Service,
+    KeyVersion,
     SessionLifetime,
     SoftwareName,
     SoftwareVersion,

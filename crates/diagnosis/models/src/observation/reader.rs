@@ -225,12 +225,15 @@ impl<'p> ObservationReader<'p> {
             bytes: message.size(),
             is_removed: self.is_removed(message),
             is_incomplete: message.missing > 0
+                || message.lacks_records()
                 || message.layout.marks.has(Marks::SEALED)
                 || (message.inferred && (message.is_doubtful() || message.follows_gap()))
                 || message.assumed_version.is_some(),
             follows_gap: message.follows_gap(),
             framing: Framing::of(message),
             step: if self.needs.findings { Step::read(self.catalog, message) } else { None },
+            lacks_records: message.lacks_records(),
+            has_error_token: message.has_error_token(),
             is_decoded: message.layout.body.is_some() && message.missing == 0,
             is_at_edge: message.answers_earlier_request()
                 || message.is_cut_by_end()
@@ -623,6 +626,7 @@ impl<'p> FieldConsumer<'p, Field> for Collector<'_, '_, 'p> {
             | (Field::CommittedEpoch, Value::Int(..0)) => return,
             // Looking it up may take a pass over the capture.
             (Field::Topic, Value::Uuid(_)) if !self.needs.has(Field::Topic) => return,
+            (Field::Records, _) if self.observation.lacks_records => return,
             (Field::Records, Value::Records(Some(records))) => return self.records(member, records, span),
             (Field::CommittedMetadata, Value::String(Some([_, ..]))) => FactValue::Int(1),
             (Field::Records, Value::Records(None)) => {

@@ -2,6 +2,7 @@
 
 use foldhash::HashSet;
 use kafkascope_base::units::{amount, counted};
+use kafkascope_traffic::capture::Generator;
 
 use crate::model::{Connection, Fate};
 use crate::observation::Instance;
@@ -69,12 +70,20 @@ impl Scene<'_> {
         }
         parts.extend(self.absent_brokers());
         parts.extend(self.unidentified_tls());
-        if self.connectivity.connections().any(Connection::has_made_up_addresses) {
-            parts.push("any real network".to_owned());
-        } else if self.connectivity.connections().any(Connection::is_generated) {
-            parts.push("the network and TLS between the proxy and the brokers".to_owned());
-        }
+        parts.extend(self.lacking_in_generated_packets().map(str::to_owned));
         parts
+    }
+
+    fn lacking_in_generated_packets(&self) -> Option<&'static str> {
+        let connection = self.connectivity.connections().find(|connection| connection.is_generated())?;
+        Some(match connection.generator()? {
+            Generator::RequestLog => "records, logins and the network, which a request log lacks",
+            // Earlier versions of `encode` marked their packets like the proxy.
+            Generator::Proxy if !connection.has_made_up_addresses() => {
+                "the network and TLS between the proxy and the brokers"
+            }
+            Generator::Proxy | Generator::Json => "any real network",
+        })
     }
 
     /// What the capture can't show about single topics and groups, as parts of a list.

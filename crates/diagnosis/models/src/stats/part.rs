@@ -19,7 +19,7 @@ use crate::observation::{Field, Observation};
 pub struct Traffic {
     pub requests: u64,
     pub responses: u64,
-    /// Responses with at least one error code that isn't routine.
+    /// Responses with at least one error code that isn't routine, or with a token that refuses a login.
     pub errors: u64,
     /// Total size.
     pub bytes: u64,
@@ -144,6 +144,9 @@ impl Part {
     }
 }
 
+/// The code under which the refusals in SASL tokens are counted. No error has it.
+pub const ERROR_IN_TOKEN: i64 = 0;
+
 /// Maximum length of the name and version of a client library, in bytes.
 const MAX_SOFTWARE_NAME: usize = 128;
 
@@ -161,6 +164,9 @@ impl Part {
         let client = (!message.has_unknown_client()).then_some(id);
         let errors = observation.rows_with(Field::Error);
         let mut codes: Vec<(i64, bool)> = errors.map(|(_, error)| (error.int(), error.is_routine())).collect();
+        if message.has_error_token() && codes.is_empty() {
+            codes.push((ERROR_IN_TOKEN, false));
+        }
         codes.sort_unstable();
         codes.dedup();
         for (code, is_routine) in codes.iter().copied().filter(|_| !is_copy) {

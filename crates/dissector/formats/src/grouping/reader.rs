@@ -269,7 +269,10 @@ impl<'r, 'p> Reader<'r, 'p> {
         let key = std::mem::take(&mut self.lookup.key);
         self.coordinator_key(&key);
         self.set(&Field::Fault, Atom::Flag(self.faults.faulty));
-        let is_intact = self.message.missing == 0 && !self.faults.faulty;
+        if self.message.has_error_token() {
+            self.nest.change(|node| node.load.has_error = true);
+        }
+        let is_intact = self.message.missing == 0 && !self.faults.faulty && !self.message.lacks_records();
         if self.records > 0 || is_intact && self.message.layout.body.is_some_and(Plan::has_records) {
             self.set(&Field::Records, Atom::Int(self.records.cast_signed()));
         }

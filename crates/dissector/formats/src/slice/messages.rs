@@ -65,8 +65,10 @@ impl<'p> Slicer<'_, 'p> {
         let comments = attempt.topic_comments(topics);
         let mut builder = PacketBuilder::with_comments(&mut attempt.draft.blocks, &comments);
         let header_length = attempt.draft.blocks.len() as u64;
-        if index.transports(&mut 0).0.iter().any(|transport| transport.is_generated) {
-            builder.mark();
+        for transport in index.transports(&mut 0).0 {
+            if let Some((connection, generator)) = transport.connection.zip(transport.generator) {
+                builder.mark_as(connection, generator);
+            }
         }
         let mut ends = ConnectionEnds::new(self);
         let mut broker_ports = BTreeSet::new();

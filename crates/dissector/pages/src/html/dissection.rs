@@ -8,7 +8,7 @@ use std::collections::{HashMap, HashSet};
 
 use askama::Template;
 use kafkascope_base::units::{byte_count, counted};
-use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span, Value};
+use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span};
 use kafkascope_protocol::protocol::Field;
 use kafkascope_render::field_tree::{FieldTree, Outline, Role};
 use kafkascope_render::regions::{Region, region_of};
@@ -171,11 +171,9 @@ fn is_fault(node: &Node<'_>) -> bool {
     matches!(node.kind, NodeKind::Fault(_))
 }
 
-/// Whether a node is an error code that reports a failure.
+/// Whether a node reports a failure.
 fn is_error(formatter: &TreeFormatter<'_, '_>, node: &Node<'_>) -> bool {
-    node.kind.member().and_then(Member::field).filter(|field| field.is_error_code).is_some_and(
-        |field| matches!(formatter.tree.value(formatter.frame, node), Some(Value::Int(code)) if field.is_failure(code)),
-    )
+    formatter.tree.is_failure(formatter.frame, node)
 }
 
 /// The class that gives a node its color.

@@ -203,7 +203,7 @@ impl<'a> ConnectionRow<'a> {
 
     /// The transport, unless its packets were generated, and so say nothing about a network.
     fn real(&self) -> Option<&'a Transport> {
-        self.established().filter(|tcp| !tcp.is_generated)
+        self.established().filter(|tcp| !tcp.is_generated())
     }
 
     /// The transport, if both directions were captured. Only the acknowledgments show what became of a segment.

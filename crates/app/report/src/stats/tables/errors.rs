@@ -1,7 +1,7 @@
 //! The table of error codes. Those that are only routine come last.
 
 use kafkascope_document::{Cell, Columns, Table};
-use kafkascope_models::stats::{ErrorStats, Links};
+use kafkascope_models::stats::{ERROR_IN_TOKEN, ErrorStats, Links};
 use kafkascope_query::names::code_name;
 
 use crate::stats::entry::Entry;
@@ -11,8 +11,13 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let catalog = source.decoding.catalog;
     let rows = Entry::ranked(&source.statistics.errors, |error| (error.responses - error.routine, error.routine));
 
+    let name = |code: &i64| match *code {
+        ERROR_IN_TOKEN => Cell::text("login refused in a SASL token"),
+        code => Cell::text(&code_name(catalog, "ErrorCode", code)),
+    };
+
     let mut columns = Columns::<Entry<'_, i64, ErrorStats>>::default();
-    columns.add("error", "Error", |row| row.name(|code| Cell::text(&code_name(catalog, "ErrorCode", *code))));
+    columns.add("error", "Error", |row| row.name(name));
     columns.add("count", "Responses", |row| row.stats.responses);
     columns.add("apis", "APIs", |row| api_names(source, &row.stats.apis)).priority(2);
     columns.add("clients", "Clients", |row| source.client_ids(&row.stats.clients)).priority(1);

@@ -5,6 +5,7 @@ use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_document::{Cell, Columns, Row, Table};
 use kafkascope_models::model::{Consumers, Cursor, Models, Offset, Partition, PartitionLag};
 use kafkascope_models::observation::{Place, Symbol};
+use kafkascope_query::history::Role;
 
 use super::topics::add_identity;
 use crate::stats::entry::OTHERS;
@@ -33,10 +34,18 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("topic", "Topic", |row| row.topic().map_or_else(|| OTHERS.to_owned(), |topic| source.name(topic)));
     columns.add("partition", "Partition", |row| row.place.map(|(_, number)| Cell::Id(number)));
     columns.add("leader", "Leader", |row| models.nodes.leader(row.place?).map(Cell::Id)).priority(3);
-    columns.add("records_produced", "Produced", |row| row.partition.volume.produced);
-    columns.add("records_fetched", "Fetched", |row| row.partition.volume.fetched);
-    columns.add("records_replicated", "Replicated", |row| row.partition.volume.replicated).priority(9);
-    columns.add("bytes", "Bytes", |row| Cell::Size(row.partition.volume.total.bytes)).priority(7);
+    columns.add("records_produced", "Produced", |row| {
+        row.partition.volume.known(Role::Produced, row.partition.volume.produced)
+    });
+    columns.add("records_fetched", "Fetched", |row| {
+        row.partition.volume.known(Role::Fetched, row.partition.volume.fetched)
+    });
+    columns
+        .add("records_replicated", "Replicated", |row| {
+            row.partition.volume.known(Role::Replicated, row.partition.volume.replicated)
+        })
+        .priority(9);
+    columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.partition.volume.known_total()?.bytes))).priority(7);
     columns
         .add("high_watermark", "Watermark", |row| Cell::id(row.partition.high_watermark.map(Offset::get)))
         .priority(4);

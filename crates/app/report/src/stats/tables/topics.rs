@@ -5,6 +5,7 @@ use kafkascope_models::model::{Topic, Volume};
 use kafkascope_models::observation::Symbol;
 use kafkascope_models::stats::Links;
 use kafkascope_protocol::dissect::{Codec, uuid_text};
+use kafkascope_query::history::Role;
 
 use crate::stats::entry::Entry;
 use crate::stats::source::{NO_CLIENT_ID, Source};
@@ -31,19 +32,34 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
 
     let mut columns = Columns::<Entry<'_, Symbol, Topic>>::default();
     columns.add("topic", "Topic", |row| row.name(|topic| source.name(*topic)));
-    columns.add("records_produced", "Produced", |row| row.stats.volume.produced);
-    columns.add("records_fetched", "Fetched", |row| row.stats.volume.fetched);
-    columns.add("bytes", "Bytes", |row| Cell::Size(row.stats.volume.total.bytes)).priority(5);
-    columns.add("batches", "Batches", |row| u64::from(row.stats.volume.total.batches)).priority(8);
+    columns
+        .add("records_produced", "Produced", |row| row.stats.volume.known(Role::Produced, row.stats.volume.produced));
+    columns.add("records_fetched", "Fetched", |row| row.stats.volume.known(Role::Fetched, row.stats.volume.fetched));
+    columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.stats.volume.known_total()?.bytes))).priority(5);
+    columns.add("batches", "Batches", |row| Some(u64::from(row.stats.volume.known_total()?.batches))).priority(8);
     columns.add("batch_bytes", "Per batch", |row| mean_batch_size(&row.stats.volume)).priority(6);
     columns.add("codecs", "Codec", |row| codecs(&row.stats.volume)).priority(7);
     columns.add("producers", "Producers", |row| client_ids(source, &row.stats.producers)).priority(3);
     columns.add("consumers", "Consumers", |row| client_ids(source, &row.stats.consumers)).priority(4);
-    columns.add("records_replicated", "Replicated", |row| row.stats.volume.replicated).priority(10);
-    columns.add("bytes_in", "Bytes in", |row| Cell::Size(row.stats.volume.produced_bytes)).priority(11);
-    columns.add("bytes_out", "Bytes out", |row| Cell::Size(row.stats.volume.fetched_bytes)).priority(11);
     columns
-        .add("bytes_replicated", "Bytes replicated", |row| Cell::Size(row.stats.volume.replicated_bytes))
+        .add("records_replicated", "Replicated", |row| {
+            row.stats.volume.known(Role::Replicated, row.stats.volume.replicated)
+        })
+        .priority(10);
+    columns
+        .add("bytes_in", "Bytes in", |row| {
+            row.stats.volume.known(Role::Produced, row.stats.volume.produced_bytes).map(Cell::Size)
+        })
+        .priority(11);
+    columns
+        .add("bytes_out", "Bytes out", |row| {
+            row.stats.volume.known(Role::Fetched, row.stats.volume.fetched_bytes).map(Cell::Size)
+        })
+        .priority(11);
+    columns
+        .add("bytes_replicated", "Bytes replicated", |row| {
+            row.stats.volume.known(Role::Replicated, row.stats.volume.replicated_bytes).map(Cell::Size)
+        })
         .priority(11);
     add_identity(source, &mut columns, |row| row.key.copied());
     columns.table_with("Topics", &rows, Entry::annotate)

@@ -141,7 +141,7 @@ impl Reconciler<'_> {
         Ok(())
     }
 
-    fn check_members(&self, object: &mut Object, keys: &Keys) -> Converted<()> {
+    fn check_members(&mut self, object: &mut Object, keys: &Keys) -> Converted<()> {
         keys.normalize(object)?;
         // The offset that the broker assigned is in the response, not in the record.
         let mut encoded = object.iter().filter(|(key, _)| *key != "_logOffset");

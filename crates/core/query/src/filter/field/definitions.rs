@@ -472,7 +472,7 @@ fields! {
     Error {
         name: "error",
         also: ["errors"],
-        about: "error code other than 0",
+        about: "error code other than 0, or a refused login",
         ty: FieldType::Code("ErrorCode"),
         extent: Extent::AnyElement,
         getter: Getter::ErrorCodes,

@@ -16,7 +16,7 @@ use crate::summary::interpreter::{Collector, Interpreter, State};
 use crate::summary::note::{Note, for_each_note};
 use crate::summary::payload::{PayloadStyle, PayloadSummarizer};
 use crate::summary::program::Program;
-use crate::summary::{RULES, Summarizer, rule_of, rules_in, write_text};
+use crate::summary::{RECORDS_NOT_LOGGED, RULES, Summarizer, rule_of, rules_in, write_text};
 
 static OUTLINES: &str = include_str!("../../../data/outlines.tsv");
 static OUTLINE_RULES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| rules_in(OUTLINES).collect());
@@ -82,7 +82,11 @@ impl<'p> Outliner<'p> {
         if state.anomalies.faults > 0 || state.anomalies.trailing > 0 {
             return self.summarize(message);
         }
+        state.anomalies.is_incomplete |= message.lacks_records();
         collector.finish(state);
+        if message.lacks_records() {
+            outline.phrase().words(RECORDS_NOT_LOGGED).end();
+        }
         add_notes(outline, message, &state.anomalies);
     }
 

@@ -4,7 +4,7 @@ use std::num::{NonZeroI64, NonZeroU64};
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::answer::Depth;
-use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response};
+use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response, has_error_token};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
 
@@ -164,6 +164,10 @@ impl KafkaConnection {
             fit.layout.marks = fit.layout.marks.with(Marks::OTHER_SUBJECTS, is_other);
         }
         fit.layout.flag_possible_secrets(shared.catalog, Some(key));
+        if key == ApiKey::SASL_AUTHENTICATE {
+            let is_refusal = has_error_token(shared.catalog, &fit.layout, frame.bytes);
+            fit.layout.marks = fit.layout.marks.with(Marks::ERROR_TOKEN, is_refusal);
+        }
         self.context.response(request.index, (key, version), &fit.layout, frame.bytes);
         // Unsupported versions of ApiVersions are answered with version 0.
         let version = fit.layout.body.filter(|_| fit.assumed_version.is_none()).map_or(version, |plan| plan.version);
@@ -302,6 +306,7 @@ impl KafkaConnection {
             transfer: request.transfer.saturating_add(transfer),
             round_trip: self.connection.round_trip.and_then(NonZeroI64::new),
         };
+        self.backlogs.is_caught_up &= !layout.marks.has(Marks::RECORDS_NOT_LOGGED);
         let InFlightRequest { index, wait, is_skipped, tag, .. } = *request;
         Some(AnsweredRequest { request: index, latency, wait, is_out_of_order: is_skipped, tag, timing })
     }

@@ -103,7 +103,7 @@ impl Pair {
 const GAP: Signals = Signals {
     window: 0,
     window_scale: None,
-    is_generated: false,
+    generator: None,
     is_window_closed: false,
     identification: None,
     timestamp: None,

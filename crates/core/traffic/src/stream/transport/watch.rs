@@ -7,7 +7,7 @@ use kafkascope_base::time::Time;
 use super::sender::{MIN_TIMEOUT, Sender};
 use super::turns::{Asker, Voice, Voices};
 use super::{Peer, Sent, Start, Transport};
-use crate::capture::{Segment, Signals};
+use crate::capture::{Generator, Segment, Signals};
 use crate::stream::Notes;
 use crate::stream::sink::{Connection, Direction, FirstClose, Mark, Origin};
 use crate::stream::spans::Spans;
@@ -46,7 +46,7 @@ pub(in crate::stream) struct Watch {
     has_acknowledgment: bool,
     longest_idle: i64,
     tls: HandshakeReader,
-    is_generated: bool,
+    generator: Option<Generator>,
 }
 
 impl Watch {
@@ -65,7 +65,7 @@ impl Watch {
             has_acknowledgment: false,
             longest_idle: 0,
             tls: HandshakeReader::default(),
-            is_generated: watcher.signals.is_generated,
+            generator: watcher.signals.generator,
         }
     }
 
@@ -169,7 +169,7 @@ impl Watch {
                 sent.last_stall = None;
             }
         }
-        if self.is_generated {
+        if self.generator.is_some() {
             // Bytes are only acknowledged along with the next ones of the other side, which would look like stalls.
             for sent in [&mut client, &mut server] {
                 let Sent { packets, syns, segments, bytes, closed, .. } = *sent;
@@ -179,6 +179,8 @@ impl Watch {
         let has_only_syns = connection.handshake && connection.id.0 == 0 && client.closed.is_none();
         let start = match server.packets {
             _ if !connection.handshake => Start::Missed,
+            // That handshake only separates connections. The real one may have been long before the log.
+            _ if self.generator == Some(Generator::RequestLog) => Start::Missed,
             0 if has_only_syns && !self.has_acknowledgment => Start::Unanswered,
             1.. if has_only_syns && server.closed.is_some() => Start::Refused,
             _ => Start::Established,
@@ -204,8 +206,8 @@ impl Watch {
             longest_idle: self.longest_idle,
             tls,
             has_tls_records: start == Start::Missed && self.tls.has_records,
-            is_kafka: self.is_generated.then_some(true),
-            is_generated: self.is_generated,
+            is_kafka: self.generator.is_some().then_some(true),
+            generator: self.generator,
         }
     }
 }

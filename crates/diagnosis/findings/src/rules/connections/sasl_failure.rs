@@ -1,21 +1,40 @@
-//! `sasl-failure`: a listener with SASL refuses a client's mechanism, its credentials, or the order of its steps.
+//! `sasl-failure`: a listener with SASL refuses a client's mechanism, its credentials, or the order of its steps. Or the
+//! client keeps hanging up after the handshake, because it has no token to send.
 //!
 //! It is only a warning if each refused user logs in later, and a note if the failures were also brief.
 
+use kafkascope_base::sort::SmallCodeSort;
+use kafkascope_models::model::{RefusedLogin, Ticket};
 use kafkascope_models::observation::Symbol;
 
+use super::no_progress::is_polling;
 use crate::prelude::*;
 
 /// Failures that are over sooner cost no more than one backoff: `reconnect.backoff.max.ms` is a second in Java.
 const BRIEF: Duration = Duration::SECOND;
+/// Fewer hang-ups in a row at one broker may be a probe for its mechanisms, or a client that was stopped.
+const MIN_HANG_UPS: u64 = 3;
+/// Health checks run once a second at most. The rest is a margin.
+const MIN_CHECK_INTERVAL: Duration = Duration::from_milliseconds(900);
+/// The intervals of a timer differ from the usual one by less than this part. Those of a backoff differ by up to a fifth.
+const TIMER_JITTER_DIVISOR: i64 = 20;
 
 figures! {
-    #[fills("Summary")]
+    #[fills("Summary", "First step")]
     struct FailedLogin {
         mechanism: Option<Symbol>,
-        error: ErrorCode,
+        error: Option<ErrorCode>,
+        reason: Option<Symbol>,
+        service: Option<Symbol>,
+        key_version: Option<i64>,
         is_second_handshake: bool,
         has_repeated_nonce: bool,
+        has_recovered: bool,
+    }
+
+    #[fills("Summary: no-token, no-ticket")]
+    struct HungUp {
+        mechanism: Option<Symbol>,
         has_recovered: bool,
     }
 }
@@ -34,76 +53,197 @@ impl Identity {
     }
 }
 
-/// What the refusals of one case have in common.
+/// What the refusals of one case have in common. Without a code or a reason, the broker has only closed the connection.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Failure {
     client: Instance,
     mechanism: Option<Symbol>,
-    code: i64,
+    ticket: Option<Ticket>,
+    code: Option<i64>,
+    reason: Option<Symbol>,
     is_unexpected_handshake: bool,
     is_second_handshake: bool,
     has_repeated_nonce: bool,
 }
 
+impl Failure {
+    fn of(connection: &Connection, login: Option<&RefusedLogin>) -> Self {
+        let is_unexpected_handshake = login.is_some_and(|login| login.is_unexpected_handshake);
+        Self {
+            client: connection.instance(),
+            mechanism: connection.mechanism,
+            ticket: connection.ticket,
+            code: login.and_then(|login| login.code),
+            reason: login.and_then(|login| login.reason),
+            is_unexpected_handshake,
+            is_second_handshake: is_unexpected_handshake && connection.has_sasl,
+            has_repeated_nonce: login.is_some_and(|login| login.has_repeated_nonce),
+        }
+    }
+}
+
 struct Refusals {
-    responses: Tally,
+    messages: Tally,
     /// A successful login of the same user has followed each refusal.
     has_recovered: bool,
 }
 
+/// The hang-ups of a client at one broker, without a successful login between them.
+#[derive(Default)]
+struct HangUps {
+    handshakes: Tally,
+    times: Vec<Time>,
+    watched: Option<Watched>,
+}
+
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
+    find_refusals(cx, cases);
+    find_hang_ups(cx, cases);
+}
+
+fn find_refusals(cx: &Context<'_>, cases: &mut Cases) {
     let last_logins = last_successful_logins(cx);
     let listeners = cx.connectivity.listener_security();
     let mut failures = Ordered::default();
     // Logins at a listener without SASL are left to `sasl-mismatch`.
-    for (connection, login) in
-        cx.connectivity.refused_logins().filter(|(connection, _)| !listeners.is_login_needless(connection))
-    {
-        let failure = Failure {
-            client: connection.instance(),
-            mechanism: connection.mechanism,
-            code: login.code,
-            is_unexpected_handshake: login.is_unexpected_handshake,
-            is_second_handshake: login.is_unexpected_handshake && connection.has_sasl,
-            has_repeated_nonce: login.has_repeated_nonce,
+    for connection in cx.connectivity.connections().filter(|connection| !listeners.is_login_needless(connection)) {
+        let login = connection.trouble().and_then(|trouble| trouble.refused_login());
+        let Some(messages) = login.map(|login| login.responses.clone()).or_else(|| fatal_token(cx, connection)) else {
+            continue;
         };
-        let refusals = failures.entry(failure).or_insert(Refusals { responses: Tally::default(), has_recovered: true });
-        refusals.responses.append(&login.responses);
-        refusals.has_recovered &= last_logins.get(&Identity::of(connection)).copied() > login.responses.last();
+        let failure = Failure::of(connection, login);
+        let refusals = failures.entry(failure).or_insert(Refusals { messages: Tally::default(), has_recovered: true });
+        refusals.messages.append(&messages);
+        refusals.has_recovered &= last_logins.get(&Identity::of(connection)).copied() > messages.last();
     }
     for (failure, refusals) in failures {
         report(cx, cases, failure, &refusals);
     }
 }
 
+/// The bare token that the broker has refused by closing the connection, unless it was restarting.
+fn fatal_token(cx: &Context<'_>, connection: &Connection) -> Option<Tally> {
+    let token = connection.fatal_token()?;
+    cx.coverage.throughout(connection)?;
+    let mut tally = Tally::default();
+    tally.add_reference(token, connection.peers());
+    (connection.has_sasl && !cx.connectivity.restarts.explains(&tally)).then_some(tally)
+}
+
+fn has_logged_in(connection: &Connection) -> bool {
+    let is_refused = connection.trouble().is_some_and(|trouble| trouble.refused_login().is_some());
+    connection.progress > Progress::Greeted && !is_refused
+}
+
 fn last_successful_logins(cx: &Context<'_>) -> HashMap<Identity, Time> {
-    let admitted = cx.connectivity.connections().filter(|connection| connection.progress > Progress::Greeted);
+    let admitted = cx.connectivity.connections().filter(|connection| has_logged_in(connection));
     admitted.filter_map(|connection| Some((Identity::of(connection), connection.login?.time))).collect()
 }
 
 fn report(cx: &Context<'_>, cases: &mut Cases, failure: Failure, refusals: &Refusals) {
-    let Failure { client, mechanism, code, is_unexpected_handshake, is_second_handshake, has_repeated_nonce } = failure;
+    let Failure { client, mechanism, code, reason, is_second_handshake, has_repeated_nonce, .. } = failure;
     let variant = match code {
-        UNSUPPORTED_SASL_MECHANISM => "mechanism",
-        ILLEGAL_SASL_STATE if is_second_handshake => "again",
-        ILLEGAL_SASL_STATE if is_unexpected_handshake => "handshake",
-        ILLEGAL_SASL_STATE => "order",
-        SASL_AUTHENTICATION_FAILED if has_repeated_nonce => "nonce",
-        SASL_AUTHENTICATION_FAILED => "",
-        _ => return,
+        Some(UNSUPPORTED_SASL_MECHANISM) => "mechanism",
+        Some(ILLEGAL_SASL_STATE) if is_second_handshake => "again",
+        Some(ILLEGAL_SASL_STATE) if failure.is_unexpected_handshake => "handshake",
+        Some(ILLEGAL_SASL_STATE) => "order",
+        Some(SASL_AUTHENTICATION_FAILED) if has_repeated_nonce => "nonce",
+        Some(SASL_AUTHENTICATION_FAILED) | None => advice_on_credentials(cx, failure),
+        Some(_) => return,
     };
+    // The ticket isn't the cause of other errors.
+    let ticket = if variant == "kerberos" { failure.ticket } else { None };
     let figures = FailedLogin {
         mechanism,
-        error: ErrorCode(code),
+        error: code.map(ErrorCode),
+        reason,
+        service: ticket.map(|ticket| ticket.service),
+        key_version: ticket.and_then(|ticket| ticket.key_version),
         is_second_handshake,
         has_repeated_nonce,
         has_recovered: refusals.has_recovered,
     };
-    let case = cases.add(Subject::of(client), &refusals.responses, figures);
-    case.variant(variant).filter(format!("error={}", cx.error(code)));
+    let filter = match (code, reason) {
+        (Some(code), _) => format!("error={}", cx.error(code)),
+        (None, Some(_)) => "error".to_owned(),
+        (None, None) => "api=SaslToken".to_owned(),
+    };
+    let case = cases.add(Subject::of(client), &refusals.messages, figures).variant(variant).filter(filter);
     if refusals.has_recovered {
-        case.severity(if refusals.responses.duration() < BRIEF { Severity::Note } else { Severity::Warning });
+        case.severity(severity_after_recovery(&refusals.messages));
     }
+}
+
+/// The variant of the advice for credentials that the broker doesn't accept.
+fn advice_on_credentials(cx: &Context<'_>, failure: Failure) -> &'static str {
+    match failure.mechanism.map(|mechanism| cx.names.bytes(mechanism)) {
+        _ if failure.ticket.is_some() => "kerberos",
+        Some(b"GSSAPI") => "kerberos",
+        Some(b"PLAIN") => "plain",
+        Some(b"SCRAM-SHA-256" | b"SCRAM-SHA-512") => "scram",
+        Some(b"OAUTHBEARER") => "oauth",
+        Some(b"AWS_MSK_IAM") => "iam",
+        _ => "",
+    }
+}
+
+fn severity_after_recovery(failures: &Tally) -> Severity {
+    if failures.duration() < BRIEF { Severity::Note } else { Severity::Warning }
+}
+
+fn find_hang_ups(cx: &Context<'_>, cases: &mut Cases) {
+    let mut open = Ordered::<_, HangUps>::default();
+    let mut ended = Vec::new();
+    for connection in cx.connectivity.connections() {
+        let key = (connection.peers(), connection.mechanism);
+        if let Some(handshake) = connection.abandoned_handshake()
+            && connection.progress <= Progress::Greeted
+            && let Some(watched) = cx.coverage.throughout(connection)
+        {
+            let hang_ups = open.entry(key).or_default();
+            hang_ups.handshakes.add_reference(handshake, connection.peers());
+            hang_ups.times.push(connection.opened());
+            hang_ups.watched = Some(watched);
+        } else if has_logged_in(connection)
+            && let Some(hang_ups) = open.get_mut(&key)
+        {
+            ended.push((key, std::mem::take(hang_ups)));
+        }
+    }
+
+    let recovered = ended.into_iter().map(|(key, hang_ups)| (key, hang_ups, true));
+    let lasting = open.into_iter().map(|(key, hang_ups)| (key, hang_ups, false));
+    let mut by_client = Ordered::default();
+    for ((peers, mechanism), hang_ups, has_recovered) in recovered.chain(lasting) {
+        let Some(watched) = hang_ups.watched else { continue };
+        if hang_ups.handshakes.count < MIN_HANG_UPS || is_polling(&hang_ups.handshakes) || is_timed(&hang_ups.times) {
+            continue;
+        }
+        let (refusals, _) = by_client
+            .entry((peers.instance, mechanism))
+            .or_insert((Refusals { messages: Tally::default(), has_recovered }, watched));
+        refusals.messages.append(&hang_ups.handshakes);
+        refusals.has_recovered &= has_recovered;
+    }
+    for ((client, mechanism), (Refusals { messages, has_recovered }, watched)) in by_client {
+        let is_kerberos = mechanism.is_some_and(|mechanism| cx.names.bytes(mechanism) == b"GSSAPI");
+        let case = cases.add_absence(Subject::of(client), &messages, watched, HungUp { mechanism, has_recovered });
+        case.variant(if is_kerberos { "no-ticket" } else { "no-token" }).filter("api=SaslHandshake");
+        if has_recovered {
+            case.severity(severity_after_recovery(&messages));
+        }
+    }
+}
+
+/// Whether at least four in five attempts follow a timer, as those of a health check do.
+fn is_timed(times: &[Time]) -> bool {
+    let mut intervals: Vec<Duration> =
+        times.iter().zip(times.iter().skip(1)).map(|(earlier, later)| *later - *earlier).collect();
+    intervals.small_code_sort_by_key(|interval| *interval);
+    let Some(&usual) = intervals.get(intervals.len() / 2) else { return false };
+    let jitter = usual / TIMER_JITTER_DIVISOR;
+    let punctual = intervals.iter().filter(|interval| (usual - jitter..=usual + jitter).contains(*interval)).count();
+    usual >= MIN_CHECK_INTERVAL && punctual * 5 >= intervals.len() * 4
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::codes::{SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM};
 use kafkascope_query::exchange::Exchange;
 use kafkascope_query::names::is_usual_port;
+use kafkascope_traffic::capture::Generator;
 use kafkascope_traffic::conversation::{ConnectionEvent, ConnectionEventKind, TLS};
 use kafkascope_traffic::stream::{Direction, Handshake, Mark, Stage, Start, Transport};
 
@@ -58,6 +59,10 @@ pub struct Connection {
     /// The SASL mechanism and user of the latest login.
     pub mechanism: Option<Symbol>,
     pub user: Option<Symbol>,
+    /// The Kerberos ticket of the latest login.
+    pub ticket: Option<Ticket>,
+    /// The last message, if it leaves a login unfinished.
+    login_step: Option<LoginStep>,
     /// The first request for a SASL mechanism.
     pub login: Option<Reference>,
     /// The broker has answered a step of a login as only a listener with SASL does.
@@ -86,6 +91,22 @@ pub struct Connection {
     /// The number of successful Metadata responses.
     pub(crate) metadata_responses: u64,
     trouble: Option<Box<Trouble>>,
+}
+
+/// The parts of a Kerberos ticket that say which key the broker needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Ticket {
+    /// The principal of the service, with its realm.
+    pub service: Symbol,
+    pub key_version: Option<i64>,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum LoginStep {
+    /// The broker has accepted the mechanism, and waits for a token.
+    AcceptedHandshake(Reference),
+    /// The client has sent a token without a Kafka header.
+    BareToken(Reference),
 }
 
 /// Pairs connections with their states of TCP, and skips connections for which none was reported.
@@ -128,9 +149,14 @@ impl Connection {
         self.transport.as_ref().is_some_and(|transport| transport.start == Start::Established)
     }
 
-    /// Whether `kafkascope proxy` has made up the packets, which then say nothing about the network.
+    /// What its packets were generated from, unless they were captured.
+    pub fn generator(&self) -> Option<Generator> {
+        self.transport.as_ref()?.generator
+    }
+
+    /// Whether kafkascope has made up the packets, which then say nothing about the network.
     pub fn is_generated(&self) -> bool {
-        self.transport.as_ref().is_some_and(|transport| transport.is_generated)
+        self.generator().is_some()
     }
 
     /// Whether its addresses are made up too. `kafkascope encode` takes those that are reserved for documentation.
@@ -217,6 +243,22 @@ impl Connection {
         (Duration::ZERO..=MAX_CLOSE_DELAY).contains(&(closed - lost.request.time)).then_some(lost)
     }
 
+    /// The SaslHandshake response after which the client closed the connection, instead of sending a token.
+    pub fn abandoned_handshake(&self) -> Option<Reference> {
+        let Some(LoginStep::AcceptedHandshake(response)) = self.login_step else { return None };
+        let (close, side) = self.first_close()?;
+        (side == Side::Request && close.time >= response.time).then_some(response)
+    }
+
+    /// The bare token at which the broker closed the connection. After SaslHandshake v0, it has no other way to refuse a
+    /// password or ticket.
+    pub fn fatal_token(&self) -> Option<Reference> {
+        let Some(LoginStep::BareToken(token)) = self.login_step else { return None };
+        let (close, side) = self.first_close()?;
+        let is_prompt = (Duration::ZERO..=MAX_CLOSE_DELAY).contains(&(close.time - token.time));
+        (side == Side::Response && is_prompt).then_some(token)
+    }
+
     /// When the capture has missed bytes that one side has sent.
     pub(crate) fn missed(&self, side: Side) -> &MissedBytes {
         if side == Side::Request { &self.missed_of_client } else { &self.missed_of_broker }
@@ -266,6 +308,8 @@ impl Connection {
             software_version: None,
             mechanism: None,
             user: None,
+            ticket: None,
+            login_step: None,
             login: None,
             has_sasl: false,
             greets_again: false,
@@ -294,6 +338,7 @@ impl Connection {
             software_version: self.software_version.map(&mut rename),
             mechanism: self.mechanism.map(&mut rename),
             user: self.user.map(&mut rename),
+            ticket: self.ticket.map(|ticket| Ticket { service: rename(ticket.service), ..ticket }),
             trouble: None,
             ..*self
         }
@@ -308,6 +353,7 @@ impl Connection {
         self.last = message.time;
         self.last_correlation = message.framing.correlation;
         self.is_selected |= message.is_match;
+        self.login_step = None;
         if message.is_request() {
             self.add_request(message);
         } else {
@@ -368,6 +414,12 @@ impl Connection {
             self.login.get_or_insert(request.reference());
         }
         self.user = name(Field::User).or(self.user);
+        if let Some(service) = name(Field::Service) {
+            self.ticket = Some(Ticket { service, key_version: request.top().int(Field::KeyVersion) });
+        }
+        if request.framing.is_token {
+            self.login_step = Some(LoginStep::BareToken(request.reference()));
+        }
     }
 
     #[inline]
@@ -381,6 +433,9 @@ impl Connection {
             {
                 let error = response.top().int(Field::Error);
                 self.has_sasl |= matches!(error, None | Some(UNSUPPORTED_SASL_MECHANISM | SASL_AUTHENTICATION_FAILED));
+                if response.key == Some(ApiKey::SASL_HANDSHAKE) && error.is_none() {
+                    self.login_step = Some(LoginStep::AcceptedHandshake(response.reference()));
+                }
             }
             _ => {}
         }

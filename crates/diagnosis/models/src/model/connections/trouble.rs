@@ -10,7 +10,7 @@ use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::Unanswered;
 
 use crate::model::Tally;
-use crate::observation::{Fact, Field, Observation, Reference};
+use crate::observation::{Fact, Field, Observation, Reference, Symbol};
 
 /// A margin for the response to a long poll to arrive after the request's `MaxWaitMs`.
 const LONG_POLL_MARGIN: Duration = Duration::SECOND;
@@ -53,12 +53,14 @@ pub struct Requests {
     pub apis: BTreeSet<ApiKey>,
 }
 
-/// Errors in `SaslHandshake` or `SaslAuthenticate` responses.
+/// The responses that refuse a login, with an error code or in a SASL token.
 #[derive(Debug)]
 pub struct RefusedLogin {
     pub responses: Tally,
-    /// The first error.
-    pub code: i64,
+    /// The first error code.
+    pub code: Option<i64>,
+    /// What the token says, such as `invalid_token`.
+    pub reason: Option<Symbol>,
     /// SaslHandshake got `ILLEGAL_SASL_STATE`: either the listener has no SASL, or the client had logged in before.
     pub is_unexpected_handshake: bool,
     /// The client has sent its SCRAM nonce twice.
@@ -154,10 +156,14 @@ impl Trouble {
 
     fn add_refused_login(&mut self, request: Option<&Observation<'_>>, response: &Observation<'_>) {
         let Some(error) = login_error(response) else { return };
+        let code = (error.field == Field::Error).then(|| error.int());
+        // Once a client has acknowledged the error in a token, Kafka refuses the same login with an error code.
+        let in_token = self.refused_login.take_if(|login| login.code.is_none() && code.is_some());
         let login = self.refused_login.get_or_insert_with(|| RefusedLogin {
             responses: Tally::default(),
-            code: error.int(),
-            is_unexpected_handshake: response.key == Some(ApiKey::SASL_HANDSHAKE) && error.int() == ILLEGAL_SASL_STATE,
+            code,
+            reason: response.top().name(Field::Refusal).or(in_token.and_then(|login| login.reason)),
+            is_unexpected_handshake: response.key == Some(ApiKey::SASL_HANDSHAKE) && code == Some(ILLEGAL_SASL_STATE),
             has_repeated_nonce: request.is_some_and(|request| request.has(Field::RepeatedNonce)),
         });
         login.responses.add(response, Some(error));
@@ -185,10 +191,11 @@ fn may_be_held_until(request: &Observation<'_>, time: Time) -> bool {
 }
 
 fn login_error<'o, 'p>(response: &'o Observation<'p>) -> Option<&'o Fact<'p>> {
-    match response.key {
+    let code = match response.key {
         Some(ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE) => response.top().get(Field::Error),
         _ => None,
-    }
+    };
+    code.or_else(|| response.top().get(Field::Refusal))
 }
 
 fn slow_transfer_time(response: &Observation<'_>) -> Option<Duration> {

@@ -247,7 +247,7 @@ fn has_vanished(transport: &Transport) -> bool {
     let is_left_hanging = |stall: Stall| stall.size > 0 && stall.repeats == 0 && !stall.is_unseen;
     transport.is_final
         && transport.closed.is_none()
-        && !transport.is_generated
+        && !transport.is_generated()
         && has_acknowledgments
         && sides.iter().all(|sent| sent.packets > 0)
         && sides.iter().any(|sent| sent.last_stall.is_some_and(is_left_hanging))

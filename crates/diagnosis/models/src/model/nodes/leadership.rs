@@ -9,7 +9,7 @@ use kafkascope_query::codes::{FENCED_LEADER_EPOCH, LISTENER_NOT_FOUND, NOT_LEADE
 
 use super::PROPAGATION;
 use crate::model::{EventKind, Subject, Timeline};
-use crate::observation::{EventType, Led, Observation, PartitionChange, Place, Reference};
+use crate::observation::{EventType, Instance, Led, Observation, PartitionChange, Place, Reference};
 
 /// The latest state of a partition. Its changes are in the [`Timeline`].
 #[derive(Debug)]
@@ -32,6 +32,17 @@ pub struct Leadership {
     was_offline: bool,
     /// When the metadata log last had a change of the partition.
     decided: Option<Time>,
+    /// The leader in the latest list that had an epoch.
+    told: Option<ToldLeader>,
+    /// Clients have different leaders in the epoch of `told`. Brokers without disks name one in each client's zone.
+    has_leader_per_client: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct ToldLeader {
+    leader: i64,
+    epoch: i32,
+    client: Instance,
 }
 
 /// A move of replicas, with the ids of their brokers.
@@ -62,7 +73,7 @@ impl Source<'_, '_> {
 impl Leadership {
     /// The id of the leader. `None` if the partition has none, or has one that the capture doesn't show.
     pub fn leader(&self) -> Option<i64> {
-        if self.is_doubtful { None } else { self.leader }
+        if self.is_doubtful || self.has_leader_per_client { None } else { self.leader }
     }
 
     /// The leader that was last named, even if it has refused the partition since.
@@ -151,11 +162,27 @@ impl Leadership {
             reassignment: None,
             was_offline: false,
             decided: None,
+            told: None,
+            has_leader_per_client: false,
         }
     }
 
     /// Applies the entry of the partition in a list such as a Metadata response.
     pub(super) fn apply_listed(&mut self, listed: &Led, source: &mut Source<'_, '_>) -> bool {
+        let told = listed.leader.zip(listed.epoch).map(|(leader, epoch)| ToldLeader {
+            leader,
+            epoch,
+            client: source.message.instance(),
+        });
+        if let Some((before, now)) = self.told.zip(told)
+            && before.epoch == now.epoch
+        {
+            // In Kafka, each change of the leader starts another epoch.
+            self.has_leader_per_client |= before.leader != now.leader && before.client != now.client;
+            if self.has_leader_per_client {
+                return false;
+            }
+        }
         // Brokers learn of a change one after the other. If the same one goes back in a list, the topic was created again.
         // A refusal names the leader from the state of its replica, which can be behind the broker's own lists.
         let has_older_epoch = listed.epoch.is_some() && listed.epoch < self.epoch;
@@ -163,6 +190,8 @@ impl Leadership {
         if has_older_epoch && (is_refusal || source.message.broker != self.named_by) {
             return false;
         }
+        self.told = told;
+        self.has_leader_per_client = false;
         let mut has_changed = self.set_replicas(&listed.replicas, source);
         // The partition has a leader, but not for this listener.
         if i64::from(listed.error) == LISTENER_NOT_FOUND {
@@ -196,6 +225,11 @@ impl Leadership {
         // Consumers may also fetch from followers.
         let needs_leader = source.message.key == Some(ApiKey::PRODUCE) || source.message.is_replication;
         if error.is_some() || !needs_leader {
+            return false;
+        }
+        // Two brokers take turns, although neither has refused the partition, and no list has named another epoch.
+        self.has_leader_per_client |= !self.is_doubtful && self.told.is_some_and(|told| told.leader == node);
+        if self.has_leader_per_client {
             return false;
         }
         self.set_leader(Some(node), self.next_epoch(), source);
@@ -253,6 +287,8 @@ impl Leadership {
         if source.message.is_of_metadata_log {
             self.decided = Some(source.message.time);
         }
+        self.told = None;
+        self.has_leader_per_client = false;
         self.decide_leader(change, source);
         self.decide_in_sync(change, source);
         self.decide_replicas(change, source);

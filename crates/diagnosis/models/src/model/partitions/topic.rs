@@ -28,6 +28,8 @@ pub struct Volume {
     pub replicated_bytes: u64,
     /// The produced, fetched and replicated records together.
     pub total: RecordsOverview,
+    /// The roles whose records a request log has left out, as a bit set.
+    unknown: u8,
 }
 
 impl Topic {
@@ -54,6 +56,20 @@ impl Topic {
 }
 
 impl Volume {
+    /// A figure about the records of a role, unless a request log has left them out.
+    pub fn known(&self, role: Role, figure: u64) -> Option<u64> {
+        (self.unknown & 1 << role as u8 == 0).then_some(figure)
+    }
+
+    /// The bytes and batches of all roles, unless a request log has left some out.
+    pub fn known_total(&self) -> Option<&RecordsOverview> {
+        (self.unknown == 0).then_some(&self.total)
+    }
+
+    pub(super) fn note_unknown(&mut self, role: Role) {
+        self.unknown |= 1 << role as u8;
+    }
+
     pub(super) fn add(&mut self, role: Role, records: &RecordsOverview) {
         self.count(role, records.records, records.bytes);
         self.total.add(records);
@@ -64,6 +80,7 @@ impl Volume {
         self.count(Role::Fetched, other.fetched, other.fetched_bytes);
         self.count(Role::Replicated, other.replicated, other.replicated_bytes);
         self.total.add(&other.total);
+        self.unknown |= other.unknown;
     }
 
     fn count(&mut self, role: Role, more_records: u64, more_bytes: u64) {

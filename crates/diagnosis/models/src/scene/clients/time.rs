@@ -42,7 +42,7 @@ impl Distances {
     pub(crate) fn new(connectivity: &Connectivity<'_>) -> Self {
         let mut by_broker = HashMap::<SocketAddr, Duration>::default();
         let transports = connectivity.connections().filter_map(|connection| connection.transport.as_deref());
-        for transport in transports.filter(|transport| !transport.is_generated) {
+        for transport in transports.filter(|transport| !transport.is_generated()) {
             let [Some(to_broker), _] = transport.round_trips() else { continue };
             let to_broker = Duration::from_nanoseconds(to_broker);
             let shortest = by_broker.entry(transport.server.address).or_insert(to_broker);
@@ -121,7 +121,9 @@ fn time_as_consumer(client: &Profile<'_>, situation: Situation<'_>) -> Option<Ti
 fn transports<'m>(client: &Profile<'m>, role: &Role<'_>) -> Vec<&'m Transport> {
     let connections = client.connections.iter().copied();
     let used = connections.filter(|connection| role.brokers.is_empty() || role.brokers.contains(&connection.broker));
-    used.filter_map(|connection| connection.transport.as_deref()).filter(|transport| !transport.is_generated).collect()
+    used.filter_map(|connection| connection.transport.as_deref())
+        .filter(|transport| !transport.is_generated())
+        .collect()
 }
 
 fn measure(client: &Profile<'_>, role: &Role<'_>, transports: &[&Transport], situation: Situation<'_>) -> TimeUse {

@@ -113,10 +113,6 @@ impl Connections {
         }
     }
 
-    pub(super) fn client_of(&self, connection: ConnectionId) -> Option<ClientNumber> {
-        self.talks.get(&connection).map(|talk| talk.client)
-    }
-
     pub(super) fn closing(&self, connection: ConnectionId) -> Option<Closing> {
         self.closings.get(&connection).copied()
     }

@@ -111,12 +111,7 @@ impl<'o, 'p> Folder<'o, 'p> {
         let is_selected = is_match && self.left > 0;
         let Said { client_id, host, host_name, action, .. } = &first.data;
         let client = Client { id: &**client_id, host: *host, is_forwarded: first.link.is_forwarded };
-        let client = match self.connections.client_of(first.link.connection) {
-            // A bare token has no header, and so no client id.
-            Some(owner) if *action == Action::SaslToken => owner,
-            _ if is_selected => self.clients.add(&client),
-            _ => self.clients.add_if_roomy(&client),
-        };
+        let client = if is_selected { self.clients.add(&client) } else { self.clients.add_if_roomy(&client) };
         if let Some(name) = host_name {
             self.clients.name_host(*host, name);
         }
