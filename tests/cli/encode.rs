@@ -2,6 +2,7 @@
 
 mod captures;
 mod exchanges;
+mod logs;
 mod payloads;
 mod properties;
 mod records;

@@ -72,6 +72,7 @@ mod live;
 mod live_pid;
 #[cfg(target_os = "linux")]
 mod live_ssh;
+mod logins;
 #[cfg(unix)]
 mod look_ahead;
 mod manual;

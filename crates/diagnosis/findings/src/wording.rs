@@ -82,7 +82,7 @@ impl<'a> Wording<'a> {
             return Steps { sentences: advice.for_brokers(), assume_java: false };
         }
         let mut sentences = Vec::new();
-        if !info.first_step.is_empty() {
+        if self.case.figures.headings.contains(&"First step") {
             // A step in brackets only applies to some cases.
             sentences.extend(Some(self.fill("First step", &info.first_step)).filter(|step| !step.is_empty()));
         }

@@ -84,7 +84,7 @@ impl<'c> EncodedCapture<'c> {
         if self.connections.len().max(self.unanswered_count) >= MAX_TRACKED {
             return Err(invalid("", &format!("reached the limit of {MAX_TRACKED} connections or unanswered requests")));
         }
-        let comments = if placed.lacks_records() { vec![RECORDS_NOT_LOGGED_COMMENT.to_owned()] } else { Vec::new() };
+        let comments = Vec::from_iter(comment_on(placed).map(str::to_owned));
         let generator = if placed.is_logged { Generator::RequestLog } else { Generator::Json };
         let PlacedMessage { message, place: json, .. } = placed;
         let connection = Connection::read(json)?;
@@ -191,6 +191,14 @@ impl<'c> EncodedCapture<'c> {
         });
         Ok(message_from_json(self.catalog, &mut request)?.frame)
     }
+}
+
+/// The comment that tells readers what a message lacks.
+fn comment_on(placed: &PlacedMessage) -> Option<&'static str> {
+    if placed.lacks_values() {
+        return Some(PLACEHOLDER_COMMENT);
+    }
+    placed.lacks_records().then_some(RECORDS_NOT_LOGGED_COMMENT)
 }
 
 /// A capture of the frame of one changed message. A response gets a placeholder for its request.

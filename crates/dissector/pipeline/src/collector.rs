@@ -10,6 +10,7 @@ use kafkascope_query::filter::{Known, Matcher};
 use kafkascope_query::history::{BatchOutcomes, History, NewBatchOutcomes, Patience};
 use kafkascope_traffic::capture::is_process_stamp;
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message, MessageSink, SharedBuffer, Unanswered};
+use kafkascope_traffic::pcapng::RECORDS_NOT_LOGGED_COMMENT;
 
 use super::batch::Batch;
 use super::filtering::Tracker;
@@ -308,6 +309,10 @@ impl<'p> MessageSink<'p> for Collector<'_, 'p> {
     fn comment(&mut self, _: u64, text: &str) {
         // Comments on packets without matching messages would only distract.
         if !self.wants_more() || self.filter.is_some() || self.selection.has_numbers() || is_process_stamp(text) {
+            return;
+        }
+        // The summary of the message says the same.
+        if text == RECORDS_NOT_LOGGED_COMMENT {
             return;
         }
         if self.demands.has_workers {

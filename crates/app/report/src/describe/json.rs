@@ -13,7 +13,7 @@ use super::facts::Facts;
 use super::sections::encrypted;
 use super::sums::Sent;
 use super::tables::{brokers, clients, topics};
-use super::values::{instances, milliseconds, raw_name};
+use super::values::{instances, milliseconds, raw_name, with_known_counts};
 
 pub(crate) fn outline<'a>(facts: &'a Facts<'a>) -> Json<'a> {
     let partitions = facts.selection.partitions().map(|(place, account)| partition(facts, place, account));
@@ -37,7 +37,7 @@ pub(crate) fn outline<'a>(facts: &'a Facts<'a>) -> Json<'a> {
 
 fn partition(facts: &Facts<'_>, (topic, number): Place, account: &Account<'_>) -> Value {
     let sent = Sent::of(&account.writers);
-    json!({
+    let object = json!({
         "topic": raw_name(facts.names, topic),
         "inferred_topic_id": facts.names.inferred_id(topic),
         "partition": number,
@@ -53,12 +53,13 @@ fn partition(facts: &Facts<'_>, (topic, number): Place, account: &Account<'_>) -
         "lost": account.lost,
         "deleted_unread": account.deleted,
         "readers": facts.selection.readers(account).map(|chosen| reader(facts, chosen)).collect::<Value>(),
-    })
+    });
+    with_known_counts(&facts.models.coverage, object)
 }
 
 fn reader(facts: &Facts<'_>, reader: &Reader<'_>) -> Value {
     let again = reader.fetched.is_some().then(|| reader.again());
-    json!({
+    let object = json!({
         "group": raw_name(facts.names, reader.group),
         "clients": instances(facts.names, reader.shares.keys()),
         "fetched": reader.fetched,
@@ -68,7 +69,8 @@ fn reader(facts: &Facts<'_>, reader: &Reader<'_>) -> Value {
         "committed": reader.committed.map(|committed| committed.offset.get()),
         "lag": reader.lag,
         "has_gap": reader.gap.is_some(),
-    })
+    });
+    with_known_counts(&facts.models.coverage, object)
 }
 
 /// The events of the chosen clients and their hosts, and those of the chosen groups and topics that have no client.

@@ -3,6 +3,7 @@
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_document::Cell;
+use kafkascope_models::model::Coverage;
 use kafkascope_models::model::without_number;
 use kafkascope_models::observation::{Instance, Symbol, Symbols};
 use serde_json::{Value, json};
@@ -54,4 +55,23 @@ pub(super) fn milliseconds(duration: impl Into<Option<Duration>>) -> Value {
 /// Rounds a rate to three decimals.
 pub(super) fn rounded(rate: f64) -> f64 {
     (rate * 1000.0).round() / 1000.0
+}
+
+/// The keys of partitions, readers, producers and consumers whose values are counts of records, or of their bytes.
+#[rustfmt::skip]
+const RECORD_COUNTS: [&str; 15] = [
+    "sent", "acknowledged", "failed", "unconfirmed", "resent", "duplicates", "possible_duplicates", "reordered", "lost",
+    "deleted_unread", "fetched", "fetched_again", "fetched_again_by_cause", "records", "bytes",
+];
+
+/// Makes the counts of records in an object null if a request log has left out records.
+pub(super) fn with_known_counts(coverage: &Coverage, mut object: Value) -> Value {
+    if coverage.lacks_records {
+        for key in RECORD_COUNTS {
+            if let Some(count) = object.get_mut(key) {
+                *count = Value::Null;
+            }
+        }
+    }
+    object
 }

@@ -214,3 +214,11 @@ fn rows_that_are_selected_for_faults_in_records_show_them() {
         assert_eq!(marks(ui), 3, "{}", ui.text());
     });
 }
+
+#[test]
+fn a_refusal_in_a_token_is_the_next_error() {
+    with_ui(&kafkascope_testing::capture_path("oauth-refused.pcap"), (120, 30), MONOCHROME, |ui| {
+        ui.press("g e");
+        assert_eq!(ui.app.list().selected(), Some(6));
+    });
+}

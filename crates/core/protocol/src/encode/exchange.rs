@@ -13,7 +13,7 @@ use super::identity::{in_header, stated_side};
 use super::json::members::{Converted, wrong};
 use super::keys::{Keys, is_spelling};
 use super::message::{MESSAGE, encode_reviewed, normalize};
-use super::reconcile::{PayloadJson, RECORDS_NOT_LOGGED, Reconciler};
+use super::reconcile::{PayloadJson, RECORDS_NOT_LOGGED, Reconciler, VALUES_NOT_LOGGED};
 use super::value::{Json, Object};
 use crate::protocol::{Catalog, Side};
 
@@ -48,6 +48,11 @@ impl PlacedMessage {
     /// Whether the real message had records, which its JSON leaves out.
     pub fn lacks_records(&self) -> bool {
         self.message.warnings.contains(RECORDS_NOT_LOGGED)
+    }
+
+    /// Whether the request log only has its header, so that its body consists of defaults.
+    pub fn lacks_values(&self) -> bool {
+        self.message.warnings.iter().any(|warning| warning.starts_with(VALUES_NOT_LOGGED))
     }
 }
 

@@ -43,6 +43,7 @@ use crate::protocol::{
 
 const UNKNOWN_TAGS: &str = "_unknownTaggedFields";
 pub(super) const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
+pub(super) const VALUES_NOT_LOGGED: &str = "the request log has no values for this";
 
 /// Decodes a payload to the JSON object that `export` has for it. With a side, the payload is a message without its size.
 pub type PayloadJson = fn(&Catalog, &Plan, Option<Side>, &[u8]) -> Vec<u8>;
@@ -121,7 +122,7 @@ impl<'c> Reconciler<'c> {
         respell(object, &|name| find_spelled(plan, of, name).map(Field::key))?;
         // This happens to a request in a version of ApiVersions that the broker doesn't know.
         if self.is_logged && object.is_empty() && plan.kind == SchemaKind::Request && !plan.untagged(of).is_empty() {
-            self.warn(format!("the request log has no values for this {}; writing the defaults", of.name));
+            self.warn(format!("{VALUES_NOT_LOGGED} {}; writing the defaults", of.name));
         }
         self.group.learn(plan, of, object);
         let mut additions = Vec::new();

@@ -384,7 +384,7 @@ fn the_handshake_decides_how_tokens_are_sent() {
     );
     assert_eq!(
         play(1, true).lines().find(|line| line.contains("SASL")).unwrap(),
-        "client 10.0.0.200 sent bytes without a request header after SaslHandshake v1 for PLAIN, after which \
+        "client shop sent bytes without a request header after SaslHandshake v1 for PLAIN, after which \
          SASL tokens must be in SaslAuthenticate requests"
     );
 }

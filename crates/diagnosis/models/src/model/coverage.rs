@@ -38,6 +38,8 @@ use crate::observation::Observation;
 pub struct Coverage {
     /// Only what matches a filter is reported.
     pub is_filtered: bool,
+    /// A request log has left out records, so no count of them is known.
+    pub lacks_records: bool,
     has_range: bool,
     last_message: Option<Time>,
     last_packet: Option<Time>,
@@ -195,6 +197,7 @@ impl Coverage {
         } else if message.is_incomplete && !message.is_at_edge || message.framing.is_placeholder {
             self.miss(message.connection, message.side, message.index, Missed::PartOfMessage);
         }
+        self.lacks_records |= message.lacks_records;
         self.asked += u64::from(message.is_request() && message.expects_response());
         self.answered += u64::from(message.answers.is_some());
         if message.is_match {

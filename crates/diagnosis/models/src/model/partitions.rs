@@ -333,6 +333,9 @@ impl Partitions {
             {
                 self.cursors.advance(response, row, place, Offset::new(last) + 1, partition.readable_end());
             }
+            if response.lacks_records {
+                self.cursors.lose_position(response.connection, place);
+            }
             if needs.batches && row.is_selected() {
                 let latencies = &mut partition.end_to_end;
                 self.send_times.measure(place, &partition.batches, row.batches(), response.time, latencies);

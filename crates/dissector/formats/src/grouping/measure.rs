@@ -10,6 +10,8 @@ pub(super) struct Totals {
     pub(super) bytes_in: u64,
     pub(super) bytes_out: u64,
     pub(super) records: u64,
+    /// A request log has left out records, so their number and the bytes are unknown.
+    pub(super) lacks_records: bool,
     pub(super) delays: Spread,
     pub(super) connections: u32,
     pub(super) open: u32,
@@ -101,6 +103,7 @@ impl Measure {
     pub(super) fn cell(self, totals: &Totals) -> Cell {
         let ages = Some(&totals.ages).filter(|ages| ages.count > 0);
         let cell = match self {
+            Self::BytesIn | Self::BytesOut | Self::Bytes | Self::Records if totals.lacks_records => None,
             Self::BytesIn | Self::BytesOut | Self::Bytes => self.sum(totals).map(Cell::Size),
             Self::Delay(percent) => totals.delays.percentile(percent).map(Cell::Duration),
             Self::Largest => totals.largest.map(|size| Cell::Size(size.into())),

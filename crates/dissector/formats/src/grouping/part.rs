@@ -31,6 +31,8 @@ pub(super) struct Head {
     pub(super) size: u64,
     pub(super) delay: Option<i64>,
     pub(super) is_request: bool,
+    /// A request log has left out its records.
+    pub(super) lacks_records: bool,
 }
 
 /// What a message has with some values.

@@ -70,6 +70,7 @@ impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
             size: message.size(),
             delay: message.request.and_then(|request| request.delay()).filter(|delay| *delay >= 0),
             is_request,
+            lacks_records: message.lacks_records(),
         };
         part.push(Item::Message(head), []);
         let has_records = message.layout.body.is_some_and(Plan::has_records);

@@ -151,6 +151,7 @@ impl<'g> Table<'g> {
         if last.message != message.index {
             *last = LastCounted { message: message.index, ..LastCounted::default() };
             totals.messages += 1;
+            totals.lacks_records |= message.lacks_records;
             bytes += if level == Level::Messages { message.size } else { 0 };
             if message.delay.is_some_and(|delay| totals.delays.add(delay, 1)) {
                 *memory += BUCKET;

@@ -88,6 +88,8 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
     let volume = format!("{}: {records}{}", topics(facts, client, &producer.places), period(facts, producer));
     if sent.is_plain() && is_exact {
         section.add("writes", volume + ", all acknowledged");
+    } else if sent.fates.total() == 0 {
+        section.add("writes", volume);
     } else {
         let error = sent.last_error.map(|code| format!("last error {}", codes::name(facts.scene.catalog, code)));
         section.add("writes", volume);

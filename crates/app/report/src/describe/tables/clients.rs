@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use super::cells;
 use crate::describe::facts::Facts;
-use crate::describe::values::{id_stem, milliseconds, raw_name};
+use crate::describe::values::{id_stem, milliseconds, raw_name, with_known_counts};
 use crate::wording::{and_more, any_amount, cut_off, listed};
 
 const MAX_ROWS: usize = 4;
@@ -46,8 +46,8 @@ fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, ClientRow<'a>> {
     columns.add_json("settings", |row| details::settings(facts, row.client));
     columns.add_json("requests", |row| details::requests(facts, row.client));
     columns.add_json("differences", |row| details::differences(row.client));
-    columns.add_json("producer", |row| details::producer(row.client));
-    columns.add_json("consumer", |row| details::consumer(row.client));
+    columns.add_json("producer", |row| Some(with_known_counts(&facts.models.coverage, details::producer(row.client)?)));
+    columns.add_json("consumer", |row| Some(with_known_counts(&facts.models.coverage, details::consumer(row.client)?)));
     columns
 }
 

@@ -7,6 +7,7 @@ use kafkascope_document::{Cell, Columns, Row, Table};
 use kafkascope_models::model::{Connection, Library};
 use kafkascope_models::scene::connection_library;
 use kafkascope_models::stats::ConnectionStats;
+use kafkascope_traffic::capture::Generator;
 use kafkascope_traffic::stream::{Direction, Handshake, Peer, Sent, Stage, Stall, Start, Transport};
 
 use crate::stats::entry::{Entry, OTHERS};
@@ -69,7 +70,7 @@ fn add_lifetime<'a>(source: &'a Source<'_, '_>, columns: &mut Columns<'a, Connec
     columns.add("opened", "Opened", |row| Some(source.time(row.tcp()?.opened.time))).priority(17);
     columns.add("duration_ms", "Duration", |row| row.tcp().map(|tcp| tcp.last - tcp.opened.time)).priority(9);
     columns
-        .add("start", "Start", |row| row.tcp().map(start))
+        .add("start", "Start", |row| row.tcp().and_then(start))
         .priority(1)
         .priority_if_all(|cell| is_word(cell, ESTABLISHED) || is_word(cell, MISSED), LEAST_IMPORTANT)
         .hidden_if_all(|cell| is_word(cell, ESTABLISHED));
@@ -221,13 +222,15 @@ impl<'a> ConnectionRow<'a> {
     }
 }
 
-fn start(tcp: &Transport) -> &'static str {
-    match tcp.start {
+fn start(tcp: &Transport) -> Option<&'static str> {
+    Some(match tcp.start {
+        // A request log doesn't say when a connection began.
+        _ if tcp.generator == Some(Generator::RequestLog) => return None,
         Start::Missed => MISSED,
         Start::Established => ESTABLISHED,
         Start::Refused => "refused",
         Start::Unanswered => "unanswered",
-    }
+    })
 }
 
 fn end(tcp: &Transport) -> Option<&'static str> {

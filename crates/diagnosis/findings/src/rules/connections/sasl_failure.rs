@@ -249,6 +249,7 @@ fn is_timed(times: &[Time]) -> bool {
 #[cfg(test)]
 mod tests {
     use kafkascope_protocol::encode::Datum;
+    use kafkascope_protocol::protocol::Side;
 
     use super::*;
     use crate::tests::{Link, Scenario, check_file, int, summaries, text};
@@ -277,6 +278,132 @@ mod tests {
         let findings = scenario.findings();
         assert!(summaries(&findings, "sasl-mismatch").is_empty());
         assert!(summaries(&findings, "sasl-failure")[0].ends_with("for a second SaslHandshake on the same connection"));
+    }
+
+    fn handshake(scenario: &mut Scenario, link: Link, version: i16, mechanism: &str) {
+        let listed = [("mechanisms[0]", text(mechanism))];
+        scenario.exchange(link, ApiKey::SASL_HANDSHAKE, version, &[("mechanism", text(mechanism))], &listed);
+    }
+
+    fn token(bytes: &[u8]) -> [(&'static str, Datum); 1] {
+        [("authBytes", Datum::Bytes(Some(bytes.to_vec())))]
+    }
+
+    #[test]
+    fn advice_fits_the_mechanism() {
+        for (mechanism, advice) in [
+            ("PLAIN", "user_NAME"),
+            ("SCRAM-SHA-512", "--entity-type users"),
+            ("OAUTHBEARER", "issuer"),
+            ("GSSAPI", "keytab"),
+            ("AWS_MSK_IAM", "kafka-cluster:Connect"),
+            ("CUSTOM", "broker's log"),
+        ] {
+            let (mut scenario, link) = (Scenario::new(), Link("shop", 1, 1));
+            handshake(&mut scenario, link, 1, mechanism);
+            scenario.exchange(
+                link,
+                ApiKey::SASL_AUTHENTICATE,
+                0,
+                &[],
+                &[("errorCode", int(SASL_AUTHENTICATION_FAILED))],
+            );
+            let findings = scenario.findings();
+            let remedy = findings.iter().find(|finding| finding.info.name == "sasl-failure").unwrap().remedy();
+            assert!(remedy.contains(advice), "{remedy}");
+            assert_eq!(remedy.contains("password"), matches!(mechanism, "PLAIN" | "SCRAM-SHA-512"), "{remedy}");
+        }
+    }
+
+    /// `kvno` printed version 8 for this ticket, and the broker's keytab had version 7.
+    #[test]
+    fn names_the_key_that_a_ticket_needs() {
+        let remedy = check_file("kerberos-stale-keytab.pcap")[0].remedy();
+        assert!(remedy.contains("keytab has \"kafka/kafka1.shop.test@SHOP.TEST\" with key version 8."), "{remedy}");
+    }
+
+    /// Kafka answers the acknowledgment of an error with an error code (RFC 7628, section 3.2.3).
+    #[test]
+    fn an_error_in_a_token_is_one_failed_login() {
+        let play = |is_acknowledged: bool| {
+            let (mut scenario, link) = (Scenario::new(), Link("shop", 1, 1));
+            handshake(&mut scenario, link, 1, "OAUTHBEARER");
+            let (bearer, error) =
+                (token(b"n,,\x01auth=Bearer made-up\x01\x01"), token(br#"{"status":"invalid_token"}"#));
+            scenario.exchange(link, ApiKey::SASL_AUTHENTICATE, 1, &bearer, &error);
+            if is_acknowledged {
+                let code = [("errorCode", int(SASL_AUTHENTICATION_FAILED))];
+                scenario.exchange(link, ApiKey::SASL_AUTHENTICATE, 1, &token(b"\x01"), &code);
+            }
+            summaries(&scenario.findings(), "sasl-failure")
+        };
+        assert_eq!(
+            play(false),
+            ["shop failed to log in with OAUTHBEARER: the broker refused its token with invalid_token"]
+        );
+        assert_eq!(play(true), ["shop failed to log in with OAUTHBEARER: SASL_AUTHENTICATION_FAILED (invalid_token)"]);
+    }
+
+    #[test]
+    fn a_bare_token_is_refused_by_closing_the_connection() {
+        let play = |by: Side| {
+            let (mut scenario, link) = (Scenario::new(), Link("shop", 1, 1));
+            handshake(&mut scenario, link, 0, "PLAIN");
+            scenario.segment(link, Side::Request, 0x18, b"\0\0\0\x0d\0shop\0made-up");
+            scenario.wait(100);
+            scenario.close(link, by);
+            summaries(&scenario.findings(), "sasl-failure")
+        };
+        assert_eq!(
+            play(Side::Response),
+            ["shop failed to log in with PLAIN: the broker closed the connection at its token"]
+        );
+        assert!(play(Side::Request).is_empty());
+    }
+
+    /// The KDC logged "Server not found in Kerberos database" for these six connections.
+    #[test]
+    fn reports_a_client_that_keeps_hanging_up() {
+        let findings = check_file("kerberos-unknown-service.pcap");
+        let expected = "checkout hung up after SaslHandshake for GSSAPI 6 times in 1.8 s, without sending a token";
+        assert_eq!(summaries(&findings, "sasl-failure"), [expected]);
+        assert!(findings[0].remedy().contains("KDC"));
+    }
+
+    #[test]
+    fn probes_and_health_checks_are_no_failures() {
+        const RETRIES: [u64; 4] = [50, 100, 200, 400];
+        let is_reported = |pauses: &[u64], play: &dyn Fn(&mut Scenario, u16)| {
+            let mut scenario = Scenario::new();
+            for (port, pause) in (1..).zip(pauses) {
+                play(&mut scenario, port);
+                scenario.wait(*pause);
+            }
+            !summaries(&scenario.findings(), "sasl-failure").is_empty()
+        };
+        let hang_up = |scenario: &mut Scenario, link: Link, mechanism: &str| {
+            handshake(scenario, link, 1, mechanism);
+            scenario.close(link, Side::Request);
+        };
+        let again = |scenario: &mut Scenario, port: u16| hang_up(scenario, Link("shop", port, 1), "PLAIN");
+        assert!(is_reported(&RETRIES, &again));
+        assert!(!is_reported(&RETRIES[..2], &again));
+        assert!(!is_reported(&[1000; 6], &again));
+        assert!(!is_reported(&[10_000, 11_000, 9500, 10_500], &again));
+        assert!(!is_reported(&RETRIES, &|scenario, port| hang_up(scenario, Link("shop", port, port as u8), "PLAIN")));
+        assert!(!is_reported(&RETRIES, &|scenario, port| hang_up(
+            scenario,
+            Link("shop", port, 1),
+            &format!("M{port}")
+        )));
+        assert!(!is_reported(&RETRIES, &|scenario, port| handshake(scenario, Link("shop", port, 1), 1, "PLAIN")));
+        assert!(!is_reported(&RETRIES, &|scenario, port| {
+            again(scenario, port);
+            let link = Link("shop", 100 + port, 1);
+            handshake(scenario, link, 1, "PLAIN");
+            scenario.exchange(link, ApiKey::SASL_AUTHENTICATE, 1, &token(b"\0shop\0made-up"), &[]);
+            scenario.exchange(link, ApiKey::METADATA, 4, &[], &[]);
+        }));
     }
 
     #[test]

@@ -40,6 +40,8 @@ pub struct Cursor {
     pub(super) last_lag: Option<i64>,
     /// The last message was a request.
     is_waiting: bool,
+    /// It is somewhere past `position`, until its next request says where.
+    has_moved_on: bool,
     is_selected: bool,
 }
 
@@ -84,7 +86,11 @@ impl Cursors {
             by_partition.entry((names.united(topic), number)).or_default().push(cursor);
         }
         for cursors in by_partition.values_mut() {
-            *cursors = cursors.iter().copied().filter(|cursor| !cursor.has_successor(cursors)).collect();
+            *cursors = cursors
+                .iter()
+                .copied()
+                .filter(|cursor| !cursor.has_moved_on && !cursor.has_successor(cursors))
+                .collect();
         }
         by_partition
     }
@@ -92,6 +98,13 @@ impl Cursors {
     /// The offset that the fetches on a connection ask for. A fetch session only repeats it when it changes.
     pub(super) fn asked(&self, connection: u64, place: Place) -> Option<Offset> {
         self.by_connection.get(&(connection, place))?.as_ref()?.asked
+    }
+
+    /// Notes that a response has moved a cursor by records that a request log has left out.
+    pub(super) fn lose_position(&mut self, connection: u64, place: Place) {
+        if let Some(Some(cursor)) = self.by_connection.find(&(connection, place)) {
+            cursor.has_moved_on = true;
+        }
     }
 
     pub(super) fn has_overflowed(&self) -> bool {
@@ -122,6 +135,7 @@ impl Cursors {
                 last_time: message.time,
                 last_lag: None,
                 is_waiting: false,
+                has_moved_on: false,
                 is_selected: false,
             }
         });
@@ -131,6 +145,7 @@ impl Cursors {
         cursor.last_time = message.time;
         cursor.last_lag = end.map(|end| (end - position).max(0));
         cursor.is_waiting = message.is_request();
+        cursor.has_moved_on = false;
         cursor.is_selected |= row.is_selected();
         if message.is_request() {
             cursor.asked = Some(position);

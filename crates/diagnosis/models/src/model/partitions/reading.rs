@@ -24,6 +24,7 @@ const MAX_PREFETCH_AGE: Duration = Duration::SECOND;
 const MIN_AGE_PER_WAIT: i64 = 10;
 
 #[derive(Debug, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Reading {
     /// The offsets of the records for the application: without markers, and with `read_committed` without aborted
     /// records. The records of a compacted batch stand at its end.
@@ -48,6 +49,8 @@ pub struct Reading {
     pub log_start: Option<Offset>,
     /// It may have got records that the capture doesn't have, because bytes are missing.
     pub(super) has_gap: bool,
+    /// A request log has left out records that it got, so its responses don't show how far it has read.
+    lacks_records: bool,
     /// A response has sent it to another broker.
     pub(crate) was_sent_away: bool,
     /// In the last response, an open transaction hid records from it.
@@ -149,6 +152,9 @@ impl Reading {
 
     /// The number of offsets that the broker still had for it.
     pub fn backlog(&self) -> Option<u64> {
+        if self.lacks_records {
+            return None;
+        }
         Some(length(&(self.next_offset()?..self.end?)))
     }
 
@@ -228,6 +234,7 @@ impl Reading {
 
     /// Reads what a response says about the partition even without records.
     fn read_log_state(&mut self, fetch: &FetchExchange<'_, '_>, row: Row<'_, '_>) {
+        self.lacks_records |= fetch.response.lacks_records;
         let is_refused = row.int(Field::Error).is_some_and(|code| code != OFFSET_OUT_OF_RANGE);
         self.was_sent_away |= is_refused || row.int(Field::PreferredReplica) >= Some(0);
         if self.log_start.is_none() {

@@ -65,6 +65,11 @@ impl Writes {
         let is_captured_since = |moment| coverage.between(moment, request, Aspect::Messages).is_some();
         let mut new_batches = Vec::new();
         for (row, place @ (topic, _)) in request.partitions() {
+            if request.lacks_records {
+                // It still shows who writes to the partition.
+                self.streams.entry((request.instance(), place));
+                continue;
+            }
             let log_end = self.logs.get(&place).and_then(Log::end);
             let Some(attempt) = Attempt::new(request, row, log_end) else { continue };
             let Some(stream) = self.streams.entry((request.instance(), place)) else { continue };

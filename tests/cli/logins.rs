@@ -1,0 +1,46 @@
+//! All commands agree on which logins have failed, and on whose tokens they are.
+
+use kafkascope_testing::capture_path;
+use serde_json::Value;
+
+use crate::stdout;
+
+fn run(arguments: &[&str], capture: &str) -> String {
+    stdout(&[arguments, &["-q", capture_path(capture).to_str().unwrap()]].concat())
+}
+
+fn rows(arguments: &[&str], capture: &str) -> Vec<Value> {
+    run(arguments, capture).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn table(by: &str, capture: &str) -> Vec<Value> {
+    serde_json::from_str(&run(&["stats", "--by", by, "--format", "json"], capture)).unwrap()
+}
+
+/// Messages 6, 13 and 20 have error code 0 and `{"status":"invalid_token"}`.
+#[test]
+fn a_refusal_in_a_token_is_an_error() {
+    const CAPTURE: &str = "oauth-refused.pcap";
+    let errors = rows(&["export", "-f", "error"], CAPTURE);
+    assert_eq!(errors.iter().map(|message| &message["index"]).collect::<Vec<_>>(), [6, 13, 20]);
+    assert_eq!(errors[0]["body"]["errorCode"], 0);
+    assert_eq!(rows(&["export", "-f", "not error"], CAPTURE).len(), 18);
+    assert!(rows(&["export", "-f", "error=SASL_AUTHENTICATION_FAILED"], CAPTURE).is_empty());
+
+    for by in ["client", "client_id,mechanism"] {
+        assert_eq!(table(by, CAPTURE).iter().filter_map(|row| row["errors"].as_u64()).sum::<u64>(), 3, "{by}");
+    }
+    assert!(run(&["describe"], CAPTURE).contains("3 SaslAuthenticate (3 failed)"));
+    assert!(run(&["list", "--fold"], CAPTURE).contains("error responses"));
+}
+
+#[test]
+fn bare_tokens_belong_to_the_client_of_their_connection() {
+    const CAPTURE: &str = "kerberos-raw.pcap";
+    assert_eq!(rows(&["export", "-f", "api=SaslToken client_id=legacy"], CAPTURE).len(), 10);
+    assert_eq!(rows(&["export", "-m", "3"], CAPTURE)[0]["clientId"], "legacy");
+    assert_eq!(table("client", CAPTURE).len(), 1);
+    for command in ["check", "describe"] {
+        assert!(run(&[command], CAPTURE).contains(" 1 client, "), "{command}");
+    }
+}
