@@ -115,17 +115,34 @@ fn records_that_the_log_leaves_out_are_unknown_also_in_slices() {
 
         let client = &first_json(&["describe", "--format", "json"], capture)["clients"][0];
         assert_eq!([client["producer"].get("records"), client["consumer"].get("records")], [Some(&Value::Null); 2]);
-        for command in [&["describe"][..], &["list"], &["list", "--fold"]] {
+        for command in [&["describe", "--topic=orders"][..], &["list"], &["list", "--fold"]] {
             let text = report(command, capture);
-            assert!(["no records", "0 fetched", "accepted"].iter().all(|claim| !text.contains(claim)), "{text}");
+            assert!(
+                ["no records", "0 records", "0 acknowledged", "none twice", "accepted"]
+                    .iter()
+                    .all(|claim| !text.contains(claim)),
+                "{text}"
+            );
         }
     }
+}
+
+/// The response had all 900 records, but nothing in the log says so.
+#[test]
+fn the_offset_before_unknown_records_gives_no_lag() {
+    let fetch = json!({ "topics": [{ "topic": "orders", "partitions": [{ "fetchOffset": 0 }] }] });
+    let partition = json!({ "highWatermark": 900, "lastStableOffset": 900, "recordsSizeInBytes": 9000 });
+    let fetched = json!({ "responses": [{ "topic": "orders", "partitions": [partition] }] });
+    let capture = capture(&log(&[entry((1, 11), 1, &fetch, &fetched)]));
+    let partitions = first_json(&["stats", "--by", "partition", "--format", "json"], &capture);
+    assert_eq!(partitions[0].get("lag"), Some(&Value::Null));
+    assert!(!report(&["describe"], &capture).contains("900"));
 }
 
 #[test]
 fn only_a_capture_of_the_proxy_speaks_of_one() {
     let request = json!({ "api": "Metadata", "apiVersion": 4, "type": "request", "broker": "10.0.0.2:9092" });
-    let mut capture = capture(&request.to_string());
+    let mut capture = capture(&json!({ "request": request, "response": { "body": {} } }).to_string());
     assert!(report(&["check"], &capture).contains("any real network"));
     // These are the bytes of the TCP option in the proxy's stored captures.
     while let Some(start) = capture.windows(4).position(|option| option == b"\xfd\x04KJ") {

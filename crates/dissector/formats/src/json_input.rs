@@ -98,7 +98,7 @@ impl<'r> JsonInput<'r> {
         let parsed = Json::parse(&mut b"{".chain(&mut recorder), MAX_VALUES);
         let text = recorder.recorded;
         let json = parsed.map_err(|error| self.syntax_error(&error, first_line))?;
-        let Some((entry, logged_at)) = log_line::unwrap(&text) else {
+        let Some((entry, logged_at)) = log_line::entry_in_object(&text) else {
             return Ok(InputMessage { json, logged_at: None, text, first_line });
         };
         let json =

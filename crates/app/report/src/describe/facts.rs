@@ -189,9 +189,9 @@ impl<'a> Facts<'a> {
         losses
     }
 
-    /// Whether the capture has the traffic of a client without gaps.
+    /// Whether the capture has the traffic of a client without gaps, and with its records.
     pub(super) fn has_all_of(&self, client: Instance) -> bool {
-        self.models.coverage.client(client).is_some()
+        self.models.coverage.client(client).is_some() && !self.models.coverage.lacks_records
     }
 
     pub(super) fn progress(&self, place: Place, reader: &Reader<'_>) -> Option<&'a Progress<'a>> {

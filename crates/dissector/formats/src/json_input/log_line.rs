@@ -55,7 +55,7 @@ pub(super) fn skip_suffix(text: &mut Text<'_>) -> io::Result<()> {
 }
 
 /// The entry in a line of a log whose layout is JSON, and its time. `None` for any other object.
-pub(super) fn unwrap(object: &[u8]) -> Option<(String, Option<LogTime>)> {
+pub(super) fn entry_in_object(object: &[u8]) -> Option<(String, Option<LogTime>)> {
     // Most objects are messages, and need no second pass.
     memchr::memmem::find(object, MARKER.as_bytes())?;
     let members = serde_json::from_slice::<BTreeMap<String, &RawValue>>(object).ok()?;

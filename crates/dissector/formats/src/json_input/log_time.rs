@@ -171,6 +171,18 @@ mod tests {
     }
 
     #[test]
+    fn reads_any_time_in_any_zone() {
+        let mut random = fastrand::Rng::with_seed(1);
+        for _ in 0..200 {
+            let time = Timestamp::from_millisecond(random.i64(0..4_000_000_000_000)).unwrap();
+            let hours = random.i32(-12..=14);
+            let local = Offset::from_seconds(hours * 3600).unwrap().to_datetime(time);
+            let line = format!("[{local:.3}{hours:+03}{}] DEBUG ", random.choice(["", "00", ":00"]).unwrap());
+            assert_eq!(times(&[&line]), [time.to_string()], "{line}");
+        }
+    }
+
+    #[test]
     fn takes_nothing_else_for_a_time() {
         for line in ["DEBUG ", "20260131 DEBUG", "fe80::12:00:01 ", "[2026-01-31 25:00:00,000] "] {
             assert_eq!(LogTime::find(line), None, "{line}");

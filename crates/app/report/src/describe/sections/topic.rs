@@ -62,6 +62,9 @@ fn written(facts: &Facts<'_>, accounts: &Accounts<'_>) -> Option<String> {
         return None;
     }
     let producers = listed(producers.iter().map(|producer| facts.names.quoted_client(*producer)), MAX_NAMED);
+    if facts.models.coverage.lacks_records {
+        return Some(format!("by {producers}"));
+    }
     let sent = Sent::of(writes());
     Some(format!("{} by {producers}: {}", amount(sent.fates.total(), "record"), sent.text(facts)))
 }
@@ -95,11 +98,14 @@ fn unread(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>, readers: &R
 
 fn partition(facts: &Facts<'_>, place @ (_, number): Place, account: &Account<'_>) -> String {
     let mut parts = Vec::from_iter(replicas(facts, place));
-    if !account.writers.is_empty() {
+    if !account.writers.is_empty() && !facts.models.coverage.lacks_records {
         parts.push(Sent::of(&account.writers).text(facts));
     }
     for reader in facts.selection.readers(account).take(MAX_NAMED) {
         parts.push(format!("{} {}", reader_name(facts, reader), progress(facts, place, reader)));
+    }
+    if parts.is_empty() && !account.writers.is_empty() {
+        parts.push("its records weren't captured".to_owned());
     }
     format!("{number}: {}", parts.join("; "))
 }

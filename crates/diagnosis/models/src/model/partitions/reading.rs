@@ -50,7 +50,7 @@ pub struct Reading {
     /// It may have got records that the capture doesn't have, because bytes are missing.
     pub(super) has_gap: bool,
     /// A request log has left out records that it got, so its responses don't show how far it has read.
-    lacks_records: bool,
+    pub(crate) lacks_records: bool,
     /// A response has sent it to another broker.
     pub(crate) was_sent_away: bool,
     /// In the last response, an open transaction hid records from it.

@@ -110,6 +110,9 @@ impl<'a> Progress<'a> {
     }
 
     fn fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
+        if self.reader.fetches.readings().any(|reading| reading.lacks_records) {
+            return None;
+        }
         let Some(last_fetch) = self.fetches.last() else { return self.reader.backlog };
         let lag_then = match last_fetch.lag() {
             Some(lag) if self.reader.stuck_at.is_none() => lag.unsigned_abs(),
