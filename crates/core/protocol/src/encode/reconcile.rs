@@ -42,7 +42,8 @@ use crate::protocol::{
 };
 
 const UNKNOWN_TAGS: &str = "_unknownTaggedFields";
-const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
+pub(super) const RECORDS_NOT_LOGGED: &str = "the request log doesn't contain records; writing the message without them";
+pub(super) const VALUES_NOT_LOGGED: &str = "the request log has no values for this";
 
 /// Decodes a payload to the JSON object that `export` has for it. With a side, the payload is a message without its size.
 pub type PayloadJson = fn(&Catalog, &Plan, Option<Side>, &[u8]) -> Vec<u8>;
@@ -121,7 +122,7 @@ impl<'c> Reconciler<'c> {
         respell(object, &|name| find_spelled(plan, of, name).map(Field::key))?;
         // This happens to a request in a version of ApiVersions that the broker doesn't know.
         if self.is_logged && object.is_empty() && plan.kind == SchemaKind::Request && !plan.untagged(of).is_empty() {
-            self.warn(format!("the request log has no values for this {}; writing the defaults", of.name));
+            self.warn(format!("{VALUES_NOT_LOGGED} {}; writing the defaults", of.name));
         }
         self.group.learn(plan, of, object);
         let mut additions = Vec::new();
@@ -181,9 +182,14 @@ impl<'c> Reconciler<'c> {
         }
     }
 
-    fn check_precision(&self, json: &Json) -> Converted<()> {
+    fn check_precision(&mut self, json: &Json) -> Converted<()> {
         let Json::Number(number) = json else { return Ok(()) };
         if self.is_precise || !looks_rounded(json) {
+            return Ok(());
+        }
+        // Kafka logs integers exactly.
+        if self.is_logged && number.is_i64() {
+            self.warn("taking large integers as exact, which they aren't if the log has passed through jq 1.6");
             return Ok(());
         }
         let problem = if number.is_i64() { "looks rounded" } else { "is out of range or rounded" };

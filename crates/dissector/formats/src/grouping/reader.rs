@@ -70,6 +70,7 @@ impl<'p> Renderer<'p> for GroupingRenderer<'_, 'p> {
             size: message.size(),
             delay: message.request.and_then(|request| request.delay()).filter(|delay| *delay >= 0),
             is_request,
+            lacks_records: message.lacks_records(),
         };
         part.push(Item::Message(head), []);
         let has_records = message.layout.body.is_some_and(Plan::has_records);
@@ -269,7 +270,10 @@ impl<'r, 'p> Reader<'r, 'p> {
         let key = std::mem::take(&mut self.lookup.key);
         self.coordinator_key(&key);
         self.set(&Field::Fault, Atom::Flag(self.faults.faulty));
-        let is_intact = self.message.missing == 0 && !self.faults.faulty;
+        if self.message.has_error_token() {
+            self.nest.change(|node| node.load.has_error = true);
+        }
+        let is_intact = self.message.missing == 0 && !self.faults.faulty && !self.message.lacks_records();
         if self.records > 0 || is_intact && self.message.layout.body.is_some_and(Plan::has_records) {
             self.set(&Field::Records, Atom::Int(self.records.cast_signed()));
         }

@@ -107,6 +107,9 @@ impl<'a> Progress<'a> {
     }
 
     fn fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
+        if self.reader.fetches.readings().any(|reading| reading.lacks_records) {
+            return None;
+        }
         let Some(last_fetch) = self.fetches.last() else { return self.reader.backlog };
         // The consumer may have gone back since its last response, or not have got past it.
         let lag_then = match last_fetch.lag() {
