@@ -35,6 +35,83 @@ fn each_record_counts_in_the_median_age() {
     assert!((6700.0..6900.0).contains(&consumer["end_to_end_ms_p50"].as_f64().unwrap()), "{consumer}");
 }
 
+fn statistics(by: &str, name: &str) -> Value {
+    serde_json::from_str(&run(&["stats", "--by", by, "--format", "json"], name)).unwrap()
+}
+
+/// Besides its two batches, the topic has two markers.
+#[test]
+fn the_mean_batch_is_that_of_the_batches_with_records() {
+    let is_data = |batch: &Value| batch["topic"] == "payments" && batch["control"] == false;
+    let batches = table("batches", "consumer-lag");
+    let sizes: Vec<u64> =
+        batches.iter().filter(|batch| is_data(batch)).filter_map(|batch| batch["size"].as_u64()).collect();
+    assert_eq!(sizes, [161, 115, 161, 115]);
+    assert_eq!(find(&statistics("topic", "consumer-lag"), "topic", "payments")["batch_bytes"], 138);
+}
+
+#[test]
+fn tables_are_sorted_by_the_short_names_of_their_columns() {
+    for (by, short, key) in [
+        ("topic", "produced", "records_produced"),
+        ("partition", "Fetched", "records_fetched"),
+        ("topic", "per-batch", "batch_bytes"),
+        ("group", "longest", "rebalance_max_ms"),
+        ("group", "members", "member-ids"),
+        ("api", "max", "max_ms"),
+    ] {
+        let sorted = |column| run(&["stats", "--by", by, "--sort", column], "consumer-lag");
+        assert_eq!(sorted(short), sorted(key));
+    }
+}
+
+/// Both first members of a group wait for the 3 s of `group.initial.rebalance.delay.ms`.
+#[test]
+fn the_overview_names_the_waits_that_its_delays_leave_out() {
+    assert!(run(&["stats"], "consumer-lag").contains("Total waits for data or members: JoinGroup 6 s, Fetch "));
+}
+
+/// Message 9 asks to join at 0.156 s, and 12 has the assignment at 0.394 s. At 3.2 s, a second member has the same instance id.
+#[test]
+fn a_static_member_that_replaces_another_does_not_prolong_the_rebalance() {
+    let longest = statistics("group", "fenced-member.pcap")[0]["rebalance_max_ms"].clone();
+    assert_eq!(longest, 237.96);
+}
+
+/// The old leader acknowledged offsets up to 105. The log of the new one ends at 100, where the group has committed.
+#[test]
+fn the_lag_is_that_in_the_log_of_the_latest_leader() {
+    assert_eq!(statistics("group", "lost")[0]["lag"], 0);
+}
+
+/// The consumer sends four commits within 0.15 s, every 5 s.
+#[test]
+fn commits_in_bursts_have_no_interval() {
+    assert!(text("prefetching").contains("36 commits, answered in"));
+}
+
+#[test]
+fn a_successor_does_not_fetch_again_what_is_new_to_it() {
+    let description = text("crash");
+    assert!(description.contains("of them also fetched by another client of its group"), "{description}");
+    assert!(description.contains("fetched what another client had fetched in"), "{description}");
+}
+
+#[test]
+fn folded_lines_have_the_names_that_the_other_reports_infer() {
+    let description = json("fetch-by-id");
+    let id = find(&description["partitions"], "topic", "reviews")["inferred_topic_id"].as_str().unwrap();
+    let folded = run(&["list", "--fold"], "fetch-by-id");
+    assert!(folded.contains(&format!("topic {id} is reviews")), "{folded}");
+    assert_eq!(folded.matches(id).count(), 1, "{folded}");
+    assert!(folded.lines().any(|line| line.contains(" Fetch ") && line.contains("reviews[")), "{folded}");
+}
+
+#[test]
+fn a_request_without_the_end_of_its_header_is_no_further_client() {
+    assert!(text("snapped-a.pcap").contains(": 1 client"));
+}
+
 #[test]
 fn round_trips_need_a_handshake() {
     let description = json("catching-up");

@@ -89,6 +89,7 @@ mod order;
 #[cfg(unix)]
 mod packages;
 mod packets;
+mod positions;
 mod proxy;
 #[cfg(unix)]
 mod proxy_recording;

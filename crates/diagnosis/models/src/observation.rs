@@ -89,7 +89,7 @@ pub struct Observation<'p> {
     /// Its request was sent before the capture began, or the capture or, for a response, the connection ended while
     /// it was sent. So what it lacks is no hole in the capture.
     pub is_at_edge: bool,
-    /// A response whose client id is unknown, as opposed to null.
+    /// Its client id is unknown, as opposed to null: the capture lacks its request, or the end of its header.
     pub has_unknown_client: bool,
     /// See [`Message::is_replication`](kafkascope_traffic::conversation::Message::is_replication).
     pub is_replication: bool,

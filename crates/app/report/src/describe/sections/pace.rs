@@ -100,7 +100,8 @@ pub(super) fn commits(client: &Profile<'_>, consumer: &Role<'_>) -> Option<Strin
     let gaps = i64::try_from(requests.count).ok().filter(|count| *count > 1).map(|count| count - 1);
     let mean_gap = gaps.map(|gaps| requests.duration() / gaps);
     // "Every" must fit their number. It doesn't if they pause, or come in bursts with one for each partition.
-    let fits = |interval: &Duration| mean_gap.is_some_and(|gap| (gap - *interval).abs() <= *interval / TOLERANCE_ONE_IN);
+    let fits =
+        |interval: &Duration| mean_gap.is_some_and(|gap| (gap - *interval).abs() <= *interval / TOLERANCE_ONE_IN);
     let interval = client.commit_interval().filter(fits);
     commit_line(client, consumer, "commit", interval)
 }

@@ -45,7 +45,10 @@ fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, BrokerRow<'a>> {
         .add("cluster", "Cluster", |row| cells::cluster(facts, row.node.cluster))
         .priority(2)
         .in_json(|row| facts.names.cluster_id(row.node.cluster));
-    columns.add("responses", "Responses", |row| row.shows_load().then_some(row.node.responses)).priority(1).not_in_json();
+    columns
+        .add("responses", "Responses", |row| row.shows_load().then_some(row.node.responses))
+        .priority(1)
+        .not_in_json();
     columns.add("p99_ms", "p99 processing time", |row| row.latency(facts)).in_json(|row| milliseconds(row.p99));
     columns.add("state", "State", |row| Phrase::words(row.state(facts))).remark().not_in_json();
     columns.add_json("requests_per_second", |row| row.request_rate(facts));

@@ -11,7 +11,8 @@ use crate::stats::entry::Entry;
 use crate::stats::source::Source;
 
 /// A capture that ends long after a group's last fetch shows no later end of its partitions.
-pub(in crate::stats) const LAG_LEGEND: &str = "Lag counts offsets from the last commit to the end of the log as last seen";
+pub(in crate::stats) const LAG_LEGEND: &str =
+    "Lag counts offsets from the last commit to the end of the log as last seen";
 
 /// The groups with the most rebalances come first.
 pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
@@ -30,7 +31,9 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("rebalance_max_ms", "Longest rebalance", |row| row.stats.longest_rebalance).priority(2);
     columns.add("lag", "Lag", |row| lags.get(row.key?)?.records.map(Cell::Int)).priority(1);
     columns
-        .add("partitions_without_lag", "Partitions with unknown lag", |row| Some(Cell::unless_zero(lags.get(row.key?)?.unknown)))
+        .add("partitions_without_lag", "Partitions with unknown lag", |row| {
+            Some(Cell::unless_zero(lags.get(row.key?)?.unknown))
+        })
         .priority(1);
     source.add_cluster(&mut columns, |row| row.key.copied());
     columns.table_with("Groups", &rows, Entry::annotate)

@@ -11,7 +11,8 @@ use crate::stats::entry::Entry;
 use crate::stats::source::{NO_CLIENT_ID, Source};
 
 /// Without this, readers would take the records for those that the topic has gained, or that applications have got.
-pub(in crate::stats) const RECORDS_LEGEND: &str = "Records count each time they are sent, also if refused or fetched again";
+pub(in crate::stats) const RECORDS_LEGEND: &str =
+    "Records count each time they are sent, also if refused or fetched again";
 
 /// The columns in overviews. They show the bytes by direction, because a sum with replication would mislead.
 pub(in crate::stats) static IN_OVERVIEW: &[Heading] = &[
@@ -37,7 +38,8 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("topic", "Topic", |row| row.name(|topic| source.name(*topic)));
     columns
         .add("records_produced", "Records in", |row| row.stats.volume.known(Role::Produced, row.stats.volume.produced));
-    columns.add("records_fetched", "Records out", |row| row.stats.volume.known(Role::Fetched, row.stats.volume.fetched));
+    columns
+        .add("records_fetched", "Records out", |row| row.stats.volume.known(Role::Fetched, row.stats.volume.fetched));
     columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.stats.volume.known_total()?.bytes))).priority(5);
     columns.add("batches", "Batches", |row| Some(u64::from(row.stats.volume.known_total()?.batches))).priority(8);
     columns.add("batch_bytes", "Mean batch", |row| mean_batch_size(&row.stats.volume)).priority(6);
