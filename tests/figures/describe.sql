@@ -31,7 +31,7 @@ SELECT percentile(greatest(delay_ms - coalesce(transfer_ms, 0) - coalesce(rtt_ms
 FROM calls
 WHERE address IN $addresses AND delay_ms IS NOT NULL AND coalesce(number(answer, 'throttleTimeMs'), 0) = 0
     -- A broker delays the refusal of a login on purpose.
-    AND NOT (api = 'SaslAuthenticate' AND error IS NOT NULL)
+    AND error IS DISTINCT FROM 'SASL_AUTHENTICATION_FAILED'
     AND api IN ('Produce', 'Fetch', 'ListOffsets', 'Metadata', 'ApiVersions', 'OffsetCommit', 'OffsetFetch',
         'Heartbeat', 'ConsumerGroupHeartbeat', 'FindCoordinator', 'SaslHandshake', 'SaslAuthenticate', 'InitProducerId',
         'AddPartitionsToTxn', 'AddOffsetsToTxn', 'TxnOffsetCommit', 'EndTxn', 'ShareAcknowledge',
@@ -95,7 +95,7 @@ WITH repeats AS (
     SELECT fetch_offset FROM fetches
     WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition)
         AND next_offset IS NOT NULL
-    GROUP BY partition, fetch_offset HAVING count(*) > 1 ORDER BY max(message) DESC
+    GROUP BY partition, fetch_offset HAVING count(*) > 1 ORDER BY count(*) >= 4 AND fetch_offset = $printed DESC, max(message) DESC
 )
 SELECT (FROM repeats LIMIT 1) AS fetch_offset,
     max("offset") AS committed,
@@ -144,12 +144,15 @@ FROM (SELECT *, named_at(topic, message) AS name FROM batches) JOIN calls ON mes
 LEFT JOIN retries USING (message, name, partition) WHERE client = $client;
 
 -- name: client_partitions
--- "writes uploads (1 of at least 6 partitions)", "reads orders (3 partitions seen)", "reads txn (1 partition)"
+-- "writes uploads (1 of at least 6 partitions)", "reads orders (3 partitions seen)", "reads txn (1 partition)".
+-- If some topics are only known by id, the partitions that are only committed may be left out.
 WITH own AS (
     SELECT partition FROM parts WHERE client = $client AND topic = $topic AND $verb = 'writes' AND api = 'Produce'
     UNION SELECT partition FROM read_partitions WHERE client = $client AND topic = $topic AND $verb = 'reads'
 ), metadata AS (SELECT max(size) AS size FROM topic_sizes WHERE topic = $topic)
-SELECT (SELECT count(*) FROM own) AS partitions, metadata.size IS NOT NULL AS size_is_exact,
+SELECT [(SELECT coalesce(nullif(count(DISTINCT partition), 0), (SELECT count(*) FROM own)) FROM parts
+        WHERE client = $client AND topic = $topic AND api = if($verb = 'writes', 'Produce', 'Fetch')),
+    (SELECT count(*) FROM own)] AS partitions, metadata.size IS NOT NULL AS size_is_exact,
     coalesce(metadata.size, (SELECT max(partition) + 1 FROM parts WHERE topic = $topic)) AS size
 FROM metadata;
 
@@ -192,8 +195,10 @@ SELECT 7 AS days, count(*) AS batches FROM ages WHERE age NOT BETWEEN 0 AND 7 * 
 SELECT count(DISTINCT (cluster, topic, partition, "offset")) FILTER (is_record) AS records,
     min(answered) FILTER (is_record) AS first, max(answered) FILTER (is_record) AS last,
     count(DISTINCT (cluster, topic, partition, "offset")) FILTER (is_dropped) AS aborted,
-    count(DISTINCT (topic, partition)) FILTER (is_record) AS partitions,
-    (SELECT max(partition) + 1 FROM parts WHERE topic = $topic) AS size
+    (SELECT count(DISTINCT (topic, partition)) FROM parts
+        WHERE api = 'Fetch' AND client IN $clients AND topic = coalesce($topic, topic)) AS partitions,
+    (SELECT count(DISTINCT (topic, partition)) FROM read_partitions
+        WHERE (client IN $clients OR group_id = $group AND $topic IS NOT NULL) AND topic = coalesce($topic, topic)) AS size
 FROM deliveries
 WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coalesce($partition, partition)
     AND matches(cluster, $cluster);
@@ -201,25 +206,33 @@ WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coa
 -- name: refetches
 -- "68 fetched again", "none twice": records that the client, or another member of its group, has got before. A client
 -- with several groups gets each record once for each of them. In the paragraph of a client, "fetched again" are its `own`,
--- and the rest were "also fetched by another client of its group".
-WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP BY ALL), repeats AS (
-    SELECT client, cluster, topic, partition, coalesce(groups, 1) < row_number() OVER (
-        PARTITION BY client, cluster, topic, partition, "offset" ORDER BY message) AS is_own
-    FROM deliveries LEFT JOIN readers USING (client) LEFT JOIN group_counts USING (client, topic) WHERE is_record
-    QUALIFY coalesce(groups, 1) < row_number() OVER (
-        PARTITION BY coalesce(group_id, client), cluster, topic, partition, "offset" ORDER BY message)
+-- and the rest were "also fetched by another client of its group". With those "also on another connection", all `copies` count.
+-- Of two members that have taken turns, either may be said to have repeated the other.
+WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP BY ALL), copies AS (
+    SELECT client, cluster, topic, partition, "offset",
+        coalesce(groups, 1) < row_number() OVER (PARTITION BY client, cluster, topic, partition, "offset" ORDER BY message)
+            AS is_own,
+        coalesce(groups, 1) < row_number() OVER (same ORDER BY message) AS is_repeat,
+        bool_or(client NOT IN $clients) OVER same AS is_shared
+    FROM deliveries LEFT JOIN readers USING (client) LEFT JOIN group_counts USING (client, topic)
+    WHERE is_record AND topic = coalesce($topic, topic) AND partition = coalesce($partition, partition)
+        AND matches(cluster, $cluster)
+    WINDOW same AS (PARTITION BY coalesce(group_id, client), cluster, topic, partition, "offset")
 )
-SELECT count(*) AS records, count(*) FILTER (is_own) AS own, records - own AS of_others FROM repeats
-WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coalesce($partition, partition)
-    AND matches(cluster, $cluster);
+SELECT count(*) FILTER (is_own) AS own,
+    [count(*) FILTER (is_repeat), count(*) FILTER (is_repeat OR is_shared)] AS records,
+    [records[1] - own, records[2] - own] AS of_others,
+    count(*) - count(DISTINCT (cluster, topic, partition, "offset")) AS copies
+FROM copies WHERE client IN $clients;
 
 -- name: client_records
--- "reads page-views: 36 records", "Records fetched": each record once for each group that the client reads it for
+-- "reads page-views: 36 records", "Records fetched": each record once for each group that the client reads it for.
+-- From the middle, nothing shows which of its groups a fetch is for, so each record may count only once.
 WITH copies AS (
     SELECT client, topic, count(DISTINCT connection) AS copies
     FROM deliveries WHERE client = $client AND is_record GROUP BY client, cluster, topic, partition, "offset"
 )
-SELECT coalesce(sum(least(copies, coalesce(groups, 1))), 0) AS records
+SELECT [count(*), coalesce(sum(least(copies, coalesce(groups, 1))), 0)] AS records
 FROM copies LEFT JOIN group_counts USING (client, topic);
 
 -- name: skipped
@@ -243,12 +256,13 @@ SELECT coalesce(sum(greatest(least(resumed, "offset") - paused, 0)), 0) AS offse
 FROM gaps JOIN committed USING (topic, partition);
 
 -- name: client_lag
--- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client reads.
+-- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client had last.
 -- A lag of at least 0 may be called unknown. A topic that is only committed by name may be one that is fetched by id.
 WITH fetched AS (SELECT topic, topic = topic_id AS is_id FROM parts WHERE api = 'Fetch' AND client IN $clients), own AS (
     SELECT DISTINCT cluster, topic, partition,
         topic NOT IN (SELECT topic FROM fetched) AND EXISTS (FROM fetched WHERE is_id) AS may_be_twice
-    FROM read_partitions
+    FROM read_partitions ANTI JOIN (FROM holders WHERE group_id = $group AND holder NOT IN $clients)
+        USING (cluster, topic, partition)
     WHERE client IN $clients AND (group_id IS NULL OR group_id = $group) AND topic = coalesce($topic, topic)
 )
 SELECT [coalesce(sum(lag) FILTER (is_certain), 0), sum(most)] AS lag, bool_and(is_current) AS lag_is_exact,
@@ -277,6 +291,7 @@ FROM calls WHERE client = $client AND api = 'EndTxn' AND response IS NOT NULL;
 -- "Partitions": "all 6", "2 of 6", "3 seen" or "1 of 6 seen". The row's consumer must read those that the row covers.
 WITH seen AS (
     SELECT DISTINCT partition FROM parts WHERE topic = $topic AND matches(cluster, $cluster) AND api <> 'Metadata'
+        AND (is_request OR api <> 'Produce')
     UNION SELECT partition FROM lookups WHERE topic = $topic AND matches(cluster, $cluster)
 ), own AS (
     SELECT partition FROM read_partitions
@@ -397,6 +412,10 @@ FROM directions;
 -- "whether 3 TLS connections to other ports are Kafka": those to ports without any message, except that of HTTPS
 SELECT count(DISTINCT stream) AS connections
 FROM encrypted_segments WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT broker_port FROM calls UNION SELECT 443);
+
+-- name: absent_members
+-- "Not in this capture: 6 other members of groups": the leader of the last rebalance got more members than were seen joining
+SELECT sum(absent) AS members FROM (SELECT arg_max(absent, message) AS absent FROM rebalances GROUP BY cluster, group_id);
 
 -- name: failed_lookups
 -- "got NXDOMAIN for kafka 8 times in 16 s (packet 36)". The questions for an IPv4 and an IPv6 address are one lookup.

@@ -16,7 +16,7 @@ FATES = (
 )
 PERIODS = ("records? from <first> to <last>", "records? at <first>", "records? at <last>")
 MEDIANS = (": median <median>, at most <most>", ": <median>$", ": <most>$")
-LAGS = ("lag:? <lag>", "in <known> partitions? and unknown in <unknown>")
+LAGS = ("(?:^lag:|; lag) <lag>", "in <known> partitions? and unknown in <unknown>")
 
 
 def title_line(title: str) -> Line:
@@ -100,7 +100,13 @@ def claim_fetched(line: Line, subject: Subject) -> None:
     line.claim("reads", subject, "<records> fetched(?! again)", "<aborted> more in aborted")
     line.claim("reads", subject, "from <partitions> of its <size> partitions")
     line.claim("refetches", subject, "<records> twice")
-    line.claim("refetches", subject, "<own> fetched again" if "client" in subject else "<records> fetched again")
+    pattern = r"(\d[\d,]*) (?:fetched again|also on another connection)"
+    if "also on another connection" in line.text:
+        copies = sum(int(count.replace(",", "")) for count in re.findall(pattern, line.text))
+        line.add("refetches", "copies", subject, Printed.count(copies))
+        line.skip(pattern)
+    else:
+        line.claim("refetches", subject, "<own> fetched again" if "client" in subject else "<records> fetched again")
     line.claim("refetches", subject, "<of_others> of them also fetched by another")
     line.claim("skipped", subject, "<offsets> skipped", "<offsets> offsets? committed without a fetch")
     line.claim("client_lag", subject, *LAGS)

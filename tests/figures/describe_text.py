@@ -34,6 +34,7 @@ def sentence(text: str, markdown: str) -> Line:
         # The other counts are those of the closing summary.
         line.skip(".*")
     line.claim("other_ports", {}, "whether <connections> TLS connections? to other ports")
+    line.claim("absent_members", {}, "<members> other members? of")
     if broker := re.match(r"Broker (?:(?P<id>\d+) |(?P<address>\S+))", text):
         subject = {"id": broker["id"] and int(broker["id"]), "address": broker["address"]}
         line.claim("restart", subject, "shutdown at <shutdown>", "back (?:at|by) <back>")

@@ -102,6 +102,9 @@ SELECT *, name IN ('MEMBER_ID_REQUIRED', 'CONCURRENT_TRANSACTIONS', 'ELECTION_NO
 FROM (
     SELECT DISTINCT message, api, unnest([error] || regexp_extract_all(body, '"_\w*[eE]rrorCode":"([A-Z_]+)"', 1)) AS name
     FROM messages WHERE type = 'response' AND error IS NOT NULL AND NOT forwarded
+    UNION ALL
+    SELECT message, api, 'login refused in a SASL token' FROM messages
+    WHERE type = 'response' AND api LIKE 'Sasl%' AND error IS NULL AND contains(body, '{"error":') AND NOT forwarded
 ) WHERE name <> 'NONE';
 
 -- Each message without the second leg of a proxy. A response has no client if no request of its connection was captured.
@@ -153,14 +156,14 @@ DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
 );
 
 -- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the
--- same timestamp on a connection that the client has closed since. The outcome is unknown without a response, after an error that can follow the
+-- same timestamp on a connection that was closed before the acknowledgment. Timestamps also tell the records of a producer
+-- apart if it sends equal contents. The outcome is unknown without a response, after an error that can follow the
 -- append, and if the only captured broker has lost the partition, because the client then tries another one.
 CREATE TABLE attempts AS
 WITH sendings AS (
     SELECT message, calls.connection, client, cluster, named_at(topic, message) AS topic, partition, "offset", sent,
-        records.rowid AS position, seconds(timestamp) AS created,
-        hash(topic, key, value, key_bytes, value_bytes, headers) AS content,
-        row_number() OVER (PARTITION BY message, content ORDER BY position) AS twin,
+        answered, records.rowid AS position, seconds(timestamp) AS created,
+        hash(topic, key, value, key_bytes, value_bytes, headers) AS bytes,
         count(DISTINCT address) OVER () = 1 AND hosts > 1
             AND count("offset") OVER (PARTITION BY topic, partition) > 0 AS was_led_here,
         CASE WHEN number(question, 'acks') = 0 THEN 'unconfirmed'
@@ -170,10 +173,16 @@ WITH sendings AS (
             WHEN "offset" IS NULL THEN 'unknown' ELSE 'acknowledged' END AS fate
     FROM records JOIN calls ON message = request, (SELECT count(DISTINCT host) AS hosts FROM calls)
     WHERE action = 'produced'
+), repetitive AS (
+    SELECT client FROM sendings GROUP BY client, bytes, message HAVING count(DISTINCT created) > 1
+    UNION SELECT client FROM sendings WHERE fate = 'acknowledged' GROUP BY client, bytes HAVING count(DISTINCT created) > 2
+), identified AS (
+    SELECT *, row_number() OVER (PARTITION BY message, content ORDER BY position) AS twin
+    FROM (SELECT *, hash(bytes, if(client IN (FROM repetitive), created, NULL)) AS content FROM sendings)
 ), retries AS (
     SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'refused')
-        OR lag(created) OVER same = created AND lag(closed) OVER same < sent, false) AS is_retry
-    FROM sendings LEFT JOIN (SELECT connection, min(second) AS closed FROM closings GROUP BY ALL) USING (connection)
+        OR lag(created) OVER same = created AND lag(closed) OVER same < lag(answered) OVER same, false) AS is_retry
+    FROM identified LEFT JOIN (SELECT connection, min(second) AS closed FROM closings GROUP BY ALL) USING (connection)
     WINDOW same AS (PARTITION BY client, content, twin ORDER BY message)
 )
 SELECT *, NOT coalesce(lead(is_retry) OVER (PARTITION BY client, content, twin ORDER BY message), false) AS is_last
@@ -312,12 +321,13 @@ WITH by_broker AS (
             = (sessions.connection, sessions.topic_or_id, sessions.partition))
 )
 SELECT cluster, topic, partition, log_end,
-    seen >= (SELECT max(seconds(time)) - 2 FROM packets WHERE tcp IS NOT NULL) AS is_current
+    seen >= (SELECT max(second) - 2 FROM traffic) AS is_current
 FROM (SELECT cluster, topic, partition, arg_max("offset", message) AS log_end FROM by_broker GROUP BY ALL)
 JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition);
 
 -- The offsets after the last commit of a group or, without commits, after the position of the given clients. A consumer in
 -- a loop has `most` at its start. One that the log has outgrown may have finished, so its lag isn't `is_certain`.
+-- Nor is that after a commit beyond the last known end.
 CREATE MACRO lags(wanted_group, readers) AS TABLE
 WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS (
     SELECT cluster, topic, partition, arg_max("offset", message) AS position, min(loop_start) AS loop_start,
@@ -327,13 +337,14 @@ WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS
 )
 SELECT cluster, topic, partition, greatest(log_end - coalesce("offset", position), 0) AS lag,
     greatest(log_end - coalesce("offset", loop_start), lag) AS most, is_current,
-    "offset" IS NOT NULL OR log_end = last_watermark OR position < last_watermark AS is_certain
+    coalesce("offset" <= log_end, log_end = last_watermark OR position < last_watermark) AS is_certain
 FROM committed FULL JOIN fetched USING (cluster, topic, partition) JOIN final_ends USING (cluster, topic, partition)
 WHERE coalesce("offset", position) IS NOT NULL;
 
 -- Each partition that a coordinator has assigned to a client.
 CREATE TABLE assignments AS
-SELECT client, group_id, cluster, named(topic_of(entry)) AS topic, each(entry, '$.partitions[*]')::BIGINT AS partition
+SELECT response, client, group_id, cluster, named(topic_of(entry)) AS topic,
+    each(entry, '$.partitions[*]')::BIGINT AS partition
 FROM (
     SELECT *, unnest(json_extract(answer, '$._assignment.assignedPartitions[*]')
         || json_extract(answer, '$.assignment.topicPartitions[*]')) AS entry
@@ -347,7 +358,11 @@ SELECT client, NULL AS group_id, cluster, topic, partition
 FROM parts JOIN fetch_connections USING (connection) WHERE api IN ('Fetch', 'ShareFetch') AND NOT is_follower
 UNION SELECT client, group_id, cluster, topic, partition FROM commits
 UNION SELECT client, group_id, cluster, topic, partition FROM lookups
-UNION FROM assignments;
+UNION SELECT * EXCLUDE (response) FROM assignments;
+
+-- The member of a group that has had a partition last.
+CREATE TABLE holders AS
+SELECT group_id, cluster, topic, partition, arg_max(client, response) AS holder FROM assignments GROUP BY ALL;
 
 -- Each statement about the leader and the replicas of a partition, by a broker or by a controller with ZooKeeper.
 CREATE TABLE partition_states AS
@@ -392,7 +407,9 @@ WITH accepted AS (
     FROM joins JOIN accepted AS later USING (cluster, group_id, generation, member)
     WHERE later.response > joins.response GROUP BY ALL
 )
-SELECT cluster, group_id, generation, leader, max(coalesce(assigned, answered)) - min(sent) AS took
+SELECT cluster, group_id, generation, leader, min(response) AS message,
+    max(coalesce(assigned, answered)) - min(sent) AS took,
+    nullif(max(json_array_length(answer, 'members')), 0) - count(DISTINCT member) AS absent
 FROM joins LEFT JOIN endings USING (response) GROUP BY ALL;
 
 -- The number of groups for which each client reads a topic.

@@ -170,6 +170,8 @@ class Half:
             self.compare("divergence", match, rows)
             ends = [end for _, _, end in rows]
             self.note("divergence", offsets_agree(match["offsets"], min(ends), max(ends), True, 1), match[0], ends)
+        # The offset of a snapshot is copied from a field.
+        self.text = self.text.replace("snapshot at offset ", "snapshot at ")
         for query, words in (("blocked offsets", "blocks at "), ("offsets", "")):
             rows = self.rows(query, self.side)
             # Version 0 of ListOffsets has arrays of offsets, which are listed like texts.
@@ -425,7 +427,7 @@ def check_introduction(judge: Judge, text: str) -> dict[str, str]:
         return {}
     common = set.intersection(*ends)
     printed = set(re.findall(r"[\da-f]*[.:][\da-f.:]+", place))
-    agrees = printed == common and ("within" in place) == all(len(pair) == 1 for pair in ends)
+    agrees = printed == common and ("within" in place) == (len(set.union(*ends)) == 1)
     judge.note("common hosts", agrees, place, common, "introduction")
     if "more addresses" in brokers:
         return {}

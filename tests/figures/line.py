@@ -16,7 +16,7 @@ NAME = re.compile(
     | \[[\d,\ -]+\] (?:\ to\ \d+(?:,\d+)*)?             # partitions or replicas, and the target of a reassignment
     | \d+\ \(\S+:\d+\)                                  # a broker with its address
     | (?:[Bb]rokers?|controller|partition|leader|replica|instead\ of|include)\ \d+(?:,\ \d+)*(?!\.?\d)
-    | and\ [\d,]+\ more(?!\ \w) | ,\ \+\d+ | [\d,]+\ more\ (?:client|consumer|node)
+    | and\ [\d,]+\ more(?!\ \w) | ,\ \+\d+ | [\d,]+\ more\ (?:client|consumer|node|time)
     """,
     re.VERBOSE,
 )

@@ -176,7 +176,9 @@ impl Read {
         if facts.is_brief() {
             return joined([
                 counted(of_others, "of them also fetched by another client of its group"),
-                counted(own.saturating_add(self.overlap), "fetched again"),
+                counted(own, "fetched again"),
+                // These may be for another consumer or group with the same client id.
+                counted(self.overlap, "also on another connection"),
             ]);
         }
         let again = if of_others > 0 { "already fetched in its group," } else { "again" };

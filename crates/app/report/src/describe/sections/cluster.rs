@@ -195,8 +195,7 @@ fn partition_lines(facts: &Facts<'_>, cluster: &Cluster) -> Vec<String> {
 
 /// The last time at which a partition's state is known.
 fn last_seen(cluster: &Cluster, leadership: &Leadership) -> Time {
-    let (_, last_isr) = leadership.in_sync_times();
-    cluster.unchanged_until(last_isr.max(leadership.since().time))
+    cluster.unchanged_until(leadership.last_seen())
 }
 
 fn lacks_preferred_leader(leadership: &Leadership) -> bool {

@@ -28,6 +28,8 @@ pub struct Leadership {
     in_sync: Box<[i32]>,
     in_sync_since: Time,
     in_sync_confirmed: Time,
+    /// When a list last had the partition, which it may do without a leader and an ISR.
+    listed: Time,
     reassignment: Option<Box<Reassignment>>,
     was_offline: bool,
     /// When the metadata log last had a change of the partition.
@@ -116,6 +118,11 @@ impl Leadership {
         (self.in_sync_since, self.in_sync_confirmed)
     }
 
+    /// When a message last had its ISR, or said that it has no leader, within a few seconds.
+    pub fn last_seen(&self) -> Time {
+        self.in_sync_confirmed.max(self.listed)
+    }
+
     pub fn is_offline(&self) -> bool {
         self.is_known && self.leader.is_none()
     }
@@ -159,6 +166,7 @@ impl Leadership {
             in_sync: Box::default(),
             in_sync_since: message.time,
             in_sync_confirmed: message.time,
+            listed: message.time,
             reassignment: None,
             was_offline: false,
             decided: None,
@@ -205,6 +213,7 @@ impl Leadership {
         }
         self.is_known = true;
         self.was_offline |= listed.leader.is_none();
+        self.listed = source.message.time;
         if !listed.in_sync.is_empty() {
             has_changed |= self.set_in_sync(&listed.in_sync, source);
         }
