@@ -94,7 +94,7 @@ fn commits_in_bursts_have_no_interval() {
 fn a_successor_does_not_fetch_again_what_is_new_to_it() {
     let description = text("crash");
     assert!(description.contains("of them also fetched by another client of its group"), "{description}");
-    assert!(description.contains("fetched what another client had fetched in"), "{description}");
+    assert!(description.contains("fetched what another client also fetched in"), "{description}");
 }
 
 #[test]

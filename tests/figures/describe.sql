@@ -114,6 +114,7 @@ SELECT count(DISTINCT request) AS commits FROM (
 -- "writes orders: 44 records from 0.5 s to 34.3 s, all acknowledged", "Records acked", "written 82 records by ...",
 -- "0 acknowledged, 1 refused, 2 with an unknown outcome, 3 unconfirmed (acks=0), 4 sent again in retries, 5 written
 -- twice". A copy that the log has without an acknowledgment leaves a hole between the acknowledged offsets.
+-- A record that was sent to another leader is refused, or has an unknown outcome if the capture may lack that leader.
 WITH own AS (
     FROM attempts WHERE client = coalesce($client, client) AND topic = coalesce($topic, topic)
         AND partition = coalesce($partition, partition) AND matches(cluster, $cluster)
@@ -123,10 +124,12 @@ WITH own AS (
 )
 SELECT count(*) FILTER (is_last) AS records, min(sent) AS first, max(sent) AS last,
     count(*) FILTER (is_last AND fate = 'acknowledged') AS acknowledged,
-    count(*) FILTER (is_last AND fate = 'refused') AS refused,
-    count(*) FILTER (is_last AND fate = 'unknown') AS unknown,
+    count(*) FILTER (is_last AND fate = 'redirected') AS redirected,
+    count(*) FILTER (is_last AND fate = 'refused') AS errors, [errors, errors + redirected] AS refused,
+    count(*) FILTER (is_last AND fate = 'unknown') AS open, [open, open + redirected] AS unknown,
     count(*) FILTER (is_last AND fate = 'unconfirmed') AS unconfirmed,
-    unknown + unconfirmed AS unknown_or_unconfirmed, records - acknowledged AS unacknowledged,
+    [unknown[1] + unconfirmed, unknown[2] + unconfirmed] AS unknown_or_unconfirmed,
+    records - acknowledged AS unacknowledged,
     count(*) FILTER (is_retry) AS resent,
     count(DISTINCT (topic, partition, "offset")) FILTER (fate = 'acknowledged') - acknowledged AS acknowledged_twice,
     [acknowledged_twice, acknowledged_twice + least(resent - acknowledged_twice, (FROM holes))] AS duplicates
@@ -220,7 +223,7 @@ WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP
     WINDOW same AS (PARTITION BY coalesce(group_id, client), cluster, topic, partition, "offset")
 )
 SELECT count(*) FILTER (is_own) AS own,
-    [count(*) FILTER (is_repeat), count(*) FILTER (is_repeat OR is_shared)] AS records,
+    [count(*) FILTER (is_own OR is_repeat AND NOT is_shared), count(*) FILTER (is_repeat OR is_shared)] AS records,
     [records[1] - own, records[2] - own] AS of_others,
     count(*) - count(DISTINCT (cluster, topic, partition, "offset")) AS copies
 FROM copies WHERE client IN $clients;
@@ -449,7 +452,7 @@ WHERE client = (SELECT client FROM calls WHERE response = $message) AND response
     AND contains(concat(question, answer), coalesce('"' || $name || '"', ''));
 
 -- name: rewinds
--- "fetched the same offsets again in reservations[0] 4 times in 32.9 s (#222)", "fetched what another client had fetched":
+-- "fetched the same offsets again in reservations[0] 4 times in 32.9 s (#222)", "fetched what another client also fetched":
 -- responses that begin below what had been delivered, unless they go on from the previous one. A consumer that only asks
 -- again for a marker repeats nothing.
 WITH steps AS (

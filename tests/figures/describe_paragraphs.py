@@ -158,7 +158,7 @@ def claim_event(line: Line, subject: Subject) -> None:
     line.claim(
         "repeated_error", subject, r'got (?P<error>[A-Z_]+)(?: for "(?P<name>[^"]*)")? <times> times in <period>'
     )
-    line.claim("rewinds", subject, f"(?:offsets again|had fetched) in {PARTITION} <times> times in <period>")
+    line.claim("rewinds", subject, f"(?:offsets again|also fetched,?) in {PARTITION} <times> times in <period>")
     line.claim("rebalance", subject, r"generation (?P<generation>\d+), .*took <took>")
     lookups = r"(?P<host>\S+) got (?P<code>[A-Z]+) for (?P<name>[^ \"]+) <times> times in <period>"
     line.claim("failed_lookups", subject, lookups)

@@ -149,30 +149,29 @@ SELECT message, is_request, request, response, api, connection, client, address,
     message IN (SELECT message FROM messages WHERE gap > 0) AND place = max(place) OVER (PARTITION BY message) AS is_partial
 FROM (SELECT *, row_number() OVER () AS place FROM partitions);
 
--- What follows a fault in a request may be misread. It only counts if the response has the same partition.
+-- What follows a fault in a request may be misread. A partition only counts if the response has it too, or if the checksum
+-- of its batch is right.
 DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
     NOT EXISTS (FROM parts WHERE (message, topic, partition) = (asked.response, asked.topic, asked.partition))
+        AND text(part, '$.records[0]._crcValid') IS DISTINCT FROM 'true'
     OR rowid > (SELECT min(rowid) FROM parts WHERE (message, topic, partition) = (asked.message, asked.topic, asked.partition))
 );
 
--- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the
--- same timestamp on a connection that was closed before the acknowledgment. Timestamps also tell the records of a producer
--- apart if it sends equal contents. The outcome is unknown without a response, after an error that can follow the
--- append, and if the only captured broker has lost the partition, because the client then tries another one.
+-- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the same
+-- timestamp on a connection that was closed before the acknowledgment. Timestamps also tell the records of a producer apart
+-- if it sends equal contents. The outcome is unknown without a response, and after an error that can follow the append.
 CREATE TABLE attempts AS
 WITH sendings AS (
     SELECT message, calls.connection, client, cluster, named_at(topic, message) AS topic, partition, "offset", sent,
         answered, records.rowid AS position, seconds(timestamp) AS created,
         hash(topic, key, value, key_bytes, value_bytes, headers) AS bytes,
-        count(DISTINCT address) OVER () = 1 AND hosts > 1
-            AND count("offset") OVER (PARTITION BY topic, partition) > 0 AS was_led_here,
         CASE WHEN number(question, 'acks') = 0 THEN 'unconfirmed'
             WHEN records.error IN ('REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') THEN 'unknown'
-            WHEN records.error = 'NOT_LEADER_OR_FOLLOWER' AND was_led_here THEN 'unknown'
+            WHEN records.error = 'NOT_LEADER_OR_FOLLOWER' THEN 'redirected'
             WHEN records.error IS NOT NULL THEN 'refused'
             WHEN "offset" IS NULL THEN 'unknown' ELSE 'acknowledged' END AS fate
-    FROM records JOIN calls ON message = request, (SELECT count(DISTINCT host) AS hosts FROM calls)
-    WHERE action = 'produced'
+    FROM records JOIN calls ON message = request
+    WHERE action = 'produced' AND (message, partition) IN (SELECT message, partition FROM parts)
 ), repetitive AS (
     SELECT client FROM sendings GROUP BY client, bytes, message HAVING count(DISTINCT created) > 1
     UNION SELECT client FROM sendings WHERE fate = 'acknowledged' GROUP BY client, bytes HAVING count(DISTINCT created) > 2
@@ -180,7 +179,7 @@ WITH sendings AS (
     SELECT *, row_number() OVER (PARTITION BY message, content ORDER BY position) AS twin
     FROM (SELECT *, hash(bytes, if(client IN (FROM repetitive), created, NULL)) AS content FROM sendings)
 ), retries AS (
-    SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'refused')
+    SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'redirected', 'refused')
         OR lag(created) OVER same = created AND lag(closed) OVER same < lag(answered) OVER same, false) AS is_retry
     FROM identified LEFT JOIN (SELECT connection, min(second) AS closed FROM closings GROUP BY ALL) USING (connection)
     WINDOW same AS (PARTITION BY client, content, twin ORDER BY message)

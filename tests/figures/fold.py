@@ -77,7 +77,7 @@ WORDS_AFTER_COUNTS = {
     "SyncGroup": "assignment",
 }
 WORDS_WITHOUT_VALUES = (
-    "no records|asks for a new session|closes the session|all topics|no topics|READ_COMMITTED|acks=[01]|partly captured"
+    "no records|asks for a new session|closes the session|all topics|no topics|READ_COMMITTED|acks=[01]|bytes missing"
     "|gzip|snappy|lz4|zstd|transactional|commit marker|abort marker|last batch incomplete"
 )
 
@@ -152,7 +152,7 @@ class Half:
             return
         records = rf"(?:(?P<values>{VALUES}) records?{MOSTLY}, )?"
         for match in self.take(
-            rf"(?:^|(?<=: )|(?<=, )){records}(?P<bytes>(?=[\d. toBKMGi]+B){VALUES})(?P<each> per partition)?{SHARE}"
+            rf"(?:^|(?<=: )|(?<=, )){records}(?P<bytes>(?=[\d. toBKMGi]+B\b){VALUES})(?P<each> per partition)?{SHARE}"
         ):
             sizes = self.rows("record bytes")
             if match["values"]:
@@ -162,7 +162,7 @@ class Half:
             self.note("per partition", bool(match["each"]) == has_several, match[0], has_several)
 
     def check_offsets(self) -> None:
-        for match in self.take(rf"\(the last ({NUMBER}) commits (?:of one client )?for (\S+) were all (\d+)\)"):
+        for match in self.take(rf"\((?:several stand still: )?the last ({NUMBER}) commits (?:of one client )?for (\S+) were all (\d+)\)"):
             runs = self.judge.values("repeated commits", self.line)
             self.note("repeated commits", " ".join(match.groups()).replace(",", "") in runs, match[0], runs)
         for match in self.take(rf"(?<=diverges: )epoch (?P<values>{VALUES}) ends at (?P<offsets>{OFFSETS}){SHARE}"):
@@ -223,7 +223,7 @@ class Half:
         if noun := WORDS_AFTER_COUNTS.get(self.line.api):
             patterns.append(rf"(?<!\S)(?P<values>{VALUES}) (?P<word>{noun})s?{MOSTLY}{SHARE}")
         # The JSON of a message with missing bytes lacks the elements that its arrays announce.
-        if "partly captured" in self.text:
+        if "bytes missing" in self.text:
             self.text = re.sub(rf"{VALUES} (?:API|broker)s?", "¤", self.text)
         for pattern in patterns:
             for match in self.take(pattern):
@@ -272,7 +272,7 @@ class Half:
             self.note("lag", lags == [0], match[0], lags)
         for match in self.take(rf"pauses of up to ({AMOUNT})"):
             pauses = self.judge.values("pause", self.line)
-            self.note("pause", any(is_rounded(match[1], pause) for pause in pauses), match[0], pauses)
+            self.note("pause", bool(pauses) and is_between(match[1], min(pauses), max(pauses)), match[0], pauses)
 
     def check_rest(self) -> None:
         for match in self.take(rf"\(in ({NUMBER}) \w+\)"):

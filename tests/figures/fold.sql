@@ -192,7 +192,8 @@ SELECT line, NULL, quantile_disc(queued_ms, 0.5) / 1e3 FROM folded GROUP BY line
 SELECT line, NULL, quantile_disc(transfer_ms, 0.5) / 1e3 FROM folded GROUP BY line;
 
 -- name: pause
--- "pauses of up to 5 s": the client sent no request of this API, or none for the topics of this line.
+-- "pauses of up to 5 s": the client sent no request of this API for the topics of this line. That is at least the longest
+-- gap in the API, and at most that in the line.
 WITH gaps AS (
     SELECT line, at_time - lag(at_time) OVER (PARTITION BY line, client ORDER BY at_time) AS in_line,
         at_time - lag(at_time) OVER (PARTITION BY client, api ORDER BY at_time) AS in_api
@@ -418,7 +419,7 @@ SELECT line, type, unnest([
     CASE body->>'compressionType' WHEN '1' THEN 'gzip' WHEN '2' THEN 'snappy' WHEN '3' THEN 'lz4'
         WHEN '4' THEN 'zstd' END,
     'acks=' || (body->>'acks'),
-    CASE WHEN gap > 0 THEN 'partly captured' END]), message
+    CASE WHEN gap > 0 THEN 'bytes missing' END]), message
 FROM halves
 UNION
 SELECT line, halves.type,
@@ -576,7 +577,7 @@ FROM folded GROUP BY GROUPING SETS ((section), (section, api)) HAVING api IS NOT
 -- name: reasons
 -- "error responses", "malformed messages", "missing responses", "throttled", "lags behind": (section, words).
 SELECT DISTINCT section, unnest([
-    if(error IS NOT NULL, 'error responses', NULL),
+    if(response IN (SELECT message FROM errors), 'error responses', NULL),
     if(request_faults > 0 OR response_faults > 0, 'malformed messages', NULL),
     if(response IS NULL, 'missing responses', NULL),
     if((try_cast(response_body AS JSON)->>'throttleTimeMs')::INT > 0, 'throttled', NULL)])
@@ -609,11 +610,15 @@ SELECT DISTINCT line, type, if(api IN ('Produce', 'Fetch', 'ShareFetch') AND err
 FROM halves;
 
 -- name: sums
--- "43 partitions, 148.9 KiB" of a log directory, and "978 records in 680 batches" of a malformed message.
+-- "43 partitions, 148.9 KiB" of a log directory, "needs snapshot at offset 28", and
+-- "978 records in 680 batches" of a malformed message.
 SELECT line, message, unnest([len(sizes), list_sum(sizes)])
 FROM (SELECT line, message,
     elements(unnest(elements(body, '$.results[*]')), '$.topics[*].partitions[*].partitionSize')::BIGINT[] AS sizes
     FROM halves WHERE api = 'DescribeLogDirs')
+UNION ALL
+SELECT line, message, unnest([p->>'$.snapshotId.endOffset', p->>'$.snapshotId.epoch']::BIGINT[]) FROM parts
+WHERE (p->>'snapshotId') IS NOT NULL
 UNION ALL
 SELECT line, message, unnest([sum(records), count(*)]) FROM halves JOIN batches USING (message)
 WHERE halves.faults > 0 GROUP BY line, message, topic, partition;

@@ -18,6 +18,11 @@ const MAX_NUMBERS: usize = 4;
 
 /// `3`, `at least 3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any.
 pub(super) fn text(partitions: &[&Progress<'_>]) -> Option<String> {
+    text_of_part(partitions, true)
+}
+
+/// Like [`text`]. Unless the partitions `are_all` of a reader's, the lag may be unknown in more.
+pub(super) fn text_of_part(partitions: &[&Progress<'_>], are_all: bool) -> Option<String> {
     let known: Vec<_> = partitions.iter().filter(|progress| progress.lag.is_some()).collect();
     let sum = known.iter().filter_map(|progress| progress.lag).reduce(u64::saturating_add)?;
     let figure = match Count::sum(known.iter().map(|progress| progress.total_lag())) {
@@ -25,9 +30,10 @@ pub(super) fn text(partitions: &[&Progress<'_>]) -> Option<String> {
         Some(_) => format!("at least {}", number(sum)),
         None => "0 when last seen".to_owned(),
     };
+    let bound = if are_all { "" } else { "at least " };
     Some(match partitions.len() - known.len() {
         0 => figure,
-        unknown => format!("{figure} in {} and unknown in {unknown}", amount(known.len() as u64, "partition")),
+        unknown => format!("{figure} in {} and unknown in {bound}{unknown}", amount(known.len() as u64, "partition")),
     })
 }
 

@@ -181,12 +181,14 @@ fn what_it_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, p
 /// A client's lag in each of its groups. The lag of a partition that it has handed over is its successor's.
 fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
     let mut by_group = Ordered::<Option<Symbol>, Vec<&Progress<'_>>>::default();
-    for progress in facts.last_held_by(client.instance).iter().filter(|progress| !progress.may_be_fetched_by_id) {
+    let held = facts.last_held_by(client.instance);
+    let are_all = !held.iter().any(|progress| progress.may_be_fetched_by_id);
+    for progress in held.iter().filter(|progress| !progress.may_be_fetched_by_id) {
         by_group.entry(progress.reader.group).or_default().push(progress);
     }
     let mut lines = Vec::new();
     for (group, partitions) in &by_group {
-        let Some(lag) = lag::text(partitions) else { continue };
+        let Some(lag) = lag::text_of_part(partitions, are_all) else { continue };
         lines.push(match group {
             Some(group) if by_group.len() > 1 => format!("{lag} for group {}", facts.names.quoted(*group)),
             _ => lag,

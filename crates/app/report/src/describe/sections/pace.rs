@@ -11,6 +11,8 @@ use crate::wording::{brief, joined, number};
 
 /// The mean gap between commits may differ from their usual interval by one part in this many.
 const TOLERANCE_ONE_IN: i64 = 4;
+/// A gap of this many intervals is a pause.
+const MIN_PAUSE_INTERVALS: i64 = 2;
 
 /// `median 6.2 ms, at most 36 ms`.
 fn spread(times: &Times) -> Option<String> {
@@ -99,10 +101,11 @@ pub(super) fn commits(client: &Profile<'_>, consumer: &Role<'_>) -> Option<Strin
     let requests = &consumer.pace.commits.requests;
     let gaps = i64::try_from(requests.count).ok().filter(|count| *count > 1).map(|count| count - 1);
     let mean_gap = gaps.map(|gaps| requests.duration() / gaps);
-    // "Every" must fit their number. It doesn't if they pause, or come in bursts with one for each partition.
+    // "Every" must fit their number. It doesn't if they come in bursts, with one for each partition.
     let fits =
         |interval: &Duration| mean_gap.is_some_and(|gap| (gap - *interval).abs() <= *interval / TOLERANCE_ONE_IN);
-    let interval = client.commit_interval().filter(fits);
+    let has_no_pause = |interval: &Duration| consumer.pace.commits.gaps.max < Some(*interval * MIN_PAUSE_INTERVALS);
+    let interval = client.commit_interval().filter(fits).filter(has_no_pause);
     commit_line(client, consumer, "commit", interval)
 }
 

@@ -124,7 +124,7 @@ impl<'p> Outliner<'p> {
 fn add_notes(outline: &mut Outline, message: &Message<'_, '_>, anomalies: &Anomalies) {
     for_each_note(message, anomalies, |note| {
         let words = match note {
-            Note::MissingBytes(_) => "partly captured",
+            Note::MissingBytes(_) => "bytes missing",
             // The other half of the exchange shows that.
             Note::RequestNotSeen { .. } => return,
             Note::AssumedVersion(_) => "decoded as an older version",

@@ -79,20 +79,23 @@ impl Leaders {
             return;
         }
 
-        let mut is_fully_applied = true;
+        let mut may_skip_repeats = true;
         for (topic, partitions) in &list.topics {
             let topic = names.add_topic(topic);
             for listed in partitions {
                 let place = (topic, listed.partition);
                 let Some(leadership) = self.entry(place, message) else { continue };
                 if leadership.is_decision_spreading(message.time) {
-                    is_fully_applied = false;
-                } else if leadership.apply_listed(listed, &mut Source { place, message, timeline }) {
-                    self.revision += 1;
+                    may_skip_repeats = false;
+                    continue;
                 }
+                let has_changed = leadership.apply_listed(listed, &mut Source { place, message, timeline });
+                // Reports say when these states were last seen.
+                may_skip_repeats &= !leadership.is_offline() && !leadership.is_under_replicated();
+                self.revision += u64::from(has_changed);
             }
         }
-        if is_fully_applied && let Some(key) = key {
+        if may_skip_repeats && let Some(key) = key {
             self.applied_lists.insert(key, Applied { time: message.time, revision: self.revision });
         }
     }

@@ -18,7 +18,7 @@ pub struct Again {
     /// The records after a rebalance or restart that were more than a prefetch, see
     /// [`Reading::held`](crate::model::Reading::held).
     pub held: u64,
-    /// The records, of any cause, that only other clients of the group had fetched before.
+    /// The records, of any cause, that it got once, and another client of the group too.
     pub of_others: u64,
 }
 

@@ -20,14 +20,15 @@ pub(super) fn add_events(draft: &mut Draft<'_>, description: &Description<'_>) {
     }
 }
 
-/// A consumer that fetches from one offset again and again doesn't go to an earlier one, and a new member repeats nothing.
+/// A consumer that fetches from one offset again and again doesn't go to an earlier one, and a new member repeats nothing
+/// itself. If two members have taken turns, the model doesn't know which of them had the records first.
 fn repeated_records(again: Again) -> &'static str {
     if again.of_others == 0 {
         "the same offsets again"
     } else if again.own() == 0 {
-        "what another client had fetched"
+        "what another client also fetched"
     } else {
-        "what it or another client had fetched"
+        "offsets again, or what another client also fetched,"
     }
 }
 

@@ -408,7 +408,9 @@ impl Numbers {
         let (place, series) = self.standstills().max_by_key(|(_, series)| series.run)?;
         let repeats = units::text(units::grouped, series.run);
         let whose = if self.is_merged { " of one client" } else { "" };
-        Some(format!("the last {repeats} commits{whose} for {} were all {}", name_of(place)?, series.last))
+        // Otherwise the one that is named would seem to be the only one.
+        let others = if self.standstills().count() > 1 { "several stand still: " } else { "" };
+        Some(format!("{others}the last {repeats} commits{whose} for {} were all {}", name_of(place)?, series.last))
     }
 }
 
