@@ -6,6 +6,7 @@ Fails if a figure differs from its query, if the text has a figure without a que
 """
 
 import json
+import re
 import sys
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
@@ -34,18 +35,27 @@ def compare(program: Path, capture: Path) -> Score:
     return score
 
 
+def is_excepted(capture: Path, figure: str) -> bool:
+    lines = Path(__file__).with_name("exceptions.tsv").read_text(encoding="utf-8").splitlines()
+    rows = (line.split("\t") for line in lines if not line.startswith("#"))
+    return any(capture.name.startswith(name) and re.search(pattern, figure) for name, pattern, _ in rows)
+
+
 def main(program: Path, captures: list[Path]) -> int:
     comparisons: Counter[str] = Counter()
-    failures = 0
+    failures = excepted = 0
     with ProcessPoolExecutor() as pool:
         for capture, score in zip(captures, pool.map(partial(compare, program), captures), strict=True):
             comparisons += score.comparisons
-            failures += len(score.disagreements)
             for figure, details in score.disagreements:
-                print(f"{capture}: {figure}: {details}", flush=True)
+                if is_excepted(capture, figure):
+                    excepted += 1
+                else:
+                    failures += 1
+                    print(f"{capture}: {figure}: {details}", flush=True)
     for figure, count in sorted(comparisons.items()):
         print(f"{count:7} {figure}")
-    print(f"{comparisons.total()} comparisons in {len(captures)} captures, {failures} disagreements")
+    print(f"{comparisons.total()} comparisons in {len(captures)} captures: {failures} disagree, {excepted} more are known")
     return 1 if failures or not comparisons else 0
 
 

@@ -61,6 +61,9 @@ WITH addresses AS (SELECT $address UNION SELECT address FROM node_addresses WHER
     SELECT 'shutdown' AS kind, second FROM changes WHERE number(change, 'inControlledShutdown') = 1
     UNION ALL SELECT 'shutdown', sent FROM own
         WHERE api = 'ControlledShutdown' OR text(question, 'wantShutDown') = 'true'
+    -- A broker is fenced from its registration until it has caught up.
+    UNION ALL SELECT 'out', unnest([sent, answered]) FROM own WHERE api = 'BrokerRegistration'
+    UNION ALL SELECT if(text(answer, 'isFenced') = 'true', 'out', 'back'), answered FROM own WHERE api = 'BrokerHeartbeat'
     UNION ALL SELECT if(number(change, 'fenced') = 1, 'out', 'back'), second FROM changes
         WHERE number(change, 'fenced') <> 0
     UNION ALL SELECT if($id IN json_extract(answer, '$.brokers[*].nodeId')::BIGINT[], 'back', 'out'), answered
@@ -144,7 +147,8 @@ WITH retries AS (
 SELECT [coalesce(sum(size) FILTER (has_some IS NOT true), 0), coalesce(sum(size) FILTER (has_only IS NOT true), 0)]
     AS bytes
 FROM (SELECT *, named_at(topic, message) AS name FROM batches) JOIN calls ON message = request
-LEFT JOIN retries USING (message, name, partition) WHERE client = $client;
+LEFT JOIN retries USING (message, name, partition)
+WHERE client = $client AND (message, partition) IN (SELECT message, partition FROM parts);
 
 -- name: client_partitions
 -- "writes uploads (1 of at least 6 partitions)", "reads orders (3 partitions seen)", "reads txn (1 partition)".
@@ -184,13 +188,15 @@ SELECT percentile(age, 0.5) AS median, [max(age), max(age_of_batch)] AS most FRO
 -- name: timestamps
 -- "in 4 of its batches, the first one is implausible; ... is older than 7 days", or it is ahead of the capture's clock
 WITH ages AS (
-    SELECT arg_min(sent - created, position) AS age
+    SELECT 'sent' AS way, arg_min(sent - created, position) AS age
     FROM attempts WHERE client = $client AND NOT is_retry GROUP BY message, topic, partition
     UNION ALL
-    SELECT arg_min(answered - created, "offset")
+    SELECT 'fetched', arg_min(answered - created, "offset")
     FROM deliveries WHERE client = $client AND is_record GROUP BY message, topic, partition
 )
-SELECT 7 AS days, count(*) AS batches FROM ages WHERE age NOT BETWEEN 0 AND 7 * 86400;
+SELECT 7 AS days, count(*) AS batches FROM ages WHERE age NOT BETWEEN 0 AND 7 * 86400
+-- A client that writes and reads has a line for each.
+GROUP BY way ORDER BY batches = $printed DESC;
 
 -- name: reads
 -- "reads page-views: ... from 0.4 s to 34.1 s", "28 fetched, none twice, 12 more in aborted
@@ -295,7 +301,7 @@ FROM calls WHERE client = $client AND api = 'EndTxn' AND response IS NOT NULL;
 WITH seen AS (
     SELECT DISTINCT partition FROM parts WHERE topic = $topic AND matches(cluster, $cluster) AND api <> 'Metadata'
         AND (is_request OR api <> 'Produce')
-    UNION SELECT partition FROM lookups WHERE topic = $topic AND matches(cluster, $cluster)
+    UNION SELECT partition FROM read_partitions WHERE topic = $topic AND matches(cluster, $cluster)
 ), own AS (
     SELECT partition FROM read_partitions
     WHERE (client IN $clients OR group_id = $group) AND topic = $topic AND matches(cluster, $cluster)
@@ -395,9 +401,10 @@ FROM accepted;
 
 -- name: member
 -- "members notifier-a at 10.86.0.102", "member of group ...", "refused notifier-b at 10.86.0.104": whether the
--- coordinator has accepted a request of the client
+-- coordinator has accepted a request of the client, or has given it a generation before
 SELECT least(count(*), 1) AS is_member
-FROM group_calls WHERE client = $client AND group_id = $group AND response IS NOT NULL AND error IS NULL;
+FROM group_calls WHERE client = $client AND group_id = $group
+    AND (response IS NOT NULL AND error IS NULL OR number(question, 'generationId') > 0);
 
 -- name: encrypted
 -- "127.0.0.1:9392: 5 connections, sent 20.1 KiB, received 10.3 KiB", "5 TLS connections not decrypted"
@@ -405,8 +412,8 @@ WITH directions AS (
     SELECT stream, is_from_client <> $is_broker AS is_own, max(sequence + length) - min(sequence) AS bytes
     FROM encrypted_segments WHERE length > 0 AND coalesce($address IN (broker, client_host), true) GROUP BY ALL
 )
-SELECT count(DISTINCT stream) AS connections, sum(bytes) FILTER (is_own) AS sent,
-    sum(bytes) FILTER (NOT is_own) AS received,
+SELECT count(DISTINCT stream) AS connections, coalesce(sum(bytes) FILTER (is_own), 0) AS sent,
+    coalesce(sum(bytes) FILTER (NOT is_own), 0) AS received,
     (SELECT count(*) FROM (FROM segments SELECT stream GROUP BY ALL HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)))
         AS with_handshakes
 FROM directions;
@@ -473,6 +480,11 @@ SELECT any_value(cited.second) - max(segments.second) AS period
 FROM segments JOIN segments AS cited USING (stream) WHERE cited.packet = $packet AND segments.length > 0
     AND segments.packet < cited.packet;
 
+-- name: copied
+-- "sent AlterClientQuotas: client-id slow: producer_byte_rate 3000 (#9)": a value that the cited exchange has
+SELECT $printed AS value FROM calls WHERE $message IN (request, response)
+    AND $printed IN regexp_extract_all(concat(question, answer), '-?\d+(\.\d+)?')::DOUBLE[];
+
 -- name: created_topic
 -- "sent CreateTopics: orders (3 partitions, 1 replica) (#19)"
 SELECT number(entry, 'numPartitions') AS partitions, number(entry, 'replicationFactor') AS replicas
@@ -483,7 +495,9 @@ WHERE text(entry, 'name') = $topic;
 -- "6 under-replicated when last seen at 8.1 s": fewer replicas in sync than assigned; "1 offline": without a leader.
 -- While the capture follows the metadata log, it would see any change.
 WITH latest AS (
-    SELECT arg_max(if($state = 'offline', leader = -1, is_under_replicated), message) AS has_state, max(seen) AS seen
+    SELECT coalesce(arg_max(leader, (message, "offset")) = -1, false) AS is_offline, max(seen) AS seen,
+        arg_max(in_sync, (message, "offset")) < arg_max(replicas, (message, "offset")) AS lacks_replicas,
+        if($state = 'offline', is_offline, lacks_replicas AND NOT is_offline) AS has_state
     FROM partition_states GROUP BY cluster, topic, partition
 )
 SELECT count(*) AS partitions,

@@ -167,3 +167,8 @@ def claim_event(line: Line, subject: Subject) -> None:
     line.claim("lost", subject, PARTITION + ", the (?:new )?leader reused offset <offset>(?:: <records> records)?")
     line.claim("truncation", subject, PARTITION + r", replica \d+ truncates its log from offset <before> to <after>")
     line.claim("created_topic", subject, r"(?P<topic>\S+) \(<partitions> par[a-z]*(?:, <replicas> replica)?")
+    if re.search(r"sent [A-Z]\w+:|the cluster set", line.text):
+        line.skip(r"\S*\.\.\.")
+        for value in map(float, line.unclaimed()):
+            line.add("copied", "value", subject, Printed(value, value))
+        line.skip(".*")

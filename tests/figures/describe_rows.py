@@ -91,7 +91,7 @@ def topic_row_subject(row: dict[str, str], report: Json) -> Subject:
         if name == f"group {consumer['group']}"
         or (consumer["group"] is None and name in (client["client_id"] for client in consumer["clients"]))
     ]
-    count = re.findall(r"\d+", row["Partitions"])[:1]
+    count = re.findall(r"\d+", row.get("Partitions", ""))[:1]
     return max(
         subjects, key=lambda subject: [str(len(subject["partitions"]))] == count, default=row_subject(topic, None)
     )

@@ -5,7 +5,7 @@
 -- `node_addresses` has the addresses of each broker, and `clusters` the cluster of each address if there are several.
 
 SET TimeZone = 'UTC';
-SET VARIABLE origin = (SELECT epoch_us(time::TIMESTAMPTZ) FROM packets WHERE packet = 1);
+SET VARIABLE origin = (SELECT epoch_us(arg_min(time, packet)::TIMESTAMPTZ) FROM packets);
 CREATE MACRO seconds(instant) AS (epoch_us(instant::TIMESTAMPTZ) - getvariable('origin')) / 1e6;
 CREATE MACRO each(document, path) AS unnest(json_extract(document, path));
 CREATE MACRO number(document, path) AS json_extract(document, path)::BIGINT;
@@ -28,7 +28,8 @@ SELECT exchanges.* EXCLUDE (source, client_id, client_ip, request_body, response
     coalesce(client_id, '') AS client_id, client_ip AS host, client_ip || ' ' || coalesce(client_id, '') AS client,
     address_of(broker_ip, broker_port) AS address,
     coalesce(cluster, '') AS cluster, seconds(time) AS sent, seconds(response_time) AS answered,
-    request_body::JSON AS question, response_body::JSON AS answer, text(request_body, 'groupId') AS group_id
+    try_cast(request_body AS JSON) AS question, try_cast(response_body AS JSON) AS answer,
+    text(question, 'groupId') AS group_id
 FROM exchanges LEFT JOIN clusters ON clusters.server = address_of(broker_ip, broker_port) WHERE NOT forwarded;
 
 CREATE MACRO named(topic_or_id) AS coalesce((SELECT name FROM inferred_names WHERE id = topic_or_id), topic_or_id);
@@ -50,23 +51,30 @@ CREATE MACRO named_at(topic_or_id, moment) AS
 CREATE TABLE segments AS
 SELECT packet, seconds(time) AS second, source, destination, protocol, tcp.stream AS stream,
     tcp.flags AS flags, tcp.sequence AS sequence, tcp.length AS length, len(messages) > 0 AS has_message,
-    list_has_any(notes::TEXT[], ['retransmitted', 'second copy']) AS is_copy
+    list_has_any(notes, ['retransmitted', 'second copy']) AS is_copy,
+    coalesce('ClientHello' IN contents, false) AS is_hello
 FROM packets WHERE tcp IS NOT NULL;
 
--- The packets of TLS connections that weren't decrypted. The client sent the SYN, or else has the higher port.
+-- The packets of TLS connections that weren't decrypted, unless they ended in the handshake, which takes one turn. The
+-- client sent the SYN, or else has the higher port.
 CREATE TABLE encrypted_segments AS
-WITH streams AS (
+WITH data AS (
+    SELECT *, source IS DISTINCT FROM lag(source) OVER (PARTITION BY stream ORDER BY packet) AS is_change
+    FROM segments WHERE length > 0 AND NOT is_copy
+), encrypted AS (
+    SELECT stream FROM data GROUP BY stream
+    HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message) AND (NOT bool_or(is_hello) OR count(*) FILTER (is_change) >= 4)
+), streams AS (
     SELECT stream, coalesce(arg_min(source, packet) FILTER (flags = ['SYN']),
         arg_max(source, split_part(source, ':', -1)::INT)) AS client
-    FROM segments GROUP BY stream
-    HAVING count(DISTINCT source) FILTER (protocol = 'TLS') = 2 AND NOT bool_or(has_message)
+    FROM segments SEMI JOIN encrypted USING (stream) GROUP BY stream
 )
 SELECT segments.*, source = client AS is_from_client, if(is_from_client, destination, source) AS broker,
     host_of(client) AS client_host
 FROM segments JOIN streams USING (stream);
 
 CREATE TABLE has_gaps AS
-SELECT EXISTS (FROM packets WHERE list_has_any(notes::TEXT[], ['previous segment not captured']))
+SELECT EXISTS (FROM packets WHERE list_has_any(notes, ['previous segment not captured']))
     OR EXISTS (FROM messages WHERE gap > 0);
 
 -- When the capture ends. What is only sent again, or only acknowledges, may belong to a connection that has ended.
@@ -149,11 +157,11 @@ SELECT message, is_request, request, response, api, connection, client, address,
     message IN (SELECT message FROM messages WHERE gap > 0) AND place = max(place) OVER (PARTITION BY message) AS is_partial
 FROM (SELECT *, row_number() OVER () AS place FROM partitions);
 
--- What follows a fault in a request may be misread. A partition only counts if the response has it too, or if the checksum
--- of its batch is right.
+-- What follows a fault in a request may be misread. A partition only counts once, and a write only if the response has it
+-- too, or if the checksum of its batch is right.
 DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
     NOT EXISTS (FROM parts WHERE (message, topic, partition) = (asked.response, asked.topic, asked.partition))
-        AND text(part, '$.records[0]._crcValid') IS DISTINCT FROM 'true'
+        AND api = 'Produce' AND text(part, '$.records[0]._crcValid') IS DISTINCT FROM 'true'
     OR rowid > (SELECT min(rowid) FROM parts WHERE (message, topic, partition) = (asked.message, asked.topic, asked.partition))
 );
 
@@ -203,7 +211,7 @@ WITH asked AS (
 )
 SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_offset,
     number(part, 'highWatermark') AS high_watermark, number(part, 'lastStableOffset') AS last_stable_offset,
-    number(part, 'logStartOffset') AS log_start_offset,
+    number(part, 'logStartOffset') AS log_start_offset, json_extract(part, '$.acquiredRecords[*]') AS acquired,
     if(number(batches[1], 'magic') = 2, number(batches[1], 'baseOffset'), number(batches[1], '$.records[0].offset'))
         AS first_offset,
     list_max([number(batch, 'baseOffset') + coalesce(number(batch, 'lastOffsetDelta'), 0) + 1
@@ -211,7 +219,8 @@ SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_of
 FROM answers ASOF LEFT JOIN asked USING (connection, topic, partition, request)
 JOIN fetch_connections USING (connection);
 
--- Each record that a consumer got, from the fetch offset on. A consumer with `read_committed` drops aborted records.
+-- Each record that a consumer got, from the fetch offset on. A consumer with `read_committed` drops aborted records, and a
+-- share consumer those that it hasn't acquired.
 CREATE TABLE deliveries AS
 SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetches.partition, "offset", answered,
     seconds(timestamp) AS created, min(created) OVER (PARTITION BY records.message, records.topic, records.partition)
@@ -220,9 +229,11 @@ SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetc
     NOT is_marker AND NOT is_dropped AS is_record
 FROM records JOIN fetches
     ON (records.message, records.topic, records.partition) = (fetches.message, topic_or_id, fetches.partition)
-WHERE NOT is_follower AND NOT is_cut QUALIFY "offset" >= coalesce(fetch_offset, 0);
+WHERE NOT is_follower AND NOT is_cut AND (api = 'Fetch'
+    OR len([span FOR span IN acquired IF "offset" BETWEEN number(span, 'firstOffset') AND number(span, 'lastOffset')]) > 0)
+QUALIFY "offset" >= coalesce(fetch_offset, 0);
 
--- Each offset that a coordinator accepted. Those of a transaction only count if its next EndTxn commits it.
+-- Each offset that a coordinator didn't refuse. Those of a transaction only count if its next EndTxn commits it.
 CREATE TABLE commits AS
 WITH endings AS (
     SELECT client, request, (question->'committed')::BOOLEAN AS is_committed
@@ -230,9 +241,9 @@ WITH endings AS (
 )
 SELECT asked.request, asked.sent, asked.client, asked.cluster, asked.group_id, asked.topic, asked.partition,
     number(asked.part, 'committedOffset') AS "offset"
-FROM parts AS asked JOIN parts AS answer USING (request, topic, partition)
+FROM parts AS asked ANTI JOIN (FROM parts WHERE error_code <> 0) USING (request, topic, partition)
 ASOF LEFT JOIN endings ON asked.client = endings.client AND asked.request < endings.request
-WHERE asked.is_request AND NOT answer.is_request AND answer.error_code = 0
+WHERE asked.is_request AND asked.response NOT IN (SELECT message FROM messages WHERE gap > 0) AND asked.response IS NOT NULL
     AND (asked.api = 'OffsetCommit' OR asked.api = 'TxnOffsetCommit' AND is_committed);
 
 -- Each committed offset that a client looked up, which is -1 if the group has none.
@@ -300,7 +311,8 @@ SELECT client, cluster, topic, partition, max(message) AS message, arg_max_null(
 FROM steps GROUP BY ALL;
 
 -- The end of each log at the broker that showed it last, because a new leader may have a shorter log, and whether it
--- was known in the last 2 s. A response in a fetch session omits what hasn't changed.
+-- was known in the last 2 s. A response in a fetch session omits what hasn't changed. With acks=1, consumers may only
+-- get the records up to an earlier `available_end`.
 CREATE TABLE final_ends AS
 WITH by_broker AS (
     SELECT cluster, topic, partition, max(message) AS message, max("offset") AS "offset"
@@ -320,9 +332,13 @@ WITH by_broker AS (
             = (sessions.connection, sessions.topic_or_id, sessions.partition))
 )
 SELECT cluster, topic, partition, log_end,
+    if(EXISTS (FROM calls WHERE number(question, 'acks') = 1), least(watermark, log_end), log_end) AS available_end,
     seen >= (SELECT max(second) - 2 FROM traffic) AS is_current
 FROM (SELECT cluster, topic, partition, arg_max("offset", message) AS log_end FROM by_broker GROUP BY ALL)
-JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition);
+JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition)
+LEFT JOIN (
+    SELECT cluster, topic, partition, arg_max(high_watermark, message) AS watermark FROM fetches WHERE error_code = 0 GROUP BY ALL
+) USING (cluster, topic, partition);
 
 -- The offsets after the last commit of a group or, without commits, after the position of the given clients. A consumer in
 -- a loop has `most` at its start. One that the log has outgrown may have finished, so its lag isn't `is_certain`.
@@ -334,8 +350,8 @@ WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS
     FROM positions
     WHERE client IN readers OR client IN (SELECT client FROM group_calls WHERE group_id = wanted_group) GROUP BY ALL
 )
-SELECT cluster, topic, partition, greatest(log_end - coalesce("offset", position), 0) AS lag,
-    greatest(log_end - coalesce("offset", loop_start), lag) AS most, is_current,
+SELECT cluster, topic, partition, greatest(available_end - coalesce("offset", position), 0) AS lag,
+    greatest(log_end - coalesce("offset", least(loop_start, position)), 0) AS most, is_current,
     coalesce("offset" <= log_end, log_end = last_watermark OR position < last_watermark) AS is_certain
 FROM committed FULL JOIN fetched USING (cluster, topic, partition) JOIN final_ends USING (cluster, topic, partition)
 WHERE coalesce("offset", position) IS NOT NULL;
@@ -363,18 +379,27 @@ UNION SELECT * EXCLUDE (response) FROM assignments;
 CREATE TABLE holders AS
 SELECT group_id, cluster, topic, partition, arg_max(client, response) AS holder FROM assignments GROUP BY ALL;
 
--- Each statement about the leader and the replicas of a partition, by a broker or by a controller with ZooKeeper.
+-- Each statement about the leader and the replicas of a partition: by a broker, by a controller with ZooKeeper, or in the
+-- metadata log, whose records only have what changes.
 CREATE TABLE partition_states AS
 WITH topics AS (
     SELECT request, cluster, sent, each(question, '$.topicStates[*]') AS entry FROM calls WHERE api = 'UpdateMetadata'
-), updates AS (SELECT *, each(entry, '$.partitionStates[*]') AS part FROM topics)
-SELECT message, answered AS seen, cluster, topic, partition, number(part, 'leaderId') AS leader,
-    json_array_length(part, 'isrNodes') < json_array_length(part, 'replicaNodes') AS is_under_replicated
+), updates AS (SELECT *, each(entry, '$.partitionStates[*]') AS part FROM topics), decisions AS (
+    SELECT message, "offset", answered, cluster, value_decoded AS part FROM records JOIN calls ON message = response
+    WHERE records.topic = '__cluster_metadata' AND number(value_decoded, 'partitionId') IS NOT NULL
+    QUALIFY message = min(message) OVER (PARTITION BY "offset")
+)
+SELECT message, 0 AS "offset", answered AS seen, cluster, topic, partition, number(part, 'leaderId') AS leader,
+    json_array_length(part, 'isrNodes') AS in_sync, json_array_length(part, 'replicaNodes') AS replicas
 FROM parts WHERE api IN ('Metadata', 'DescribeTopicPartitions')
 UNION ALL
-SELECT request, sent, cluster, text(entry, 'topicName'), number(part, 'partitionIndex'), number(part, 'leader'),
-    json_array_length(part, 'isr') < json_array_length(part, 'replicas')
-FROM updates;
+SELECT request, 0, sent, cluster, text(entry, 'topicName'), number(part, 'partitionIndex'), number(part, 'leader'),
+    json_array_length(part, 'isr'), json_array_length(part, 'replicas')
+FROM updates
+UNION ALL
+SELECT message, "offset", answered, cluster, topic_of(part), number(part, 'partitionId'), nullif(number(part, 'leader'), -2),
+    nullif(json_array_length(part, 'isr'), 0), nullif(json_array_length(part, 'replicas'), 0)
+FROM decisions;
 
 -- The topics that are written, read or committed. A write whose request precedes the capture doesn't count.
 CREATE TABLE used_topics AS

@@ -30,6 +30,7 @@ from score import Score
 from tables import run
 
 Row = tuple[Any, ...]
+Leaf = str | int | float
 
 QUERIES = named_queries("fold.sql")
 
@@ -171,7 +172,7 @@ class Half:
             ends = [end for _, _, end in rows]
             self.note("divergence", offsets_agree(match["offsets"], min(ends), max(ends), True, 1), match[0], ends)
         # The offset of a snapshot is copied from a field.
-        self.text = self.text.replace("snapshot at offset ", "snapshot at ")
+        self.text = re.sub("snapshot at offsets? (between )?", "snapshot at ", self.text)
         for query, words in (("blocked offsets", "blocks at "), ("offsets", "")):
             rows = self.rows(query, self.side)
             # Version 0 of ListOffsets has arrays of offsets, which are listed like texts.
@@ -283,6 +284,8 @@ class Half:
             counts = [len(values) for values in fields.values() if has_all(values, match[1], match[2])]
             if self.line.api == "DNS":
                 counts = self.judge.values("looked-up names", self.line)
+            elif self.line.api.endswith("Configs"):
+                counts = [len(fields["resourceType"])]
             elif self.line.api == "SyncGroup":
                 counts = [len(fields["assignment"])]
             elif self.line.api == "OffsetFetch" and self.side == "response":
@@ -297,9 +300,9 @@ class Half:
                 "copied values", agrees or match[0] in fields["clientSoftwareVersion"], match[0], self.line.summary
             )
 
-    def fields(self) -> dict[str, set[str | int]]:
+    def fields(self) -> dict[str, set[Leaf]]:
         """The values of each field in the bodies of the messages."""
-        fields: dict[str, set[str | int]] = defaultdict(set)
+        fields: dict[str, set[Leaf]] = defaultdict(set)
         for (body,) in self.rows("bodies", self.side):
             for name, value in leaves("", json.loads(body or "null")):
                 fields[name].add(value)
@@ -310,7 +313,7 @@ def is_named(topic: str, name: str) -> bool:
     return topic.startswith(name[:-1]) if name.endswith("…") else topic == name
 
 
-def has_all(values: set[str | int], *names: str) -> bool:
+def has_all(values: set[Leaf], *names: str) -> bool:
     return all(any(is_named(str(value), name) for value in values) for name in names)
 
 
@@ -321,7 +324,7 @@ def offsets_agree(printed: str, lowest: int, highest: int, is_rising: bool, seri
     return not numbers or (numbers[0], numbers[-1]) == (lowest, highest)
 
 
-def leaves(name: str, value: Any) -> Iterator[tuple[str, str | int]]:
+def leaves(name: str, value: Any) -> Iterator[tuple[str, Leaf]]:
     """The texts and integers in JSON and the lengths of its arrays, each with the name of its field."""
     if isinstance(value, dict):
         for key, member in value.items():
@@ -330,13 +333,13 @@ def leaves(name: str, value: Any) -> Iterator[tuple[str, str | int]]:
         yield f"length of {name}", len(value)
         for element in value:
             yield from leaves(name, element)
-    elif isinstance(value, str | int):
+    elif isinstance(value, str | int | float):
         yield name, value
 
 
-def numbers_in(value: str | int) -> list[float]:
+def numbers_in(value: Leaf) -> list[float]:
     """An integer may be milliseconds, and a text may be bytes in base64."""
-    if isinstance(value, int):
+    if not isinstance(value, str):
         return [value, value / 1000]
     return [len(value.rstrip("=")) * 3 // 4, *map(int, re.findall(r"-?\d{1,19}", value))]
 

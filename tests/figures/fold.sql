@@ -72,7 +72,7 @@ CREATE TABLE segments AS
 WITH carriers AS (
     SELECT DISTINCT leg, connection, connection IN (source || '-' || destination, destination || '-' || source) AS is_own,
         message, address_of(broker_ip, broker_port) AS broker
-    FROM (SELECT tcp.stream AS leg, source, destination, unnest(messages::BIGINT[]) AS message FROM packets)
+    FROM (SELECT tcp.stream AS leg, source, destination, unnest(messages) AS message FROM packets)
     JOIN (SELECT message, connection, broker_ip, broker_port FROM messages) USING (message)
 ), by_messages AS (
     SELECT copy.leg AS copy, arg_min(own.leg, abs(own.message - copy.message)) AS original
@@ -80,7 +80,7 @@ WITH carriers AS (
     JOIN (SELECT leg, connection, min(message) AS message FROM carriers WHERE is_own GROUP BY ALL) AS own USING (connection)
     GROUP BY ALL
 ), openings AS (
-    SELECT tcp.stream, min(packet) AS opened, bool_and('second copy' IN notes::TEXT[]) AS is_copy
+    SELECT tcp.stream, min(packet) AS opened, bool_and('second copy' IN notes) AS is_copy
     FROM packets WHERE tcp.flags = ['SYN'] GROUP BY ALL
 ), originals AS (
     FROM by_messages
@@ -88,10 +88,12 @@ WITH carriers AS (
     SELECT stream, arg_max(stream, opened) FILTER (NOT is_copy) OVER (ORDER BY opened)
     FROM openings QUALIFY is_copy AND stream NOT IN (SELECT leg FROM carriers)
 )
-SELECT packet, seconds(time) AS at_time, source, destination, notes::TEXT[] AS notes,
+SELECT packet, seconds(time) AS at_time, source, destination, notes,
     coalesce(original, tcp.stream) AS stream, tcp.stream AS leg, copy IS NOT NULL AS is_copy, tcp.flags, tcp.sequence,
     tcp.acknowledgment, tcp.length, tcp.rawWindow AS raw_window
-FROM packets LEFT JOIN originals ON copy = tcp.stream WHERE tcp IS NOT NULL;
+FROM packets LEFT JOIN originals ON copy = tcp.stream WHERE tcp IS NOT NULL
+-- A connection from before the capture is only followed from its first data on.
+QUALIFY packet >= coalesce(min(packet) FILTER (tcp.length > 0 OR 'SYN' IN tcp.flags) OVER (PARTITION BY tcp.stream), 0);
 
 -- The packets of each line's connections. The client sent the SYN or got its answer, or else has the higher port.
 CREATE TABLE traffic AS
@@ -117,7 +119,7 @@ FROM (
 -- The TCP stream of each message.
 CREATE TABLE streams AS
 SELECT message, any_value(stream) AS stream
-FROM (SELECT unnest(messages::BIGINT[]) AS message, packet FROM packets) JOIN segments USING (packet) GROUP BY message;
+FROM (SELECT unnest(messages) AS message, packet FROM packets) JOIN segments USING (packet) GROUP BY message;
 
 -- What a line counts, and when that happened. Lines about trouble on a connection have no such moment here.
 CREATE TABLE occurrences AS
@@ -143,7 +145,7 @@ HAVING count(*) FILTER (flags = ['SYN'] AND 'retransmitted' IN notes) = 0 AND ro
 
 -- name: totals
 -- (the time of the first packet, all exchanges, those of all lines)
-SELECT (SELECT time::TIMESTAMP::TEXT FROM packets WHERE packet = 1),
+SELECT (SELECT arg_min(time, packet)::TIMESTAMP::TEXT FROM packets),
     (SELECT list_sort(list(coalesce(request, response))) FROM exchanges),
         (SELECT list_sort(list(exchange)) FROM members);
 
@@ -384,7 +386,7 @@ SELECT line, type, field.word, message, field.value FROM (
         {'word': 'generation', 'value': (body->>'generationId')::DOUBLE},
         {'word': 'session timeout', 'value': (body->>'sessionTimeoutMs')::DOUBLE / 1e3},
         {'word': 'rebalance timeout', 'value': (body->>'rebalanceTimeoutMs')::DOUBLE / 1e3},
-        {'word': 'session lifetime', 'value': nullif((body->>'sessionLifetimeMs')::DOUBLE, 0) / 1e3},
+        {'word': 'session lifetime', 'value': nullif(try_cast(body->>'sessionLifetimeMs' AS DOUBLE), 0) / 1e3},
         {'word': 'throttled for', 'value': nullif((body->>'throttleTimeMs')::DOUBLE, 0) / 1e3},
         {'word': 'every', 'value': (body->>'pushIntervalMs')::DOUBLE / 1e3},
         {'word': 'waits for at least', 'value': nullif((body->>'minBytes')::DOUBLE, 1)},

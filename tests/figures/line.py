@@ -12,6 +12,7 @@ FOREIGN_LINE = re.compile(r"- \*\*!\*\*|- \*settings\*|[\d,]+ (notes?|more findi
 NAME = re.compile(
     r"""
     "(?:[^"\\]|\\.)*" | for\ \d+(?=\ \(\#) | \#\d+ | packet\ \d+ | format\ \d | acks=0
+    | (?:response\ has|got)\ \d+(?=$|\ \(\#)             # an error code without a name
     | \d{4}-\d\d-\d\dT[\d:.]+Z                          # a timestamp of a record
     | \[[\d,\ -]+\] (?:\ to\ \d+(?:,\d+)*)?             # partitions or replicas, and the target of a reassignment
     | \d+\ \(\S+:\d+\)                                  # a broker with its address

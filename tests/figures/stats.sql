@@ -88,14 +88,15 @@ WITH own AS (
     FROM calls WHERE group_id = $group AND matches(cluster, $cluster)
 ), ids AS (SELECT unnest([text(question, 'memberId')] || text(question, '$.members[*].memberId')) AS id FROM own),
 lags AS (
-    SELECT if(log_end >= "offset", log_end - "offset", NULL) AS lag
+    SELECT if(log_end >= "offset", log_end - "offset", NULL) AS lag, greatest(available_end - "offset", 0) AS least
     FROM group_offsets LEFT JOIN final_ends USING (cluster, topic, partition)
     WHERE group_id = $group AND matches(cluster, $cluster)
 )
 SELECT (SELECT count(DISTINCT id) FROM ids WHERE id <> '') AS members,
     (SELECT max(generation) - min(generation) + 1 FROM own) + count(*) - count(DISTINCT generation) AS generations,
     count(*) AS rebalances, max(took) AS rebalance_max_ms,
-    (SELECT sum(lag) FROM lags) AS lag, (SELECT count(*) FROM lags WHERE lag IS NULL) AS partitions_without_lag
+    (SELECT [sum(least), sum(lag)] FROM lags) AS lag,
+    (SELECT count(*) FROM lags WHERE lag IS NULL) AS partitions_without_lag
 FROM rebalances WHERE group_id = $group AND matches(cluster, $cluster);
 
 -- name: stats_errors

@@ -9,6 +9,12 @@ from pathlib import Path
 import duckdb
 
 TABLES = ("messages", "exchanges", "batches", "records")
+PACKET_COLUMNS = dict.fromkeys(("time", "source", "destination", "protocol", "contents"), "TEXT") | {
+    "packet": "BIGINT",
+    "notes": "TEXT[]",
+    "messages": "BIGINT[]",
+    "tcp": "STRUCT(stream INT, flags TEXT[], sequence BIGINT, acknowledgment BIGINT, length BIGINT, rawWindow INT)",
+}
 
 
 def run(program: Path, *arguments: str | Path) -> str:
@@ -29,5 +35,5 @@ def database(program: Path, capture: Path) -> Iterator[duckdb.DuckDBPyConnection
             connection.execute(f"CREATE TABLE {table} AS FROM read_parquet(?)", [str(path)])
         path = Path(folder, "packets.ndjson")
         run(program, "packets", "--format", "ndjson", "-o", path, capture)
-        connection.execute("CREATE TABLE packets AS FROM read_ndjson(?, sample_size = -1)", [str(path)])
+        connection.execute("CREATE TABLE packets AS FROM read_ndjson(?, columns = ?)", [str(path), PACKET_COLUMNS])
         yield connection

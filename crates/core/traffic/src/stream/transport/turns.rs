@@ -18,6 +18,8 @@ const MIN_SILENCE: i64 = Time::SECOND / 2;
 const MAX_SILENCES: usize = 16;
 /// Segments that are closer together belong to one write. An answer that comes as soon is to the last write.
 const BURST: i64 = 20 * Time::MILLISECOND;
+/// A segment that comes later than this may fill another gap.
+const MAX_OVERTAKING: i64 = Time::SECOND;
 /// Handshakes and logins say nothing about how a connection is used.
 const OPENING: i64 = Time::SECOND;
 /// Turns that show that a side's data gets answers. More are needed if an answer never comes, as with acks=0.
@@ -155,6 +157,8 @@ struct Question {
 pub(super) struct Asker {
     waits: Waits,
     open: Option<Question>,
+    /// A question whose answer has come without its first segment, and when that was.
+    partly_answered: Option<(Question, Time)>,
     /// When the opening was over.
     start: Time,
     /// Of the turns since then: their number, their writes, the bytes each way, and the sum of their waits.
@@ -203,10 +207,29 @@ impl Asker {
     #[inline]
     pub(super) fn answer(&mut self, now: Time, bytes: u64, is_captured: bool, other: &Voice) {
         self.received += if now >= self.start { bytes } else { 0 };
-        let Some(open) = self.open.take().filter(|_| is_captured) else { return };
+        let Some(open) = self.open.take() else { return };
+        if is_captured {
+            self.end_turn(&open, now, other);
+        } else {
+            self.partly_answered = Some((open, now));
+        }
+    }
+
+    /// Notes data of the other side that later data has overtaken. So the capture didn't lack the start of an answer.
+    #[cold]
+    pub(super) fn fill_gap(&mut self, now: Time, other: &Voice) {
+        if let Some((open, answered)) = self.partly_answered.take()
+            && now.since(answered) < MAX_OVERTAKING
+        {
+            self.end_turn(&open, answered, other);
+        }
+    }
+
+    #[inline]
+    fn end_turn(&mut self, open: &Question, now: Time, other: &Voice) {
         let is_to_first = self.gets_answers(MIN_TURNS) && now.since(open.last) >= BURST;
         let wait = now.since(if is_to_first { open.asked } else { open.last });
-        let unheard = if is_to_first && wait >= MIN_SILENCE { self.unheard(&open, now, other) } else { None };
+        let unheard = if is_to_first && wait >= MIN_SILENCE { self.unheard(open, now, other) } else { None };
         self.waits.turns += 1;
         self.waits.add((now, wait), unheard);
         if open.first.time >= self.start {

@@ -99,13 +99,13 @@ impl Watch {
         let before = [sender.end(), receiver.end()];
         let notes = sender.send(segment, signals, idle, receiver.is_window_closed());
         watcher.notes = Some(notes | receiver.receive(segment, signals));
-        self.take_turns(is_first_side, segment, before);
+        self.take_turns(is_first_side, segment, notes, before);
         is_first_reset || segment.time.since(self.reported) >= INTERVAL
     }
 
     /// `before` has the ends of the sender's and the receiver's stream before the segment.
     #[inline]
-    fn take_turns(&mut self, is_first_side: bool, segment: &Segment<'_>, before: [i64; 2]) {
+    fn take_turns(&mut self, is_first_side: bool, segment: &Segment<'_>, notes: Notes, before: [i64; 2]) {
         let ([first, second], [first_voice, second_voice]) = (&self.sides, &self.voices);
         let [first_asker, second_asker] = &mut self.askers;
         let (one, other) = ((first, first_asker, first_voice), (second, second_asker, second_voice));
@@ -123,6 +123,8 @@ impl Watch {
             voice.speak(mark.time, is_captured);
             peer.answer(mark.time, new.unsigned_abs(), is_captured, voice);
             own.ask(mark, before[0], new.unsigned_abs());
+        } else if notes.has(Notes::OUT_OF_ORDER) {
+            peer.fill_gap(mark.time, voice);
         }
     }
 
