@@ -153,7 +153,7 @@ fn the_first_finding_is_the_provoked_cause() {
 fn options_choose_subjects_in_all_formats() {
     for format in ["text", "markdown", "html"] {
         let text = run(&["describe", "--client", "prices*", "--format", format], "crash");
-        assert!(text.contains("129 fetched, 53 again") && !text.contains("search-dd9 at"), "{text}");
+        assert!(text.contains("129 fetched, 53 repeated in its group") && !text.contains("search-dd9 at"), "{text}");
     }
     assert!(run(&["describe", "--group", "nobody"], "crash").starts_with("Nothing matches"));
 }
@@ -207,7 +207,7 @@ fn fetches_of_unknown_groups_with_one_client_id_are_not_called_unique() {
     let slice = slice.to_str().unwrap();
     run(&["slice", "-f", "api in {Fetch, OffsetCommit}", "-o", slice], "two-groups");
     let text = stdout(&["describe", "-q", slice]).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(text.contains("300 fetched, 300 fetched again"), "{text}");
+    assert!(text.contains("300 fetched, 300 also on another connection"), "{text}");
     assert!(!text.contains("none twice"), "{text}");
 }
 

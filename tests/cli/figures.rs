@@ -65,6 +65,23 @@ fn tables_are_sorted_by_the_short_names_of_their_columns() {
     }
 }
 
+/// The client only commits, without a member id.
+#[test]
+fn a_group_without_captured_members_has_no_number_of_them() {
+    let group = &statistics("group", "fetch-gap")[0];
+    assert_eq!([&group["members"], &group["generations"], &group["rebalances"]], [&Value::Null; 3]);
+}
+
+#[test]
+fn reordered_segments_do_not_hide_turns() {
+    let turns = |name| {
+        let connections = statistics("connection", name);
+        connections.as_array().unwrap().iter().map(|connection| connection["turns"].clone()).collect::<Vec<_>>()
+    };
+    assert_eq!(turns("tls-reordered.pcap"), turns("44-kafkajs-tls13-chacha.pcap"));
+    assert_eq!(turns("tls-reordered.pcap").iter().filter_map(Value::as_u64).sum::<u64>(), 22);
+}
+
 /// Both first members of a group wait for the 3 s of `group.initial.rebalance.delay.ms`.
 #[test]
 fn the_overview_names_the_waits_that_its_delays_leave_out() {

@@ -279,7 +279,7 @@ fn clients_that_are_alike_share_lines_and_a_silent_one_comes_first() {
     assert_eq!(lines[0], "\"worker-3\" at 10.0.0.9: silent for the last 20.1 s");
     assert_eq!(lines[2], "\"worker-*\", 4 clients at 10.0.0.9");
     assert!(
-        lines[3].starts_with("120× 0.0–29.1 s 1 s ") && lines[3].ends_with("t[0-2,4] at rising offsets → ok"),
+        lines[3].starts_with("120× 0.0–29.1 s 1 s/client ") && lines[3].ends_with("t[0-2,4] at rising offsets → ok"),
         "{lines:#?}"
     );
 }

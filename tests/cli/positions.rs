@@ -95,7 +95,8 @@ fn a_consumer_that_gets_past_an_empty_batch_is_healthy() {
     consumer.fetch(34, &emptied(34, 60));
     consumer.fetch(60, &records(60, LOG_END));
     assert_eq!(consumer.lags(), [0, 0]);
-    assert!(consumer.report(&["check"]).contains("no rule matched"));
+    assert!(!consumer.report(&["check", "--all"]).contains("stuck"));
+    assert!(consumer.report(&["describe", "--all"]).contains("consumer 74 working"));
 }
 
 #[test]

@@ -64,9 +64,9 @@ fn names(value: &Json) -> BTreeSet<String> {
     value.elements().iter().map(name).collect()
 }
 
-/// The same columns of a printed table.
+/// The same columns of a printed table. What the capture doesn't show is null there, and has the count 0 here.
 fn rows(table: &Json, key: &str, columns: &[&'static str]) -> Rows {
-    let row = |row: &Json| columns.iter().map(|column| (*column, row.at(column).int().unwrap())).collect();
+    let row = |row: &Json| columns.iter().map(|column| (*column, row.at(column).int().unwrap_or(0))).collect();
     table.elements().iter().map(|object| (name(object.at(key)), row(object))).collect()
 }
 
@@ -423,7 +423,7 @@ fn counts_all_members_of_a_large_request() {
     fs::write(&path, &capture.bytes).unwrap();
     for jobs in ["1", "2"] {
         let text = stdout(&["-q", "stats", "--by", "group", "--format", "csv", "-j", jobs, path.to_str().unwrap()]);
-        assert_eq!(text.lines().nth(1), Some("g,classic,50000,0,0,,,,"));
+        assert_eq!(text.lines().nth(1), Some("g,classic,50000,,0,,,,"));
     }
 }
 

@@ -68,7 +68,7 @@ def claim_topic_row(row: dict[str, str], cells: dict[str, Line], report: Json) -
     for heading in ("Written", "Fetched", "Committed", "Lag"):
         claim_cell(cells, heading, f"row_{heading.lower()}", subject, "^<offsets>$")
     claim_cell(cells, "Remark", "reads", subject, "<aborted> records? in aborted", "only <records> fetched offsets? ha")
-    claim_cell(cells, "Remark", "refetches", subject, "<records> records? fetched again")
+    claim_cell(cells, "Remark", "refetches", subject, "<records> records? (?:fetched again|repeated in the group)")
     claim_cell(cells, "Remark", "skipped", subject, "<offsets> offsets? committed without a fetch")
     claim_cell(cells, "Remark", "stall", subject, r"from offset <fetch_offset>(?: of partition (?P<partition>\d+))?")
     claim_cell(

@@ -195,9 +195,12 @@ fn unread(flow: &Flow<'_>, reader: &Outflow<'_>) -> Option<String> {
 fn mishap(partitions: &[&Progress<'_>]) -> Option<String> {
     let sum =
         |part: fn(&Progress<'_>) -> u64| partitions.iter().map(|progress| part(progress)).fold(0, u64::saturating_add);
+    // The row may name a member to which these records are new.
+    let has_other_members = sum(|progress| progress.reader.again().of_others) > 0;
+    let repeated = if has_other_members { "repeated in the group" } else { "fetched again" };
     let counts = [
         (sum(|progress| progress.reader.skipped.unwrap_or(0)), "offset", "committed without a fetch"),
-        (sum(|progress| progress.reader.again().total()), "record", "fetched again"),
+        (sum(|progress| progress.reader.again().total()), "record", repeated),
         (sum(|progress| progress.reader.aborted), "record", "in aborted transactions"),
     ];
     let (count, noun, what) = counts.into_iter().find(|(count, ..)| *count > 0)?;

@@ -181,7 +181,7 @@ impl Read {
                 counted(self.overlap, "also on another connection"),
             ]);
         }
-        let again = if of_others > 0 { "twice in its group," } else { "again" };
+        let again = if of_others > 0 { "repeated in its group" } else { "again" };
         joined([
             counted(self.again.seek, "again after going back"),
             counted(self.again.rebalance, &format!("{again} after a rebalance or rejoin")),

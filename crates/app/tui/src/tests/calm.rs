@@ -153,7 +153,7 @@ fn tables_of_the_overview_have_titles_and_their_notes_follow_them() {
         ui.press("3");
         let text = ui.text();
         let order =
-            ["Flows from producers", "Counts are offsets", " Clients", " APIs", "Delay is", "Records and bytes"];
+            ["Flows from producers", "Figures count offsets", " Clients", " APIs", "Delay is", "Records and bytes"];
         let positions = order.map(|part| text.find(part).unwrap_or_else(|| panic!("no {part} in\n{text}")));
         assert!(positions.is_sorted(), "{text}");
     });
