@@ -65,10 +65,11 @@ fn tables_are_sorted_by_the_short_names_of_their_columns() {
     }
 }
 
-/// The client only commits, without a member id.
+/// The capture only has an administrator's requests about this group.
 #[test]
 fn a_group_without_captured_members_has_no_number_of_them() {
-    let group = &statistics("group", "fetch-gap")[0];
+    let groups = statistics("group", "44-java-admin-acls.pcap");
+    let group = find(&groups, "group", "other");
     assert_eq!([&group["members"], &group["generations"], &group["rebalances"]], [&Value::Null; 3]);
 }
 

@@ -112,3 +112,24 @@ fn the_last_request_says_where_a_consumer_is() {
     consumer.ask(70);
     assert_eq!(consumer.lags(), [30, 30]);
 }
+
+#[test]
+fn a_response_without_its_request_repeats_nothing() {
+    let mut consumer = Consumer::default();
+    consumer.fetch(0, &records(0, 50));
+    consumer.fetch(50, &records(50, LOG_END));
+    consumer.lines.remove(2);
+    assert_eq!(consumer.lags(), [0, 0]);
+    assert!(!consumer.report(&["list", "--fold"]).contains("same offset again"));
+}
+
+#[test]
+fn an_offset_out_of_range_is_no_position() {
+    let mut consumer = Consumer::default();
+    consumer.fetch(90, &records(90, LOG_END));
+    consumer.ask(0);
+    let partition = json!({ "errorCode": "OFFSET_OUT_OF_RANGE", "highWatermark": -1 });
+    consumer.add("response", &json!({ "responses": [{ "topic": "t", "partitions": [partition] }] }));
+    let [described, _] = consumer.lags();
+    assert_eq!(described, Value::Null);
+}

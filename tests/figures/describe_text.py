@@ -4,9 +4,9 @@ import re
 from collections.abc import Iterator
 
 from describe_json import Json
-from line import Line, own_lines, unescape
 from describe_paragraphs import claim_event, paragraph_lines, title_line
 from describe_rows import table_cells
+from line import Line, own_lines, unescape
 
 
 def lines(markdown: str, report: Json) -> Iterator[Line]:

@@ -54,8 +54,8 @@ WITH answers AS (
         AND answers.exchange >= asks.message
 )
 -- A consumer that gets the same batches again stays at its fetch offset.
-SELECT *, coalesce(next_offset > asked AND asked = lag(if(next_offset IS NULL, NULL, asked) IGNORE NULLS) OVER earlier,
-        false) AS is_repeated,
+SELECT *, if(next_offset IS NOT NULL, concat(asked, ' ', p->>'$.records[0].baseOffset'), NULL) AS served,
+    coalesce(next_offset > asked AND served = lag(served IGNORE NULLS) OVER earlier, false) AS is_repeated,
     if(is_repeated, asked, coalesce(greatest(next_offset, asked), max(next_offset) OVER earlier)) AS position
 FROM asked WHERE high >= 0 WINDOW earlier AS (PARTITION BY connection, topic, partition ORDER BY message);
 

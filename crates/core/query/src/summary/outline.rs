@@ -67,7 +67,8 @@ pub struct Watermark {
     pub topic: Text,
     pub high: i64,
     pub last_stable: Option<i64>,
-    /// The offset after the last complete batch in the response.
+    /// The offset at which the first batch in the response begins, and that after the last complete one.
+    pub first_offset: Option<i64>,
     pub next_offset: Option<i64>,
 }
 

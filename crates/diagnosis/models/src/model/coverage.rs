@@ -35,6 +35,7 @@ use super::connections::Connections;
 use crate::observation::Observation;
 
 #[derive(Debug, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Coverage {
     /// Only what matches a filter is reported.
     pub is_filtered: bool,

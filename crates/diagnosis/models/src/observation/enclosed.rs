@@ -139,7 +139,15 @@ impl<'p, F: FnMut(Field, Member<'p>, Found<'_>, Span)> Visitor<'p> for Enclosed<
         let Some(field) = member.field().filter(|_| self.depth > 0) else { return };
         match (field.key(), value) {
             (_, Value::String(Some(error))) if field.is_login_refusal() => {
-                (self.add)(Field::Refusal, member, Found::Name(refusal_reason(error).as_bytes()), span);
+                // The standards have single words. Any other text may repeat the client's token.
+                let reason = refusal_reason(error);
+                let is_word = reason.bytes().all(|byte| byte.is_ascii_alphabetic() || b"_-".contains(&byte));
+                (self.add)(
+                    Field::Refusal,
+                    member,
+                    Found::Name(if is_word { reason.as_bytes() } else { b"an error" }),
+                    span,
+                );
             }
             ("realm", Value::String(Some(realm))) => self.realm = realm.iter().copied().take(MAX_PRINCIPAL).collect(),
             // This is the field after the name.

@@ -165,13 +165,13 @@ impl Folded {
 
 fn with_names(text: &str, names: &HashMap<&str, &str>) -> String {
     let ends_word = |letter: char| !letter.is_ascii_alphanumeric() && !"-_.".contains(letter);
-    let mut named = String::new();
+    let mut result = String::new();
     for piece in text.split_inclusive(ends_word) {
         let word = piece.trim_end_matches(ends_word);
-        named.push_str(names.get(word).unwrap_or(&word));
-        named.push_str(piece.trim_start_matches(|letter| !ends_word(letter)));
+        result.push_str(names.get(word).unwrap_or(&word));
+        result.push_str(piece.trim_start_matches(|letter| !ends_word(letter)));
     }
-    named
+    result
 }
 
 impl Line {

@@ -39,6 +39,7 @@ pub(super) struct Found {
     partition: i64,
     high_watermark: Option<i64>,
     last_stable: Option<i64>,
+    first_offset: Option<i64>,
     next_offset: Option<i64>,
 }
 
@@ -98,6 +99,7 @@ impl Collector for PhraseCollector<'_, '_, '_> {
         let Element { frame, has_failed, .. } = element;
         let high_watermark = self.found.high_watermark.take();
         let last_stable = self.found.last_stable.take();
+        let first_offset = self.found.first_offset.take();
         let next_offset = self.found.next_offset.take();
         // An outer element is still needed for the inner ones that had room.
         let has_elements = frame.slots.iter().any(OutlineSlot::has_elements);
@@ -107,7 +109,7 @@ impl Collector for PhraseCollector<'_, '_, '_> {
         if let Some(high) = high_watermark {
             let Found { topic, partition, .. } = self.found;
             let place = Place { topic: hash_of(self.outline.text(topic)), partition };
-            self.outline.watermarks.push(Watermark { place, topic, high, last_stable, next_offset });
+            self.outline.watermarks.push(Watermark { place, topic, high, last_stable, first_offset, next_offset });
         }
         let mut draft = Draft::new(&mut self.scratch.draft, self.outline);
         let mut has_text = false;
@@ -238,6 +240,7 @@ impl PhraseCollector<'_, '_, '_> {
         }
         self.outline.records = self.outline.records.saturating_add(batches.records);
         self.outline.record_bytes = self.outline.record_bytes.saturating_add(batches.bytes);
+        self.found.first_offset = batches.offsets.map(|(first, _)| first);
         self.found.next_offset = batches.offsets.map(|(_, last)| last.saturating_add(1));
         if batches.batches > 0
             && self.message.side() == Side::Request

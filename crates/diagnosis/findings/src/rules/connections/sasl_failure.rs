@@ -13,7 +13,9 @@ use crate::prelude::*;
 /// Failures that are over sooner cost no more than one backoff: `reconnect.backoff.max.ms` is a second in Java.
 const BRIEF: Duration = Duration::SECOND;
 /// Fewer hang-ups in a row at one broker may be a probe for its mechanisms, or a client that was stopped.
-const MIN_HANG_UPS: u64 = 3;
+const MIN_HANG_UPS: usize = 3;
+/// Retries come this quickly, with a margin above Java's longest backoff. Several health checks of one host don't.
+const MAX_RETRY_PERIOD: Duration = Duration::from_seconds(5);
 /// Health checks run once a second at most. The rest is a margin.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_milliseconds(900);
 /// The intervals of a timer differ from the usual one by less than this part. Those of a backoff differ by up to a fifth.
@@ -216,7 +218,7 @@ fn find_hang_ups(cx: &Context<'_>, cases: &mut Cases) {
     let mut by_client = Ordered::default();
     for ((peers, mechanism), hang_ups, has_recovered) in recovered.chain(lasting) {
         let Some(watched) = hang_ups.watched else { continue };
-        if hang_ups.handshakes.count < MIN_HANG_UPS || is_polling(&hang_ups.handshakes) || is_timed(&hang_ups.times) {
+        if !has_retries(&hang_ups.times) || is_polling(&hang_ups.handshakes) || is_timed(&hang_ups.times) {
             continue;
         }
         let (refusals, _) = by_client
@@ -233,6 +235,11 @@ fn find_hang_ups(cx: &Context<'_>, cases: &mut Cases) {
             case.severity(severity_after_recovery(&messages));
         }
     }
+}
+
+/// Whether some attempts follow each other as quickly as retries do.
+fn has_retries(times: &[Time]) -> bool {
+    times.iter().zip(times.iter().skip(MIN_HANG_UPS - 1)).any(|(first, last)| *last - *first <= MAX_RETRY_PERIOD)
 }
 
 /// Whether at least four in five attempts follow a timer, as those of a health check do.
@@ -389,6 +396,8 @@ mod tests {
         assert!(is_reported(&RETRIES, &again));
         assert!(!is_reported(&RETRIES[..2], &again));
         assert!(!is_reported(&[1000; 6], &again));
+        assert!(!is_reported(&[3000, 7000].repeat(4), &again));
+        assert!(!is_reported(&[190_000, 700_000, 1000], &again));
         assert!(!is_reported(&[10_000, 11_000, 9500, 10_500], &again));
         assert!(!is_reported(&RETRIES, &|scenario, port| hang_up(scenario, Link("shop", port, port as u8), "PLAIN")));
         assert!(!is_reported(&RETRIES, &|scenario, port| hang_up(

@@ -13,6 +13,7 @@ use crate::observation::{EventType, Instance, Led, Observation, PartitionChange,
 
 /// The latest state of a partition. Its changes are in the [`Timeline`].
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Leadership {
     leader: Option<i64>,
     /// A message has named the leader, or said that there is none.
@@ -185,8 +186,9 @@ impl Leadership {
         if let Some((before, now)) = self.told.zip(told)
             && before.epoch == now.epoch
         {
-            // In Kafka, each change of the leader starts another epoch.
-            self.has_leader_per_client |= before.leader != now.leader && before.client != now.client;
+            // In Kafka, each change of the leader starts another epoch. A topic with real replicas was created again.
+            let differs_by_client = before.leader != now.leader && before.client != now.client;
+            self.has_leader_per_client |= differs_by_client && listed.replicas.len() == 1;
             if self.has_leader_per_client {
                 return false;
             }
@@ -236,8 +238,9 @@ impl Leadership {
         if error.is_some() || !needs_leader {
             return false;
         }
-        // Two brokers take turns, although neither has refused the partition, and no list has named another epoch.
-        self.has_leader_per_client |= !self.is_doubtful && self.told.is_some_and(|told| told.leader == node);
+        // Two brokers take turns, although neither has refused the partition, and it has no second replica that could lead.
+        let is_back = !self.is_doubtful && self.told.is_some_and(|told| told.leader == node);
+        self.has_leader_per_client |= is_back && self.replicas.len() == 1;
         if self.has_leader_per_client {
             return false;
         }

@@ -32,8 +32,8 @@ pub struct Cursor {
     pub(super) highest: Offset,
     /// The fetch offset in the last request that named the partition.
     asked: Option<Offset>,
-    /// What it had asked for when it last got batches.
-    served: Option<Offset>,
+    /// The last batches that it got.
+    served: Option<Served>,
     /// The numbers of the first and the last message that show a position.
     first_message: u64,
     last_message: u64,
@@ -47,6 +47,13 @@ pub struct Cursor {
     is_selected: bool,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Served {
+    asked: Option<Offset>,
+    /// The start of the first batch. Without it, a response whose request is missing would seem to repeat the one before.
+    first: Offset,
+}
+
 impl Cursor {
     /// Whether it had read to the end, and didn't get what came later. A consumer that waits at the end gets new records at
     /// once, so this one has given up the partition, as after restoring a changelog.
@@ -54,13 +61,11 @@ impl Cursor {
         self.last_lag == Some(0) && (self.is_waiting || partition.reported - self.last_time > MAX_ABSENCE)
     }
 
-    /// Returns its position after batches that reach to `end`. If it got them before, it probably doesn't get past them.
-    fn serve(&mut self, end: Offset) -> Offset {
-        let previous = std::mem::replace(&mut self.served, self.asked);
-        match self.asked {
-            Some(asked) if previous == self.asked => asked,
-            _ => end,
-        }
+    /// Returns its position after batches from `first` to `end`. If it got them before, it probably doesn't get past them.
+    fn serve(&mut self, first: Offset, end: Offset) -> Offset {
+        let served = Served { asked: self.asked, first };
+        let is_repeated = self.served.replace(served) == Some(served);
+        if is_repeated { self.asked.unwrap_or(first) } else { end }
     }
 
     /// Whether a later cursor has taken over from this one. `cursors` are in the order in which they began.
@@ -132,27 +137,26 @@ impl Cursors {
         end: Option<Offset>,
     ) {
         let Some(entry) = self.by_connection.entry((message.connection, place)) else { return };
-        let cursor = entry.get_or_insert_with(|| {
-            let returned = row.carried().and_then(|carried| carried.all.offsets);
-            Cursor {
-                connection: message.connection,
-                instance: message.instance(),
-                position,
-                first: returned.map_or(position, |(first, _)| Offset::new(first)),
-                highest: position,
-                asked: None,
-                served: None,
-                first_message: message.index,
-                last_message: message.index,
-                last_time: message.time,
-                last_lag: None,
-                is_waiting: false,
-                has_moved_on: false,
-                is_selected: false,
-            }
+        let returned = row.carried().and_then(|carried| carried.all.offsets);
+        let first = returned.map_or(position, |(first, _)| Offset::new(first));
+        let cursor = entry.get_or_insert_with(|| Cursor {
+            connection: message.connection,
+            instance: message.instance(),
+            position,
+            first,
+            highest: position,
+            asked: None,
+            served: None,
+            first_message: message.index,
+            last_message: message.index,
+            last_time: message.time,
+            last_lag: None,
+            is_waiting: false,
+            has_moved_on: false,
+            is_selected: false,
         });
         cursor.highest = cursor.highest.max(position);
-        cursor.position = if message.is_request() { position } else { cursor.serve(position) };
+        cursor.position = if message.is_request() { position } else { cursor.serve(first, position) };
         cursor.last_message = message.index;
         cursor.last_time = message.time;
         cursor.last_lag = end.map(|end| (end - cursor.position).max(0));

@@ -45,6 +45,8 @@ pub struct Reading {
     last_start: Option<Offset>,
     /// The offset that it has asked for since that response. If that response only repeated the one before, its fetch offset.
     wanted: Option<Offset>,
+    /// The last offset that the broker has called out of range.
+    refused: Option<Offset>,
     /// The offset up to which the broker last had records for its isolation level.
     pub(crate) end: Option<Offset>,
     /// The records from this offset on were written in the time of the capture: its fetch session had none before.
@@ -149,9 +151,9 @@ struct Received {
 }
 
 impl Reading {
-    /// The offset that the consumer needs next.
+    /// The offset that the consumer needs next. `None` after `OFFSET_OUT_OF_RANGE`, until it has chosen another one.
     pub fn next_offset(&self) -> Option<Offset> {
-        self.wanted.or(self.position)
+        self.wanted.or(self.position).filter(|offset| Some(*offset) != self.refused)
     }
 
     /// Notes the fetch offset in a request.
@@ -191,6 +193,7 @@ impl Reading {
         let response = fetch.response;
         let previous_end = self.end;
         self.read_log_state(fetch, data.row);
+        self.refused = if data.row.int(Field::Error) == Some(OFFSET_OUT_OF_RANGE) { data.fetch_offset } else { None };
         let batches = data.row.batches();
         let start = data.fetch_offset.unwrap_or(Offset::new(batches.first()?.offset));
         let end = Offset::new(batches.last()?.end());

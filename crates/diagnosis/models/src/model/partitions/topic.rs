@@ -58,7 +58,7 @@ impl Topic {
 impl Volume {
     /// A figure about the records of a role, unless a request log has left them out.
     pub fn known(&self, role: Role, figure: u64) -> Option<u64> {
-        (self.unknown & 1 << role as u8 == 0).then_some(figure)
+        (self.unknown & bit(role) == 0).then_some(figure)
     }
 
     /// The bytes and batches of all roles, unless a request log has left some out.
@@ -67,7 +67,7 @@ impl Volume {
     }
 
     pub(super) fn note_unknown(&mut self, role: Role) {
-        self.unknown |= 1 << role as u8;
+        self.unknown |= bit(role);
     }
 
     pub(super) fn add(&mut self, role: Role, records: &RecordsOverview) {
@@ -92,4 +92,8 @@ impl Volume {
         *records = records.saturating_add(more_records);
         *bytes = bytes.saturating_add(more_bytes);
     }
+}
+
+fn bit(role: Role) -> u8 {
+    1 << role as u8
 }

@@ -42,12 +42,19 @@ struct Cursor {
     request: u64,
     /// The offset after the records that it has got since.
     reached: Option<i64>,
-    /// What it had asked for when it last got batches.
-    served: Option<i64>,
+    /// The last batches that it got.
+    served: Option<Served>,
     /// How far it could have read when the partition was first in a response.
     first_limit: Option<i64>,
     /// Consecutive responses without records for it, although there were some.
     starved: u32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Served {
+    asked: i64,
+    /// The start of the first batch. Without it, a response whose request is missing would seem to repeat the one before.
+    first: i64,
 }
 
 /// What a response means for one partition.
@@ -81,7 +88,8 @@ impl Cursor {
         // Old brokers pad a converted response with a message that has no offset, so the next one may be lower.
         let position = watermark.next_offset.max(self.asked).or(self.reached);
         self.reached = self.reached.max(position);
-        let is_repeated = watermark.next_offset > self.asked && self.asked.is_some() && self.served == self.asked;
+        let served = self.asked.zip(watermark.first_offset).map(|(asked, first)| Served { asked, first });
+        let is_repeated = served.is_some() && served == self.served && watermark.next_offset > self.asked;
         // A consumer that asks for the same batches again doesn't get past them.
         let position = if is_repeated { self.asked } else { position };
         // Followers read beyond the watermark.
@@ -91,7 +99,7 @@ impl Cursor {
         let first_limit = *self.first_limit.get_or_insert(limit);
         if watermark.next_offset.is_some() {
             self.starved = 0;
-            self.served = self.asked;
+            self.served = served;
             let implied_offset = if self.request == sample.at.number { None } else { self.asked };
             return Delivery { implied_offset, is_repeated, lead, ..Delivery::default() };
         }
