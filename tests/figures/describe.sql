@@ -1,7 +1,7 @@
 -- A second computation of the figures that `describe` prints, from their words and the tables of facts.sql.
 --
--- Each query returns one row, whose columns are figures. A list [low, high] is a range, as for a percentile, and NULL is
--- a figure that the capture doesn't show. If a column `x_is_exact` is false, `x` must be printed as a lower bound.
+-- Each query returns one row, whose columns are figures. A list [low, high] is a range, as for a percentile, and NULL
+-- is a figure that the capture doesn't show. If a column `x_is_exact` is false, `x` must be printed as a lower bound.
 
 -- name: heading
 -- "34.9 s of host 10.86.0.101: 9 clients, at least 3 topics, 2 groups". Clients are counted by their ids. A topic that
@@ -63,7 +63,8 @@ WITH addresses AS (SELECT $address UNION SELECT address FROM node_addresses WHER
         WHERE api = 'ControlledShutdown' OR text(question, 'wantShutDown') = 'true'
     -- A broker is fenced from its registration until it has caught up.
     UNION ALL SELECT 'out', unnest([sent, answered]) FROM own WHERE api = 'BrokerRegistration'
-    UNION ALL SELECT if(text(answer, 'isFenced') = 'true', 'out', 'back'), answered FROM own WHERE api = 'BrokerHeartbeat'
+    UNION ALL SELECT if(text(answer, 'isFenced') = 'true', 'out', 'back'), answered
+    FROM own WHERE api = 'BrokerHeartbeat'
     UNION ALL SELECT if(number(change, 'fenced') = 1, 'out', 'back'), second FROM changes
         WHERE number(change, 'fenced') <> 0
     UNION ALL SELECT if($id IN json_extract(answer, '$.brokers[*].nodeId')::BIGINT[], 'back', 'out'), answered
@@ -98,7 +99,8 @@ WITH repeats AS (
     SELECT fetch_offset FROM fetches
     WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition)
         AND next_offset IS NOT NULL
-    GROUP BY partition, fetch_offset HAVING count(*) > 1 ORDER BY count(*) >= 4 AND fetch_offset = $printed DESC, max(message) DESC
+    GROUP BY partition, fetch_offset HAVING count(*) > 1
+    ORDER BY count(*) >= 4 AND fetch_offset = $printed DESC, max(message) DESC
 )
 SELECT (FROM repeats LIMIT 1) AS fetch_offset,
     max("offset") AS committed,
@@ -123,7 +125,8 @@ WITH own AS (
         AND partition = coalesce($partition, partition) AND matches(cluster, $cluster)
 ), holes AS (
     SELECT coalesce(sum(missing), 0) FROM (
-        SELECT max("offset") - min("offset") + 1 - count(DISTINCT "offset") AS missing FROM own GROUP BY topic, partition)
+        SELECT max("offset") - min("offset") + 1 - count(DISTINCT "offset") AS missing
+        FROM own GROUP BY topic, partition)
 )
 SELECT count(*) FILTER (is_last) AS records, min(sent) AS first, max(sent) AS last,
     count(*) FILTER (is_last AND fate = 'acknowledged') AS acknowledged,
@@ -207,19 +210,21 @@ SELECT count(DISTINCT (cluster, topic, partition, "offset")) FILTER (is_record) 
     (SELECT count(DISTINCT (topic, partition)) FROM parts
         WHERE api = 'Fetch' AND client IN $clients AND topic = coalesce($topic, topic)) AS partitions,
     (SELECT count(DISTINCT (topic, partition)) FROM read_partitions
-        WHERE (client IN $clients OR group_id = $group AND $topic IS NOT NULL) AND topic = coalesce($topic, topic)) AS size
+        WHERE (client IN $clients OR group_id = $group AND $topic IS NOT NULL) AND topic = coalesce($topic, topic))
+            AS size
 FROM deliveries
 WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coalesce($partition, partition)
     AND matches(cluster, $cluster);
 
 -- name: refetches
 -- "68 fetched again", "none twice": records that the client, or another member of its group, has got before. A client
--- with several groups gets each record once for each of them. In the paragraph of a client, "fetched again" are its `own`,
--- and the rest were "also fetched by another client of its group". With those "also on another connection", all `copies` count.
--- Of two members that have taken turns, either may be said to have repeated the other.
+-- with several groups gets each record once for each of them. In the paragraph of a client, "fetched again" are its
+-- `own`, and the rest were "also fetched by another client of its group". With those "also on another connection", all
+-- `copies` count. Of two members that have taken turns, either may be said to have repeated the other.
 WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP BY ALL), copies AS (
     SELECT client, cluster, topic, partition, "offset",
-        coalesce(groups, 1) < row_number() OVER (PARTITION BY client, cluster, topic, partition, "offset" ORDER BY message)
+        coalesce(groups, 1) < row_number() OVER (PARTITION BY client, cluster, topic, partition, "offset"
+            ORDER BY message)
             AS is_own,
         coalesce(groups, 1) < row_number() OVER (same ORDER BY message) AS is_repeat,
         bool_or(client NOT IN $clients) OVER same AS is_shared
@@ -265,9 +270,11 @@ SELECT coalesce(sum(greatest(least(resumed, "offset") - paused, 0)), 0) AS offse
 FROM gaps JOIN committed USING (topic, partition);
 
 -- name: client_lag
--- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client had last.
--- A lag of at least 0 may be called unknown. A topic that is only committed by name may be one that is fetched by id.
-WITH fetched AS (SELECT topic, topic = topic_id AS is_id FROM parts WHERE api = 'Fetch' AND client IN $clients), own AS (
+-- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client had
+-- last. A lag of at least 0 may be called unknown. A topic that is only committed by name may be one that is fetched by
+-- id.
+WITH fetched AS (SELECT topic, topic = topic_id AS is_id FROM parts
+WHERE api = 'Fetch' AND client IN $clients), own AS (
     SELECT DISTINCT cluster, topic, partition,
         topic NOT IN (SELECT topic FROM fetched) AND EXISTS (FROM fetched WHERE is_id) AS may_be_twice
     FROM read_partitions ANTI JOIN (FROM holders WHERE group_id = $group AND holder NOT IN $clients)
@@ -280,8 +287,8 @@ SELECT [coalesce(sum(lag) FILTER (is_certain), 0), sum(most)] AS lag, bool_and(i
 FROM own LEFT JOIN lags($group, $clients) USING (cluster, topic, partition);
 
 -- name: commits
--- "6 commits, every 6 s, answered in a median of 8.8 ms": those that the coordinator accepted. "Every" is the usual pause,
--- and must be near the mean one.
+-- "6 commits, every 6 s, answered in a median of 8.8 ms": those that the coordinator accepted. "Every" is the usual
+-- pause, and must be near the mean one.
 WITH own AS (
     SELECT latency_ms, sent - lag(sent) OVER (PARTITION BY group_id ORDER BY request) AS pause
     FROM calls WHERE client = $client AND api = 'OffsetCommit' AND response IS NOT NULL AND error IS NULL
@@ -354,16 +361,18 @@ SELECT coalesce(sum(greatest(stop - greatest(start, covered), 0)), 0) AS capture
 FROM spans;
 
 -- name: row_committed
--- "Committed", in offsets: how far the commits moved, from the offset that was looked up or first fetched. If the request
--- is missing, a consumer may have asked for a later offset than that at which its first batch begins.
+-- "Committed", in offsets: how far the commits moved, from the offset that was looked up or first fetched. If the
+-- request is missing, a consumer may have asked for a later offset than that at which its first batch begins.
 WITH moves AS (
     SELECT partition, min(request) AS first_request, arg_min("offset", request) AS first,
         arg_max("offset", request) AS last
     FROM commits WHERE group_id = $group AND topic = $topic AND partition IN $partitions AND matches(cluster, $cluster)
     GROUP BY ALL
 ), starts AS (
-    SELECT partition, arg_min_null(fetch_offset, message) AS asked, arg_min(coalesce(fetch_offset, first_offset), message) AS got
-    FROM fetches WHERE client IN $clients AND topic = $topic AND coalesce(fetch_offset, first_offset) IS NOT NULL GROUP BY ALL
+    SELECT partition, arg_min_null(fetch_offset, message) AS asked,
+        arg_min(coalesce(fetch_offset, first_offset), message) AS got
+    FROM fetches WHERE client IN $clients AND topic = $topic AND coalesce(fetch_offset, first_offset) IS NOT NULL
+    GROUP BY ALL
 ), steps AS (
     SELECT *, (SELECT arg_min("offset", response) FROM lookups
         WHERE (group_id, topic, partition) = ($group, $topic, moves.partition) AND response < first_request
@@ -414,7 +423,8 @@ WITH directions AS (
 )
 SELECT count(DISTINCT stream) AS connections, coalesce(sum(bytes) FILTER (is_own), 0) AS sent,
     coalesce(sum(bytes) FILTER (NOT is_own), 0) AS received,
-    (SELECT count(*) FROM (FROM segments SELECT stream GROUP BY ALL HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)))
+    (SELECT count(*) FROM (FROM segments SELECT stream GROUP BY ALL
+    HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)))
         AS with_handshakes
 FROM directions;
 
@@ -424,8 +434,10 @@ SELECT count(DISTINCT stream) AS connections
 FROM encrypted_segments WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT broker_port FROM calls UNION SELECT 443);
 
 -- name: absent_members
--- "Not in this capture: 6 other members of groups": the leader of the last rebalance got more members than were seen joining
-SELECT sum(absent) AS members FROM (SELECT arg_max(absent, message) AS absent FROM rebalances GROUP BY cluster, group_id);
+-- "Not in this capture: 6 other members of groups": the leader of the last rebalance got more members than were seen
+-- joining
+SELECT sum(absent) AS members FROM (SELECT arg_max(absent, message) AS absent FROM rebalances
+    GROUP BY cluster, group_id);
 
 -- name: failed_lookups
 -- "got NXDOMAIN for kafka 8 times in 16 s (packet 36)". The questions for an IPv4 and an IPv6 address are one lookup.
@@ -459,9 +471,9 @@ WHERE client = (SELECT client FROM calls WHERE response = $message) AND response
     AND contains(concat(question, answer), coalesce('"' || $name || '"', ''));
 
 -- name: rewinds
--- "fetched the same offsets again in reservations[0] 4 times in 32.9 s (#222)", "fetched what another client also fetched":
--- responses that begin below what had been delivered, unless they go on from the previous one. A consumer that only asks
--- again for a marker repeats nothing.
+-- "fetched the same offsets again in reservations[0] 4 times in 32.9 s (#222)", "fetched what another client also
+-- fetched": responses that begin below what had been delivered, unless they go on from the previous one. A consumer
+-- that only asks again for a marker repeats nothing.
 WITH steps AS (
     SELECT *, coalesce(fetch_offset, first_offset) AS start,
         lag(next_offset) OVER (PARTITION BY connection ORDER BY message) AS reached,
@@ -472,7 +484,8 @@ SELECT count(*) AS times, max(answered) - min(answered) AS period FROM steps
 WHERE client = (SELECT client FROM calls WHERE $message IN (request, response)) AND message >= $message
     AND start < coalesce(reached, delivered)
     AND coalesce(reached, delivered) - start
-        > (SELECT count(DISTINCT "offset") FROM markers WHERE "offset" >= start AND "offset" < coalesce(reached, delivered));
+        > (SELECT count(DISTINCT "offset") FROM markers WHERE "offset" >= start
+            AND "offset" < coalesce(reached, delivered));
 
 -- name: idle
 -- "was disconnected by 127.0.0.1:9092 after 4.2 s idle (packet 30)"

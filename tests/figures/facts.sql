@@ -43,7 +43,8 @@ WITH changes AS (
     ) WHERE number(entry, 'errorCode') = 0
 )
 SELECT name, response AS since, answered - lag(answered) OVER same AS pause FROM changes
-WINDOW same AS (PARTITION BY name ORDER BY response) QUALIFY api = 'CreateTopics' AND lag(api) OVER same = 'DeleteTopics';
+WINDOW same AS (PARTITION BY name ORDER BY response)
+QUALIFY api = 'CreateTopics' AND lag(api) OVER same = 'DeleteTopics';
 CREATE MACRO named_at(topic_or_id, moment) AS
     named(topic_or_id) || repeat('''', (SELECT count(*) FROM recreations WHERE name = topic_or_id AND since < moment));
 
@@ -63,7 +64,8 @@ WITH data AS (
     FROM segments WHERE length > 0 AND NOT is_copy
 ), encrypted AS (
     SELECT stream FROM data GROUP BY stream
-    HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message) AND (NOT bool_or(is_hello) OR count(*) FILTER (is_change) >= 4)
+    HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)
+        AND (NOT bool_or(is_hello) OR count(*) FILTER (is_change) >= 4)
 ), streams AS (
     SELECT stream, coalesce(arg_min(source, packet) FILTER (flags = ['SYN']),
         arg_max(source, split_part(source, ':', -1)::INT)) AS client
@@ -83,7 +85,8 @@ SELECT max(second) FILTER (NOT is_copy AND (length > 0 OR 'SYN' IN flags) OR pac
     max(second) AS latest
 FROM (SELECT *, min(packet) FILTER (list_has_any(flags, ['FIN', 'RST'])) OVER (PARTITION BY stream) AS first_closing
     FROM segments);
-CREATE MACRO until_end(instant) AS [(SELECT earliest FROM capture_end) - instant, (SELECT latest FROM capture_end) - instant];
+CREATE MACRO until_end(instant) AS [(SELECT earliest FROM capture_end) - instant,
+    (SELECT latest FROM capture_end) - instant];
 
 -- The first FIN or RST of each connection.
 CREATE TABLE closings AS
@@ -108,16 +111,19 @@ SELECT *, name IN ('MEMBER_ID_REQUIRED', 'CONCURRENT_TRANSACTIONS', 'ELECTION_NO
         'OFFSET_MOVED_TO_TIERED_STORAGE')
     OR (api, name) IN (('ApiVersions', 'UNSUPPORTED_VERSION'), ('Heartbeat', 'REBALANCE_IN_PROGRESS')) AS is_routine
 FROM (
-    SELECT DISTINCT message, api, unnest([error] || regexp_extract_all(body, '"_\w*[eE]rrorCode":"([A-Z_]+)"', 1)) AS name
+    SELECT DISTINCT message, api, unnest([error] || regexp_extract_all(body,
+        '"_\w*[eE]rrorCode":"([A-Z_]+)"', 1)) AS name
     FROM messages WHERE type = 'response' AND error IS NOT NULL AND NOT forwarded
     UNION ALL
     SELECT message, api, 'login refused in a SASL token' FROM messages
     WHERE type = 'response' AND api LIKE 'Sasl%' AND error IS NULL AND contains(body, '{"error":') AND NOT forwarded
 ) WHERE name <> 'NONE';
 
--- Each message without the second leg of a proxy. A response has no client if no request of its connection was captured.
+-- Each message without the second leg of a proxy. A response has no client if no request of its connection was
+-- captured.
 CREATE TABLE traffic AS
-SELECT message, connection, coalesce(api, 'unknown') AS api, api_version, client_id, client_ip, size, delay_ms, waited_ms,
+SELECT message, connection, coalesce(api, 'unknown') AS api, api_version, client_id, client_ip, size, delay_ms,
+    waited_ms,
     seconds(time) AS second, type = 'request' AS is_request,
     client_id IS NOT NULL OR is_request OR request IS NOT NULL AS has_client,
     message IN (SELECT message FROM errors WHERE NOT is_routine) AS has_failed,
@@ -149,25 +155,28 @@ WITH bodies AS (
     FROM topics
 )
 SELECT message, is_request, request, response, api, connection, client, address, cluster, group_id, sent, answered,
-    topic_or_id, topic_id, named_at(topic_or_id, message) AS topic, part, coalesce(number(part, 'errorCode'), 0) AS error_code,
+    topic_or_id, topic_id, named_at(topic_or_id, message) AS topic, part,
+    coalesce(number(part, 'errorCode'), 0) AS error_code,
     text(part, '_errorCode') AS error_name,
     coalesce(number(part, 'partitionIndex'), number(part, 'partition'), number(part, 'index')) AS partition,
     request_faults > 0 AS is_faulty,
     -- Missing bytes cut the records of the last partition short.
-    message IN (SELECT message FROM messages WHERE gap > 0) AND place = max(place) OVER (PARTITION BY message) AS is_partial
+    message IN (SELECT message FROM messages WHERE gap > 0) AND place = max(place) OVER (PARTITION BY message)
+        AS is_partial
 FROM (SELECT *, row_number() OVER () AS place FROM partitions);
 
--- What follows a fault in a request may be misread. A partition only counts once, and a write only if the response has it
--- too, or if the checksum of its batch is right.
+-- What follows a fault in a request may be misread. A partition only counts once, and a write only if the response has
+-- it too, or if the checksum of its batch is right.
 DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
     NOT EXISTS (FROM parts WHERE (message, topic, partition) = (asked.response, asked.topic, asked.partition))
         AND api = 'Produce' AND text(part, '$.records[0]._crcValid') IS DISTINCT FROM 'true'
     OR rowid > (SELECT min(rowid) FROM parts WHERE (message, topic, partition) = (asked.message, asked.topic, asked.partition))
 );
 
--- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the same
--- timestamp on a connection that was closed before the acknowledgment. Timestamps also tell the records of a producer apart
--- if it sends equal contents. The outcome is unknown without a response, and after an error that can follow the append.
+-- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the
+-- same timestamp on a connection that was closed before the acknowledgment. Timestamps also tell the records of a
+-- producer apart if it sends equal contents. The outcome is unknown without a response, and after an error that can
+-- follow the append.
 CREATE TABLE attempts AS
 WITH sendings AS (
     SELECT message, calls.connection, client, cluster, named_at(topic, message) AS topic, partition, "offset", sent,
@@ -182,7 +191,8 @@ WITH sendings AS (
     WHERE action = 'produced' AND (message, partition) IN (SELECT message, partition FROM parts)
 ), repetitive AS (
     SELECT client FROM sendings GROUP BY client, bytes, message HAVING count(DISTINCT created) > 1
-    UNION SELECT client FROM sendings WHERE fate = 'acknowledged' GROUP BY client, bytes HAVING count(DISTINCT created) > 2
+    UNION SELECT client FROM sendings WHERE fate = 'acknowledged' GROUP BY client, bytes
+    HAVING count(DISTINCT created) > 2
 ), identified AS (
     SELECT *, row_number() OVER (PARTITION BY message, content ORDER BY position) AS twin
     FROM (SELECT *, hash(bytes, if(client IN (FROM repetitive), created, NULL)) AS content FROM sendings)
@@ -219,8 +229,8 @@ SELECT answers.* EXCLUDE (part, batches), is_follower, reads_committed, fetch_of
 FROM answers ASOF LEFT JOIN asked USING (connection, topic, partition, request)
 JOIN fetch_connections USING (connection);
 
--- Each record that a consumer got, from the fetch offset on. A consumer with `read_committed` drops aborted records, and a
--- share consumer those that it hasn't acquired.
+-- Each record that a consumer got, from the fetch offset on. A consumer with `read_committed` drops aborted records,
+-- and a share consumer those that it hasn't acquired.
 CREATE TABLE deliveries AS
 SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetches.partition, "offset", answered,
     seconds(timestamp) AS created, min(created) OVER (PARTITION BY records.message, records.topic, records.partition)
@@ -230,7 +240,8 @@ SELECT fetches.message, fetches.connection, client, cluster, fetches.topic, fetc
 FROM records JOIN fetches
     ON (records.message, records.topic, records.partition) = (fetches.message, topic_or_id, fetches.partition)
 WHERE NOT is_follower AND NOT is_cut AND (api = 'Fetch'
-    OR len([span FOR span IN acquired IF "offset" BETWEEN number(span, 'firstOffset') AND number(span, 'lastOffset')]) > 0)
+    OR len([span FOR span IN acquired IF "offset" BETWEEN number(span, 'firstOffset')
+        AND number(span, 'lastOffset')]) > 0)
 QUALIFY "offset" >= coalesce(fetch_offset, 0);
 
 -- Each offset that a coordinator didn't refuse. Those of a transaction only count if its next EndTxn commits it.
@@ -243,7 +254,8 @@ SELECT asked.request, asked.sent, asked.client, asked.cluster, asked.group_id, a
     number(asked.part, 'committedOffset') AS "offset"
 FROM parts AS asked ANTI JOIN (FROM parts WHERE error_code <> 0) USING (request, topic, partition)
 ASOF LEFT JOIN endings ON asked.client = endings.client AND asked.request < endings.request
-WHERE asked.is_request AND asked.response NOT IN (SELECT message FROM messages WHERE gap > 0) AND asked.response IS NOT NULL
+WHERE asked.is_request AND asked.response NOT IN (SELECT message FROM messages WHERE gap > 0)
+    AND asked.response IS NOT NULL
     AND (asked.api = 'OffsetCommit' OR asked.api = 'TxnOffsetCommit' AND is_committed);
 
 -- Each committed offset that a client looked up, which is -1 if the group has none.
@@ -288,15 +300,17 @@ SELECT cluster, group_id, topic, partition, arg_max("offset", message) AS "offse
 FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION ALL FROM lookups)
 WHERE "offset" >= 0 GROUP BY ALL;
 
--- The next offset that each consumer would fetch. It doesn't advance while the consumer gets the same batches again, and
--- it is unknown after a broker has sent the consumer elsewhere. `loop_start` is an offset that it keeps going back to.
+-- The next offset that each consumer would fetch. It doesn't advance while the consumer gets the same batches again,
+-- and it is unknown after a broker has sent the consumer elsewhere. `loop_start` is an offset that it keeps going back
+-- to.
 CREATE TABLE positions AS
 WITH served AS (
     SELECT *, lag(fetch_offset) OVER (PARTITION BY connection, topic, partition ORDER BY message) AS previous_offset,
         count(fetch_offset) OVER (PARTITION BY client, topic, partition, fetch_offset) AS rounds
     FROM fetches WHERE next_offset IS NOT NULL
 ), steps AS (
-    SELECT message, client, cluster, topic, partition, if(fetch_offset = previous_offset, fetch_offset, next_offset) AS "offset",
+    SELECT message, client, cluster, topic, partition,
+        if(fetch_offset = previous_offset, fetch_offset, next_offset) AS "offset",
         if(rounds >= 4, fetch_offset, NULL) AS loop_start, high_watermark
     FROM served
     UNION ALL BY NAME
@@ -337,11 +351,12 @@ SELECT cluster, topic, partition, log_end,
 FROM (SELECT cluster, topic, partition, arg_max("offset", message) AS log_end FROM by_broker GROUP BY ALL)
 JOIN (SELECT cluster, topic, partition, max(seen) AS seen FROM sights GROUP BY ALL) USING (cluster, topic, partition)
 LEFT JOIN (
-    SELECT cluster, topic, partition, arg_max(high_watermark, message) AS watermark FROM fetches WHERE error_code = 0 GROUP BY ALL
+    SELECT cluster, topic, partition, arg_max(high_watermark, message) AS watermark FROM fetches WHERE error_code = 0
+    GROUP BY ALL
 ) USING (cluster, topic, partition);
 
--- The offsets after the last commit of a group or, without commits, after the position of the given clients. A consumer in
--- a loop has `most` at its start. One that the log has outgrown may have finished, so its lag isn't `is_certain`.
+-- The offsets after the last commit of a group or, without commits, after the position of the given clients. A consumer
+-- in a loop has `most` at its start. One that the log has outgrown may have finished, so its lag isn't `is_certain`.
 -- Nor is that after a commit beyond the last known end.
 CREATE MACRO lags(wanted_group, readers) AS TABLE
 WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS (
@@ -379,8 +394,8 @@ UNION SELECT * EXCLUDE (response) FROM assignments;
 CREATE TABLE holders AS
 SELECT group_id, cluster, topic, partition, arg_max(client, response) AS holder FROM assignments GROUP BY ALL;
 
--- Each statement about the leader and the replicas of a partition: by a broker, by a controller with ZooKeeper, or in the
--- metadata log, whose records only have what changes.
+-- Each statement about the leader and the replicas of a partition: by a broker, by a controller with ZooKeeper, or in
+-- the metadata log, whose records only have what changes.
 CREATE TABLE partition_states AS
 WITH topics AS (
     SELECT request, cluster, sent, each(question, '$.topicStates[*]') AS entry FROM calls WHERE api = 'UpdateMetadata'
@@ -397,7 +412,8 @@ SELECT request, 0, sent, cluster, text(entry, 'topicName'), number(part, 'partit
     json_array_length(part, 'isr'), json_array_length(part, 'replicas')
 FROM updates
 UNION ALL
-SELECT message, "offset", answered, cluster, topic_of(part), number(part, 'partitionId'), nullif(number(part, 'leader'), -2),
+SELECT message, "offset", answered, cluster, topic_of(part), number(part, 'partitionId'),
+    nullif(number(part, 'leader'), -2),
     nullif(json_array_length(part, 'isr'), 0), nullif(json_array_length(part, 'replicas'), 0)
 FROM decisions;
 
@@ -411,14 +427,15 @@ CREATE TABLE named_groups AS
 SELECT cluster, group_id FROM calls WHERE group_id IS NOT NULL
 UNION SELECT cluster, unnest(text(question, '$.groups[*].groupId')) FROM calls WHERE api = 'OffsetFetch';
 
--- Each rebalance, from the first request that gets its generation to the last response with an assignment. A static member
--- that returns or is replaced gets the current generation again, which is no rebalance. A group that was created again has
--- its generations a second time, with another leader.
+-- Each rebalance, from the first request that gets its generation to the last response with an assignment. A static
+-- member that returns or is replaced gets the current generation again, which is no rebalance. A group that was created
+-- again has its generations a second time, with another leader.
 CREATE TABLE rebalances AS
 WITH accepted AS (
     SELECT *, coalesce(number(answer, 'generationId'), number(answer, 'memberEpoch'), number(question, 'generationId'))
             AS generation,
-        coalesce(nullif(text(answer, 'memberId'), ''), text(question, 'memberId')) AS member, text(answer, 'leader') AS leader,
+        coalesce(nullif(text(answer, 'memberId'), ''), text(question, 'memberId')) AS member,
+        text(answer, 'leader') AS leader,
         generation = max(generation) OVER (PARTITION BY cluster, group_id ORDER BY response) AS is_latest
     FROM group_calls WHERE response IS NOT NULL AND error IS NULL
 ), joins AS (

@@ -66,18 +66,20 @@ UNION ALL
 SELECT line, 'request', exchange, exchange, client, topic, partition, asked FROM deliveries
 WHERE asked_in < exchange AND next_offset IS NOT NULL AND exchange < message;
 
--- Behind NAT, a connection has several legs, which count as one stream: that with the addresses of its messages. The SYN of
--- a leg without messages is a copy of the one before.
+-- Behind NAT, a connection has several legs, which count as one stream: that with the addresses of its messages. The
+-- SYN of a leg without messages is a copy of the one before.
 CREATE TABLE segments AS
 WITH carriers AS (
-    SELECT DISTINCT leg, connection, connection IN (source || '-' || destination, destination || '-' || source) AS is_own,
+    SELECT DISTINCT leg, connection, connection IN (source || '-' || destination, destination || '-' || source)
+        AS is_own,
         message, address_of(broker_ip, broker_port) AS broker
     FROM (SELECT tcp.stream AS leg, source, destination, unnest(messages) AS message FROM packets)
     JOIN (SELECT message, connection, broker_ip, broker_port FROM messages) USING (message)
 ), by_messages AS (
     SELECT copy.leg AS copy, arg_min(own.leg, abs(own.message - copy.message)) AS original
     FROM (SELECT leg, connection, min(message) AS message FROM carriers WHERE NOT is_own GROUP BY ALL) AS copy
-    JOIN (SELECT leg, connection, min(message) AS message FROM carriers WHERE is_own GROUP BY ALL) AS own USING (connection)
+    JOIN (SELECT leg, connection, min(message) AS message FROM carriers WHERE is_own GROUP BY ALL) AS own
+        USING (connection)
     GROUP BY ALL
 ), openings AS (
     SELECT tcp.stream, min(packet) AS opened, bool_and('second copy' IN notes) AS is_copy
@@ -194,8 +196,8 @@ SELECT line, NULL, quantile_disc(queued_ms, 0.5) / 1e3 FROM folded GROUP BY line
 SELECT line, NULL, quantile_disc(transfer_ms, 0.5) / 1e3 FROM folded GROUP BY line;
 
 -- name: pause
--- "pauses of up to 5 s": the client sent no request of this API for the topics of this line. That is at least the longest
--- gap in the API, and at most that in the line.
+-- "pauses of up to 5 s": the client sent no request of this API for the topics of this line. That is at least the
+-- longest gap in the API, and at most that in the line.
 WITH gaps AS (
     SELECT line, at_time - lag(at_time) OVER (PARTITION BY line, client ORDER BY at_time) AS in_line,
         at_time - lag(at_time) OVER (PARTITION BY client, api ORDER BY at_time) AS in_api
@@ -520,7 +522,8 @@ WITH waits AS (
     -- At the receiver, a segment that was lost only shows as a hole before the next one.
     SELECT line, stream, is_from_client, (SELECT max(at_time) FROM segments) - at_time AS wait,
         sequence - acknowledged AS last_length
-    FROM traffic JOIN (SELECT stream, destination AS source, max(acknowledgment) AS acknowledged FROM segments GROUP BY ALL)
+    FROM traffic JOIN (SELECT stream, destination AS source,
+    max(acknowledgment) AS acknowledged FROM segments GROUP BY ALL)
         USING (stream, source)
     WHERE 'previous segment not captured' IN notes AND sequence > acknowledged
 )
@@ -589,7 +592,8 @@ SELECT section, 'lags behind' FROM deliveries JOIN lines USING (line) WHERE high
 
 -- name: hosts
 -- "All Kafka traffic is to or from 10.0.0.1": the two ends of each connection.
-SELECT client_ip, broker_ip FROM exchanges UNION SELECT host_of(source), host_of(destination) FROM traffic WHERE NOT is_copy;
+SELECT client_ip, broker_ip FROM exchanges
+UNION SELECT host_of(source), host_of(destination) FROM traffic WHERE NOT is_copy;
 
 -- name: addresses
 -- "Broker addresses in use: 10.0.0.1:9092": the servers that have messages, or that sent more than a RST.
