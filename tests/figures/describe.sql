@@ -223,9 +223,8 @@ WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coa
 -- `copies` count. Of two members that have taken turns, either may be said to have repeated the other.
 WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP BY ALL), copies AS (
     SELECT client, cluster, topic, partition, "offset",
-        coalesce(groups, 1) < row_number() OVER (PARTITION BY client, cluster, topic, partition, "offset"
-            ORDER BY message)
-            AS is_own,
+        coalesce(groups, 1) < row_number() OVER (
+            PARTITION BY client, cluster, topic, partition, "offset" ORDER BY message) AS is_own,
         coalesce(groups, 1) < row_number() OVER (same ORDER BY message) AS is_repeat,
         bool_or(client NOT IN $clients) OVER same AS is_shared
     FROM deliveries LEFT JOIN readers USING (client) LEFT JOIN group_counts USING (client, topic)
@@ -273,8 +272,9 @@ FROM gaps JOIN committed USING (topic, partition);
 -- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client had
 -- last. A lag of at least 0 may be called unknown. A topic that is only committed by name may be one that is fetched by
 -- id.
-WITH fetched AS (SELECT topic, topic = topic_id AS is_id FROM parts
-WHERE api = 'Fetch' AND client IN $clients), own AS (
+WITH fetched AS (
+    SELECT topic, topic = topic_id AS is_id FROM parts WHERE api = 'Fetch' AND client IN $clients
+), own AS (
     SELECT DISTINCT cluster, topic, partition,
         topic NOT IN (SELECT topic FROM fetched) AND EXISTS (FROM fetched WHERE is_id) AS may_be_twice
     FROM read_partitions ANTI JOIN (FROM holders WHERE group_id = $group AND holder NOT IN $clients)
@@ -423,9 +423,9 @@ WITH directions AS (
 )
 SELECT count(DISTINCT stream) AS connections, coalesce(sum(bytes) FILTER (is_own), 0) AS sent,
     coalesce(sum(bytes) FILTER (NOT is_own), 0) AS received,
-    (SELECT count(*) FROM (FROM segments SELECT stream GROUP BY ALL
-    HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)))
-        AS with_handshakes
+    (SELECT count(*) FROM (
+        SELECT stream FROM segments GROUP BY ALL HAVING bool_or(protocol = 'TLS') AND NOT bool_or(has_message)
+    )) AS with_handshakes
 FROM directions;
 
 -- name: other_ports
@@ -436,8 +436,8 @@ FROM encrypted_segments WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT br
 -- name: absent_members
 -- "Not in this capture: 6 other members of groups": the leader of the last rebalance got more members than were seen
 -- joining
-SELECT sum(absent) AS members FROM (SELECT arg_max(absent, message) AS absent FROM rebalances
-    GROUP BY cluster, group_id);
+SELECT sum(absent) AS members
+FROM (SELECT arg_max(absent, message) AS absent FROM rebalances GROUP BY cluster, group_id);
 
 -- name: failed_lookups
 -- "got NXDOMAIN for kafka 8 times in 16 s (packet 36)". The questions for an IPv4 and an IPv6 address are one lookup.

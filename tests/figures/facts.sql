@@ -85,8 +85,8 @@ SELECT max(second) FILTER (NOT is_copy AND (length > 0 OR 'SYN' IN flags) OR pac
     max(second) AS latest
 FROM (SELECT *, min(packet) FILTER (list_has_any(flags, ['FIN', 'RST'])) OVER (PARTITION BY stream) AS first_closing
     FROM segments);
-CREATE MACRO until_end(instant) AS [(SELECT earliest FROM capture_end) - instant,
-    (SELECT latest FROM capture_end) - instant];
+CREATE MACRO until_end(instant) AS
+    [(SELECT earliest FROM capture_end) - instant, (SELECT latest FROM capture_end) - instant];
 
 -- The first FIN or RST of each connection.
 CREATE TABLE closings AS
@@ -111,8 +111,8 @@ SELECT *, name IN ('MEMBER_ID_REQUIRED', 'CONCURRENT_TRANSACTIONS', 'ELECTION_NO
         'OFFSET_MOVED_TO_TIERED_STORAGE')
     OR (api, name) IN (('ApiVersions', 'UNSUPPORTED_VERSION'), ('Heartbeat', 'REBALANCE_IN_PROGRESS')) AS is_routine
 FROM (
-    SELECT DISTINCT message, api, unnest([error] || regexp_extract_all(body,
-        '"_\w*[eE]rrorCode":"([A-Z_]+)"', 1)) AS name
+    SELECT DISTINCT message, api,
+        unnest([error] || regexp_extract_all(body, '"_\w*[eE]rrorCode":"([A-Z_]+)"', 1)) AS name
     FROM messages WHERE type = 'response' AND error IS NOT NULL AND NOT forwarded
     UNION ALL
     SELECT message, api, 'login refused in a SASL token' FROM messages
@@ -123,8 +123,7 @@ FROM (
 -- captured.
 CREATE TABLE traffic AS
 SELECT message, connection, coalesce(api, 'unknown') AS api, api_version, client_id, client_ip, size, delay_ms,
-    waited_ms,
-    seconds(time) AS second, type = 'request' AS is_request,
+    waited_ms, seconds(time) AS second, type = 'request' AS is_request,
     client_id IS NOT NULL OR is_request OR request IS NOT NULL AS has_client,
     message IN (SELECT message FROM errors WHERE NOT is_routine) AS has_failed,
     connection IN (SELECT connection FROM fetch_connections WHERE is_follower) AS is_replication
@@ -170,7 +169,8 @@ FROM (SELECT *, row_number() OVER () AS place FROM partitions);
 DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
     NOT EXISTS (FROM parts WHERE (message, topic, partition) = (asked.response, asked.topic, asked.partition))
         AND api = 'Produce' AND text(part, '$.records[0]._crcValid') IS DISTINCT FROM 'true'
-    OR rowid > (SELECT min(rowid) FROM parts WHERE (message, topic, partition) = (asked.message, asked.topic, asked.partition))
+    OR rowid > (SELECT min(rowid) FROM parts
+        WHERE (message, topic, partition) = (asked.message, asked.topic, asked.partition))
 );
 
 -- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the

@@ -522,9 +522,9 @@ WITH waits AS (
     -- At the receiver, a segment that was lost only shows as a hole before the next one.
     SELECT line, stream, is_from_client, (SELECT max(at_time) FROM segments) - at_time AS wait,
         sequence - acknowledged AS last_length
-    FROM traffic JOIN (SELECT stream, destination AS source,
-    max(acknowledgment) AS acknowledged FROM segments GROUP BY ALL)
-        USING (stream, source)
+    FROM traffic JOIN (
+        SELECT stream, destination AS source, max(acknowledgment) AS acknowledged FROM segments GROUP BY ALL
+    ) USING (stream, source)
     WHERE 'previous segment not captured' IN notes AND sequence > acknowledged
 )
 SELECT line, stream, max(wait), arg_max(last_length, wait), arg_max(idle, wait)

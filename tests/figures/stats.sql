@@ -4,8 +4,8 @@
 -- "21:25:48 to 21:26:02 UTC (13.1 s)", "166 messages, 86.5 KiB, 15 connections, 366 packets". Two ends can be used
 -- again.
 WITH openings AS (
-    SELECT source || '-' || destination AS connection, second,
-        packet FROM segments WHERE flags = ['SYN'] AND NOT is_copy
+    SELECT source || '-' || destination AS connection, second, packet
+    FROM segments WHERE flags = ['SYN'] AND NOT is_copy
 ), connections AS (
     SELECT count(DISTINCT (connection, packet))
     FROM (SELECT connection, seconds(time) AS second FROM messages) ASOF LEFT JOIN openings USING (connection, second)
@@ -54,8 +54,7 @@ FROM own;
 -- "Bytes in", "Bytes out", "Replicated"; "Mean batch": of the complete batches in format 2, without markers.
 WITH own AS (
     SELECT message, topic_or_id, partition, parts.api, part, is_partial, coalesce(client_id, '') AS client_id,
-        has_client,
-        CASE WHEN parts.api = 'Produce' THEN 'in' WHEN is_replication THEN 'replicated' ELSE 'out' END AS way,
+        has_client, CASE WHEN parts.api = 'Produce' THEN 'in' WHEN is_replication THEN 'replicated' ELSE 'out' END AS way,
         coalesce(number(part, '_recordsSizeInBytes'), 0) AS bytes
     FROM parts JOIN traffic USING (message)
     WHERE topic = $name AND matches(parts.cluster, $cluster)
