@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, bail};
 use kafkascope_base::small_file;
 use kafkascope_config::{Config, ConfigError};
 use kafkascope_inspect::pasted;
@@ -93,9 +93,18 @@ impl Input {
         for path in &self.key_logs {
             match keys.add_file(path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound && may_be_live() => {
-                    self.terminal.note(&format!("waiting for the key log {}, which doesn't exist yet", path.display()));
+                    self.terminal.note(&format!(
+                        "waiting for the key log {}, which doesn't exist yet: if its client or broker is running, open a \
+                         new connection",
+                        path.display()
+                    ));
                     keys.follow(path);
                 }
+                Err(error) if error.kind() == io::ErrorKind::NotFound => bail!(
+                    "cannot read the key log {}: {error}\nhint: a key log appears with the first TLS connection that \
+                     is opened after logging began, so reconnect a client while capturing",
+                    path.display()
+                ),
                 added => added.with_context(|| format!("cannot read the key log {}", path.display()))?,
             }
         }

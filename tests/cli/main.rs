@@ -40,8 +40,8 @@ mod explain_dumps;
 mod explain_partial;
 mod export_shapes;
 mod fields;
-#[cfg(unix)]
 mod figures;
+#[cfg(unix)]
 mod files;
 mod filter;
 #[cfg(unix)]
@@ -120,15 +120,15 @@ mod topics;
 mod tui;
 mod value_contents;
 mod values;
-#[cfg(unix)]
+mod vectors;
 mod verdicts;
+#[cfg(unix)]
 mod viewers;
 mod who;
 #[cfg(windows)]
 mod windows;
 
 use std::sync::LazyLock;
-mod vectors;
 
 use assert_cmd::Command;
 use regex::Regex;

@@ -24,14 +24,18 @@ pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
     let undecrypted = [
         (
             tls.without_secrets,
-            advice(": secrets not in the key log (their client or broker must write it)", " (use --keylog)"),
+            advice(
+                ": secrets not in the key log (their client or broker must write it; reconnect those that are older \
+                 than the log)",
+                " (use --keylog)",
+            ),
         ),
         (tls.wrong_secrets, ": wrong secrets in the key log"),
         (
             opened_before.without_fitting_secret(),
             advice(
-                ": opened before the capture, and no secret in the key log fits (log secrets from when they connect, \
-                 or reconnect them while capturing)",
+                ": opened before the capture, and no secret in the key log fits (reconnect them while secrets \
+                 are logged and packets are captured)",
                 ": opened before the capture (for TLS 1.3, use --keylog)",
             ),
         ),
