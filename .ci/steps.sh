@@ -11,7 +11,7 @@ export KAFKASCOPE_NO_SKIP=${KAFKASCOPE_NO_SKIP:-1}
 scratch=${TMPDIR:-/tmp}/kafkascope-${0##*/}-$(printf '%s' "$root" | cksum | cut -d ' ' -f 1)
 rm -rf "$scratch"
 # Waits for what runs in the background, so that no broker is left running, and prints what `finish` hasn't.
-trap 'wait; cat "$scratch"/*.log >&2 2>/dev/null || true; rm -rf "$scratch"' EXIT
+trap 'wait; cat "$scratch"/*.log >&2 2>/dev/null || true; print_times; rm -rf "$scratch"' EXIT
 mkdir -p "$scratch/kafkascope"
 git ls-files -z --cached --others --exclude-standard |
     tar -c --null --ignore-failed-read --files-from - | tar -x -C "$scratch/kafkascope"
@@ -19,10 +19,25 @@ cd "$scratch/kafkascope" || exit
 
 # Runs a command between a heading and its processor time.
 step() {
-    printf '\n== [%d:%02d] %.150s\n' $((SECONDS / 60)) $((SECONDS % 60)) "$*" >&2
-    local TIMEFORMAT='-- %0R s; processor: %0U s user, %0S s system'
-    time "$@"
+    local TIMEFORMAT='-- %0R s; processor: %0U s user, %0S s system' began=$SECONDS status=0
+    printf '\n== [%s] %.150s\n' "$(minutes $began)" "$*" >&2
+    time "$@" || status=$?
+    local name=${*##*/}
+    [ $status = 0 ] || name="FAILED: $name"
+    printf '%6s %6s  %.90s\n' "$(minutes $began)" "$(minutes $((SECONDS - began)))" "$name" >>"$scratch/times"
+    return $status
 }
+
+minutes() { # seconds
+    printf '%d:%02d' $(($1 / 60)) $(($1 % 60))
+}
+
+# Steps in the background overlap with the others, so the times add up to more than the whole.
+print_times() {
+    printf '\n%6s %6s  %s\n' began took step
+    sort -s -t : -k 1,1n -k 2,2n "$scratch/times" 2>/dev/null || true
+    printf '%6s %6s  %s\n' '' "$(minutes $SECONDS)" 'in all'
+} >&2
 
 install_packages() { # Debian's names
     if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then

@@ -1,4 +1,4 @@
-# Builds the files of a release (see .ci/README.md). For a tag, it attaches them to a draft; it publishes nothing.
+# Builds the files of a release, and publishes them if it runs for a tag. .ci/README.md has the steps before that.
 name: release
 
 on:
@@ -17,7 +17,38 @@ env:
   RUSTUP_TOOLCHAIN: "1.95"
 
 jobs:
+  # What is published can't be replaced, so mistakes have to show here.
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    outputs:
+      version: ${{ steps.package.outputs.version }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+      - name: Read Cargo.toml
+        id: package
+        run: |
+          cargo metadata --no-deps --format-version 1 |
+            jq -r '.packages[] | select(.name == "kafkascope") | "version=\(.version)\nrepository=\(.repository)"' >>"$GITHUB_OUTPUT"
+      - name: Compare the tag with Cargo.toml and the changelog
+        if: github.ref_type == 'tag'
+        env:
+          VERSION: ${{ steps.package.outputs.version }}
+          REPOSITORY: ${{ steps.package.outputs.repository }}
+        run: |
+          fail() { echo "$1" >&2 && exit 1; }
+          [ "$GITHUB_REF_NAME" = "v$VERSION" ] || fail "the tag is $GITHUB_REF_NAME, but Cargo.toml has version $VERSION"
+          grep -qF "## $VERSION" CHANGELOG.md || fail "CHANGELOG.md has no heading for version $VERSION"
+          expected=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
+          [ "$REPOSITORY" = "$expected" ] || fail "Cargo.toml needs: repository = \"$expected\""
+      - name: Build each crate from its package
+        run: cargo package --locked
+
   build:
+    needs: check
     strategy:
       fail-fast: false
       matrix:
@@ -32,6 +63,7 @@ jobs:
       TARGET: ${{ matrix.target }}
       PROGRAMS: target/${{ matrix.target }}/release
       SUFFIX: ${{ matrix.suffix }}
+      VERSION: ${{ needs.check.outputs.version }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -40,15 +72,6 @@ jobs:
         with:
           python-version: "3.13"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
-      - name: Compare the version with the tag
-        run: |
-          version=$(cargo pkgid --locked -p kafkascope)
-          version=${version##*[#@]}
-          echo "VERSION=$version" >>"$GITHUB_ENV"
-          if [ "$GITHUB_REF_TYPE" = tag ] && [ "$GITHUB_REF_NAME" != "v$version" ]; then
-            echo "the tag is $GITHUB_REF_NAME, but Cargo.toml has version $version" >&2
-            exit 1
-          fi
       # pyproject.toml leaves out libpcap, so Windows needs no Npcap SDK.
       - name: Build the programs and the Python package
         run: |
@@ -98,8 +121,8 @@ jobs:
             target/package/*.tar.gz
             target/package/*.deb
 
-  # The only job that may write. It runs none of the project's code.
-  draft:
+  # The only job that may write to the repository. It runs none of the project's code.
+  github:
     if: github.ref_type == 'tag'
     needs: build
     runs-on: ubuntu-24.04
@@ -111,12 +134,45 @@ jobs:
         with:
           path: files
           merge-multiple: true
-      - name: Attach the files to a draft
+      - name: Create the release with its files
         working-directory: files
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
         run: |
           sha256sum -- * >../SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" \
+          gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" \
             --notes "See CHANGELOG.md." ./* ../SHA256SUMS
+
+  python:
+    needs: github
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    environment: release
+    permissions:
+      # PyPI trusts this workflow, so it needs no stored token.
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          path: files
+          merge-multiple: true
+      - run: mkdir dist && mv files/*.whl dist
+      - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          skip-existing: true
+
+  crates:
+    needs: github
+    runs-on: ubuntu-24.04
+    # The first release waits about three hours for the registry's rate limit.
+    timeout-minutes: 300
+    environment: release
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+      - run: .ci/publish.py
+        env:
+          CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}

@@ -17,6 +17,8 @@ const GROUPINGS: &str =
 
 /// Prints a Produce request with records.
 const TREE: &str = "export -m 280 --format tree";
+/// Prints the fields of that request.
+const FIELDS: &str = "export --table fields -m 280";
 
 type Items = BTreeSet<String>;
 
@@ -62,7 +64,7 @@ impl Part {
             ["field", _] => Self::Options,
             [_, "column", ..] => Self::Columns,
             ["finding" | "threshold", _] => Self::Findings,
-            ["the", "body", ..] | ["a", "tree", ..] => Self::Values,
+            ["the", "body", ..] | ["a", "tree", ..] | ["message", _, "has", ..] => Self::Values,
             _ => Self::Files,
         }
     }
@@ -110,8 +112,15 @@ fn add_keys(offered: &mut Items, value: &Value, path: &str) {
 #[test]
 fn keeps_json_keys() {
     let mut offered = Items::new();
-    for command in ["export", "records --format ndjson", "packets --format ndjson", "list --fold --format ndjson", TREE]
-    {
+    for command in [
+        "export",
+        "export --exchanges -f Produce",
+        "records --format ndjson",
+        "packets --format ndjson",
+        "list --fold --format ndjson",
+        TREE,
+        FIELDS,
+    ] {
         for line in run(&format!("{command} tour.pcapng")).lines() {
             add_keys(&mut offered, &serde_json::from_str(line).unwrap(), &format!("{command} "));
         }
@@ -127,7 +136,7 @@ fn keeps_json_keys() {
 #[test]
 fn keeps_columns_in_their_places() {
     let mut offered = Items::new();
-    for table in ["messages", "exchanges", "batches", "records"] {
+    for table in ["messages", "exchanges", "batches", "records", "fields"] {
         let csv = run(&format!("export --table {table} --format csv tour.pcapng"));
         let names = csv.lines().next().unwrap().split(',');
         offered.extend(names.enumerate().map(|(place, name)| format!("{table} column {place} {name}")));
@@ -168,6 +177,7 @@ fn opens_stored_files() {
         ("baseline-instances.json", "topics.toml", "settings with topics and their baseline"),
         ("baseline-basis.json", "actions.toml", "settings with all actions and a baseline with bases"),
         ("baseline-basis.json", "actions-live.toml", "settings with live controls and a baseline"),
+        ("baseline-basis.json", "actions-inspector.toml", "settings with the actions of the inspector and a baseline"),
     ] {
         let known = identities(&serde_json::from_slice(&fs::read(folder().join(baseline)).unwrap()).unwrap());
         let left = run_json(&format!("check --config {settings} --baseline {baseline} --format json tour.pcapng"));
@@ -175,14 +185,16 @@ fn opens_stored_files() {
             offered.insert(format!("{what} are accepted"));
         }
     }
-    let hex: String = run("encode messages.ndjson").split_whitespace().collect();
-    let hash: Vec<String> = Sha256::digest(hex).iter().map(|byte| format!("{byte:02x}")).collect();
-    offered.insert(format!("saved JSON encodes to {}", hash.concat()));
+    for (file, what) in [("messages.ndjson", "saved"), ("written.ndjson", "written")] {
+        let hex: String = run(&format!("encode {file}")).split_whitespace().collect();
+        let hash: Vec<String> = Sha256::digest(hex).iter().map(|byte| format!("{byte:02x}")).collect();
+        offered.insert(format!("{what} JSON encodes to {}", hash.concat()));
+    }
     Part::Files.assert_kept(&offered);
 }
 
 #[test]
-fn keeps_the_types_of_values() {
+fn keeps_the_types_of_values_and_the_paths_of_fields() {
     let mut offered = Items::new();
     let exchanges = run("export --table exchanges tour.pcapng");
     let exchange: Value = serde_json::from_str(exchanges.lines().next().unwrap()).unwrap();
@@ -193,6 +205,10 @@ fn keeps_the_types_of_values() {
     let key = r#""value":"a2V5LTM2""#;
     if run(&format!("{TREE} tour.pcapng")).contains(key) {
         offered.insert(format!("a tree has {key}"));
+    }
+    for line in run(&format!("{FIELDS} tour.pcapng")).lines() {
+        let field: Value = serde_json::from_str(line).unwrap();
+        offered.insert(format!("message 280 has the field {} at {}", field["path"].as_str().unwrap(), field["offset"]));
     }
     Part::Values.assert_kept(&offered);
 }

@@ -1,21 +1,137 @@
-//! Draws the README's pictures of the UI.
+//! Draws the README's animation of the UI, for a dark and a light background.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use kafkascope_config::screen::{Background, ColorDepth};
-use ratatui::buffer::Buffer;
+use kafkascope_live::Listening;
+use kafkascope_traffic::capture::Captures;
+use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
 
-use super::{capture, root, with_ui};
+use super::shell::{Feed, TestUi};
+use super::{capture, options, root, with_ui};
 use crate::draw::theme::Theme;
+
+const COLUMNS: u16 = 118;
+const ROWS: u16 = 32;
+const SECONDS_PER_SCENE: usize = 5;
 
 /// Size of a cell. Odd numbers put the lines in its middle on whole pixels.
 const WIDTH: usize = 9;
 const HEIGHT: usize = 19;
+/// The distance from the top of a cell to the baseline of its text.
+const BASELINE: usize = 14;
 
 const MARGIN: usize = 12;
 const TITLE_BAR: usize = 36;
+
+struct Scene {
+    title: &'static str,
+    screen: Buffer,
+}
+
+#[test]
+fn pictures_are_up_to_date() {
+    for (name, background, colors) in [
+        ("tui-dark.svg", Background::Dark, ["#d5dbe3", "#14181d"]),
+        ("tui-light.svg", Background::Light, ["#1f2429", "#ffffff"]),
+    ] {
+        let theme = Theme::new(ColorDepth::True, background);
+        let mut scenes = scenes_of_the_file(theme);
+        scenes.extend(live_scenes(theme));
+        kafkascope_testing::assert_file(&root().join("docs").join(name), &animation(&scenes, colors));
+    }
+}
+
+fn scenes_of_the_file(theme: Theme) -> Vec<Scene> {
+    let steps = [
+        ("Open a capture: kafkascope captures/tour.pcapng", r#": "280" enter"#, "4 records"),
+        ("Inspect byte offsets: each field is shown with its bytes", r#"enter / "key-36" enter"#, "[0x0082, 6B]"),
+        ("Inspect byte offsets: a wrong byte is marked", r#"esc esc f "fault" enter enter"#, "expected 14 at 0x0025"),
+        ("Export JSON: press s, or run kafkascope export", r#"esc esc f "Produce" enter s a"#, "one line per message"),
+    ];
+    with_ui(&capture("tour.pcapng"), (COLUMNS, ROWS), theme, |ui| {
+        let scene = |(title, keys, expected)| {
+            ui.press(keys);
+            ui.assert_shown(&[expected]);
+            Scene { title, screen: ui.screen.clone() }
+        };
+        steps.into_iter().map(scene).collect()
+    })
+}
+
+/// Plays the packets of the tour as those of an interface.
+fn live_scenes(theme: Theme) -> Vec<Scene> {
+    const PACKETS_PER_SCENE: usize = 45;
+    let tour = kafkascope_testing::read(&capture("tour.pcapng"));
+    let blocks = pcapng_blocks(&tour);
+    let mut portions = blocks.chunks(PACKETS_PER_SCENE).map(<[_]>::concat);
+    let feed = Feed::default();
+    feed.write(&portions.next().unwrap());
+
+    let mut options = options();
+    options.subject.name = "lo".to_owned();
+    options.subject.listening = Some(Listening::new("lo", "tcp"));
+    let mut ui = TestUi::start(&options, feed.open(Captures::new()), (COLUMNS, ROWS), theme);
+    let scene = |packets: Vec<u8>| {
+        feed.write(&packets);
+        ui.settle();
+        assert_eq!(ui.app.list().selected(), Some(ui.app.index().len()));
+        Scene { title: "Sniff an interface: kafkascope live lo", screen: ui.screen.clone() }
+    };
+    let scenes = portions.take(2).map(scene).collect();
+    feed.drain();
+    scenes
+}
+
+/// Splits a little-endian pcapng file. Each block has its length after its type.
+fn pcapng_blocks(mut file: &[u8]) -> Vec<&[u8]> {
+    let mut blocks = Vec::new();
+    while !file.is_empty() {
+        let length = u32::from_le_bytes(file[4..8].try_into().unwrap());
+        blocks.push(file.split_off(..length as usize).unwrap());
+    }
+    blocks
+}
+
+/// Draws a terminal window as SVG, with the given default colors for text and background.
+///
+/// Only the style sheet shows the later scenes. So the first one stays if a viewer has no animations, or if the reader
+/// has turned them off.
+fn animation(scenes: &[Scene], [text, background]: [&str; 2]) -> String {
+    let width = usize::from(COLUMNS) * WIDTH + 2 * MARGIN;
+    let height = usize::from(ROWS) * HEIGHT + TITLE_BAR + MARGIN;
+    let seconds = scenes.len() * SECONDS_PER_SCENE;
+    let percent_per_scene = 100.0 / f64::from(scenes.len() as u32);
+    let mut out = format!(
+        r#"<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}"
+  fill="{text}" font-size="15" font-family="ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace">
+<style>
+@keyframes show {{ 0% {{ opacity: 1 }} {percent_per_scene:.4}%, 100% {{ opacity: 0 }} }}
+@media (prefers-reduced-motion: no-preference) {{ .scene {{ animation: show {seconds}s step-end infinite }} }}
+</style>
+<rect x=".5" y=".5" width="{}" height="{}" rx="9" fill="{background}" stroke="{text}" stroke-opacity=".25"/>
+"#,
+        width - 1,
+        height - 1,
+    );
+    for (index, Scene { title, screen }) in scenes.iter().enumerate() {
+        let (opacity, delay) = (u8::from(index == 0), index * SECONDS_PER_SCENE);
+        writeln!(
+            out,
+            r#"<g class="scene" opacity="{opacity}" style="animation-delay: {delay}s">
+<text x="{}" y="23" text-anchor="middle" font-weight="bold">{title}</text>
+<g transform="translate({MARGIN} {TITLE_BAR})">
+{}</g>
+</g>"#,
+            width / 2,
+            draw(screen, text),
+        )
+        .unwrap();
+    }
+    out + "</svg>\n"
+}
 
 fn hex(color: Color) -> Option<String> {
     match color {
@@ -35,82 +151,68 @@ fn line(symbol: &str, x: usize, y: usize) -> Option<String> {
         "│" => format!("M{center}.5 {y}v{HEIGHT}"),
         "├" => format!("M{center}.5 {y}v{HEIGHT}M{center}.5 {middle}.5H{}", x + WIDTH),
         "└" => format!("M{center}.5 {y}V{middle}.5H{}", x + WIDTH),
+        "┌" => format!("M{center}.5 {}V{middle}.5H{}", y + HEIGHT, x + WIDTH),
+        "┐" => format!("M{center}.5 {}V{middle}.5H{x}", y + HEIGHT),
+        "┘" => format!("M{center}.5 {y}V{middle}.5H{x}"),
         "┬" => format!("M{x} {middle}.5h{WIDTH}M{center}.5 {middle}.5V{}", y + HEIGHT),
         _ => return None,
     })
 }
 
-/// Draws a terminal window as SVG, with the given default colors for text and background.
+/// Draws a screen, with a default color for its text. Whatever has the same style is grouped, to keep the file small.
 ///
 /// Fonts differ, so each piece of text has a position and a length, and box-drawing characters become lines.
-fn draw(buffer: &Buffer, title: &str, [text, background]: [&str; 2]) -> String {
-    let columns = usize::from(buffer.area.width);
-    let width = columns * WIDTH + 2 * MARGIN;
-    let height = usize::from(buffer.area.height) * HEIGHT + TITLE_BAR + MARGIN;
-    let mut out = format!(
-        r#"<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}"
-  fill="{text}" font-size="15" font-family="ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace">
-<rect x=".5" y=".5" width="{}" height="{}" rx="9" fill="{background}" stroke="{text}" stroke-opacity=".25"/>
-<text x="{}" y="23" text-anchor="middle" opacity=".6">{title}</text>
-<g transform="translate({MARGIN} {TITLE_BAR})">
-"#,
-        width - 1,
-        height - 1,
-        width / 2,
-    );
+fn draw(screen: &Buffer, default_color: &str) -> String {
+    let mut backgrounds = BTreeMap::<String, String>::new();
     let mut lines = BTreeMap::<String, String>::new();
-    for (y, row) in (0..).step_by(HEIGHT).zip(buffer.content().chunks(columns)) {
+    let mut texts = BTreeMap::<String, String>::new();
+    for (y, row) in (0..).step_by(HEIGHT).zip(screen.content().chunks(usize::from(COLUMNS))) {
         let mut x = 0;
         for cells in row.chunk_by(|cell, next| cell.bg == next.bg) {
             let width = cells.len() * WIDTH;
-            if let Some(fill) = hex(cells[0].bg) {
-                writeln!(out, r#"<rect x="{x}" y="{y}" width="{width}" height="{HEIGHT}" fill="{fill}"/>"#).unwrap();
+            if let Some(color) = hex(cells[0].bg) {
+                write!(backgrounds.entry(color).or_default(), "M{x} {y}h{width}v{HEIGHT}h-{width}z").unwrap();
             }
             x += width;
         }
 
-        // Position, style and symbols. A single space doesn't end a piece.
-        let mut pieces = Vec::<(usize, String, Vec<&str>)>::new();
+        let mut pieces = Vec::<Piece<'_>>::new();
         for (x, cell) in (0..).step_by(WIDTH).zip(row).filter(|(_, cell)| cell.symbol() != " ") {
-            let color = hex(cell.fg).unwrap_or_else(|| text.to_owned());
-            if let Some(path) = line(cell.symbol(), x, y) {
-                lines.entry(color).or_default().push_str(&path);
-                continue;
-            }
-            let weight = if cell.modifier.contains(Modifier::BOLD) { r#" font-weight="bold""# } else { "" };
-            let slant = if cell.modifier.contains(Modifier::ITALIC) { r#" font-style="italic""# } else { "" };
-            let style = format!(r#"fill="{color}"{weight}{slant}"#);
-            match pieces.last_mut() {
-                Some((start, same, symbols)) if *same == style && x <= *start + (symbols.len() + 1) * WIDTH => {
-                    symbols.resize((x - *start) / WIDTH, " ");
-                    symbols.push(cell.symbol());
-                }
-                _ => pieces.push((x, style, vec![cell.symbol()])),
+            let color = hex(cell.fg).unwrap_or_else(|| default_color.to_owned());
+            match line(cell.symbol(), x, y) {
+                Some(path) => lines.entry(color).or_default().push_str(&path),
+                None => add_to_pieces(&mut pieces, x, cell, &color),
             }
         }
-        for (x, style, symbols) in pieces {
-            let (y, length) = (y + 14, symbols.len() * WIDTH);
-            let symbols = symbols.concat().replace('&', "&amp;").replace('<', "&lt;");
-            writeln!(out, r#"<text x="{x}" y="{y}" textLength="{length}" {style}>{symbols}</text>"#).unwrap();
+        for Piece { x, style, symbols } in pieces {
+            let (y, length) = (y + BASELINE, symbols.len() * WIDTH);
+            let text = symbols.concat().replace('&', "&amp;").replace('<', "&lt;");
+            let group = texts.entry(style).or_default();
+            write!(group, r#"<text x="{x}" y="{y}" textLength="{length}">{text}</text>"#).unwrap();
         }
     }
-    for (color, path) in lines {
-        writeln!(out, r#"<path fill="none" stroke="{color}" d="{path}"/>"#).unwrap();
-    }
-    out + "</g>\n</svg>\n"
+    let backgrounds = backgrounds.iter().map(|(color, path)| format!("<path fill=\"{color}\" d=\"{path}\"/>\n"));
+    let lines = lines.iter().map(|(color, path)| format!("<path fill=\"none\" stroke=\"{color}\" d=\"{path}\"/>\n"));
+    let texts = texts.iter().map(|(style, pieces)| format!("<g {style}>{pieces}</g>\n"));
+    backgrounds.chain(lines).chain(texts).collect()
 }
 
-#[test]
-fn pictures_are_up_to_date() {
-    for (name, background, colors) in [
-        ("tui-dark.svg", Background::Dark, ["#d5dbe3", "#14181d"]),
-        ("tui-light.svg", Background::Light, ["#1f2429", "#ffffff"]),
-    ] {
-        let theme = Theme::new(ColorDepth::True, background);
-        let picture = with_ui(&capture("commit-each.pcap.gz"), (124, 38), theme, |ui| {
-            ui.press(r#": "22" enter enter / "k1" enter"#);
-            draw(&ui.screen, "kafkascope captures/commit-each.pcap.gz", colors)
-        });
-        kafkascope_testing::assert_file(&root().join("docs").join(name), &picture);
+/// Adjacent cells with the same style. A single space doesn't end a piece.
+struct Piece<'a> {
+    x: usize,
+    style: String,
+    symbols: Vec<&'a str>,
+}
+
+fn add_to_pieces<'a>(pieces: &mut Vec<Piece<'a>>, x: usize, cell: &'a Cell, color: &str) {
+    let weight = if cell.modifier.contains(Modifier::BOLD) { r#" font-weight="bold""# } else { "" };
+    let slant = if cell.modifier.contains(Modifier::ITALIC) { r#" font-style="italic""# } else { "" };
+    let style = format!(r#"fill="{color}"{weight}{slant}"#);
+    match pieces.last_mut() {
+        Some(last) if last.style == style && x <= last.x + (last.symbols.len() + 1) * WIDTH => {
+            last.symbols.resize((x - last.x) / WIDTH, " ");
+            last.symbols.push(cell.symbol());
+        }
+        _ => pieces.push(Piece { x, style, symbols: vec![cell.symbol()] }),
     }
 }
