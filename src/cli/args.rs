@@ -148,6 +148,9 @@ pub(crate) enum Command {
     /// Write messages as JSON, CSV or Parquet
     Export(ExportArgs),
     /// Summarize clients, APIs, topics, groups and errors
+    ///
+    /// Percentiles and maxima are those of the delay. That is the latency without intended waits, such as a long poll,
+    /// and without the time behind earlier requests. Errors don't include routine codes such as `MEMBER_ID_REQUIRED`.
     #[command(after_long_help = SUMMARIES)]
     Stats(StatsArgs),
     /// Say what each client did: settings, waits, records, events

@@ -92,6 +92,21 @@ fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
+fn a_table_says_when_its_columns_leave_out_binary_values() {
+    let topic = Topic::new("", &[], &[b"text", b"\x00\xff", b"\xfe"]);
+    let note = "value is null for 2 records in which it isn't text: add value_bytes to --fields";
+    for format in ["ndjson", "csv"] {
+        for (fields, has_note) in
+            [("key,value", true), ("records.Value", true), ("value,valueBytes", false), ("key", false)]
+        {
+            let [_, notes] = topic.run(&["export", "--records", "--format", format, "--fields", fields]);
+            assert_eq!((notes.contains(note), notes.contains("key is null")), (has_note, false), "{fields}: {notes}");
+        }
+    }
+    assert!(!topic.run(&["export", "--records"])[1].contains("is null"));
+}
+
+#[test]
 fn zero_values_match_filters() {
     let schema = "syntax = 'proto3'; message M { enum State { OPEN = 0; PAID = 1; } State state = 1; int64 retries = 2;
         bool paid = 3; string name = 4; double rate = 5; optional int32 limit = 6; oneof by { int32 card = 7; } M next = 8; }";

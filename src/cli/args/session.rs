@@ -67,6 +67,8 @@ pub(crate) struct SessionArgs {
           default_missing_value = "ndjson")]
     pub(crate) export: Option<&'static Format>,
     /// Save captured packets to FILE
+    ///
+    /// The format is usually pcapng. It doesn't depend on the extension of FILE.
     #[arg(short, long, value_name = "FILE", help_heading = RECORDING)]
     pub(crate) write: Option<PathBuf>,
     /// Start a new file each time SIZE is reached: 100M, 2G

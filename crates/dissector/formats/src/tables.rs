@@ -3,6 +3,7 @@
 //! The columns are the same for every capture. `schema` has those of each table, and `layout` those that users name.
 
 mod added;
+mod binary;
 mod column;
 mod conditions;
 mod json_column;
@@ -32,6 +33,7 @@ use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
 use self::added::AddedValue;
+use self::binary::BinaryCounts;
 pub(crate) use self::column::Source;
 pub use self::layout::{Precedence, TableLayout};
 pub(crate) use self::lines::LineWriter;
@@ -96,10 +98,12 @@ pub fn write_only<'p>(
         only: only.as_ref(),
         writer,
         has_rows: false,
+        binary: BinaryCounts::default(),
         out,
     };
     let mut summary = pipeline::run(input, &mut report)?;
     summary.limits.extend(report.inheritance.limit());
+    summary.empty_fields = report.binary.note(&report.layout);
     let has_conditions = report.layout.conditions.is_some();
     let is_empty = !report.has_rows && summary.messages.messages > 0;
     if is_counted && summary.stopped_early && (has_conditions || is_empty) {
@@ -131,6 +135,7 @@ struct TableReport<'o, 'p> {
     inheritance: Inheritance<AddedValue>,
     writer: TableWriter,
     has_rows: bool,
+    binary: BinaryCounts,
 }
 
 impl TableReport<'_, '_> {
@@ -182,6 +187,7 @@ impl<'o, 'p> Report<'p> for TableReport<'o, 'p> {
     fn merge(&mut self, part: &mut Rows) -> io::Result<()> {
         self.complete(part);
         self.has_rows |= part.size() > 0;
+        self.binary.add(&std::mem::take(&mut part.binary));
         self.writer.write(part, self.out)
     }
 
@@ -237,6 +243,7 @@ impl<'p> Renderer<'p> for TableRenderer<'_, 'p> {
         }
         self.reader.read(message, rows, &mut |row| {
             row.tallies.iter().for_each(|tally| tally.add());
+            part.binary.count(row.record);
             part.add_row(&self.layout, &mut self.lines, row);
             flush(part);
         })
@@ -250,6 +257,7 @@ pub(crate) struct Rows {
     /// The rows that still lack the values of earlier messages, and their size in memory.
     incomplete: Vec<(Heir, StoredRow)>,
     incomplete_size: usize,
+    binary: BinaryCounts,
     #[cfg(feature = "parquet")]
     columns: parquet::Columns,
     /// The columns that can change in rows that continue the last one.

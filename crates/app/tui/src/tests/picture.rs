@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use kafkascope_config::screen::{Background, ColorDepth};
 use kafkascope_live::Listening;
@@ -11,6 +12,7 @@ use ratatui::style::{Color, Modifier};
 
 use super::shell::{Feed, TestUi};
 use super::{capture, options, root, with_ui};
+use crate::InputControl;
 use crate::draw::theme::Theme;
 
 const COLUMNS: u16 = 118;
@@ -48,8 +50,12 @@ fn scenes_of_the_file(theme: Theme) -> Vec<Scene> {
     let steps = [
         ("Open a capture: kafkascope captures/tour.pcapng", r#": "280" enter"#, "4 records"),
         ("Inspect byte offsets: each field is shown with its bytes", r#"enter / "key-36" enter"#, "[0x0082, 6B]"),
-        ("Inspect byte offsets: a wrong byte is marked", r#"esc esc f "fault" enter enter"#, "expected 14 at 0x0025"),
-        ("Export JSON: press s, or run kafkascope export", r#"esc esc f "Produce" enter s a"#, "one line per message"),
+        ("Inspect byte offsets: a wrong byte is marked", r#"esc esc f "fault" enter enter"#, "N instead of N + 1"),
+        (
+            "Export JSON: press s, or run kafkascope export",
+            r#"esc esc f "Produce" enter : "280" enter s a down down down down down down"#,
+            "one line per message",
+        ),
     ];
     with_ui(&capture("tour.pcapng"), (COLUMNS, ROWS), theme, |ui| {
         let scene = |(title, keys, expected)| {
@@ -77,6 +83,8 @@ fn live_scenes(theme: Theme) -> Vec<Scene> {
     let scene = |packets: Vec<u8>| {
         feed.write(&packets);
         ui.settle();
+        // The rates in the status line are those of the last second.
+        ui.wait(Duration::from_secs(1));
         assert_eq!(ui.app.list().selected(), Some(ui.app.index().len()));
         Scene { title: "Sniff an interface: kafkascope live lo", screen: ui.screen.clone() }
     };

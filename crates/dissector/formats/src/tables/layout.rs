@@ -129,6 +129,12 @@ impl TableLayout {
         self.added.iter().map(source).collect()
     }
 
+    /// Whether one of the table's own columns is written, however the user spelled its name.
+    pub(super) fn has_own_column(&self, name: &str) -> bool {
+        let mut own = self.columns.iter().filter(|column| matches!(column.source, Source::Own(..)));
+        own.any(|column| self.own_column(&column.name).is_some_and(|found| found.name == name))
+    }
+
     fn has_column(&self, name: &str) -> bool {
         self.columns.iter().any(|column| column.name == name)
     }

@@ -46,6 +46,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let is_beyond_end = fetch.requested.zip(log).is_some_and(|(requested, log)| requested > log.end);
         if is_beyond_end {
             case.variant("ahead");
+        } else if log.is_none() && skipped.is_none() {
+            case.variant("unknown");
         }
     }
 }
@@ -105,6 +107,18 @@ mod tests {
             let expected = format!("billing-1 asked for offset 900 of orders[2], which doesn't exist{expected}");
             assert_eq!(summaries(&findings, "offset-out-of-range"), [expected]);
             assert_eq!(findings[0].severity, Severity::Warning);
+        }
+    }
+
+    #[test]
+    fn only_blames_a_slow_consumer_if_it_was_behind_the_log() {
+        for (offsets, start) in [
+            (&[40, 100][..], "Make the consumer faster"),
+            (&[900, 150], "Check where"),
+            (&[900], "Compare this offset"),
+        ] {
+            let advice = &fetch(offsets, -1)[0].advice;
+            assert!(advice[0].starts_with(start), "{advice:?}");
         }
     }
 
