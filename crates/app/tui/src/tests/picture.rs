@@ -80,11 +80,12 @@ fn live_scenes(theme: Theme) -> Vec<Scene> {
     options.subject.name = "lo".to_owned();
     options.subject.listening = Some(Listening::new("lo", "tcp"));
     let mut ui = TestUi::start(&options, feed.open(Captures::new()), (COLUMNS, ROWS), theme);
+    ui.settle();
     let scene = |packets: Vec<u8>| {
         feed.write(&packets);
-        ui.settle();
-        // The rates in the status line are those of the last second.
-        ui.wait(Duration::from_secs(1));
+        // Waiting until the UI is idle would let the rates in the status line fall to zero.
+        ui.wait(Duration::from_millis(1500));
+        ui.draw();
         assert_eq!(ui.app.list().selected(), Some(ui.app.index().len()));
         Scene { title: "Sniff an interface: kafkascope live lo", screen: ui.screen.clone() }
     };
