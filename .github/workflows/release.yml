@@ -21,6 +21,9 @@ jobs:
   check:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    permissions:
+      actions: read
+      contents: read
     outputs:
       version: ${{ steps.package.outputs.version }}
     steps:
@@ -33,14 +36,18 @@ jobs:
         run: |
           cargo metadata --no-deps --format-version 1 |
             jq -r '.packages[] | select(.name == "kafkascope") | "version=\(.version)\nrepository=\(.repository)"' >>"$GITHUB_OUTPUT"
-      - name: Compare the tag with Cargo.toml and the changelog
-        if: github.ref_type == 'tag'
+      - name: Check the version, the repository and the tests
         env:
+          GH_TOKEN: ${{ github.token }}
           VERSION: ${{ steps.package.outputs.version }}
           REPOSITORY: ${{ steps.package.outputs.repository }}
         run: |
           fail() { echo "$1" >&2 && exit 1; }
-          [ "$GITHUB_REF_NAME" = "v$VERSION" ] || fail "the tag is $GITHUB_REF_NAME, but Cargo.toml has version $VERSION"
+          if [ "$GITHUB_REF_TYPE" = tag ]; then
+            [ "$GITHUB_REF_NAME" = "v$VERSION" ] || fail "the tag is $GITHUB_REF_NAME, but Cargo.toml has version $VERSION"
+            passed=$(gh run list --workflow test.yml --commit "$GITHUB_SHA" --status success --json url --jq length)
+            [ "$passed" != 0 ] || fail "the workflow test hasn't passed for this commit"
+          fi
           grep -qF "## $VERSION" CHANGELOG.md || fail "CHANGELOG.md has no heading for version $VERSION"
           expected=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
           [ "$REPOSITORY" = "$expected" ] || fail "Cargo.toml needs: repository = \"$expected\""
@@ -85,7 +92,7 @@ jobs:
       - name: Build the archive for cargo binstall
         run: |
           python .ci/archive.py "target/package/kafkascope-$VERSION-$TARGET.tar.gz" \
-            "$PROGRAMS/kafkascope$SUFFIX" "$PROGRAMS/kafkascope-capture$SUFFIX"
+            "$PROGRAMS/kafkascope$SUFFIX" "$PROGRAMS/kafkascope-capture$SUFFIX" LICENSE-APACHE LICENSE-MIT
       - name: Build the Debian package
         if: runner.os == 'Linux'
         run: |
@@ -102,12 +109,17 @@ jobs:
           sudo apt-get install -y bison flex
           .ci/static
           cp LICENSE-APACHE LICENSE-MIT target/static/programs
-          cp /usr/share/doc/libc6/copyright target/static/programs/LICENSE-glibc
+          {
+            echo "These programs contain Ubuntu's glibc $(dpkg-query -W libc6 | cut -f 2). 'apt-get source glibc' gets its source."
+            cat /usr/share/doc/libc6/copyright /usr/share/common-licenses/LGPL-2.1
+          } >target/static/programs/LICENSE-glibc
           python .ci/archive.py "target/package/kafkascope-$VERSION-$TARGET-static.tar.gz" target/static/programs/*
       - name: Install the packages, and open a capture
         run: |
           pip install --no-index target/package/*.whl
           kafkascope describe captures/tour.pcapng
+          python -m tarfile -e "target/package/kafkascope-$VERSION-$TARGET.tar.gz" target/unpacked
+          "target/unpacked/kafkascope$SUFFIX" describe captures/tour.pcapng
           if [ "$RUNNER_OS" = Linux ]; then
             sudo dpkg -i target/package/*.deb
             /usr/bin/kafkascope describe captures/tour.pcapng

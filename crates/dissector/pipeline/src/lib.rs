@@ -361,7 +361,7 @@ pub struct Summary {
     pub unavailable: Option<String>,
     /// Why the filter matched nothing, if it didn't.
     pub no_match: Option<String>,
-    /// Names the chosen fields that had no values.
+    /// Names the chosen fields that had no values, or lacked some of them.
     pub empty_fields: Option<String>,
     /// Says that a limit on the number of messages has left out rows.
     pub uncounted_rows: Option<String>,
