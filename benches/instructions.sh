@@ -36,9 +36,9 @@ trap 'rm -rf "$folder"' EXIT
 
 # Counts the instructions of a command, which must succeed.
 instructions() {
-    valgrind --tool=callgrind --callgrind-out-file=/dev/null "$@" >/dev/null 2>"$folder/log" ||
+    valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "$@" >/dev/null 2>"$folder/log" ||
         { cat "$folder/log" >&2; return 1; }
-    sed -n 's/.*Collected : //p' "$folder/log"
+    sed -n 's/.*I *refs: *//p' "$folder/log" | tr -d ,
 }
 
 committed() { # command mix

@@ -285,7 +285,8 @@ class Half:
             if self.line.api == "DNS":
                 counts = self.judge.values("looked-up names", self.line)
             elif self.line.api.endswith("Configs"):
-                counts = [len(fields["resourceType"])]
+                # Resources are printed with the name of their type, which the JSON doesn't have.
+                counts = counts or [len(fields["resourceType"])]
             elif self.line.api == "SyncGroup":
                 counts = [len(fields["assignment"])]
             elif self.line.api == "OffsetFetch" and self.side == "response":
