@@ -46,7 +46,7 @@ pub(crate) fn check(path: &Path) {
             assert!(report.contains("no message matches"), "{report}");
             return;
         }
-        let mut original = Contents::read(path, &catalog, hides_records);
+        let original = Contents::read(path, &catalog, hides_records);
         let mut result = Contents::read(&sliced, &catalog, hides_records);
         assert!(result.wrong_checksums <= original.wrong_checksums, "{level}: wrong checksum");
         let secret: HashSet<Window> =
@@ -58,14 +58,20 @@ pub(crate) fn check(path: &Path) {
         // Responses of an unknown type are withheld completely, so they aren't recognized any more.
         if level != "all" && result.events.len() == original.events.len() && !report.contains("truncated") {
             // After gaps, responses can be found in another order.
-            original.events.sort();
             result.events.sort();
-            for (before, after) in original.events.iter().zip(&result.events) {
-                assert!(before == after, "{level}:\n{before}\n{after}");
-            }
+            let changed: Vec<&String> =
+                original.events.iter().filter(|events| result.events.binary_search(events).is_err()).collect();
+            assert!(changed.len() <= masked_copies(&report), "{level}: {report}\nbefore the change:\n{}", changed[0]);
         }
         fs::remove_file(&sliced).unwrap();
     }
+}
+
+/// How many copies of secrets were masked outside of their fields. Such a copy is masked wherever it is. In random
+/// messages, it can reach into a number or a length by chance, which changes that message.
+fn masked_copies(report: &str) -> usize {
+    let copies = regex::Regex::new(r"([0-9]+) secrets? in (another|other) place").unwrap();
+    copies.captures(report).map_or(0, |found| found[1].parse().unwrap())
 }
 
 /// The payload and the comments of each packet. Headers are generated, so they only resemble a record by chance.

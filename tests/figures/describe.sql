@@ -429,9 +429,11 @@ SELECT count(DISTINCT stream) AS connections, coalesce(sum(bytes) FILTER (is_own
 FROM directions;
 
 -- name: other_ports
--- "whether 3 TLS connections to other ports are Kafka": those to ports without any message, except that of HTTPS
+-- "whether 3 TLS connections to other ports are Kafka": those to ports without any message, except that of HTTPS. They
+-- count even if they end in the handshake.
 SELECT count(DISTINCT stream) AS connections
-FROM encrypted_segments WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT broker_port FROM calls UNION SELECT 443);
+FROM (SELECT stream, broker FROM encrypted_segments UNION SELECT stream, destination FROM segments WHERE is_hello)
+WHERE split_part(broker, ':', -1)::INT NOT IN (SELECT broker_port FROM calls UNION SELECT 443);
 
 -- name: absent_members
 -- "Not in this capture: 6 other members of groups": the leader of the last rebalance got more members than were seen

@@ -52,6 +52,7 @@ CREATE MACRO named_at(topic_or_id, moment) AS
 CREATE TABLE segments AS
 SELECT packet, seconds(time) AS second, source, destination, protocol, tcp.stream AS stream,
     tcp.flags AS flags, tcp.sequence AS sequence, tcp.length AS length, len(messages) > 0 AS has_message,
+    tcp.acknowledgment AS acknowledgment, messages,
     list_has_any(notes, ['retransmitted', 'second copy']) AS is_copy,
     coalesce('ClientHello' IN contents, false) AS is_hello
 FROM packets WHERE tcp IS NOT NULL;
@@ -173,14 +174,20 @@ DELETE FROM parts AS asked WHERE is_request AND is_faulty AND (
         WHERE (message, topic, partition) = (asked.message, asked.topic, asked.partition))
 );
 
+-- The responses that their client hadn't got when it closed the connection: its FIN or RST doesn't acknowledge them.
+CREATE TABLE missed_responses AS
+SELECT DISTINCT unnest(response.messages) AS response
+FROM segments response JOIN segments closing ON closing.stream = response.stream AND closing.source = response.destination
+WHERE list_has_any(closing.flags, ['FIN', 'RST']) AND closing.acknowledgment < response.sequence + response.length;
+
 -- Each sending of a record. It is a retry if the same content was sent before without an acknowledgment, or with the
--- same timestamp on a connection that was closed before the acknowledgment. Timestamps also tell the records of a
+-- same timestamp on a connection that was closed before the acknowledgment arrived. Timestamps also tell the records of a
 -- producer apart if it sends equal contents. The outcome is unknown without a response, and after an error that can
 -- follow the append.
 CREATE TABLE attempts AS
 WITH sendings AS (
     SELECT message, calls.connection, client, cluster, named_at(topic, message) AS topic, partition, "offset", sent,
-        answered, records.rowid AS position, seconds(timestamp) AS created,
+        answered, response IN (FROM missed_responses) AS is_missed, records.rowid AS position, seconds(timestamp) AS created,
         hash(topic, key, value, key_bytes, value_bytes, headers) AS bytes,
         CASE WHEN number(question, 'acks') = 0 THEN 'unconfirmed'
             WHEN records.error IN ('REQUEST_TIMED_OUT', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND') THEN 'unknown'
@@ -198,7 +205,8 @@ WITH sendings AS (
     FROM (SELECT *, hash(bytes, if(client IN (FROM repetitive), created, NULL)) AS content FROM sendings)
 ), retries AS (
     SELECT *, coalesce(lag(fate) OVER same IN ('unknown', 'redirected', 'refused')
-        OR lag(created) OVER same = created AND lag(closed) OVER same < lag(answered) OVER same, false) AS is_retry
+        OR lag(created) OVER same = created AND (lag(closed) OVER same < lag(answered) OVER same OR lag(is_missed) OVER same),
+        false) AS is_retry
     FROM identified LEFT JOIN (SELECT connection, min(second) AS closed FROM closings GROUP BY ALL) USING (connection)
     WINDOW same AS (PARTITION BY client, content, twin ORDER BY message)
 )
