@@ -53,7 +53,7 @@ FROM segments WHERE destination IN $addresses AND flags = ['SYN'] AND packet > (
 -- name: restart
 -- "began a controlled shutdown at 22.2 s, and was back at 43.5 s", "closed its connections at 8.1 s", "was out of the
 -- cluster at 4.4 s", "became unreachable at 10.0 s, and was reached again at 36.1 s". A broker can restart several
--- times, so each column is the sign of its kind that is nearest to the printed time.
+-- times, so each column is the first sign of its kind that can be rounded to the printed time, or else the nearest.
 WITH addresses AS (SELECT $address UNION SELECT address FROM node_addresses WHERE id = $id), changes AS (
     SELECT seconds(time) AS second, value_decoded AS change FROM records
     WHERE topic = '__cluster_metadata' AND number(value_decoded, 'brokerId') = $id
@@ -76,7 +76,7 @@ WITH addresses AS (SELECT $address UNION SELECT address FROM node_addresses WHER
     UNION ALL SELECT 'reached', second FROM segments WHERE flags = ['SYN', 'ACK'] AND source IN (FROM addresses)
 )
 PIVOT signs ON kind IN ('shutdown', 'back', 'out', 'closed', 'unreachable', 'reached')
- USING arg_min(second, abs(second - $printed));
+USING arg_min(second, (second < $printed, abs(second - $printed)));
 
 -- name: requests
 -- "Failed requests", "sent 3 Metadata (1 failed)": the response has an error that isn't a routine step of the protocol,
