@@ -485,6 +485,8 @@ pub const EVIDENCE_HINTS: Hints<4> = [
 ];
 /// For the ladder of a client.
 pub const CLIENT_HINTS: Hints<2> = [(Action::Open, "open"), (Action::Show(ViewKind::Ladder), "its group")];
+/// For the ladder of a client that takes part in no group.
+pub const GROUPLESS_HINTS: Hints<1> = [(Action::Open, "open")];
 /// For the ladder of a group.
 pub const GROUP_HINTS: Hints<3> = [
     (Action::Open, "open"),

@@ -1,6 +1,7 @@
 mod hellos;
 
 use std::fs;
+#[cfg(unix)]
 use std::io::{Read, Write};
 use std::path::Path;
 #[cfg(unix)]
@@ -10,8 +11,10 @@ use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::{CaptureReader, LinkType};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 
+#[cfg(unix)]
+use super::Live;
 use super::tool::Tool;
-use super::{EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE, Live, LiveError, LiveOptions, Recorder, Ring};
+use super::{EXIT_NOT_PERMITTED, EXIT_UNAVAILABLE, LiveError, LiveOptions, Recorder, Ring};
 
 /// Creates a pcapng capture with packets of these lengths, each followed by statistics. Also returns the start of the
 /// packets.

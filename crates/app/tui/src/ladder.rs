@@ -30,6 +30,8 @@ pub(crate) struct LadderScope {
 #[derive(Debug)]
 pub(crate) struct Ladder {
     pub(crate) subject: LadderSubject,
+    /// Whether the client of the anchor takes part in a group.
+    pub(crate) has_group: bool,
     /// Clients first, then brokers.
     pub(crate) lanes: Vec<Lane>,
     pub(crate) arrows: Vec<Arrow>,

@@ -69,7 +69,9 @@ impl<'i, 'p> Reader<'i, 'p> {
         let index = self.index;
         let anchors: Vec<Entry> = scope.messages.iter().filter_map(|number| index.entry(*number)).collect();
         let anchor = anchors.first()?;
-        let group = if scope.by_client { None } else { self.group_near(anchor) };
+        let near = self.group_near(anchor);
+        let has_group = near.is_some();
+        let group = near.filter(|_| !scope.by_client);
         let mut clients: Vec<ClientName> = Vec::new();
         for anchor in &anchors {
             let client = self.client(anchor);
@@ -106,7 +108,9 @@ impl<'i, 'p> Reader<'i, 'p> {
             Some(group) => LadderSubject::Group(sanitize(&String::from_utf8_lossy(&group))),
             None => LadderSubject::Clients(clients.into_iter().map(|client| client.name).collect()),
         };
-        Some((Ladder { subject, lanes: Vec::new(), arrows: Vec::new(), anchor: anchor.index, is_limited }, found))
+        let ladder =
+            Ladder { subject, has_group, lanes: Vec::new(), arrows: Vec::new(), anchor: anchor.index, is_limited };
+        Some((ladder, found))
     }
 
     /// The group that a message is about.

@@ -81,6 +81,19 @@ fn one_consumer_during_a_rebalance() {
 }
 
 #[test]
+fn the_ladder_offers_no_group_for_a_producer() {
+    with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
+        ui.press("5");
+        for _ in 0..2 {
+            ui.assert_shown(&["► client "]);
+            let screen = ui.text();
+            assert!(!screen.contains("its group") && !screen.contains("only this client"), "{screen}");
+            ui.press("5");
+        }
+    });
+}
+
+#[test]
 fn request_next_to_its_response() {
     with_ui(&capture("tour.pcapng"), SIZE, MONOCHROME, |ui| {
         ui.press("r");

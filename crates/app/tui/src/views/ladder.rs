@@ -4,7 +4,7 @@ mod arrows;
 
 use std::time::Duration;
 
-use kafkascope_config::action::{Action, CLIENT_HINTS, GROUP_HINTS};
+use kafkascope_config::action::{Action, CLIENT_HINTS, GROUP_HINTS, GROUPLESS_HINTS};
 use kafkascope_index::Forgotten;
 use kafkascope_protocol::dissect::DecodeOptions;
 
@@ -128,6 +128,9 @@ impl View for LadderView {
     }
 
     fn hints(&self) -> &'static [(Action, &'static str)] {
+        if self.state.ladder.as_ref().is_some_and(|ladder| !ladder.has_group) {
+            return &GROUPLESS_HINTS;
+        }
         if self.scope.by_client { &CLIENT_HINTS } else { &GROUP_HINTS }
     }
 
