@@ -1,6 +1,6 @@
 //! Searching the messages of an index, on all cores.
 //!
-//! A [`Pattern`] says where it matches in a [`DecodedMessage`]. Most messages have no match, so a [`Prefilter`] first
+//! A [`Pattern`] says where it matches in a [`DecodedMessage`]. Most messages have no match, so a `Prefilter` first
 //! decides whether they have any, which is many times as fast.
 
 mod exclusion;
