@@ -69,9 +69,9 @@ impl<'i, 'p> Reader<'i, 'p> {
         let index = self.index;
         let anchors: Vec<Entry> = scope.messages.iter().filter_map(|number| index.entry(*number)).collect();
         let anchor = anchors.first()?;
-        let near = self.group_near(anchor);
-        let has_group = near.is_some();
-        let group = near.filter(|_| !scope.by_client);
+        let group_of_client = self.group_near(anchor);
+        let has_group = group_of_client.is_some();
+        let group = if scope.by_client { None } else { group_of_client };
         let mut clients: Vec<ClientName> = Vec::new();
         for anchor in &anchors {
             let client = self.client(anchor);
