@@ -127,10 +127,28 @@ pub(super) fn fields() -> String {
 The name decides the unit: latency_ms is a number of milliseconds, and api_key is the number of the API.
 summary is the text for people at the end of a line of `list`.
 Name any other field by the end of its path in the JSON output: records.key, minBytes.
-The value of a header is records.headers.NAME. Conditions bind: topic=a partition=4 is partition 4 of a.
+The value of a header is records.headers.NAME.
+
+Conditions:
+  Compare with = < <= > >=, contains, matches, or `in {a, b}` and `in {1..5}`. A name alone asks for any value.
+  a!=b means `not a=b`, so it also matches where the field is absent. Combine conditions with not, and, or and
+  parentheses; `and` precedes `or`, and can be left out.
+
+What a filter selects:
+  A response also has the fields of its request's body, unless its own schema has a field of that name. Its topics,
+    partitions, groups, members, transactions and producer ids are those of both messages. Its size, time and faults
+    are only its own. Add `request` or `response` for one direction.
+  A request never has the fields of its response, such as error and latency. So `not error` selects every request.
+  An exchange has the fields of both messages. --exchanges, --fold, slice, packets and the terminal UI select
+    exchanges. The other commands select messages.
+  A row for a record, batch, partition or topic has the fields of its message, without those of the other rows.
+    A produced record also has the offset and the error that the broker gave it, but nothing else of the response.
+  With `and`, one topic, partition, batch, record or header must meet all conditions: topic=a partition=4 is
+    partition 4 of a.
 
 Examples:
   api=Produce latency>100ms
+  timeoutMs=30000 latency>10ms
   error and not topic in {orders, payments}
   client_id=\"billing-*\"
   records.headers.trace-id=4bf92f35 not replicated

@@ -1,22 +1,42 @@
-//! If a filter has matched nothing, looks for a similar one that would.
+//! If a filter has matched nothing, looks for a similar one that would, or for a command in which it does.
 
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use kafkascope_pipeline::{self as pipeline, CaptureInput, Renderer, Report, Rows, Selection, Unit};
+use kafkascope_pipeline::{self as pipeline, CaptureInput, Numbers, Renderer, Report, Rows, Selection, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary, TopicNames};
+use kafkascope_query::exchange::{ExchangeFilter, Exchanges, Half, Link, LinkReader};
 use kafkascope_query::filter::{Filter, Matcher, Source};
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_traffic::capture::Captures;
-use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::conversation::{Event, Item, Message};
 use kafkascope_traffic::stream::KeyLog;
 
 use super::context::Context;
+use super::reading::FormatTraits;
 
 /// Each candidate is tried on so many bytes at the start of the captures, so that the advice takes under a second.
 const MAX_BYTES: u64 = 16 << 20;
 const MAX_CANDIDATES: usize = 8;
+
+/// What the filter of a command selects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Selected {
+    Messages,
+    Exchanges,
+    Records,
+}
+
+impl Selected {
+    pub(super) fn by(format: FormatTraits) -> Self {
+        match format {
+            FormatTraits { selects_records: true, .. } => Self::Records,
+            FormatTraits { has_exchanges: true, .. } => Self::Exchanges,
+            _ => Self::Messages,
+        }
+    }
+}
 
 /// What is needed to read the captures again.
 pub(super) struct Rereading<'a> {
@@ -24,7 +44,7 @@ pub(super) struct Rereading<'a> {
     pub(super) captures: Option<Captures>,
     pub(super) keys: KeyLog,
     pub(super) topics: &'a TopicNames,
-    pub(super) selects_records: bool,
+    pub(super) selected: Selected,
 }
 
 impl Rereading<'_> {
@@ -32,13 +52,18 @@ impl Rereading<'_> {
     pub(super) fn advice(&self, context: &Context) -> Option<String> {
         let input = &context.input;
         let typed = input.filter_options.typed.as_ref()?;
+        // The columns of a table aren't tried.
+        let may_join = self.selected == Selected::Messages && typed.on_columns.is_none();
+        if may_join && self.matches(typed, Selected::Exchanges, context) == Some(true) {
+            return Some("a request and its response match together; see `kafkascope list --exchanges`".to_owned());
+        }
         let parse = |text: &String| Filter::parse(text, input.catalog, &context.output.style.zone).ok();
         let candidates = typed.near_filters();
         let mut candidates = candidates.iter().filter_map(parse).take(MAX_CANDIDATES);
-        if let Some(near) = candidates.find(|near| self.matches(near, context).unwrap_or(false)) {
+        if let Some(near) = candidates.find(|near| self.matches(near, self.selected, context) == Some(true)) {
             return Some(format!("this filter does match: {}", near.text));
         }
-        let is_only_in_lines = typed.searches_text() && !self.selects_records;
+        let is_only_in_lines = typed.searches_text() && self.selected != Selected::Records;
         is_only_in_lines
             .then(|| "to search the keys, values and headers of records, use `kafkascope records -f TEXT`".to_owned())
     }
@@ -47,30 +72,34 @@ impl Rereading<'_> {
         self.captures.as_ref()?.opener()?()
     }
 
-    /// Whether a message would match if this were the filter. `None` if that can't be found out.
-    fn matches(&self, near: &Filter, context: &Context) -> Option<bool> {
+    /// Whether anything would match if this were the filter. `None` if that can't be found out.
+    fn matches(&self, near: &Filter, selected: Selected, context: &Context) -> Option<bool> {
         let input = &context.input;
         let mut filter = input.filter_options.with(Some(near.clone()))?;
-        if filter.conditions_from(Source::Exchange) != 0 {
+        if selected != Selected::Exchanges && filter.conditions_from(Source::Exchange) != 0 {
             return None;
         }
         let mut captures = self.open()?;
         filter.resolve_times(captures.peek_time().ok()??, &|time| Some(self.open()?.reaches(time)));
-        let filter = if self.selects_records { filter.for_records() } else { filter };
-        let mut trial = Trial {
-            bytes: captures.meter(),
-            records: self.selects_records.then_some(input.decoding),
-            has_matched: false,
-        };
-        let messages = CaptureInput {
+        let filter = if selected == Selected::Records { filter.for_records() } else { filter };
+        let matcher = Matcher::new(Arc::new(filter), input.decoding);
+        let bytes = captures.meter();
+        let mut messages = CaptureInput {
             options: input.conversation.clone(),
             keys: self.keys.clone(),
             topics: self.topics.clone(),
-            selection: Selection::new(input.numbers.clone(), None),
-            filter: Some(Matcher::new(Arc::new(filter), input.decoding)),
             batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
             ..CaptureInput::new(captures, input.catalog)
         };
+        if selected == Selected::Exchanges {
+            let mut trial = ExchangeTrial::new(&matcher, &input.numbers, bytes);
+            pipeline::run(pipeline::Input::Captures(Box::new(messages)), &mut trial).ok()?;
+            return Some(trial.has_matched);
+        }
+        messages.selection = Selection::new(input.numbers.clone(), None);
+        messages.filter = Some(matcher);
+        let records = (selected == Selected::Records).then_some(input.decoding);
+        let mut trial = Trial { bytes, records, has_matched: false };
         pipeline::run(pipeline::Input::Captures(Box::new(messages)), &mut trial).ok()?;
         Some(trial.has_matched)
     }
@@ -137,5 +166,93 @@ impl<'p> Renderer<'p> for Matches<'p> {
         });
         numbers.extend(has_match.then_some(message.index));
         FaultSummary::default()
+    }
+}
+
+/// Reads up to the first exchange that matches.
+struct ExchangeTrial<'t, 'p> {
+    matcher: &'t Matcher<'p>,
+    filter: ExchangeFilter<'t>,
+    /// If there are any, an exchange needs a message with one of them.
+    numbers: &'t [Numbers],
+    exchanges: Exchanges<()>,
+    bytes: Arc<AtomicU64>,
+    has_matched: bool,
+}
+
+impl<'t, 'p> ExchangeTrial<'t, 'p> {
+    fn new(matcher: &'t Matcher<'p>, numbers: &'t [Numbers], bytes: Arc<AtomicU64>) -> Self {
+        let filter = ExchangeFilter::new(matcher.filter());
+        Self { matcher, filter, numbers, exchanges: Exchanges::default(), bytes, has_matched: false }
+    }
+
+    fn try_complete_exchanges(&mut self) {
+        while let Some(exchange) = self.exchanges.pop() {
+            let is_wanted = |half: &Half<()>| self.numbers.iter().any(|numbers| numbers.contains(half.link.number));
+            let has_number = self.numbers.is_empty() || exchange.halves().any(is_wanted);
+            self.has_matched |= has_number && self.filter.matches(&exchange);
+        }
+    }
+}
+
+impl<'p> Report<'p> for ExchangeTrial<'_, 'p> {
+    type Renderer = Links<'p>;
+
+    fn renderer(&self) -> Links<'p> {
+        Links { matcher: self.matcher.for_thread(), reader: LinkReader::new(self.filter.needs_resends()) }
+    }
+
+    fn merge(&mut self, items: &mut Vec<Item<Link>>) -> io::Result<()> {
+        for item in items.drain(..) {
+            match item {
+                Item::Message(mut link) => {
+                    self.filter.add_connection(&mut link);
+                    self.exchanges.add(Box::new(Half { link, data: (), size: 0 }));
+                }
+                Item::Event(event) => self.exchanges.event(&event),
+                Item::Comment(_) => {}
+            }
+            self.try_complete_exchanges();
+        }
+        Ok(())
+    }
+
+    fn is_done(&self) -> bool {
+        self.has_matched || self.bytes.load(Ordering::Relaxed) > MAX_BYTES
+    }
+
+    fn finish(&mut self) -> io::Result<()> {
+        // Otherwise, the responses that would decide weren't read.
+        if !self.is_done() {
+            self.exchanges.finish();
+            self.try_complete_exchanges();
+        }
+        Ok(())
+    }
+}
+
+/// Evaluates a filter on each message by itself.
+struct Links<'p> {
+    matcher: Matcher<'p>,
+    reader: LinkReader<'p>,
+}
+
+impl<'p> Renderer<'p> for Links<'p> {
+    type Part = Vec<Item<Link>>;
+
+    fn message(
+        &mut self,
+        message: &Message<'_, 'p>,
+        items: &mut Self::Part,
+        _: &mut dyn FnMut(&mut Self::Part),
+    ) -> FaultSummary {
+        let mut link = self.reader.read(message);
+        (link.conditions, link.elements) = self.matcher.all(message);
+        items.push(Item::Message(link));
+        FaultSummary::default()
+    }
+
+    fn event(&mut self, event: &Event, items: &mut Self::Part) {
+        items.push(Item::Event(*event));
     }
 }

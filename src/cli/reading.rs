@@ -23,7 +23,7 @@ use kafkascope_traffic::{conversation, topic_sources};
 
 use super::context::Context;
 use super::exit::End;
-use super::near_filter::Rereading;
+use super::near_filter::{Rereading, Selected};
 use super::terminal::log;
 use super::{interruption, summary, topics};
 
@@ -128,8 +128,10 @@ fn process(
     let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
     let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
     let mut filter = filter_for(traits, context)?;
-    if let Some(note) = filter.as_ref().and_then(Filter::note) {
-        terminal.note(&note);
+    let selects_messages = !traits.has_exchanges && !traits.selects_records;
+    let on_sides = filter.as_ref().filter(|_| selects_messages).and_then(Filter::note_on_sides);
+    for note in filter.as_ref().and_then(Filter::note).iter().chain(&on_sides) {
+        terminal.note(note);
     }
     let mut writer = if collected.is_none() { Some(output.open()?) } else { None };
     // The command may run for as long as its input grows, so the file has to be visible at once.
@@ -184,7 +186,10 @@ fn process(
     let no_match =
         summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
     let look_ahead = topics::look_ahead_note(&topics, &summary);
-    let meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();
+    let mut meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();
+    if selects_messages && on_sides.is_none() {
+        meanings.extend(matcher.as_ref().and_then(Matcher::note_on_shadowed_fields));
+    }
     let on_results = summary.empty_fields.iter().chain(&summary.uncounted_rows);
     for text in text.iter().chain(&no_match).chain(&meanings).chain(on_results).chain(&look_ahead) {
         terminal.note(&format!("{prefix}{text}"));
@@ -196,7 +201,7 @@ fn process(
     // This comes after the counts of keys and values, which its trials would raise.
     if no_match.is_some() && collected.is_none() && !terminal.is_quiet {
         let captures = opener.and_then(|open| open());
-        let rereading = Rereading { captures, keys, topics: &topics, selects_records: traits.selects_records };
+        let rereading = Rereading { captures, keys, topics: &topics, selected: Selected::by(traits) };
         rereading.advice(context).iter().for_each(|advice| terminal.note(advice));
     }
     if is_json {

@@ -1,6 +1,6 @@
-//! Conditions that are about the same topic, partition, record or header: compares with a walk over the exported JSON.
+//! Conditions on the headers of records, on topics by name or id, and on replication.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use kafkascope_testing::project_path;
 use serde_json::Value;
@@ -25,120 +25,7 @@ fn numbers(arguments: &[&str], capture: &str) -> BTreeSet<u64> {
         .collect()
 }
 
-/// The values in an object of a message and in those around it, by the names of filter fields.
-type Row = BTreeMap<&'static str, String>;
-
-fn walk(value: &Value, parent: &str, mut row: Row, rows: &mut Vec<Row>) {
-    match value {
-        Value::Array(elements) => elements.iter().for_each(|element| walk(element, parent, row.clone(), rows)),
-        Value::Object(members) => {
-            for (key, member) in members {
-                let field = match (parent, key.as_str()) {
-                    ("headers", "key") => "records.headers.key",
-                    ("headers", "value") => "records.headers.value",
-                    ("records", "key") => "records.key",
-                    ("records", "offset") => "offset",
-                    ("records", "_compression") => "codec",
-                    (_, "name" | "topic" | "_topicId") => "topic",
-                    (_, "topicId") if !row.contains_key("topic") => "topic",
-                    (_, "partition" | "partitionIndex" | "index") => "partition",
-                    (_, "errorCode") if member != 0 => "error",
-                    _ => continue,
-                };
-                let text = member.as_str().map_or_else(|| member.to_string(), str::to_owned);
-                // Binary keys can't be typed.
-                if !text.contains(char::is_control) {
-                    row.insert(field, text);
-                }
-            }
-            // The topics in records of `__consumer_offsets` aren't those of the message.
-            for (key, member) in members.iter().filter(|(key, _)| !matches!(key.as_str(), "_key" | "_value")) {
-                walk(member, key, row.clone(), rows);
-            }
-            rows.push(row);
-        }
-        _ => {}
-    }
-}
-
-struct Message {
-    number: u64,
-    request: Option<u64>,
-    rows: Vec<Row>,
-}
-
-fn messages(filter: &str, capture: &str) -> Vec<Message> {
-    let message = |json: &Value| {
-        let mut rows = Vec::new();
-        walk(&json["body"], "", Row::new(), &mut rows);
-        Message { number: json["index"].as_u64().unwrap(), request: json["request"].as_u64(), rows }
-    };
-    lines(&["export", "-f", filter], capture).iter().map(message).collect()
-}
-
-type Conditions<'c> = [(&'static str, &'c str); 2];
 type Expected<'e> = &'e dyn Fn(&Value) -> bool;
-
-fn having(messages: &[Message], conditions: &[(&str, &str)]) -> BTreeSet<u64> {
-    let meets = |row: &Row| conditions.iter().all(|(field, value)| row.get(field).is_some_and(|own| own == value));
-    messages.iter().filter(|message| message.rows.iter().any(meets)).map(|message| message.number).collect()
-}
-
-/// Two values that one message has in different places, and two that one has in the same place.
-fn samples<'m>(messages: &'m [Message], [one, other]: [&'static str; 2]) -> [Conditions<'m>; 2] {
-    let pairs = |message: &'m Message| -> BTreeSet<(&String, &String)> {
-        message.rows.iter().filter_map(|row| row.get(one).zip(row.get(other))).collect()
-    };
-    let sample = |message: &'m Message| {
-        let pairs = pairs(message);
-        let values = |field| message.rows.iter().filter_map(move |row| row.get(field));
-        let mut all = values(one).flat_map(|first| values(other).map(move |second| (first, second)));
-        let apart = all.find(|pair| !pairs.contains(pair))?;
-        Some([apart, *pairs.first()?].map(|(first, second)| [(one, first.as_str()), (other, second.as_str())]))
-    };
-    messages.iter().rev().find_map(sample).unwrap_or_else(|| panic!("no message has several of {one} and {other}"))
-}
-
-fn text(scope: &str, conditions: &Conditions<'_>) -> String {
-    conditions.iter().fold(scope.to_owned(), |text, (field, value)| format!("{text} {field}={value:?}"))
-}
-
-#[test]
-fn selects_the_messages_with_such_an_element() {
-    for (capture, scope, all_fields) in [
-        (MANY_TOPICS, "api=Fetch response", &[["topic", "records.key"], ["offset", "records.key"]][..]),
-        (MANY_TOPICS, "api=OffsetCommit request", &[["topic", "partition"]]),
-        ("captures/tour.pcapng", "api=DescribeTopicPartitions response", &[["topic", "error"]]),
-        (
-            "captures/tour.pcapng",
-            "api=Produce request",
-            &[["records.headers.key", "records.headers.value"], ["records.key", "records.headers.key"]],
-        ),
-    ] {
-        let all = messages(scope, capture);
-        for conditions in all_fields.iter().flat_map(|fields| samples(&all, *fields)) {
-            let filter = text(scope, &conditions);
-            assert_eq!(numbers(&["list", "-f", &filter], capture), having(&all, &conditions), "{filter}");
-        }
-    }
-}
-
-#[test]
-fn responses_have_the_partitions_of_their_requests() {
-    let scope = "api in {Fetch, Produce, OffsetCommit}";
-    let all = messages(scope, MANY_TOPICS);
-    for conditions in samples(&all, ["topic", "partition"]) {
-        let (own, filter) = (having(&all, &conditions), text(scope, &conditions));
-        let matches =
-            |message: &&Message| own.contains(&message.number) || message.request.is_some_and(|one| own.contains(&one));
-        let expected: BTreeSet<u64> = all.iter().filter(matches).map(|message| message.number).collect();
-        for jobs in ["1", "3"] {
-            assert_eq!(numbers(&["list", "-j", jobs, "-f", &filter], MANY_TOPICS), expected, "{filter}");
-        }
-        let exchanges = all.iter().filter(matches).map(|message| message.request.unwrap_or(message.number));
-        assert_eq!(numbers(&["list", "--exchanges", "-f", &filter], MANY_TOPICS), exchanges.collect(), "{filter}");
-    }
-}
 
 #[test]
 fn headers_of_records_match_by_name() {
@@ -172,7 +59,8 @@ fn headers_of_records_match_by_name() {
         assert!(selected.iter().eq(expected.iter().copied()), "{filter}");
         if !filter.contains("key=nul") {
             let messages = expected.iter().map(|record| record["message"].as_u64().unwrap());
-            assert_eq!(numbers(&["list", "-f", filter], capture), messages.collect(), "{filter}");
+            let with_records = format!("{filter} and (Produce request or Fetch)");
+            assert_eq!(numbers(&["list", "-f", &with_records], capture), messages.collect(), "{filter}");
         }
     }
 }
@@ -192,11 +80,16 @@ fn name_and_id_select_the_same() {
 
 #[test]
 fn ids_without_a_name_match() {
-    let all = messages("api=Fetch response", MANY_TOPICS);
-    let topics = all.iter().flat_map(|message| &message.rows).filter_map(|row| row.get("topic"));
-    let id = topics.filter(|topic| topic.len() == ORDERS.len() && topic.contains(char::is_uppercase)).min().unwrap();
+    let all = lines(&["export", "-f", "api=Fetch response"], MANY_TOPICS);
+    let unnamed = |message: &Value| -> Vec<String> {
+        let topics =
+            message["body"]["responses"].as_array().unwrap().iter().filter(|topic| topic["_topicId"].is_null());
+        topics.filter_map(|topic| Some(topic["topicId"].as_str()?.to_owned())).collect()
+    };
+    let id = all.iter().flat_map(unnamed).min().unwrap();
+    let having = all.iter().filter(|message| unnamed(message).contains(&id));
     let selected = numbers(&["list", "-f", &format!("topic={id}")], MANY_TOPICS);
-    assert!(selected.is_superset(&having(&all, &[("topic", id)])));
+    assert!(selected.is_superset(&having.map(|message| message["index"].as_u64().unwrap()).collect()));
     assert_eq!(numbers(&["list", "-f", &format!("topic={}*", &id[..10])], MANY_TOPICS), selected);
 }
 

@@ -1,11 +1,10 @@
-//! `--filter`, `--from` and `--to`: compares the selected messages with the exported JSON.
-
-use std::collections::HashSet;
+//! `--filter`, `--from` and `--to`: times, secrets, Wireshark's fields, errors and notes. `selection` has what is selected.
 
 use kafkascope::protocol::Side;
+use kafkascope::{encode_request, encode_response};
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::project_path;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
 
@@ -20,100 +19,6 @@ fn messages(arguments: &[&str]) -> Vec<Value> {
 
 fn number(message: &Value) -> u64 {
     message["index"].as_u64().unwrap()
-}
-
-/// Calls a function with the path and value of each leaf.
-fn leaves(value: &Value, path: &mut Vec<String>, found: &mut dyn FnMut(&[String], &Value)) {
-    match value {
-        Value::Object(members) => {
-            for (key, member) in members {
-                path.push(key.clone());
-                leaves(member, path, found);
-                path.pop();
-            }
-        }
-        Value::Array(elements) => elements.iter().for_each(|element| leaves(element, path, found)),
-        _ => found(path, value),
-    }
-}
-
-/// Whether a field whose path ends with `keys` has this value.
-fn has(message: &Value, keys: &[&str], expected: &Value) -> bool {
-    let mut has = false;
-    leaves(&message["body"], &mut Vec::new(), &mut |path, value| {
-        has |= value == expected && path.len() >= keys.len() && path[path.len() - keys.len()..] == *keys;
-    });
-    has
-}
-
-/// Whether a message has an error code other than 0, not counting records and payloads.
-fn has_error(message: &Value) -> bool {
-    let mut has = false;
-    leaves(&message["body"], &mut Vec::new(), &mut |path, value| {
-        let is_code = path.last().is_some_and(|key| !key.starts_with('_') && key.to_lowercase().ends_with("errorcode"));
-        let is_own = !path.iter().any(|key| key.starts_with('_') || key == "records");
-        has |= is_code && is_own && value.as_i64().is_some_and(|code| code != 0);
-    });
-    has
-}
-
-type Expected = fn(&Value) -> bool;
-
-#[test]
-fn selects_the_same_messages_as_the_json() {
-    let capture = capture("tour.pcapng");
-    let all = messages(&["export", &capture]);
-    // The last column: whether responses also match conditions on their requests.
-    let filters: &[(&str, Expected, bool)] = &[
-        ("api=Produce type=request", |message| message["api"] == "Produce" && message["type"] == "request", false),
-        ("latency > 2ms", |message| message["latencyMs"].as_f64().is_some_and(|latency| latency > 2.0), false),
-        ("size >= 1kB or gap", |message| message["size"].as_u64() >= Some(1000) || message["gap"].is_u64(), false),
-        ("error", has_error, false),
-        ("transactionalId = null", |message| has(message, &["transactionalId"], &Value::Null), false),
-        ("maxWaitMs = 0.5s", |message| has(message, &["maxWaitMs"], &500.into()), false),
-        ("tcp.port == 9092", |message| message["broker"].as_str().unwrap().ends_with(":9092"), false),
-        ("error = COORDINATOR_LOAD_IN_PROGRESS", |message| has(message, &["errorCode"], &14.into()), false),
-        ("not (error or request)", |message| message["type"] == "response" && !has_error(message), false),
-        (
-            "group = g848",
-            |message| {
-                let keys: [&[&str]; 3] = [&["groupId"], &["coordinatorKeys"], &["coordinators", "key"]];
-                keys.into_iter().any(|key| has(message, key, &"g848".into()))
-            },
-            true,
-        ),
-        ("codec = zstd", |message| has(message, &["_compression"], &"zstd".into()), true),
-        ("acks = all", |message| has(message, &["acks"], &(-1).into()), true),
-        ("records.offset = 3", |message| has(message, &["records", "offset"], &3.into()), false),
-        ("partitionIndex = 1", |message| has(message, &["partitionIndex"], &1.into()), false),
-        (
-            "records.headers.key contains trace",
-            |message| {
-                let mut has = false;
-                leaves(&message["body"], &mut Vec::new(), &mut |path, value| {
-                    has |= path.ends_with(&["records".to_owned(), "headers".to_owned(), "key".to_owned()])
-                        && value.as_str().is_some_and(|key| key.contains("trace"));
-                });
-                has
-            },
-            false,
-        ),
-    ];
-    for (filter, expected, includes_responses) in filters {
-        let own: HashSet<u64> = all.iter().filter(|message| expected(message)).map(number).collect();
-        let is_answer = |message: &&Value| {
-            *includes_responses && message["request"].as_u64().is_some_and(|request| own.contains(&request))
-        };
-        let expected = all.iter().filter(|message| own.contains(&number(message)) || is_answer(message));
-        let expected: Vec<&Value> = expected.collect();
-        assert!(!expected.is_empty(), "{filter}");
-        for jobs in ["7", "2", "1"] {
-            let selected = messages(&["export", "-f", filter, "--jobs", jobs, &capture]);
-            assert!(selected.iter().eq(expected.iter().copied()), "{filter}, {jobs} threads");
-            let first = messages(&["export", "-f", filter, "--jobs", jobs, "--count", "3", &capture]);
-            assert!(first.iter().eq(expected.iter().copied().take(3)), "first 3 of {filter}, {jobs} threads");
-        }
-    }
 }
 
 #[test]
@@ -226,7 +131,102 @@ fn counts_records_once_for_several_conditions() {
 /// The record of #90 has an older timestamp than the request, but was only produced by #88.
 #[test]
 fn caught_up_consumers_wait() {
-    assert!(numbers("Fetch waited>400ms", "28-zk.pcap").contains(&90));
+    let all = messages(&["export", &capture("28-zk.pcap")]);
+    let is_slow = |message: &&Value| message["api"] == "Fetch" && message["latencyMs"].as_f64() > Some(400.0);
+    let slow: Vec<u64> = all.iter().filter(is_slow).map(number).collect();
+    assert!(slow.contains(&90));
+    assert_eq!(numbers("Fetch waited>400ms", "28-zk.pcap"), slow);
+}
+
+fn notes(arguments: &[&str], name: &str) -> String {
+    String::from_utf8(kafkascope(arguments).arg(capture(name)).assert().success().get_output().stderr.clone()).unwrap()
+}
+
+#[test]
+fn says_when_exchanges_would_answer_the_question() {
+    for (filter, note) in [
+        (
+            "Produce not error",
+            Some("a request never has error, so requests are selected whatever their responses have"),
+        ),
+        ("request error", Some("a request never has error; `kafkascope list --exchanges` joins")),
+        ("size>60 error", Some("size is that of the response here")),
+        ("Fetch offset=0 latency>1ms", Some("Fetch responses have their own offset")),
+        ("index=77 index=78", Some("a request and its response match together; see `kafkascope list --exchanges`")),
+        ("index=77 index=79", None),
+        ("Produce response not error", None),
+        ("response size>60 error", None),
+        ("timeoutMs=30000 error", None),
+        ("size>60", None),
+    ] {
+        for command in [&["list"][..], &["export"], &["stats"]] {
+            let notes = notes(&[command, &["-f", filter]].concat(), "44-java-errors-part.pcap");
+            assert_eq!(notes.contains("--exchanges"), note.is_some(), "{command:?} {filter}: {notes}");
+            assert!(notes.contains(note.unwrap_or_default()), "{command:?} {filter}: {notes}");
+        }
+        let notes = notes(&["list", "--exchanges", "-f", filter], "44-java-errors-part.pcap");
+        assert!(!notes.contains("--exchanges"), "{filter}: {notes}");
+    }
+}
+
+#[test]
+fn suggests_only_what_matches_with_the_same_command() {
+    // Request 77 is refused, so it has no error by itself, but its exchange has.
+    let filter = "index=77 topic=strict not error";
+    let suggestion = "this filter does match: index=77 topic contains strict not error";
+    assert!(notes(&["list", "-f", filter], "44-java-errors-part.pcap").contains(suggestion));
+    for option in ["--exchanges", "--fold"] {
+        let notes = |filter| notes(&["list", option, "-f", filter], "44-java-errors-part.pcap");
+        assert!(!notes(filter).contains("does match"), "{option}");
+        assert!(notes("index=77 topic=strict error").contains("does match: index=77 topic contains strict error"));
+    }
+}
+
+#[test]
+fn words_and_names_lead_to_the_fields_that_were_meant() {
+    for (filter, name, note) in [
+        ("malformed", "44-java-none.pcap", "did you mean the field fault (invalid bytes)?"),
+        ("error or falt", "44-java-none.pcap", "did you mean the field fault (invalid bytes)?"),
+        ("Corrupted", "wrong-compact-length.pcap.gz", "this filter does match: fault\n"),
+        ("port=38088", "44-java-none.pcap", "this filter does match: tcp.port=38088\n"),
+        ("port=9092", "44-java-none.pcap", "for that of a connection, use tcp.port\n"),
+    ] {
+        let notes = notes(&["list", "-f", filter], name);
+        assert!(notes.contains(note), "{filter}: {notes}");
+    }
+    assert!(!notes(&["list", "-f", "orders"], "44-java-none.pcap").contains("did you mean"));
+}
+
+/// Together, the requests are larger than what may be kept of them.
+#[test]
+fn responses_have_the_records_of_many_large_pending_requests() {
+    const COUNT: u64 = 40;
+    let frame = |side, id: u64| {
+        let header = json!({ "correlationId": id });
+        let record = json!({ "key": format!("k{}", id % 2), "value": "v".repeat(1 << 20) });
+        let topic = json!({ "name": "t", "partitionData": [{ "records": [{ "records": [record] }] }] });
+        let frame = match side {
+            Side::Request => {
+                encode_request("Produce", 9, &json!({ "header": header, "body": { "acks": 1, "topicData": [topic] } }))
+            }
+            Side::Response => encode_response("Produce", 9, &json!({ "header": header, "body": {} })),
+        };
+        (side, frame.unwrap())
+    };
+    let frames: Vec<_> = [Side::Request, Side::Response]
+        .into_iter()
+        .flat_map(|side| (1..=COUNT).map(move |id| frame(side, id)))
+        .collect();
+    let segments =
+        frames.iter().flat_map(|(side, frame)| frame.chunks(60_000).map(|segment| (*side, segment.to_vec())));
+    let segments: Vec<_> = segments.collect();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, pcapng(&segments, &[])).unwrap();
+    let expected: Vec<u64> = (COUNT + 1..=2 * COUNT).step_by(2).collect();
+    for jobs in ["1", "3"] {
+        let found = messages(&["export", "-j", jobs, "-f", "response records.key=k1", file.path().to_str().unwrap()]);
+        assert_eq!(found.iter().map(number).collect::<Vec<_>>(), expected, "{jobs} threads");
+    }
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn wiresharks_fields_are_about_one_message() {
         ("tcp.dstport == 9092 && ip.src == 127.0.0.0/8", "request broker = :9092"),
         ("tcp.stream == 0", "connection = 1"),
         ("kafka.required_acks", "acks request"),
-        ("kafka.message_key matches \"^KEY-3$\"", "records.key = key-3"),
+        ("kafka.message_key matches \"^KEY-3$\"", "records.key = key-3 (Produce request or Fetch)"),
     ] {
         assert!(list(ours).lines().count() > 1, "{ours}");
         assert_eq!(list(theirs), list(ours), "{theirs}");

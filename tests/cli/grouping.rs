@@ -42,7 +42,9 @@ fn rows_count_the_messages_that_their_filters_select() {
         let rows = rows(&format!("--by={field} --sort=messages --top=4"), capture);
         assert!(rows.iter().any(|row| !row[field].is_null()), "{field}");
         for row in rows.iter().filter(|row| !row[field].is_null()) {
-            let filter = format!("{field} = {}", row[field]);
+            // A response matches all fields of its request, but isn't counted for their paths.
+            let side = if field.contains(char::is_uppercase) { "request" } else { "" };
+            let filter = format!("{field} = {} {side}", row[field]);
             assert_eq!(row["messages"], stdout(&["export", "-f", &filter, capture]).lines().count(), "{filter}");
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::ValueEnum;
+use kafkascope::protocol::Side;
 use kafkascope_formats::tables::Table;
 use kafkascope_query::filter::{FIELDS, Source, quote};
 use serde_json::{Value, json};
@@ -34,34 +35,89 @@ fn notes(arguments: &[&str]) -> String {
     String::from_utf8(kafkascope(arguments).assert().success().get_output().stderr.clone()).unwrap()
 }
 
+/// A capture with processes, and with responses that are out of turn.
+fn processes_and_late_responses() -> tempfile::NamedTempFile {
+    let mut capture = kafkascope_testing::capture::Capture::new(&[]);
+    let message = |id: i32| json!({"header": {"correlationId": id}, "body": {}});
+    for id in [1, 2, 3] {
+        let request = kafkascope::encode_request("Heartbeat", 4, &message(id)).unwrap();
+        capture.push(
+            Side::Request,
+            &request,
+            &[b"PID: 4711\nCmd: /usr/bin/java", b"PodName: shop-0\nPodNamespace: default"],
+        );
+    }
+    for id in [2, 1, 99] {
+        capture.push(Side::Response, &kafkascope::encode_response("Heartbeat", 4, &message(id)).unwrap(), &[]);
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, capture.bytes).unwrap();
+    file
+}
+
+/// A value that `export --fields` has printed.
+struct Printed<'c> {
+    capture: &'c str,
+    value: Value,
+    /// The messages that have it.
+    messages: Vec<u64>,
+}
+
+/// The longest value in a column, because that is where several values would be joined.
+fn longest_value<'c>(name: &str, rows: &[Value], capture: &'c str) -> Option<Printed<'c>> {
+    let values = |row: &Value| row[name].as_array().cloned().unwrap_or_else(|| vec![row[name].clone()]);
+    let present = rows.iter().flat_map(values).filter(|value| !value.is_null() && *value != false);
+    let value = present.max_by_key(|value| value.to_string().len())?;
+    let messages = (1..).zip(rows).filter(|(_, row)| values(row).contains(&value)).map(|(number, _)| number).collect();
+    Some(Printed { capture, value, messages })
+}
+
 #[test]
 fn every_name_of_a_field_is_a_column_whose_values_select_their_messages() {
+    let generated = processes_and_late_responses();
+    let captures = [
+        LOGIN,
+        TRANSACTIONS,
+        "captures/44-aiokafka-tls13-ng-secrets.pcapng",
+        "captures/44-java-failover.pcap",
+        "captures/44-java-txn-lost.pcap",
+        "captures/wrong-compact-length.pcap.gz",
+        "tests/data/clusters/proxy.pcap",
+        "tests/data/security/wrong-key.pcap",
+        generated.path().to_str().unwrap(),
+    ];
     let of_messages = FIELDS.iter().filter(|info| info.field.source() != Source::Exchange);
-    let names: Vec<&str> = of_messages.flat_map(|info| [info.name].into_iter().chain(info.other_names())).collect();
+    let names = of_messages.flat_map(|info| [info.name].into_iter().chain(info.other_names()));
     // `key` is only for filters. The others are rounded, have no unit, or are text with wildcards.
-    let is_unfit = |name: &&str| ["key", "records.age", "summary"].contains(name) || has_form_in_milliseconds(name);
-    let names: Vec<&str> = names.into_iter().filter(|name| !is_unfit(name)).collect();
-    let mut tried = 0;
-    for names in names.chunks(40) {
-        let rows = rows(
-            &format!(
-                "export --fields api,{}",
-                names.iter().filter(|name| **name != "api").copied().collect::<Vec<_>>().join(",")
-            ),
-            LOGIN,
-        );
+    let is_unfit = |name: &str| ["key", "records.age", "summary"].contains(&name) || has_form_in_milliseconds(name);
+    let names: Vec<&str> = names.filter(|name| !is_unfit(name)).collect();
+    for names in names.chunks(60) {
+        let tables = captures.map(|capture| rows(&format!("export --names --fields {}", names.join(",")), capture));
         for name in names {
-            let values = |row: &Value| row[name].as_array().cloned().unwrap_or_else(|| vec![row[name].clone()]);
-            let Some(value) = rows.iter().flat_map(values).rfind(|value| !value.is_null()) else { continue };
-            let printed = (1..).zip(&rows).filter(|(_, row)| values(row).contains(&value)).map(|(number, _)| number);
-            let text = value.as_str().map_or_else(|| value.to_string(), quote);
-            let found = selected(&format!("{name}={text}"), LOGIN);
-            let missed: Vec<u64> = printed.filter(|number| !found.contains(number)).collect();
-            assert!(missed.is_empty(), "{name}={text} misses {missed:?}");
-            tried += 1;
+            let candidates =
+                captures.iter().zip(&tables).filter_map(|(capture, rows)| longest_value(name, rows, capture));
+            let Printed { capture, value, messages } = candidates
+                .max_by_key(|printed| printed.value.to_string().len())
+                .unwrap_or_else(|| panic!("add a capture in which {name} has a value"));
+            let filter = format!("{name}={}", value.as_str().map_or_else(|| value.to_string(), quote));
+            let found = stdout(&["list", "-q", "--names", "--fields", "index", "-f", &filter, capture]);
+            let found: Vec<u64> = found.lines().map(|line| line.parse().unwrap()).collect();
+            let missed: Vec<&u64> = messages.iter().filter(|number| !found.contains(number)).collect();
+            assert!(missed.is_empty(), "{filter} misses {missed:?} in {capture}");
         }
     }
-    assert!(tried > 60, "{tried}");
+}
+
+#[test]
+fn a_field_with_several_values_is_an_array_with_each_of_them_once() {
+    // The response to the leader of a group names it twice, and two topics have partition 0.
+    let [joined] = &rows("export -m 112 --fields group,member,memberId", "captures/tour.pcapng")[..] else { panic!() };
+    let id = "kpy-020eb1a9-d634-490c-94ef-33e907caf4aa";
+    assert_eq!(*joined, json!({"group": ["kp1"], "member": [id], "memberId": [id, id]}));
+    assert_eq!(stdout(&["list", "-q", "-m", "112", "--fields", "member", "captures/tour.pcapng"]), format!("{id}\n"));
+    assert_eq!(rows("export -m 22 --fields partition", "captures/tour.pcapng"), [json!({"partition": [0, 1, 2]})]);
+    // A record has one transaction.
+    assert_eq!(rows("export -m 17 --records --fields transaction", TRANSACTIONS)[0], json!({"transaction": "tx-p"}));
 }
 
 fn has_form_in_milliseconds(name: &str) -> bool {
@@ -119,7 +175,7 @@ fn the_name_decides_the_unit() {
 fn columns_of_tables_work_in_filters() {
     assert_eq!(selected("connection=127.0.0.1:51512-127.0.0.1:9092", SMALL), selected("connection=1", SMALL));
     assert_eq!(selected("topics=t-44-kafkajs-gzip", SMALL), selected("topic=t-44-kafkajs-gzip", SMALL));
-    assert_eq!(selected("base_sequence>=-1", SMALL), [5, 26]);
+    assert_eq!(selected("base_sequence>=-1", SMALL), [5, 6, 26]);
     assert_eq!(selected("faults>0", "tests/data/malformed/crc.pcap"), [3, 5, 7]);
     let tokens = rows("export --format ndjson --table messages", LOGIN);
     let tokens = tokens.iter().filter(|row| row["api"] == "SaslToken").map(|row| row["message"].as_u64().unwrap());
@@ -235,7 +291,7 @@ fn a_count_of_none_is_0() {
     assert_eq!(selected("Fetch response records<31", SMALL), [26, 30]);
     assert_eq!(selected("Fetch records", SMALL), [26]);
     assert_eq!(stdout(&["list", "-q", "-m", "26,29,30", "--fields", "records", SMALL]), "30\n\n0\n");
-    assert_eq!(selected("forgottenTopicsData=0", SMALL), selected("Fetch request", SMALL));
+    assert_eq!(selected("forgottenTopicsData=0", SMALL), selected("Fetch", SMALL));
     assert!(selected("forgottenTopicsData", SMALL).is_empty());
     assert!(selected("records=0", "tests/data/malformed/missing-tags.pcap.gz").is_empty());
 }
@@ -367,7 +423,6 @@ fn a_message_that_was_selected_for_a_fault_shows_it_and_is_counted() {
 
 #[test]
 fn a_request_without_a_header_ends_with_its_connection() {
-    use kafkascope::protocol::Side;
     let mut capture = kafkascope_testing::capture::Capture::new(&[]);
     capture.push(Side::Request, &crate::frame(&[&[0, 18, 0, 0, 0, 0, 0, 1, 0, 1, b'c']]), &[]);
     capture.push(Side::Response, &crate::frame(&[&[0, 0, 0, 1, 0, 0, 0, 0, 0, 0]]), &[]);

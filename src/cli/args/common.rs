@@ -81,8 +81,8 @@ pub(crate) struct CaptureOptions {
     pub(crate) message: Vec<Numbers>,
     /// Only messages that match FILTER: topic=orders
     ///
-    /// For example, `kafkascope list -f 'api=Produce latency>100ms'` lists slow writes. Responses also match conditions
-    /// on their requests, such as the topic. `-f help` lists all fields.
+    /// For example, `kafkascope list -f 'api=Produce latency>100ms'` lists slow writes. A response also has the fields
+    /// of its request's body. `-f help` has the rules, and lists all fields.
     #[arg(short, long, short_alias = 'Y', value_name = "FILTER", allow_hyphen_values = true)]
     pub(crate) filter: Option<String>,
     /// Only messages at or after TIME: 18:49:31, +5s

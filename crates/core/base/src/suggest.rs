@@ -1,5 +1,10 @@
 //! Suggestions for misspelled names.
 
+/// Whether one letter is missing, extra, wrong or out of place.
+pub fn is_typo_of(word: &str, name: &str) -> bool {
+    strsim::osa_distance(word, name) == 1
+}
+
 /// Returns `; did you mean A, B?` with up to four similar names, or nothing if there are none.
 pub fn did_you_mean<'n>(word: &str, names: impl IntoIterator<Item = &'n str>) -> String {
     let word = word.to_ascii_lowercase();

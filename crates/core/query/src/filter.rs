@@ -1,8 +1,17 @@
 //! The filter language: selects messages by their properties and contents.
 //!
+//! docs/filter.md defines what a filter selects, and tests/cli/selection/reference.rs says the same in plain code.
+//!
 //! A [`Filter`] is an expression over conditions such as `latency > 100ms`. Their results are bits, so that they can be
-//! evaluated in stages, and the results for a request can be combined with those for its response. Where these
-//! bits don't decide, because conditions have to be met by the same topic, partition or record, `binding` does.
+//! evaluated in stages, and on several threads. [`Filter::matches`] decides on these bits and, where conditions have to
+//! be met by the same topic, partition or record, on the [`Elements`] that meet them. Its callers only differ in what
+//! they hand to it:
+//!
+//! | for | it gets the results for | in |
+//! | --- | --- | --- |
+//! | a message | the message, and what a response inherits from its request | `matcher`, `inheritance` |
+//! | an exchange | both messages | `exchange::filter` |
+//! | a row | the row, and the parts of its message around it | `rows` |
 
 mod binding;
 mod columns;
@@ -15,6 +24,7 @@ mod elements;
 mod error;
 mod evaluation;
 mod field;
+mod inheritance;
 mod key;
 pub mod lookup;
 mod matcher;
@@ -26,6 +36,7 @@ pub mod record;
 pub(crate) mod record_reader;
 mod role;
 mod rows;
+mod sides;
 mod time;
 mod time_bounds;
 mod topic;
@@ -42,9 +53,10 @@ pub use error::FilterError;
 pub use field::paths::is_known as is_known_path;
 pub use field::wireshark::WIRESHARK_FIELDS;
 pub use field::{
-    AppliesTo, BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, FIELDS, Field, FieldInfo,
-    FieldType, Getter, RecordGetter, Source, UNKNOWN, WiresharkField, entity_field, find as find_field, is_header_name,
+    BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, FIELDS, Field, FieldInfo, FieldType,
+    Getter, RecordGetter, Source, UNKNOWN, WiresharkField, entity_field, find as find_field, is_header_name,
 };
+pub use inheritance::{Inherited, Known, OfRequest, RecordSearch};
 pub use matcher::Matcher;
 pub use packets::StreamFacts;
 pub use parser::{SPECIAL, literal, pattern_of, quote};
@@ -69,12 +81,18 @@ use crate::zone::Zone;
 pub struct Filter {
     /// As typed.
     pub text: Box<str>,
-    expression: Expression,
+    pub expression: Expression,
     pub conditions: Vec<Condition>,
     /// Only a filter that was parsed for a table can have these.
     pub on_columns: Option<ColumnFilter>,
     /// Conditions on fields in records and payloads, as bits.
     in_contents: u64,
+    /// Conditions on names that the messages with records, or their partners, also have outside of them, as bits.
+    beside_records: u64,
+    /// Conditions on fields that no request has, as bits.
+    only_in_responses: u64,
+    /// Conditions on fields that the body of a request may have, as bits. Its response may inherit them.
+    pub inheritable: u64,
     /// Conditions on a name that can mean several fields, as bits.
     ambiguous: u64,
     binding: Binding,
@@ -121,6 +139,9 @@ impl Operator {
     }
 }
 
+/// All conditions of a filter, as bits.
+pub const ALL_CONDITIONS: u64 = u64::MAX;
+
 /// Maximum number of conditions that can be typed. [`Filter::and`] can add a few more, up to 64.
 pub(crate) const MAX_CONDITIONS: usize = 60;
 
@@ -131,18 +152,9 @@ pub struct Conditions {
     pub met: u64,
 }
 
-/// What is known about a message before it is decoded.
-#[derive(Debug, Default)]
-pub struct Known {
-    pub conditions: Conditions,
-    /// For a response: where its request meets the bound conditions that it inherits.
-    pub request: Option<Box<Elements>>,
-    /// It isn't selected, and only read for what later messages inherit.
-    pub is_left_out: bool,
-}
-
+/// How the conditions of a filter are combined.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Expression {
+pub enum Expression {
     /// Position of a condition.
     Condition(u8),
     Not(Box<Self>),
@@ -214,6 +226,9 @@ impl Filter {
             self.keys.push(key);
         }
         self.in_contents |= other.in_contents << first;
+        self.beside_records |= other.beside_records << first;
+        self.only_in_responses |= other.only_in_responses << first;
+        self.inheritable |= other.inheritable << first;
         self.ambiguous |= other.ambiguous << first;
         // Their places have moved.
         self.near.clear();
@@ -253,17 +268,12 @@ impl Filter {
             let words: Vec<String> = self.searched.iter().map(|word| quote(word)).collect();
             let place = if self.is_for_records { " in records and in the summaries of their messages" } else { "" };
             notes.push(format!("searching for the text {}{place}", words.join(" and ")));
+            notes.extend(self.searched.iter().filter_map(|word| near::note_on_word(word)));
         } else if self.is_for_records && self.searches_text() {
             notes.push("text is searched for in records and in the summaries of their messages".to_owned());
         }
-        let is_of_response = |field: &Field| matches!(field, Field::Latency | Field::Delay | Field::Throttle);
-        if self.is_for_records
-            && let Some(condition) = self.conditions.iter().find(|condition| is_of_response(&condition.field))
-        {
-            notes.push(format!(
-                "only fetched records can match {}, because produced ones are in requests",
-                condition.field
-            ));
+        if self.is_for_records {
+            notes.extend(self.note_on_produced_records());
         }
         notes.extend(self.notes.iter().cloned());
         notes.extend(self.keys.iter().filter_map(|key| key.note(self.is_for_records)));
@@ -358,10 +368,20 @@ impl Filter {
         self.expression.evaluate(self.binding.loosen(conditions))
     }
 
-    /// Whether a message or exchange matches, given all conditions and the elements that meet them.
-    pub fn matches<'e>(&self, conditions: Conditions, elements: impl IntoIterator<Item = &'e Elements>) -> bool {
-        self.evaluate(conditions)
-            .unwrap_or_else(|| self.binding.matches(&self.tree(conditions.met, self.binding.bound, elements)))
+    /// Whether a message, an exchange or a row matches, given the results of all conditions. `elements` say where those
+    /// in `located` are met. The others hold for all of its parts.
+    pub fn matches<'e>(
+        &self,
+        conditions: Conditions,
+        located: u64,
+        elements: impl IntoIterator<Item = &'e Elements>,
+    ) -> bool {
+        let located = located & self.binding.bound;
+        let undecided = located & (conditions.met | self.binding.counts);
+        if let Some(result) = self.expression.evaluate(conditions.without(undecided)) {
+            return result;
+        }
+        self.binding.matches(&self.tree(conditions.met, located, elements))
     }
 
     /// Whether all conditions were evaluated.
@@ -371,7 +391,7 @@ impl Filter {
 
     /// Merges the elements for which the conditions in `placed` were evaluated. Others in `met` apply to all of them.
     fn tree<'e>(&self, met: u64, placed: u64, elements: impl IntoIterator<Item = &'e Elements>) -> Tree {
-        let mut tree = Tree::new(elements, self.binding.topics);
+        let mut tree = Tree::new(elements, placed, self.binding.topics);
         self.binding.finish(&mut tree, &self.conditions, met, placed);
         tree
     }
@@ -383,6 +403,19 @@ fn bits(conditions: &[Condition], is_selected: impl Fn(&Condition) -> bool) -> u
 }
 
 impl Conditions {
+    /// The results for conditions that are met. Nothing is known about the others.
+    #[inline]
+    pub fn all_met(met: u64) -> Self {
+        Self { evaluated: met, met }
+    }
+
+    /// Keeps the results of some conditions.
+    #[inline]
+    #[must_use]
+    pub fn only(self, kept: u64) -> Self {
+        self.without(!kept)
+    }
+
     /// Forgets the results of some conditions.
     #[inline]
     fn without(self, open: u64) -> Self {

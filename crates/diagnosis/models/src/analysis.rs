@@ -98,7 +98,7 @@ impl<'p> Report<'p> for Analysis<'p> {
     fn unit(&self) -> Unit {
         let needs_history = self.filter.as_ref().is_some_and(|filter| RowBits::new(filter).needs_offsets());
         let has_models = self.needs.groups || self.needs.partitions || self.needs.connections;
-        if has_models { Unit::Partitions { needs_history } } else { Unit::Messages }
+        if has_models { Unit::Partitions { needs_history, counts_records: false } } else { Unit::Messages }
     }
 
     fn renderer(&self) -> AnalysisRenderer<'p> {

@@ -27,6 +27,7 @@ use kafkascope_query::filter::{Filter, RowBits};
 pub use self::columns::{FieldColumns, FieldReader};
 pub use self::dimension::Grouping;
 use self::dimension::Level;
+pub use self::inheritance::Giver;
 pub(crate) use self::inheritance::{Heir, Inheritance};
 pub(crate) use self::key::hex;
 use self::part::GroupingPart;
@@ -73,7 +74,7 @@ impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
     type Renderer = GroupingRenderer<'g, 'p>;
 
     fn unit(&self) -> Unit {
-        Unit::Partitions { needs_history: self.needs_history }
+        Unit::Partitions { needs_history: self.needs_history, counts_records: self.grouping.level == Level::Records }
     }
 
     fn renderer(&self) -> Self::Renderer {

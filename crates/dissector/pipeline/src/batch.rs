@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use kafkascope_protocol::dissect::TopicNames;
+use kafkascope_protocol::protocol::Side;
 use kafkascope_query::filter::Known;
 use kafkascope_query::history::History;
 use kafkascope_traffic::capture::Names;
@@ -103,6 +104,16 @@ impl<'p> Batch<'p> {
 
     pub(super) fn items(&self) -> &[Item<Stored<'p>>] {
         &self.items
+    }
+
+    /// The requests that come with a search in their records.
+    pub(super) fn searched_requests(&self) -> impl Iterator<Item = (Message<'_, 'p>, &Known)> {
+        self.items.iter().filter_map(|item| {
+            let Item::Message(stored) = item else { return None };
+            stored.known.record_search()?;
+            let request = self.message(stored).filter(|message| message.side() == Side::Request)?;
+            Some((request, &stored.known))
+        })
     }
 
     #[inline]

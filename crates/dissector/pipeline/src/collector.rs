@@ -53,7 +53,7 @@ impl<'q, 'p> Collector<'q, 'p> {
     ) -> io::Result<Self> {
         let demands = destination.demands();
         let needs_history =
-            matches!(demands.unit, Unit::Records | Unit::Exchanges | Unit::Partitions { needs_history: true });
+            matches!(demands.unit, Unit::Records | Unit::Exchanges | Unit::Partitions { needs_history: true, .. });
         if needs_history && new_batch_outcomes.is_none() {
             return Err(io::Error::other("the offsets of records can't be found without a batch_outcomes"));
         }
@@ -73,8 +73,9 @@ impl<'q, 'p> Collector<'q, 'p> {
             next_tick: None,
             destination,
             demands,
+            // Messages that are counted are evaluated on this thread.
+            filter: filter.map(|filter| Tracker::new(filter, !selection.is_counted())),
             selection,
-            filter: filter.map(|filter| Tracker::new(filter, demands.unit != Unit::Records)),
             batch_outcomes,
             batch: Batch::default(),
             stretch: Stretch::default(),
@@ -92,6 +93,7 @@ impl<'q, 'p> Collector<'q, 'p> {
     pub(super) fn finish(&mut self) -> io::Result<Summary> {
         self.release(Patience::None);
         self.summary.limits.extend(self.batch_outcomes.iter().flat_map(|batch_outcomes| batch_outcomes.limits()));
+        self.summary.limits.extend(self.filter.as_ref().and_then(Tracker::limit));
         self.summary.unsearched = self.repairs.as_ref().map_or(0, RepairBudget::skipped);
         self.settle();
         self.destination.finish(&mut self.summary)?;
@@ -181,12 +183,16 @@ impl<'q, 'p> Collector<'q, 'p> {
         if is_selected
             && is_needed
             && self.selection.is_counted()
-            && (matcher.matches(message, conditions, known.request.as_deref())
-                || matcher.finds_words_in_records(message, conditions, bits))
+            && (matcher.matches(message, &known) || matcher.finds_words_in_records(message, &known, bits))
         {
             self.selection.count();
         }
-        (is_selected && is_needed && has_use).then_some(known)
+        if is_selected && is_needed && has_use {
+            return Some(known);
+        }
+        // Its response may be selected for its records, which a worker has to search.
+        let is_searched = known.record_search().is_some() && message.side() == Side::Request;
+        is_searched.then_some(Known { is_left_out: true, ..known })
     }
 
     /// `buffer` is that of a message that was kept.

@@ -29,7 +29,7 @@ impl<'p> Countdown<'p> {
     pub fn new(count: Count<'p>, start: Time) -> Self {
         let tracker = count.filter.map(|mut filter| {
             filter.resolve_times(start, &|_| None);
-            Tracker::new(Matcher::new(Arc::new(filter), count.decoding), true)
+            Tracker::new(Matcher::new(Arc::new(filter), count.decoding), false)
         });
         Self { left: count.messages, tracker }
     }
@@ -38,7 +38,7 @@ impl<'p> Countdown<'p> {
     pub fn add(&mut self, message: &Message<'_, 'p>) {
         let is_counted = self.tracker.as_mut().is_none_or(|tracker| {
             let known = tracker.message(message);
-            tracker.matcher.matches(message, known.conditions, known.request.as_deref())
+            tracker.matcher.matches(message, &known)
         });
         self.left = self.left.saturating_sub(is_counted.into());
     }

@@ -1,56 +1,78 @@
 //! The part of a filter that needs messages in capture order.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::exchange::has_acks_0;
-use kafkascope_query::filter::{Conditions, ConnectionConditions, Elements, Field, Known, Matcher, Source};
+use kafkascope_query::filter::{Conditions, ConnectionConditions, Field, Known, Matcher, OfRequest, RecordSearch};
 use kafkascope_traffic::conversation::{Message, MessageKind};
 
 /// Evaluates conditions that depend on earlier messages: on the request of a response, and on the user and software of
 /// a connection.
 pub(super) struct Tracker<'p> {
     pub(super) matcher: Matcher<'p>,
-    /// Conditions on requests that also apply to their responses.
-    inherited: u64,
+    /// Conditions on requests that may also apply to their responses.
+    inheritable: u64,
     /// Conditions that have the same result for a request and its response.
     shared: u64,
     connections: ConnectionConditions,
     /// Inherited conditions that the last message meets, if it's a request.
     pub(super) tag: u64,
-    /// `None` if the filter selects records, whose own topics and partitions count.
-    requests: Option<Requests>,
+    requests: PendingRequests,
+    /// Whether the thread that renders a request makes its [`RecordSearch`].
+    defers_searches: bool,
 }
 
-/// Where the requests that await a response meet bound conditions, by their numbers.
+/// What was found in the requests that await a response, by their numbers.
 #[derive(Default)]
-struct Requests {
-    elements: BTreeMap<u64, Box<Elements>>,
-    /// Their size in memory.
+struct PendingRequests {
+    all: BTreeMap<u64, PendingRequest>,
+    /// The sum of their sizes.
+    size: usize,
+    has_forgotten: bool,
+}
+
+struct PendingRequest {
+    found: Box<OfRequest>,
+    /// Its size in memory. Until its records are searched, the size of the request stands in for that of the result.
     size: usize,
 }
 
-/// Beyond this size, the oldest requests are forgotten. What they meet then applies to all of their responses' topics.
+/// Beyond this size, the oldest requests are forgotten. Their responses then lack their records, and the other
+/// conditions that they meet apply to all topics.
 const MAX_REQUESTS: usize = 32 << 20;
 
-impl Requests {
-    fn add(&mut self, number: u64, elements: Elements) {
-        self.size += elements.size();
-        self.elements.insert(number, Box::new(elements));
+impl PendingRequests {
+    fn add(&mut self, request: &Message<'_, '_>, found: OfRequest) {
+        let of_search = found.records.as_ref().map(|search| search.size().unwrap_or(request.frame.len()));
+        let size = size_of::<OfRequest>() + found.elements.size() + of_search.unwrap_or(0);
+        self.size += size;
+        self.all.insert(request.index, PendingRequest { found: Box::new(found), size });
         while self.size > MAX_REQUESTS
-            && let Some((_, oldest)) = self.elements.pop_first()
+            && let Some((_, oldest)) = self.all.pop_first()
         {
-            self.size -= oldest.size();
+            self.size -= oldest.size;
+            self.has_forgotten = true;
         }
     }
 
-    fn take(&mut self, number: u64) -> Option<Box<Elements>> {
-        self.elements.remove(&number).inspect(|elements| self.size -= elements.size())
+    /// Whether a request may be added before its records are searched, without pushing others out.
+    fn has_room_for(&self, request: &Message<'_, '_>) -> bool {
+        self.size + request.frame.len() <= MAX_REQUESTS / 2
+    }
+
+    fn take(&mut self, number: u64) -> Option<Box<OfRequest>> {
+        let PendingRequest { found, size } = self.all.remove(&number)?;
+        self.size -= size;
+        Some(found)
     }
 }
 
 impl<'p> Tracker<'p> {
-    pub(super) fn new(matcher: Matcher<'p>, selects_messages: bool) -> Self {
+    /// With `defers_searches`, the caller has to pass each request that comes with a search to
+    /// [`Matcher::search_records`], before it evaluates the response.
+    pub(super) fn new(matcher: Matcher<'p>, defers_searches: bool) -> Self {
         let filter = matcher.filter();
         let is_shared = |field: &Field| {
             use Field::{Address, Api, Broker, Client, ClientId, Connection, CorrelationId, Tls, Version};
@@ -59,57 +81,78 @@ impl<'p> Tracker<'p> {
         };
         let connections = ConnectionConditions::new(filter);
         Self {
-            inherited: filter.conditions_from(Source::Subject),
+            inheritable: filter.inheritable,
             shared: filter.bits(|condition| is_shared(&condition.field)) | connections.bits,
             connections,
             tag: 0,
-            requests: selects_messages.then(Requests::default),
+            requests: PendingRequests::default(),
+            defers_searches,
             matcher,
         }
     }
 
     /// Evaluates conditions that are cheap or needed for later messages.
     pub(super) fn message(&mut self, message: &Message<'_, 'p>) -> Known {
-        let (mut known, mut request) = (self.matcher.envelope(message), None);
+        let mut conditions = self.matcher.envelope(message);
         if self.connections.bits != 0 && is_introduction(message) {
-            known = known | self.matcher.evaluate(message, self.connections.bits);
+            conditions = conditions | self.matcher.evaluate(message, self.connections.bits);
         }
-        self.connections.apply(message.connection, &mut known);
+        self.connections.apply(message.connection, &mut conditions);
+        let mut known = Known { conditions, request: None, is_left_out: false };
+        if self.inheritable == 0 {
+            return known;
+        }
         self.tag = 0;
-        if self.inherited != 0 {
-            if message.side() == Side::Response {
-                let met = message.request.map_or(0, |request| request.tag);
-                known = known | Conditions { evaluated: met, met };
-                request = message.request.and_then(|request| self.requests.as_mut()?.take(request.request));
-            } else if self.may_match_exchange(known) {
-                let own = self.request(message);
-                self.tag = own.met;
-                known = known | own;
-            }
+        if let Some(request) = message.request {
+            known.conditions = conditions | Conditions::all_met(request.tag);
+            known.request = self.requests.take(request.request);
+        } else if message.side() == Side::Request && self.may_match(conditions.only(self.shared)) {
+            self.request(message, &mut known);
         }
-        Known { conditions: known, request, is_left_out: false }
+        known
     }
 
-    /// Evaluates the conditions that a response inherits.
-    fn request(&mut self, message: &Message<'_, 'p>) -> Conditions {
-        let Some(requests) = &mut self.requests else { return self.matcher.evaluate(message, self.inherited) };
-        let (conditions, elements) = self.matcher.with_elements(message, self.inherited);
-        if !elements.is_empty() && !has_acks_0(message) {
-            requests.add(message.index, elements);
+    /// Evaluates the conditions that the response to a request inherits, and keeps the results for it.
+    fn request(&mut self, message: &Message<'_, 'p>, known: &mut Known) {
+        let inherited = self.matcher.inherited(message);
+        if inherited.in_body | inherited.in_records == 0 {
+            return;
         }
-        conditions
+        let (own, elements) = self.matcher.with_elements(message, inherited.in_body);
+        self.tag = own.met;
+        known.conditions = known.conditions | own;
+        let needs_records = inherited.in_records != 0 && self.may_match_response(known.conditions, own);
+        if elements.is_empty() && !needs_records || has_acks_0(message) {
+            return;
+        }
+        let records = needs_records.then(|| Arc::new(RecordSearch::new(inherited.in_records)));
+        if needs_records {
+            known.request = Some(Box::new(OfRequest { records: records.clone(), ..OfRequest::default() }));
+            if !self.defers_searches || !self.requests.has_room_for(message) {
+                self.matcher.search_records(message, known);
+            }
+        }
+        self.requests.add(message, OfRequest { elements, records });
+    }
+
+    /// Whether the response to a request with records may match. `in_body` are the results that it inherits.
+    fn may_match_response(&self, request: Conditions, in_body: Conditions) -> bool {
+        let filter = self.matcher.filter();
+        // If the response names other topics than its request, these have none of the records.
+        self.may_match(request.only(self.shared) | in_body | filter.conditions_of_side(Side::Response))
+    }
+
+    fn may_match(&self, conditions: Conditions) -> bool {
+        self.matcher.filter().evaluate(conditions) != Some(false)
     }
 
     pub(super) fn unanswered(&mut self, request: u64) {
-        if let Some(requests) = &mut self.requests {
-            requests.take(request);
-        }
+        self.requests.take(request);
     }
 
-    /// Whether the request or its response may match, given what is known of the request.
-    fn may_match_exchange(&self, known: Conditions) -> bool {
-        let common = Conditions { evaluated: known.evaluated & self.shared, met: known.met & self.shared };
-        self.matcher.filter().evaluate(common) != Some(false)
+    /// What there was too much of to keep track.
+    pub(super) fn limit(&self) -> Option<&'static str> {
+        self.requests.has_forgotten.then_some("requests without a response")
     }
 }
 

@@ -144,8 +144,8 @@ pub enum Unit {
     /// It gets the messages in which records may match, with their history.
     Records,
     /// It gets all messages, because its models also learn from those that don't match. They have their history if
-    /// `needs_history`.
-    Partitions { needs_history: bool },
+    /// `needs_history`. Its rows are topics and partitions, unless it `counts_records`.
+    Partitions { needs_history: bool, counts_records: bool },
     /// It gets all messages, and applies the filter itself. Their history has the offsets of produced batches.
     Exchanges,
 }

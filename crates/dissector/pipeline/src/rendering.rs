@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::FaultSummary;
-use kafkascope_query::filter::{Known, Matcher, RowBits, RowFilter};
+use kafkascope_query::filter::{Known, Matcher, RecordSearch, RowBits, RowFilter};
 use kafkascope_query::history::History;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::{Event, Item, Message};
@@ -65,8 +65,12 @@ pub(super) fn run<'p, R: Report<'p>>(
     let filter = if unit == Unit::Records { filter.map(Matcher::for_records) } else { filter };
     let bits = match (&filter, unit) {
         (None, _) | (_, Unit::Messages | Unit::MessagesAndRequests) => RowBits::default(),
+        (Some(matcher), Unit::Records | Unit::Partitions { counts_records: true, .. }) => {
+            RowBits::for_records(matcher.filter())
+        }
         (Some(matcher), _) => RowBits::new(matcher.filter()),
     };
+    let filter = filter.map(|matcher| matcher.with_rows(bits));
     let worker =
         || Worker { renderer: report.renderer(), filter: filter.as_ref().map(Matcher::for_thread), unit, bits };
     let (own, mut workers) = (worker(), Vec::new());
@@ -128,27 +132,27 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         part: &mut R::Part,
         flush: &mut dyn FnMut(&mut R::Part),
     ) -> FaultSummary {
-        let request = known.request.as_deref();
-        let is_match = |filter: &mut Matcher<'p>, conditions| filter.matches(message, conditions, request);
         let (is_match, mut faults) = match (self.unit, &mut self.filter) {
             (Unit::Messages, None) => return self.renderer.message(message, part, flush),
             (Unit::Messages, Some(filter)) => {
-                if !is_match(filter, known.conditions) {
+                if known.is_left_out || !filter.matches(message, known) {
                     return FaultSummary::default();
                 }
                 (true, self.renderer.message(message, part, flush))
             }
             (Unit::MessagesAndRequests, filter) | (_, filter @ None) => {
                 let is_match =
-                    !known.is_left_out && filter.as_mut().is_none_or(|filter| is_match(filter, known.conditions));
+                    !known.is_left_out && filter.as_mut().is_none_or(|filter| filter.matches(message, known));
                 (is_match, self.renderer.rows(message, Rows { is_match, history, ..Rows::default() }, part, flush))
             }
+            _ if known.is_left_out => return FaultSummary::default(),
             (unit, Some(filter)) => {
-                let conditions = filter.for_rows(message, known.conditions, self.bits);
-                let is_match = unit != Unit::Records && is_match(filter, conditions);
-                let partitions = filter.partitions(message, conditions, self.bits);
-                let filter = RowFilter::new(filter.filter(), self.bits, message, conditions)
-                    .with_partitions(partitions.as_ref());
+                let bits = self.bits.of(message);
+                let conditions = filter.for_rows(message, known.conditions_of(message.side()), bits);
+                let is_match = unit != Unit::Records && filter.matches_after(message, known, conditions);
+                let partitions = filter.partitions(message, known, conditions, bits);
+                let filter =
+                    RowFilter::new(filter.filter(), bits, message, conditions).with_partitions(partitions.as_ref());
                 (is_match, self.renderer.rows(message, Rows { is_match, filter, history }, part, flush))
             }
         };
@@ -162,12 +166,22 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         faults
     }
 
+    /// This precedes all other work on a batch, because the workers of later batches may wait for the results.
+    fn search_records(&mut self, batch: &Batch<'p>) {
+        let Some(filter) = self.filter.as_mut().filter(|filter| filter.filter().inheritable != 0) else { return };
+        let _searches = Searches(batch);
+        for (request, known) in batch.searched_requests() {
+            filter.search_records(&request, known);
+        }
+    }
+
     fn batch(
         &mut self,
         pool: &Pool<Batch<'p>, Rendered<R::Part>>,
         turn: Turn,
         batch: &mut Batch<'p>,
     ) -> Rendered<R::Part> {
+        self.search_records(batch);
         let mut result = pool.spare_part();
         let mut flush = |part: &mut R::Part| {
             if part.size() >= LARGE {
@@ -196,6 +210,17 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         }
         result.is_complete = true;
         result
+    }
+}
+
+/// If a worker panics, this ends the wait of the others for its searches.
+struct Searches<'b, 'p>(&'b Batch<'p>);
+
+impl Drop for Searches<'_, '_> {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            self.0.searched_requests().filter_map(|(_, known)| known.record_search()).for_each(RecordSearch::abandon);
+        }
     }
 }
 
@@ -273,6 +298,15 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
     }
 
     fn message(&mut self, message: &Message<'_, 'p>, known: (&Known, Option<&History>)) {
+        if known.0.request.is_some()
+            && let Some(filter) = &mut self.worker.filter
+        {
+            // The search of its request may be in a batch that no worker has taken.
+            if self.pool.has_failed() {
+                return;
+            }
+            filter.search_records(message, known.0);
+        }
         let Self { report, error, is_incomplete, rendered, .. } = self;
         let mut flush = |part: &mut PartOf<'p, R>| {
             if part.size() >= LARGE && error.is_none() {

@@ -1,7 +1,7 @@
 //! Selects exchanges: a condition is met if the request or the response meets it.
 
 use super::{Exchange, Link};
-use crate::filter::{Conditions, ConnectionConditions, ExchangeFacts, Field, Filter, Getter};
+use crate::filter::{ALL_CONDITIONS, Conditions, ConnectionConditions, ExchangeFacts, Field, Filter, Getter};
 
 /// Evaluates a filter on exchanges whose links have the conditions of their messages.
 #[derive(Debug)]
@@ -58,18 +58,22 @@ impl<'f> ExchangeFilter<'f> {
     pub fn matches_already(&self, request: &Link) -> bool {
         let Link { conditions, elements, .. } = request;
         self.filter.evaluate(*conditions) == Some(true)
-            || self.filter.is_complete(*conditions) && self.filter.matches(*conditions, [elements])
+            || self.filter.is_complete(*conditions) && self.filter.matches(*conditions, ALL_CONDITIONS, [elements])
     }
 
     pub fn matches<T>(&self, exchange: &Exchange<T>) -> bool {
-        self.filter.matches(self.conditions(exchange), exchange.halves().map(|half| &half.link.elements))
+        self.matches_with(exchange, self.conditions(exchange))
     }
 
     /// Whether one message of an exchange matches: conditions on its type and number apply to it alone.
     pub fn matches_half<T>(&self, exchange: &Exchange<T>, half: &Link) -> bool {
         let both = self.conditions(exchange);
         let met = both.met & !self.separate | half.conditions.met & self.separate;
-        self.filter.matches(Conditions { met, ..both }, exchange.halves().map(|half| &half.link.elements))
+        self.matches_with(exchange, Conditions { met, ..both })
+    }
+
+    fn matches_with<T>(&self, exchange: &Exchange<T>, conditions: Conditions) -> bool {
+        self.filter.matches(conditions, ALL_CONDITIONS, exchange.halves().map(|half| &half.link.elements))
     }
 
     fn conditions<T>(&self, exchange: &Exchange<T>) -> Conditions {

@@ -19,7 +19,7 @@ pub(super) struct Binding {
     pub(super) counts: u64,
     /// The ones among them that count the records of a partition, not of a topic.
     per_partition: u64,
-    /// Bound conditions on the field `topic`.
+    /// Conditions on the field `topic`.
     pub(super) topics: u64,
     /// Bound conditions on the field `offset`.
     pub(super) offsets: u64,
@@ -61,7 +61,8 @@ impl Binding {
         let mut analysis = Analysis { conditions, binding: Self::default() };
         let term = analysis.term(expression, 0);
         let Self { bound, .. } = analysis.binding;
-        let [topics, offsets] = [Field::Topic, Field::Offset].map(|one| bound & analysis.on(|field| *field == one));
+        let topics = analysis.on(|field| *field == Field::Topic);
+        let offsets = bound & analysis.on(|field| *field == Field::Offset);
         Self { topics, offsets, term: (bound != 0).then_some(term), ..analysis.binding }
     }
 
@@ -86,8 +87,8 @@ impl Binding {
             }
             wanted & super::bits(conditions, |condition| condition.accepts_count(node.records.cast_signed()))
         };
-        // A condition whose element isn't known applies to all of them. An offset may just have been compacted away.
-        let whole = met & !(placed & (tree.met() | self.counts | self.offsets));
+        // A condition whose element isn't known applies to all of them.
+        let whole = met & !(placed & (tree.met() | self.counts));
         tree.finish(whole, counted);
     }
 
@@ -174,7 +175,7 @@ impl Analysis<'_> {
 
 impl Expression {
     /// Its conditions outside of negations, and those inside.
-    fn conditions(&self) -> [u64; 2] {
+    pub(super) fn conditions(&self) -> [u64; 2] {
         match self {
             Self::Condition(number) => [1 << number, 0],
             Self::Not(inner) => [0, inner.conditions().into_iter().fold(0, |all, some| all | some)],

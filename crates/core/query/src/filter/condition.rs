@@ -35,6 +35,18 @@ impl Condition {
         })
     }
 
+    /// The numbers among its values, and the ends of its ranges.
+    pub(super) fn numbers(&self) -> impl Iterator<Item = i64> {
+        self.values
+            .iter()
+            .flat_map(|value| match *value {
+                Value::Number(number) => [Some(number), None],
+                Value::Range(low, high) => [Some(low), Some(high)],
+                _ => [None, None],
+            })
+            .flatten()
+    }
+
     pub(super) fn accepts_float(&self, number: f64) -> bool {
         #[allow(clippy::cast_precision_loss, reason = "values of quotas are small")]
         let order = |expected: i64| number.partial_cmp(&(expected as f64));

@@ -72,6 +72,18 @@ impl<'m, 'p> Contents<'m, 'p> {
         std::mem::take(&mut self.evaluation.elements)
     }
 
+    /// Like [`Visitor::record`], for a record that may have another `offset` than was sent, or none.
+    pub(super) fn start_record(&mut self, head: RecordHead, offset: Option<i64>) {
+        if self.measures_records {
+            self.size = Some(0);
+        }
+        self.each(|evaluation, cursor, number, condition| {
+            if let Some(value) = number_in_head(&condition.field, head, offset, cursor) {
+                evaluation.note_number(number, value);
+            }
+        });
+    }
+
     /// Calls a function for each wanted condition.
     fn each(&mut self, mut evaluate: impl FnMut(&mut Evaluation<'m, 'p>, &Cursor<'p>, u8, &'m Condition)) {
         each(&mut self.evaluation, |evaluation, number, condition| {
@@ -197,7 +209,7 @@ impl<'m, 'p> Contents<'m, 'p> {
                     }
                 }
                 // The body itself has been evaluated before, but payloads such as assignments name partitions too.
-                Getter::Body(..) => {
+                Getter::Body(_) => {
                     if condition.field.extent().is_place()
                         && let Some(place) = payload.zip(field)
                     {
@@ -212,6 +224,7 @@ impl<'m, 'p> Contents<'m, 'p> {
                 // Records and faults have their own methods in the visitor, and the other getters need no contents.
                 Getter::Record(_)
                 | Getter::Faults
+                | Getter::Introduction(_)
                 | Getter::Envelope(_)
                 | Getter::Exchange(_)
                 | Getter::ErrorCodes
@@ -235,13 +248,13 @@ fn each<'m, 'p>(
 }
 
 /// The value that a field has at the start of a record.
-fn number_in_head(field: &Field, head: RecordHead, cursor: &Cursor<'_>) -> Option<i64> {
+fn number_in_head(field: &Field, head: RecordHead, offset: Option<i64>, cursor: &Cursor<'_>) -> Option<i64> {
     if let Getter::Record(RecordGetter::Number(number_of)) = field.getter() {
         return number_of(head);
     }
     let is_path_to = |key| matches!(field, Field::Path(path) if cursor.is_at(path, Some(key)));
     if *field.own() == Field::Offset || is_path_to("offset") {
-        return Some(head.offset);
+        return offset;
     }
     is_path_to("timestamp").then_some(head.timestamp)
 }
@@ -259,7 +272,10 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         }
         self.cursor.enter(&scope);
         match scope {
-            Scope::Array(member, _, Some(count)) => self.value_of(None, member, Value::Int(count.into())),
+            // An array of structs stands for its length, and any other for its elements.
+            Scope::Array(member, element, Some(count)) if matches!(element.ty, protocol::Type::Struct(_)) => {
+                self.value_of(None, member, Value::Int(count.into()));
+            }
             Scope::Array(member, _, None) => self.value_of(None, member, Value::NullStruct),
             _ => {}
         }
@@ -320,15 +336,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn record(&mut self, offset: i64, timestamp: i64) {
-        if self.measures_records {
-            self.size = Some(0);
-        }
-        let head = RecordHead { offset, timestamp, captured: self.evaluation.topics.time };
-        self.each(|evaluation, cursor, number, condition| {
-            if let Some(value) = number_in_head(&condition.field, head, cursor) {
-                evaluation.note_number(number, value);
-            }
-        });
+        self.start_record(RecordHead { offset, timestamp, captured: self.evaluation.topics.time }, Some(offset));
     }
 
     fn options(&self) -> Option<DecodeOptions<'p>> {

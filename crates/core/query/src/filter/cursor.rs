@@ -100,5 +100,6 @@ fn key_of<'p>(scope: &Scope<'p>) -> Option<&'p str> {
     else {
         return matches!(scope, Scope::LegacyRecord).then_some("records");
     };
-    member.field().map(protocol::Field::key)
+    // JSON has the messages in a compressed one as the records of a batch.
+    member.field().filter(|field| &*field.path != "MessageSet.Messages").map(protocol::Field::key)
 }

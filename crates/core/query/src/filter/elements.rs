@@ -34,8 +34,8 @@ pub(super) enum Kind {
     Struct,
     /// By its position in its partition.
     Batch(u32),
-    /// Offsets that stand for records which aren't decoded, or aren't in the message.
-    Offsets,
+    /// An offset that stands for records which aren't decoded, or aren't in the message.
+    Offset(i64),
     /// A record or a header.
     Item,
 }
@@ -126,6 +126,9 @@ pub struct Tree {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Node {
     pub(super) parent: usize,
+    /// These link the children of a node. [`ROOT`] stands for none.
+    last_child: usize,
+    previous_sibling: usize,
     pub(super) level: Level,
     /// Conditions that the node itself meets.
     pub(super) own: u64,
@@ -154,8 +157,8 @@ enum Child {
 const ROOT: usize = 0;
 
 impl Tree {
-    /// Merges elements. `on_topics` are the conditions on the field `topic`.
-    pub(super) fn new<'e>(parts: impl IntoIterator<Item = &'e Elements>, on_topics: u64) -> Self {
+    /// Merges elements, with the conditions in `placed`. `on_topics` are those on the field `topic`.
+    pub(super) fn new<'e>(parts: impl IntoIterator<Item = &'e Elements>, placed: u64, on_topics: u64) -> Self {
         let mut tree = Self { nodes: Vec::new(), children: HashMap::default(), is_counted: false };
         tree.add(ROOT, Level::Other);
         // The node of each element.
@@ -165,7 +168,7 @@ impl Tree {
             tree.is_counted |= part.is_counted;
             for element in &part.list {
                 let parent = element.parent.and_then(|parent| nodes.get(parent as usize)).copied().unwrap_or(ROOT);
-                nodes.push(tree.merge(parent, element, on_topics));
+                nodes.push(tree.merge(parent, &Element { met: element.met & placed, ..*element }, on_topics));
             }
         }
         tree
@@ -203,8 +206,12 @@ impl Tree {
     }
 
     fn add(&mut self, parent: usize, level: Level) -> usize {
-        self.nodes.push(Node { parent, level, own: 0, above: 0, below: 0, records: 0 });
-        self.nodes.len() - 1
+        let position = self.nodes.len();
+        let previous_sibling =
+            self.nodes.get_mut(parent).map_or(ROOT, |parent| std::mem::replace(&mut parent.last_child, position));
+        let last_child = ROOT;
+        self.nodes.push(Node { parent, last_child, previous_sibling, level, own: 0, above: 0, below: 0, records: 0 });
+        position
     }
 
     /// Adds conditions to a node, and records to it and those above it.
@@ -239,11 +246,43 @@ impl Tree {
         }
     }
 
-    /// The conditions that are met in a partition, by its topic, or by the message as a whole.
-    pub(super) fn around(&self, topic: TopicKey, partition: Option<i64>) -> u64 {
+    /// What is met in and around a partition, or around a topic.
+    pub(super) fn surroundings(&self, topic: TopicKey, partition: Option<i64>) -> Surroundings {
         let topic = self.topic(topic);
         let partition = topic.zip(partition).and_then(|(topic, at)| self.children.get(&(topic, Child::Partition(at))));
-        let outer = self.nodes.get(topic.unwrap_or(ROOT)).map_or(0, |node| node.above);
-        outer | partition.and_then(|at| self.nodes.get(*at)).map_or(0, |node| node.below)
+        let position = partition.copied().or(topic).unwrap_or(ROOT);
+        let Some(node) = self.nodes.get(position) else { return Surroundings::default() };
+        let inside = if partition.is_some() { node.below & !node.above } else { 0 };
+        Surroundings { around: node.above, inside, position }
     }
+
+    /// The batches, records and offsets in a partition.
+    pub(super) fn elements_inside(&self, partition: Surroundings) -> Elements {
+        let mut elements = Elements::default();
+        self.add_children(partition.position, &mut elements);
+        elements
+    }
+
+    fn add_children(&self, parent: usize, elements: &mut Elements) {
+        let mut next = self.nodes.get(parent).map_or(ROOT, |parent| parent.last_child);
+        while next != ROOT
+            && let Some(child) = self.nodes.get(next)
+        {
+            elements.enter(Kind::Item);
+            elements.add_met(child.own);
+            self.add_children(next, elements);
+            elements.leave();
+            next = child.previous_sibling;
+        }
+    }
+}
+
+/// The conditions that a partition meets, as bits.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Surroundings {
+    /// Those that it meets itself, or its topic, or the message as a whole.
+    pub(super) around: u64,
+    /// Those that only something in it meets.
+    pub(super) inside: u64,
+    position: usize,
 }

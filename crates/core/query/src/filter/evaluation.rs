@@ -286,14 +286,11 @@ impl<'m, 'p> Evaluation<'m, 'p> {
 
     /// Evaluates a bound condition on each batch.
     fn batches(&mut self, number: u8, role: BatchRole, records: &[u8]) {
-        let mut next = None;
         for (position, (_, batch)) in (0..).zip(BatchInfo::batches(records)) {
             self.begin(Kind::Batch(position));
             if role != BatchRole::Offsets {
                 self.records(number, role, batch);
             } else if let Some((first, last)) = RecordsOverview::of(batch).offsets {
-                // A compressed legacy message only has its last offset.
-                let first = next.replace(last.saturating_add(1)).map_or(first, |next| first.min(next));
                 self.note_offsets(number, first, last);
             }
             self.end();
@@ -301,9 +298,18 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     }
 
     fn note_offsets(&mut self, number: u8, first: i64, last: i64) {
-        self.begin(Kind::Offsets);
-        self.note(number, true, |condition| condition.accepts_range(first, last));
-        self.end();
+        if self.placed & 1 << number == 0 {
+            return self.note(number, true, |condition| condition.accepts_range(first, last));
+        }
+        // One offset has to meet all conditions. Their results only change next to the numbers that they name.
+        let on_offsets = self.conditions.iter().filter(|condition| condition.field == filter::Field::Offset);
+        let named = on_offsets.flat_map(Condition::numbers);
+        let changes = named.flat_map(|named| [named, named.saturating_add(1)]);
+        for offset in changes.filter(|offset| first < *offset && *offset <= last).chain([first]) {
+            self.begin(Kind::Offset(offset));
+            self.note_number(number, offset);
+            self.end();
+        }
     }
 
     /// Evaluates a condition on the headers of the batches in `records`.
@@ -367,7 +373,9 @@ impl<'m, 'p> Evaluation<'m, 'p> {
                 let text = [&self.software, &b" "[..], version].concat();
                 self.note(number, !version.is_empty(), |condition| condition.accepts_text(&text));
             }
-            Reading::Batches(BatchRole::Offsets, _) if self.by_record & bit != 0 => {}
+            Reading::Batches(BatchRole::Offsets, records) if self.by_record & bit != 0 || !has_each_offset(records) => {
+                self.by_record |= bit;
+            }
             // Records are counted per topic or partition, never per batch.
             Reading::Batches(role, records) if self.placed & bit != 0 && role != BatchRole::RecordCount => {
                 self.batches(number, role, records);
@@ -375,6 +383,15 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             Reading::Batches(role, records) => self.records(number, role, records),
         }
     }
+}
+
+/// Whether the headers of batches say which offsets their records have. Compaction leaves gaps, and a compressed legacy
+/// message only has its last offset.
+fn has_each_offset(records: &[u8]) -> bool {
+    let overview = RecordsOverview::of(records);
+    let Some((first, last)) = overview.offsets else { return true };
+    let markers: u64 = overview.control_batches.into_iter().map(u64::from).sum();
+    overview.compressed_messages == 0 && last.abs_diff(first).checked_add(1) == overview.records.checked_add(markers)
 }
 
 impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {

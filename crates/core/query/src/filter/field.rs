@@ -9,12 +9,12 @@ mod getter;
 pub(super) mod paths;
 pub(super) mod wireshark;
 
-use kafkascope_protocol::protocol::{self, Catalog, Meaning};
+use kafkascope_protocol::protocol::{self, Catalog, Meaning, Side};
 
 pub(super) use self::definitions::SASL_TOKEN;
 pub use self::definitions::{FIELDS, Field};
 pub use self::getter::{
-    AppliesTo, BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, Getter, RecordGetter, UNKNOWN,
+    BatchValue, Ends, EnvelopeGetter, EnvelopeValue, ExchangeFacts, Extent, Getter, RecordGetter, UNKNOWN,
 };
 use super::role::{Candidate, Role};
 
@@ -72,9 +72,7 @@ pub enum Source {
     Connection,
     /// Both the request and its response.
     Exchange,
-    /// The body. Fields of a request also apply to its response.
-    Subject,
-    /// The body of the message itself.
+    /// The body.
     Body,
 }
 
@@ -90,6 +88,8 @@ pub struct FieldInfo {
     pub field: Field,
     pub ty: FieldType,
     pub about: &'static str,
+    /// Set if only requests or only responses can have a value.
+    pub only_in: Option<Side>,
 }
 
 /// Names that give the value of a field another type or unit.
@@ -169,9 +169,8 @@ impl Field {
         match self.getter() {
             Getter::Envelope(_) => Source::Envelope,
             Getter::Exchange(_) => Source::Exchange,
-            Getter::Body(AppliesTo::Connection, _) | Getter::SaslUser => Source::Connection,
-            Getter::Body(AppliesTo::Exchange, _) => Source::Subject,
-            Getter::Body(AppliesTo::Message, _)
+            Getter::Introduction(_) | Getter::SaslUser => Source::Connection,
+            Getter::Body(_)
             | Getter::ErrorCodes
             | Getter::Faults
             | Getter::Record(_)
@@ -182,6 +181,19 @@ impl Field {
         }
     }
 
+    /// Whether no request can have a value. Wireshark's fields aren't asked, because they keep its rules.
+    pub(super) fn is_only_in_responses(&self, catalog: &Catalog) -> bool {
+        match self {
+            Self::Path(path) => !paths::is_in_requests(path, catalog),
+            _ => FIELDS.iter().any(|info| info.field == *self && info.only_in == Some(Side::Response)),
+        }
+    }
+
+    /// Whether its values are those of fields in the body. The others describe their message as a whole.
+    pub(super) fn is_in_body(&self) -> bool {
+        matches!(self.getter(), Getter::Body(_) | Getter::Path(_) | Getter::Record(_))
+    }
+
     /// Whether the field can be in records or payloads.
     pub fn is_in_contents(&self, catalog: &Catalog) -> bool {
         match self.getter() {
@@ -190,7 +202,8 @@ impl Field {
             Getter::Wireshark(field) => field.is_in_records(),
             Getter::Envelope(_)
             | Getter::Exchange(_)
-            | Getter::Body(..)
+            | Getter::Body(_)
+            | Getter::Introduction(_)
             | Getter::ErrorCodes
             | Getter::Faults
             | Getter::SaslUser
@@ -202,7 +215,7 @@ impl Field {
     /// How to read a field of a schema as a value of this field. `None` if the candidate holds no such values.
     pub fn role_of(&self, candidate: &Candidate<'_>) -> Option<Role> {
         match self.getter() {
-            Getter::Body(_, role_of) => role_of(candidate),
+            Getter::Body(role_of) | Getter::Introduction(role_of) => role_of(candidate),
             Getter::Path(path) => path.is_end_of(candidate.keys.iter().map(|key| &**key)).then_some(Role::Any),
             Getter::Wireshark(field) => field.role_of(candidate),
             Getter::Envelope(_)
@@ -221,12 +234,12 @@ impl Field {
         if let Self::Wireshark(WiresharkField { own: Some(own), .. }) = self { own } else { self }
     }
 
-    /// Whether one message can have several values of the field, apart from the rare requests about several groups.
+    /// Whether one message can have several values of the field.
     pub fn is_repeated(&self, catalog: &Catalog) -> bool {
         match self.getter() {
             Getter::Envelope(getter) => matches!(getter, EnvelopeGetter::Packets | EnvelopeGetter::BothAddresses),
             Getter::Path(path) => paths::is_repeated(path, catalog),
-            _ => self.extent().is_within_message(),
+            _ => self.extent() == Extent::Entity || self.extent().is_within_message(),
         }
     }
 

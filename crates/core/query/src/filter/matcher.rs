@@ -1,9 +1,11 @@
 //! Evaluates filters on messages, in stages from cheap to expensive.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kafkascope_protocol::dissect::{DecodeOptions, NullVisitor, Visitor, dissect};
+use kafkascope_protocol::protocol::{Plan, Side};
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_traffic::conversation::Message;
 
@@ -14,7 +16,10 @@ use super::meanings::Meanings;
 use super::record_reader::{self, Decoding};
 use super::topic::Topics;
 use super::wireshark::bytes;
-use super::{Condition, Conditions, Elements, Field, Filter, Operator, RowBits, RowFilter, Source, Tree};
+use super::{
+    ALL_CONDITIONS, Condition, Conditions, Elements, Field, Filter, Inherited, Known, Operator, RowBits, RowFilter,
+    Source, Tree,
+};
 use crate::row::RowBuilder;
 
 /// Evaluates a filter on one thread.
@@ -24,6 +29,9 @@ pub struct Matcher<'p> {
     decoding: DecodeOptions<'p>,
     /// Which fields to read: for a message as a whole, and for each of its elements.
     programs: [PlanMap<'p, Program<'p>>; 2],
+    /// The conditions for which it finds the elements that meet them, as bits.
+    located: u64,
+    inherited: PlanMap<'p, Inherited>,
     rows: RowBuilder<'p>,
     /// Conditions by the stage that evaluates them, as bits.
     stages: Stages,
@@ -56,16 +64,26 @@ pub(super) struct Findings {
     present: AtomicU64,
     /// Conditions that weren't evaluated for all messages, because others already decided the result.
     skipped: AtomicU64,
+    /// [`Inherited::shadowed`] for the APIs that have any, by their names.
+    shadowed: Mutex<BTreeMap<String, u64>>,
     meanings: Mutex<Meanings>,
+}
+
+/// What is to be found out about a message. Sets of conditions are bits.
+#[derive(Debug, Clone, Copy)]
+struct Question {
+    wanted: u64,
+    /// The wanted conditions whose elements are needed.
+    placed: u64,
+    /// The wanted conditions that are only evaluated outside of batches.
+    without_records: u64,
 }
 
 impl<'p> Matcher<'p> {
     /// Creates a matcher. Secrets are compared only if `decoding` shows them.
     pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
         let line = filter.conditions_on(&Field::Line) | filter.conditions_on(&Field::Summary);
-        let body = filter.conditions_from(Source::Subject)
-            | filter.conditions_from(Source::Body)
-            | filter.conditions_from(Source::Connection);
+        let body = filter.conditions_from(Source::Body) | filter.conditions_from(Source::Connection);
         let stages = Stages {
             envelope: filter.conditions_from(Source::Envelope),
             body: body & !line,
@@ -80,9 +98,11 @@ impl<'p> Matcher<'p> {
         };
         Self {
             rows: RowBuilder::with_options(decoding).with_record_check(filter.record_check(decoding)),
+            located: filter.binding.bound,
             filter,
             decoding,
             programs: Default::default(),
+            inherited: PlanMap::default(),
             stages,
             findings: Arc::default(),
             added: (0, 0),
@@ -92,7 +112,14 @@ impl<'p> Matcher<'p> {
     /// Creates a matcher for another thread.
     #[must_use]
     pub fn for_thread(&self) -> Self {
-        Self { findings: Arc::clone(&self.findings), ..Self::new(Arc::clone(&self.filter), self.decoding) }
+        let fresh = Self::new(Arc::clone(&self.filter), self.decoding);
+        Self { findings: Arc::clone(&self.findings), located: self.located, ..fresh }
+    }
+
+    /// A matcher that also finds what [`Matcher::partitions`] needs.
+    #[must_use]
+    pub fn with_rows(self, rows: RowBits) -> Self {
+        Self { located: self.located | rows.located(), programs: Default::default(), ..self }
     }
 
     /// A matcher for [`Filter::for_records`].
@@ -127,6 +154,29 @@ impl<'p> Matcher<'p> {
             }
         }
         Conditions { evaluated: self.stages.envelope, met }
+    }
+
+    /// The conditions that a request passes on to its response.
+    pub fn inherited(&mut self, request: &Message<'_, 'p>) -> Inherited {
+        let Some(plan) = request.layout.body else { return Inherited::default() };
+        *self.inherited.get_or_insert_with(plan, || {
+            let inherited = Inherited::new(&self.filter, plan, self.decoding.catalog);
+            if inherited.shadowed != 0 {
+                let api = plan.name.trim_end_matches("Request").to_owned();
+                let mut shadowed = self.findings.shadowed.lock().unwrap_or_else(PoisonError::into_inner);
+                *shadowed.entry(api).or_default() |= inherited.shadowed;
+            }
+            inherited
+        })
+    }
+
+    /// Makes the search that a request [comes with](Known::record_search), unless it was made. Its response may be waiting.
+    pub fn search_records(&mut self, request: &Message<'_, 'p>, known: &Known) {
+        if request.side() == Side::Request
+            && let Some(search) = known.record_search()
+        {
+            search.result.get_or_init(|| self.with_elements(request, search.wanted));
+        }
     }
 
     /// Evaluates a condition whose field is in the envelope.
@@ -170,12 +220,12 @@ impl<'p> Matcher<'p> {
 
     /// Whether a message matches. Evaluates only conditions that are needed to decide it, apart from those that
     /// were before, and decodes only fields that the filter names.
-    pub fn matches(
-        &mut self,
-        message: &Message<'_, 'p>,
-        mut conditions: Conditions,
-        request: Option<&Elements>,
-    ) -> bool {
+    pub fn matches(&mut self, message: &Message<'_, 'p>, known: &Known) -> bool {
+        self.matches_after(message, known, known.conditions_of(message.side()))
+    }
+
+    /// Like [`Matcher::matches`], if more `conditions` are known by now.
+    pub fn matches_after(&mut self, message: &Message<'_, 'p>, known: &Known, mut conditions: Conditions) -> bool {
         let mut result = self.filter.evaluate(conditions);
         for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
             if result.is_none() && stage & !conditions.evaluated != 0 {
@@ -186,9 +236,10 @@ impl<'p> Matcher<'p> {
         self.skip(conditions);
         let matches = result.unwrap_or_else(|| {
             let binding = &self.filter.binding;
-            let (_, own) = self.with_elements(message, binding.bound & conditions.met | binding.counts);
-            let elements = [&own].into_iter().chain(request);
-            self.filter.is_complete(conditions) && self.filter.matches(conditions, elements)
+            let searched = known.record_search().map_or(0, |search| search.wanted);
+            let (_, own) = self.with_elements(message, binding.bound & conditions.met & !searched | binding.counts);
+            let elements = [Some(&own), known.in_request_body(), known.in_request_records()].into_iter().flatten();
+            self.filter.is_complete(conditions) && self.filter.matches(conditions, ALL_CONDITIONS, elements)
         });
         if matches {
             self.note_match();
@@ -223,6 +274,14 @@ impl<'p> Matcher<'p> {
         self.findings.meanings.lock().unwrap_or_else(PoisonError::into_inner).notes()
     }
 
+    /// Says that a name in a filter for responses wasn't tried on their requests. Call it after all other threads have
+    /// finished.
+    pub fn note_on_shadowed_fields(&self) -> Option<String> {
+        let shadowed = self.findings.shadowed.lock().unwrap_or_else(PoisonError::into_inner);
+        let (api, conditions) = shadowed.first_key_value()?;
+        self.filter.note_on_shadowed_fields(api, *conditions)
+    }
+
     /// Notes that something has matched, so that there is nothing to explain.
     pub fn note_match(&self) {
         if !self.findings.has_matched.load(Ordering::Relaxed) {
@@ -246,23 +305,45 @@ impl<'p> Matcher<'p> {
     }
 
     /// Whether a record of a message matches because of the words in it. The message itself doesn't match then.
-    pub fn finds_words_in_records(&mut self, message: &Message<'_, 'p>, known: Conditions, rows: RowBits) -> bool {
+    pub fn finds_words_in_records(&mut self, message: &Message<'_, 'p>, known: &Known, rows: RowBits) -> bool {
         if !self.filter.is_for_records || self.stages.line == 0 {
             return false;
         }
-        let known = self.for_rows(message, known, rows);
-        let partitions = self.partitions(message, known, rows);
-        let filter = RowFilter::new(&self.filter, rows, message, known).with_partitions(partitions.as_ref());
+        let conditions = self.for_rows(message, known.conditions, rows);
+        let partitions = self.partitions(message, known, conditions, rows);
+        let filter = RowFilter::new(&self.filter, rows, message, conditions).with_partitions(partitions.as_ref());
         let mut is_found = false;
         record_reader::read(message, (self.decoding, Decoding::Unwanted), (filter, None), &mut |_| is_found = true);
         is_found
     }
 
-    /// Where a message meets the conditions that its rows take from their partitions. `None` if it meets none.
-    pub fn partitions(&mut self, message: &Message<'_, 'p>, known: Conditions, rows: RowBits) -> Option<Tree> {
-        let wanted = Some(rows.around & known.met).filter(|wanted| *wanted != 0)?;
-        let (_, elements) = self.with_elements(message, wanted);
-        Some(self.filter.tree(wanted, wanted, [&elements]))
+    /// Where a message and its request meet the conditions that the rows take from what is around them. `conditions`
+    /// are the result of [`Matcher::for_rows`]. `None` if none is met.
+    pub fn partitions(
+        &mut self,
+        message: &Message<'_, 'p>,
+        known: &Known,
+        conditions: Conditions,
+        rows: RowBits,
+    ) -> Option<Tree> {
+        // Each record decides on `rows.contents`, so these weren't evaluated for the message.
+        let mut wanted = rows.around & (conditions.met | rows.contents | rows.counts);
+        if wanted == 0 || self.filter.expression.evaluate(rows.loosen(conditions)) == Some(false) {
+            return None;
+        }
+        if rows.counts != 0 {
+            // Otherwise, a partition without records would be no element.
+            wanted |= rows.place & conditions.met;
+        }
+        let mut own = Elements::default();
+        let question = Question { wanted, placed: wanted, without_records: rows.contents };
+        let mut met = self.answer(message, question, &mut own).met;
+        let has_records = message.layout.body.is_some_and(Plan::has_records);
+        if message.side() == Side::Response {
+            met |= conditions.met & wanted;
+        }
+        let in_records = if has_records { None } else { known.in_request_records() };
+        Some(self.filter.tree(met, wanted, [Some(&own), known.in_request_body(), in_records].into_iter().flatten()))
     }
 
     /// Notes that only the conditions in `known` are evaluated for a message.
@@ -279,24 +360,26 @@ impl<'p> Matcher<'p> {
         (conditions, elements)
     }
 
-    /// Evaluates the wanted conditions, and finds the elements that meet those of them that are bound.
+    /// Evaluates the wanted conditions, and finds the elements that meet those of them that are located.
     pub fn with_elements(&mut self, message: &Message<'_, 'p>, wanted: u64) -> (Conditions, Elements) {
         let mut elements = Elements::default();
-        (self.evaluate_placed(message, wanted, (wanted & self.filter.binding.bound, &mut elements)), elements)
+        let question = Question { wanted, placed: wanted & self.located, without_records: 0 };
+        (self.answer(message, question, &mut elements), elements)
     }
 
     /// Evaluates the wanted conditions.
     pub fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: u64) -> Conditions {
-        self.evaluate_placed(message, wanted, (0, &mut Elements::default()))
+        self.answer(message, Question { wanted, placed: 0, without_records: 0 }, &mut Elements::default())
     }
 
-    fn evaluate_placed(&mut self, message: &Message<'_, 'p>, wanted: u64, placed: (u64, &mut Elements)) -> Conditions {
+    fn answer(&mut self, message: &Message<'_, 'p>, question: Question, elements: &mut Elements) -> Conditions {
+        let wanted = question.wanted;
         let mut met = 0;
         if wanted & self.stages.envelope != 0 {
             met |= self.envelope(message).met & wanted;
         }
         if wanted & self.stages.body != 0 {
-            met |= self.decode(message, wanted & self.stages.body, placed);
+            met |= self.decode(message, Question { wanted: wanted & self.stages.body, ..question }, elements);
         }
         if wanted & self.stages.line != 0 {
             let row = self.rows.row(message);
@@ -311,21 +394,21 @@ impl<'p> Matcher<'p> {
         Conditions { evaluated: wanted, met }
     }
 
-    /// Returns those of the wanted conditions that the body meets. Adds the elements that meet those in `placed`.
-    fn decode(&mut self, message: &Message<'_, 'p>, wanted: u64, (placed, elements): (u64, &mut Elements)) -> u64 {
-        let Self { filter, decoding, programs: [whole, each], stages, .. } = self;
+    /// Returns those of the wanted conditions that the body meets. Adds the elements that are asked for.
+    fn decode(&mut self, message: &Message<'_, 'p>, question: Question, elements: &mut Elements) -> u64 {
+        let Question { wanted, placed, without_records } = question;
+        let Self { filter, decoding, programs: [whole, each], stages, located, .. } = self;
         let topics = Topics::of(message);
         let mut evaluation = Evaluation::new(&filter.conditions, *decoding, topics, wanted, placed);
-        let mut contents = stages.contents & wanted;
+        let mut contents = stages.contents & wanted & !without_records;
         if let Some(plan) = message.layout.body {
-            let (programs, bound) = if placed == 0 { (whole, 0) } else { (each, filter.binding.bound) };
-            let program = programs.get_or_insert_with(plan, || Program::new(plan, &filter.conditions, bound));
+            let (programs, located) = if placed == 0 { (whole, 0) } else { (each, *located) };
+            let program = programs.get_or_insert_with(plan, || Program::new(plan, &filter.conditions, located));
             if !program.has_contents {
                 contents &= !filter.in_contents;
             }
-            if contents & placed != 0 && plan.has_records() {
+            if contents & placed != 0 && plan.has_records() && message.side() == Side::Response {
                 evaluation.by_record = placed & filter.binding.offsets;
-                contents |= evaluation.by_record;
             }
             if program.has_payloads {
                 contents |= wanted & stages.places;
@@ -336,6 +419,7 @@ impl<'p> Matcher<'p> {
                 let has_all_records = message.missing == 0 && !message.lacks_records();
                 evaluation.finish(|| plan.has_records() && has_all_records && is_intact());
             }
+            contents |= evaluation.by_record;
         }
         if message.has_error_token() {
             for (number, condition) in (0..).zip(&filter.conditions) {

@@ -126,6 +126,9 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         expression,
         conditions: parser.conditions,
         in_contents: 0,
+        beside_records: 0,
+        only_in_responses: 0,
+        inheritable: 0,
         ambiguous: 0,
         near: parser.near,
         searched: parser.searched,
@@ -135,6 +138,12 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         zone: zone.clone(),
     };
     filter.in_contents = filter.bits(|condition| condition.field.is_in_contents(catalog));
+    filter.beside_records = filter.bits(|condition| match &condition.field {
+        Field::Path(path) => filter.in_contents != 0 && paths::is_beside_records(path, catalog),
+        _ => false,
+    });
+    filter.only_in_responses = filter.bits(|condition| condition.field.is_only_in_responses(catalog));
+    filter.inheritable = filter.bits(|condition| condition.field.is_in_body()) & !filter.only_in_responses;
     filter.ambiguous =
         filter.bits(|condition| matches!(&condition.field, Field::Path(path) if paths::is_ambiguous(path, catalog)));
     Ok(filter)
@@ -474,6 +483,9 @@ impl<'t> Parser<'t> {
             None if let Some(column) = self.column(name) => (column.field(), column.ty),
             None => lookup::field(name, self.names.catalog).map_err(|message| self.error_at(place.clone(), message))?,
         };
+        if let Some(note) = near::note_on_name(name) {
+            self.note(note);
+        }
         // Tables have counts where filters have flags.
         if ty == FieldType::Flag && comparison == Comparison::Is(Operator::Greater) && self.accept(&Token::Word("0")) {
             return self.condition_on(name, Condition { field, operator: Operator::Exists, values: Vec::new() }, place);
@@ -510,7 +522,7 @@ impl<'t> Parser<'t> {
                 }
             }
         } else if is_set {
-            return Err(self.error("expected a set such as {orders, payments}".to_owned()));
+            return Err(self.error("expected a set such as {orders, payments} or {1..5}".to_owned()));
         } else if ty == FieldType::Flag {
             match self.literal()?.to_ascii_lowercase().as_str() {
                 "true" | "1" => {}

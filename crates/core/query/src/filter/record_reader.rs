@@ -62,7 +62,6 @@ pub fn read<'m, 'p>(
         selection: Selection {
             filter: Some(filter).filter(|filter| !filter.accepts_all()),
             contents: filter.contents(options),
-            outside_of_batch: 0,
             outside_of_record: 0,
             has_selected: false,
         },
@@ -117,8 +116,7 @@ struct Internal {
 struct Selection<'m, 'p> {
     filter: Option<RowFilter<'m>>,
     contents: Option<super::Contents<'m, 'p>>,
-    /// The conditions on contents that were met before the current batch and record.
-    outside_of_batch: u64,
+    /// The conditions on contents that the header of the current batch meets.
     outside_of_record: u64,
     /// A record of the current batch was selected.
     has_selected: bool,
@@ -127,6 +125,14 @@ struct Selection<'m, 'p> {
 impl Selection<'_, '_> {
     fn met(&mut self) -> u64 {
         self.contents.as_mut().map_or(0, |contents| *contents.met())
+    }
+
+    /// Forgets the conditions that were met so far, because they may be about another partition.
+    fn start_batch(&mut self) {
+        if let Some(contents) = &mut self.contents {
+            *contents.met() = 0;
+        }
+        self.has_selected = false;
     }
 
     /// Decides on a record, or a batch without any, and forgets the conditions that it has met. `words` are the
@@ -139,9 +145,10 @@ impl Selection<'_, '_> {
                 topic: batch.topic.as_deref().map(str::as_bytes),
                 topic_id: batch.topic_id,
                 partition: batch.partition.map(Into::into),
-                offsets: offset.map(|offset| (offset, offset)),
+                offset,
                 codec: batch.info.map(|info| info.codec().0.into()),
                 producer: batch.producer_id,
+                error: batch.history.error,
                 contents,
                 words,
                 headers: headers.as_ref(),
@@ -338,7 +345,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
             let history = self.history.and_then(|history| history.batch(start)).copied().unwrap_or_default();
             let base_offset = history.offset;
             self.batch = Batch { topic, topic_id, partition, start, base_offset, history, ..Batch::default() };
-            (self.selection.outside_of_batch, self.selection.has_selected) = (self.selection.met(), false);
+            self.selection.start_batch();
         }
         if self.depth > 0 {
             self.enter_internal(scope, start);
@@ -360,7 +367,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         }
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope {
             let selection = &mut self.selection;
-            let is_accepted = selection.accepts(&self.batch, self.batch.base_offset, 0, selection.outside_of_batch);
+            let is_accepted = selection.accepts(&self.batch, self.batch.base_offset, 0, 0);
             if selection.has_selected || is_accepted && self.batch.records == 0 {
                 (self.found)(Found::Batch(&self.batch));
             }
@@ -378,8 +385,10 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
 
     fn record(&mut self, offset: i64, timestamp: i64) {
         self.selection.outside_of_record = self.selection.met();
-        self.selection.contents.iter_mut().for_each(|contents| contents.record(offset, timestamp));
         self.start_record(offset, timestamp);
+        if let Some(contents) = &mut self.selection.contents {
+            contents.start_record(RecordHead { offset, timestamp, captured: self.message.time }, self.record.offset);
+        }
         (self.record.key, self.record.value) = Default::default();
         self.depth = 1;
     }

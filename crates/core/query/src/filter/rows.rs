@@ -1,9 +1,14 @@
 //! Applies a filter to the partitions, batches and records of a message instead of the message as a whole.
+//!
+//! A row is its message without the other topics, partitions, batches and records. So it meets a condition if it does so
+//! itself, or if something in it or around it does.
 
 use kafkascope_protocol::dissect::{DecodeOptions, TopicId};
+use kafkascope_protocol::protocol::Plan;
 use kafkascope_traffic::conversation::Message;
 
 use super::contents::Contents;
+use super::elements::Surroundings;
 use super::evaluation::Evaluation;
 use super::field::{BatchValue, Extent};
 use super::role::Topic;
@@ -14,16 +19,24 @@ use super::{Condition, Conditions, Elements, Field, Filter, Tree};
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RowBits {
     /// On topics and partitions.
-    place: u64,
+    pub(super) place: u64,
     /// On producer ids and codecs.
     batch: u64,
+    /// Those in `batch` that a transaction marker meets by its codec, which doesn't count as one of its message.
+    of_markers: u64,
+    /// On offsets. Those that name a path are in `contents` too.
     offset: u64,
+    /// On errors, if the rows are records. Like its offset, a produced record gets its error from the response.
+    error: u64,
     /// On keys, values, headers and other fields in batches.
     pub(super) contents: u64,
     /// Those in `contents` that have to be met by the same header.
     headers: u64,
-    /// Bound conditions on other fields, such as errors. A row meets them if its partition does.
+    /// On fields outside of batches, such as errors. A row meets them if its partition, its topic or its message as a
+    /// whole does. A name can be both here and in `contents`.
     pub(super) around: u64,
+    /// Those in `around` that count the records of a topic or partition.
+    pub(super) counts: u64,
     /// On text. A record meets them if its own line has the text, or that of its message.
     words: u64,
 }
@@ -33,20 +46,43 @@ impl RowBits {
         let offset = filter.bits(is_on_offset);
         let headers = filter.bits(is_on_any_header) & filter.binding.bound;
         let on_fields = filter.bits(|condition| condition.field.extent() == Extent::AnyElement);
+        let only_in_batches = filter.in_contents & !filter.beside_records;
         Self {
             place: filter.bits(|condition| condition.field.own().extent().is_place()),
             batch: filter.bits(|condition| matches!(condition.field.own().extent(), Extent::Batch(_))),
+            of_markers: filter.bits(|condition| condition.field == Field::Codec && condition.accepts_number(0)),
             offset,
-            contents: filter.in_contents & !offset,
+            error: 0,
+            contents: filter.in_contents & !filter.bits(|condition| *condition.field.own() == Field::Offset),
             headers: if headers.count_ones() > 1 { headers } else { 0 },
-            around: on_fields & filter.binding.bound & !filter.in_contents,
+            around: on_fields & !only_in_batches | filter.binding.counts,
+            counts: filter.binding.counts,
             words: if filter.is_for_records { filter.conditions_on(&Field::Line) } else { 0 },
         }
     }
 
+    /// Like [`RowBits::new`], if the rows are batches or records, and the messages come with their history.
+    pub fn for_records(filter: &Filter) -> Self {
+        Self { error: filter.conditions_on(&Field::Error), ..Self::new(filter) }
+    }
+
+    /// For the rows of one message. If it has no batches, its partitions may have such values, or those of its request.
+    #[must_use]
+    pub fn of(self, message: &Message<'_, '_>) -> Self {
+        if message.layout.body.is_some_and(Plan::has_records) {
+            return self;
+        }
+        Self { place: self.place, around: self.located(), counts: self.counts, ..Self::default() }
+    }
+
+    /// The conditions whose elements the rows of any message may ask for.
+    pub(super) fn located(self) -> u64 {
+        self.around | self.batch | self.offset | self.contents
+    }
+
     /// Whether some records of a partition may match, and others not.
     pub fn selects_records(self) -> bool {
-        self.batch | self.offset | self.contents | self.words != 0
+        self.batch | self.offset | self.error | self.contents | self.words != 0
     }
 
     pub fn needs_offsets(self) -> bool {
@@ -54,10 +90,11 @@ impl RowBits {
     }
 
     /// What the conditions of a message say about all of its rows. A row can't meet what its message doesn't, except for
-    /// the offset that the broker assigns, and for words.
+    /// the offset and the error that the broker answers with, the codec of a marker, and words.
     pub fn loosen(self, message: Conditions) -> Conditions {
         let may_miss = (self.place | self.batch | self.contents | self.around) & message.met;
-        message.without(may_miss | self.offset | self.words & !message.met)
+        let may_add = self.offset | self.error | self.of_markers | self.words & !message.met;
+        message.without(may_miss | may_add | self.counts)
     }
 }
 
@@ -84,10 +121,11 @@ pub struct RowValues<'v> {
     /// Set if the message has it.
     pub topic_id: Option<TopicId>,
     pub partition: Option<i64>,
-    /// The first and the last one.
-    pub offsets: Option<(i64, i64)>,
+    pub offset: Option<i64>,
     pub codec: Option<i64>,
     pub producer: Option<i64>,
+    /// The code with which the broker refused it.
+    pub error: Option<i64>,
     /// The conditions on contents that it meets.
     pub contents: u64,
     /// Which of its headers meet them.
@@ -109,6 +147,13 @@ pub struct RowFilter<'f> {
 impl<'f> RowFilter<'f> {
     pub fn new(filter: &'f Filter, bits: RowBits, message: &Message<'f, '_>, known: Conditions) -> Self {
         Self { filter: Some((filter, Topics::of(message))), bits, message: bits.loosen(known), partitions: None }
+    }
+
+    /// For a message of an exchange that the filter has selected. Only the values of the rows themselves decide.
+    pub fn within_selected(filter: &'f Filter, message: &Message<'f, '_>) -> Self {
+        let mut bits = RowBits::new(filter).of(message);
+        bits.contents &= !bits.around;
+        Self::new(filter, bits, message, Conditions::default())
     }
 
     /// Adds the result of [`Matcher::partitions`](super::Matcher::partitions).
@@ -155,44 +200,56 @@ impl<'f> RowFilter<'f> {
         }
     }
 
-    /// Whether a partition, or some of its records, may match.
+    /// Whether a topic or partition matches. One with records also does if one of these matches.
     pub fn accepts_partition(&self, topic: Option<&[u8]>, topic_id: Option<TopicId>, partition: Option<i64>) -> bool {
-        self.evaluate(&RowValues { topic, topic_id, partition, ..RowValues::default() }, self.bits.place)
+        self.accepts(&RowValues { topic, topic_id, partition, ..RowValues::default() })
     }
 
     pub fn accepts(&self, row: &RowValues<'_>) -> bool {
-        let RowBits { place, batch, offset, contents, .. } = self.bits;
-        self.evaluate(row, place | batch | offset | contents | self.open_words())
-    }
-
-    fn evaluate(&self, row: &RowValues<'_>, mut wanted: u64) -> bool {
         let Some((filter, topics)) = self.filter else { return true };
+        let RowBits { place, batch, offset, error, contents, headers, around, .. } = self.bits;
+        let mut wanted = place | batch | offset | error | contents | self.open_words();
         let topic = || row.topic_id.map(Topic::Id).or(row.topic.map(Topic::Name));
         let number =
             |condition: &Condition, number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
-        let mut met = filter.bits(|condition| match condition.field.own().extent() {
+        let own = filter.bits(|condition| match condition.field.own().extent() {
             // Wireshark doesn't know the names of ids.
             Extent::Topic if condition.field != Field::Topic && row.topic_id.is_some() => false,
             Extent::Topic => topic().is_some_and(|topic| topics.accepts(condition, topic)),
             Extent::Partition => number(condition, row.partition),
             Extent::Batch(BatchValue::Codec) => number(condition, row.codec),
             Extent::Batch(BatchValue::ProducerId) => number(condition, row.producer),
-            Extent::Client | Extent::Connection | Extent::Message => false,
+            Extent::Client | Extent::Connection | Extent::Message | Extent::Entity => false,
+            Extent::AnyElement if condition.field == Field::Error => number(condition, row.error),
             // The other conditions on records and elements are in `row.contents` and `self.partitions`.
             Extent::Record | Extent::AnyElement => {
-                is_on_offset(condition) && row.offsets.is_some_and(|(first, last)| condition.accepts_range(first, last))
+                *condition.field.own() == Field::Offset && number(condition, row.offset)
             }
         });
+        let mut met = (own | row.contents & contents | row.words) & wanted;
+        let mut partition = Surroundings::default();
         if let Some(tree) = self.partitions {
-            met |= tree.around(topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
-            wanted |= self.bits.around;
+            partition = tree.surroundings(topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
+            met |= (partition.around | partition.inside) & around;
+            wanted |= around;
         }
-        let met = (met | row.contents & self.bits.contents | row.words) & wanted | self.message.met & !wanted;
-        let conditions = Conditions { evaluated: self.message.evaluated | wanted, met };
-        if (met & self.bits.headers).count_ones() > 1 && filter.is_complete(conditions) {
-            return filter.binding.matches(&filter.tree(met, self.bits.headers, row.headers));
+        let conditions =
+            Conditions { evaluated: self.message.evaluated | wanted, met: met | self.message.met & !wanted };
+        if !filter.is_complete(conditions) {
+            return filter.expression.evaluate(conditions) != Some(false);
         }
-        filter.expression.evaluate(conditions) != Some(false)
+        // It takes two conditions to tell the parts of a row apart.
+        let in_headers = row.contents & headers;
+        if in_headers.count_ones() > 1 {
+            return filter.matches(conditions, in_headers, row.headers);
+        }
+        let in_partition = partition.inside & around;
+        match self.partitions {
+            Some(tree) if in_partition.count_ones() > 1 => {
+                filter.matches(conditions, in_partition, [&tree.elements_inside(partition)])
+            }
+            _ => filter.matches(conditions, 0, None),
+        }
     }
 
     /// A visitor that evaluates the conditions on contents, if there are any.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use foldhash::HashMap;
 use kafkascope_pipeline::{Part, Renderer, Rows};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
-use kafkascope_query::filter::{Conditions, Filter, RowBits, RowFilter};
+use kafkascope_query::filter::{Filter, RowFilter};
 use kafkascope_query::records::{self, Found};
 use kafkascope_traffic::conversation::{Event, Message};
 
@@ -76,7 +76,7 @@ impl<'p> Renderer<'p> for AnalysisRenderer<'p> {
         } else if let Some(filter) = self.filter.as_deref().filter(|_| self.needs.partitions) {
             if !rows.filter.has_filter() {
                 // The messages of an index were selected before.
-                rows.filter = RowFilter::new(filter, RowBits::new(filter), message, Conditions::default());
+                rows.filter = RowFilter::within_selected(filter, message);
             }
             self.select(message, rows, &mut observation, &part.observations);
         }
@@ -118,7 +118,7 @@ impl<'p> AnalysisRenderer<'p> {
                 return carried.selected.records > 0;
             }
             let (name, id) = (part.name(topic), part.topic_id(topic));
-            (rows.is_match || !selects_records) && rows.filter.accepts_partition(name, id, Some(partition))
+            rows.filter.accepts_partition(name, id, Some(partition))
         });
     }
 

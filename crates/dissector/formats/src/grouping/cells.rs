@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 
+use foldhash::HashSet;
 use kafkascope_base::text::display_text;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{exact_milliseconds, integer};
@@ -20,6 +21,10 @@ pub(super) struct Cells {
     filled: u64,
     /// The fields that come in two forms, such as the name and the id of a topic. Only the first one in a node counts.
     twofold: u64,
+    /// The fields that list each value only once, as bits.
+    pub(super) distinct: u64,
+    /// The values that these have so far, with their field.
+    listed: HashSet<(usize, Vec<u8>)>,
     /// Length from which on a text gets no more values.
     limit: usize,
     pub(super) zone: Zone,
@@ -29,13 +34,19 @@ pub(super) struct Cells {
 
 impl Cells {
     pub(super) fn new(count: usize, twofold: u64, limit: usize, zone: Zone) -> Self {
-        Self { texts: vec![String::new(); count], typed: None, filled: 0, twofold, limit, zone, separator: ',' }
+        let texts = vec![String::new(); count];
+        let listed = HashSet::default();
+        Self { texts, typed: None, filled: 0, twofold, distinct: 0, listed, limit, zone, separator: ',' }
     }
 
     pub(super) fn clear(&mut self) {
         self.texts.iter_mut().for_each(String::clear);
         self.typed.iter_mut().flatten().for_each(Vec::clear);
         self.filled = 0;
+        if !self.listed.is_empty() {
+            // Clearing would take as long as the largest set so far, for each later message.
+            self.listed = HashSet::default();
+        }
     }
 
     /// Appends a value. `in_node` has the fields that its node has values of, as bits.
@@ -47,6 +58,13 @@ impl Cells {
             return;
         }
         *in_node |= bit;
+        if self.distinct & bit != 0 {
+            let mut key = Vec::new();
+            atom.write(&mut key);
+            if !self.listed.insert((field, key)) {
+                return;
+            }
+        }
         if let Some(values) = self.typed.as_mut().and_then(|typed| typed.get_mut(field)) {
             return values.push(atom.to_cell());
         }

@@ -6,13 +6,14 @@ use kafkascope_base::time::Time;
 use kafkascope_document::Cell;
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{Field, Source, lookup, record};
+use kafkascope_query::filter::{Extent, Field, Getter, lookup, record};
 use kafkascope_query::row::RowBuilder;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::conversation::Message;
 
 use super::cells::Cells;
 use super::dimension::{Dimension, Grouping, Origin};
+use super::inheritance::Giver;
 use super::key::Atom;
 use super::nest::Nest;
 use super::reader;
@@ -55,13 +56,17 @@ impl FieldColumns {
         self.columns.iter().filter_map(|(_, at)| Some(&self.grouping.dimensions.get(*at)?.field))
     }
 
+    /// Selects dimensions, as bits.
+    fn bits(&self, is_selected: impl Fn(&Dimension) -> bool) -> u64 {
+        self.grouping.dimensions.iter().rev().fold(0, |bits, dimension| bits << 1 | u64::from(is_selected(dimension)))
+    }
+
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.columns.iter().map(|(name, _)| name.as_str())
     }
 
-    /// For each column, where a message without a value gets one from: its request ([`Source::Subject`]), or an earlier
-    /// request on its connection ([`Source::Connection`]).
-    pub fn inherited(&self) -> impl Iterator<Item = Option<Source>> {
+    /// For each column, where a message without a value gets one from.
+    pub fn inherited(&self) -> impl Iterator<Item = Option<Giver>> {
         self.columns.iter().map(|(_, at)| self.grouping.dimensions.get(*at)?.inherits)
     }
 }
@@ -104,8 +109,9 @@ impl<'p> FieldReader<'p> {
             Field::Path(path) => dimension.origin != Origin::Body && record::split_path(path).is_some(),
             field => matches!(field, Field::Topic | Field::Header(_)),
         };
-        let twofold = dimensions.iter().rev().fold(0, |bits, dimension| bits << 1 | u64::from(is_twofold(dimension)));
-        let nest = Nest::listing(Cells::new(dimensions.len(), twofold, limit, zone.clone()));
+        let mut cells = Cells::new(dimensions.len(), columns.bits(is_twofold), limit, zone.clone());
+        cells.distinct = columns.bits(|dimension| dimension.field.extent() == Extent::Entity);
+        let nest = Nest::listing(cells);
         let summary = dimensions.iter().position(|dimension| dimension.field == Field::Summary);
         let summaries = summary.map(|dimension| (dimension, Box::new(RowBuilder::with_options(decoding))));
         Self { columns: columns.clone(), summaries, decoding, start, nest }
@@ -116,6 +122,9 @@ impl<'p> FieldReader<'p> {
     pub(crate) fn typed(mut self) -> Self {
         if let Some(cells) = &mut self.nest.cells {
             cells.typed = Some(vec![Vec::new(); cells.texts.len()]);
+            // Paths and the fields of records keep a value for each occurrence, so that columns can be paired.
+            cells.distinct =
+                self.columns.bits(|dimension| matches!(dimension.field.getter(), Getter::Body(_) | Getter::ErrorCodes));
         }
         self
     }

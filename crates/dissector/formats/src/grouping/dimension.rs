@@ -7,6 +7,7 @@ use kafkascope_protocol::values::framing::RecordPart;
 use kafkascope_query::filter::datum::Target;
 use kafkascope_query::filter::{Extent, Field, FieldType, Getter, Source, find_field, lookup, record};
 
+use super::inheritance::Giver;
 use super::measure::Measure;
 
 /// The number of fields that can be grouped by, including the interval.
@@ -42,8 +43,8 @@ pub(super) struct Dimension {
     pub(super) field: Field,
     pub(super) ty: FieldType,
     pub(super) origin: Origin,
-    /// Where a message without a value gets one from: [`Source::Subject`] or [`Source::Connection`].
-    pub(super) inherits: Option<Source>,
+    /// Where a message without a value gets one from.
+    pub(super) inherits: Option<Giver>,
 }
 
 /// Where the values of a dimension are.
@@ -145,14 +146,7 @@ fn level_of(dimensions: &[Dimension]) -> Level {
 
 impl Dimension {
     fn new(name: &str, field: Field, ty: FieldType, origin: Origin) -> Self {
-        // Responses name the topics that they are about, which may be fewer than those of the request.
-        let is_in_responses = field.extent().is_place() || field.extent() == Extent::Record;
-        let inherits = match field.source() {
-            Source::Subject if is_in_responses => None,
-            source @ (Source::Subject | Source::Connection) => Some(source),
-            Source::Envelope | Source::Exchange | Source::Body => None,
-        };
-        Self { name: name.to_owned(), field, ty, origin, inherits }
+        Self { name: name.to_owned(), inherits: Giver::of(&field), field, ty, origin }
     }
 
     fn parse(name: &str, catalog: &Catalog) -> Result<Self, String> {
@@ -185,8 +179,9 @@ impl Dimension {
             Getter::Wireshark(_) if field.source() == Source::Envelope => Origin::Envelope,
             Getter::Record(_) => Origin::Record,
             Getter::Path(path) => Origin::of_path(path),
-            Getter::Body(..) if field == Field::Offset => Origin::Offset,
-            Getter::Body(..)
+            Getter::Body(_) if field == Field::Offset => Origin::Offset,
+            Getter::Body(_)
+            | Getter::Introduction(_)
             | Getter::ErrorCodes
             | Getter::Faults
             | Getter::SaslUser
@@ -201,7 +196,7 @@ impl Dimension {
 
     fn level(&self) -> Level {
         match self.field.extent() {
-            Extent::Client | Extent::Connection | Extent::Message => Level::Messages,
+            Extent::Client | Extent::Connection | Extent::Message | Extent::Entity => Level::Messages,
             Extent::Topic | Extent::Partition | Extent::Batch(_) => Level::Batches,
             Extent::AnyElement if self.origin == Origin::Body => Level::Messages,
             Extent::AnyElement | Extent::Record => Level::Records,

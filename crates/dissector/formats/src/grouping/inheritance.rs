@@ -4,13 +4,34 @@
 use kafkascope_base::bounded::Recent;
 use kafkascope_pipeline::{Limit, Unit};
 use kafkascope_protocol::protocol::Side;
-use kafkascope_query::filter::Source;
+use kafkascope_query::filter::{Extent, Field, Source};
 use kafkascope_traffic::conversation::Message;
+
+/// Which message gives its value to one that has none in a column.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Giver {
+    Request,
+    /// An earlier request on the connection.
+    Connection,
+}
+
+impl Giver {
+    /// Unlike a filter, a column doesn't repeat the whole request for its response, because all would be counted twice.
+    /// It only repeats who writes or reads, and how.
+    pub(super) fn of(field: &Field) -> Option<Self> {
+        if field.source() == Source::Connection {
+            return Some(Self::Connection);
+        }
+        let describes_exchange = matches!(field.extent(), Extent::Entity | Extent::Batch(_))
+            || matches!(field, Field::Acks | Field::Records);
+        describes_exchange.then_some(Self::Request)
+    }
+}
 
 /// The values that later messages can inherit.
 pub(crate) struct Inheritance<V> {
     /// Where each column inherits from.
-    sources: Vec<Option<Source>>,
+    sources: Vec<Option<Giver>>,
     /// The values of each request, keyed by its message number.
     requests: Recent<u64, Values<V>>,
     connections: Recent<u64, Values<V>>,
@@ -53,7 +74,7 @@ impl<V> Inheritance<V> {
     /// Longer values aren't passed on, because many of them have to be kept.
     pub(crate) const MAX_SIZE: usize = 1024;
 
-    pub(crate) fn new(sources: Vec<Option<Source>>) -> Self {
+    pub(crate) fn new(sources: Vec<Option<Giver>>) -> Self {
         Self { sources, requests: Recent::default(), connections: Recent::default() }
     }
 
@@ -70,15 +91,15 @@ impl<V> Inheritance<V> {
     /// Takes what a message inherits, after keeping the values that it has itself and passes on.
     pub(crate) fn pass(&mut self, heir: Heir, own: impl Fn(usize) -> Option<V>) -> Inherited<'_, V> {
         if heir.is_request {
-            let from = |wanted: Source| -> Option<Values<V>> {
-                let value = |(column, source): (usize, &Option<Source>)| {
+            let from = |wanted: Giver| -> Option<Values<V>> {
+                let value = |(column, source): (usize, &Option<Giver>)| {
                     if *source == Some(wanted) { own(column) } else { None }
                 };
                 let values: Values<V> = self.sources.iter().enumerate().map(value).collect();
                 values.iter().any(Option::is_some).then_some(values)
             };
-            let for_response = from(Source::Subject);
-            let for_connection = from(Source::Connection);
+            let for_response = from(Giver::Request);
+            let for_connection = from(Giver::Connection);
             if let Some(values) = for_response {
                 self.requests.insert(heir.index, values);
             }

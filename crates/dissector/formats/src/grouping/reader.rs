@@ -237,14 +237,8 @@ impl<'r, 'p> Reader<'r, 'p> {
     fn select_place(&mut self) {
         let Some(OpenTopic { depth, name, id }) = &self.topic else { return };
         if self.partition.map_or(*depth, |partition| partition.depth) == self.nest.depth() {
-            let Rows { is_match, filter, .. } = self.rows;
-            let is_selected = self.selected.is_none()
-                && (is_match || !filter.bits().selects_records())
-                && filter.accepts_partition(
-                    Some(name.as_bytes()),
-                    *id,
-                    self.partition.map(|partition| partition.number),
-                );
+            let partition = self.partition.map(|partition| partition.number);
+            let is_selected = self.rows.filter.accepts_partition(Some(name.as_bytes()), *id, partition);
             self.nest.change(|node| node.is_selected = Some(is_selected));
         }
     }

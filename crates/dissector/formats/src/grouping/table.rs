@@ -11,9 +11,9 @@ use indexmap::IndexMap;
 use kafkascope_base::bounded::Recent;
 use kafkascope_document::{self as document, Cell, Columns};
 use kafkascope_pipeline::Limit;
-use kafkascope_query::filter::Source;
 
 use super::dimension::{Grouping, Level, Origin};
+use super::inheritance::Giver;
 use super::key::{self, NULL};
 use super::measure::{Measure, Totals};
 use super::part::{Head, Item, Load};
@@ -102,7 +102,7 @@ impl<'g> Table<'g> {
             Item::Inherited => {
                 let values = || self.grouping.dimensions.iter().zip(key::values(key));
                 let has = |source| values().any(|(it, value)| it.inherits == Some(source) && value != NULL);
-                let [for_response, for_connection] = [Source::Subject, Source::Connection].map(has);
+                let [for_response, for_connection] = [Giver::Request, Giver::Connection].map(has);
                 if for_response {
                     self.requests.insert(self.message.index, key.into());
                 }
@@ -129,7 +129,7 @@ impl<'g> Table<'g> {
         completed.clear();
         for (position, (dimension, own)) in self.grouping.dimensions.iter().zip(key::values(key)).enumerate() {
             let inherited = match dimension.inherits {
-                Some(Source::Subject) if own == NULL => key::values(&self.request_key).nth(position),
+                Some(Giver::Request) if own == NULL => key::values(&self.request_key).nth(position),
                 Some(_) if own == NULL => key::values(&self.connection_key).nth(position),
                 _ => None,
             };

@@ -5,7 +5,7 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_query::filter::{ColumnFilter, ColumnName, ColumnValue, FieldType, find_field, lookup};
 
 use super::Table;
-use super::column::{Column, Source, Varies};
+use super::column::Column;
 
 /// A [`ColumnFilter`] with its columns.
 #[derive(Debug, Clone)]
@@ -14,9 +14,6 @@ pub(crate) struct RowConditions {
     /// The column of each condition.
     pub(crate) columns: Vec<Column>,
 }
-
-/// A record has the error that the response gives its batch, although the record is in the request.
-const RECORD_ERROR: Source = Source::Own(Varies::ByBatch, |row| CellRef::int(row.batch.history.error));
 
 impl Table {
     /// The columns that a filter can only name for this table. Its other columns mean what they do in any filter.
@@ -27,7 +24,6 @@ impl Table {
             let is_path =
                 !name.contains('_') && !matches!(name, "source" | "path") && lookup::field(name, catalog).is_ok();
             let ty = match column.ty {
-                _ if self.has_record_error(name) => FieldType::Code("ErrorCode"),
                 // The field is empty for a request without a response.
                 _ if self.has_request_number(name) => FieldType::Number,
                 _ if find_field(name).is_some() || is_path => return None,
@@ -55,19 +51,12 @@ impl Table {
     pub(super) fn has_request_number(self, column: &str) -> bool {
         self == Self::Exchanges && column == "request"
     }
-
-    fn has_record_error(self, column: &str) -> bool {
-        self == Self::Records && column == "error"
-    }
 }
 
 impl RowConditions {
     pub(super) fn new(filter: &ColumnFilter, table: Table) -> Self {
         let all = table.columns();
-        let column = |name: &str| {
-            let column = all.iter().find(|column| column.name == name)?.clone();
-            Some(if table.has_record_error(name) { Column { source: RECORD_ERROR, ..column } } else { column })
-        };
+        let column = |name: &str| all.iter().find(|column| column.name == name).cloned();
         Self { columns: filter.columns().filter_map(column).collect(), filter: filter.clone() }
     }
 

@@ -13,7 +13,7 @@ use super::column::{Column, Source, column_type};
 use super::conditions::RowConditions;
 use super::json_column::JsonColumn;
 use super::{Table, TableFormat};
-use crate::grouping::FieldColumns;
+use crate::grouping::{FieldColumns, Giver};
 
 /// A table with the columns that the user wants.
 #[derive(Debug, Clone)]
@@ -119,7 +119,7 @@ impl TableLayout {
     }
 
     /// For each of [`TableLayout::added`], where a message without a value gets one from.
-    pub(super) fn inherited(&self) -> Vec<Option<filter::Source>> {
+    pub(super) fn inherited(&self) -> Vec<Option<Giver>> {
         let source = |added: &Added| match added {
             Added::Field { column, .. } if self.table == Table::Messages => {
                 self.fields.as_ref()?.inherited().nth(*column)?
@@ -215,7 +215,7 @@ impl TableLayout {
         let mut names: Vec<String> = self.fields.iter().flat_map(FieldColumns::names).map(str::to_owned).collect();
         names.push(name.to_owned());
         self.fields = Some(FieldColumns::new(&names, catalog)?);
-        let is_repeated = field.is_repeated(catalog);
+        let is_repeated = self.is_repeated(&field, catalog);
         // A message may have several values of Wireshark's fields, and those are texts.
         let has_one_type = !is_repeated && !matches!(field, Field::Wireshark(_) | Field::Path(_));
         let ty = if has_one_type { column_type(ty) } else { ColumnType::Text };
@@ -225,6 +225,13 @@ impl TableLayout {
     fn add(&mut self, name: &str, ty: ColumnType, added: Added) -> Column {
         self.added.push(added);
         Column { name: name.to_owned(), ty, side: None, source: Source::Added(self.added.len() - 1) }
+    }
+
+    /// Whether a cell can have several values of a field.
+    fn is_repeated(&self, field: &Field, catalog: &Catalog) -> bool {
+        // A message with records names one group or transaction at most.
+        let is_single = self.table.has_records() && field.extent() == Extent::Entity;
+        field.is_repeated(catalog) && !is_single
     }
 
     /// Whether the value that a message has for a field is also that of each of its rows.
@@ -237,7 +244,7 @@ impl TableLayout {
             Table::Batches | Table::Records => {
                 let is_of_all_rows = matches!(field, Field::Size | Field::Records | Field::Fault);
                 let is_in_body = field.source() != filter::Source::Envelope;
-                !(needs_earlier_messages || is_of_all_rows || is_in_body && field.is_repeated(catalog))
+                !(needs_earlier_messages || is_of_all_rows || is_in_body && self.is_repeated(field, catalog))
             }
             Table::Fields => field.source() == filter::Source::Envelope && !needs_earlier_messages,
         }

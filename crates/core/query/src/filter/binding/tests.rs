@@ -1,7 +1,7 @@
 use kafkascope_protocol::protocol::Catalog;
 
 use crate::filter::elements::{Kind, TopicKey};
-use crate::filter::{Condition, Conditions, Elements, Field, Filter};
+use crate::filter::{ALL_CONDITIONS, Condition, Conditions, Elements, Field, Filter};
 use crate::zone::Zone;
 
 /// A topic, a partition, its error code and its number of records.
@@ -78,7 +78,7 @@ fn conditions_are_about_the_same_element() {
         for text in texts {
             let filter = Filter::parse(text, &catalog, &Zone::utc()).unwrap();
             let (conditions, elements) = evaluate(&filter, &message);
-            assert_eq!(filter.matches(conditions, [&elements]), expected, "{text}");
+            assert_eq!(filter.matches(conditions, ALL_CONDITIONS, [&elements]), expected, "{text}");
         }
     }
 }
@@ -108,7 +108,7 @@ fn shortcuts_agree_with_trees() {
                 |_| (["a", "b", "c"][random.usize(..3)], random.i64(0..3), random.i64(0..3), random.u64(..3));
             let message: Vec<Partition> = (0..count).map(partition).collect();
             let (conditions, elements) = evaluate(&filter, &message);
-            let matches = filter.matches(conditions, [&elements]);
+            let matches = filter.matches(conditions, ALL_CONDITIONS, [&elements]);
             if filter.binding.bound != 0 {
                 let tree = filter.tree(conditions.met, filter.binding.bound, [&elements]);
                 assert_eq!(filter.binding.matches(&tree), matches, "{text} {message:?}");

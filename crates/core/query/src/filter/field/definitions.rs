@@ -1,7 +1,8 @@
 //! The definition of each field, with all of its names. To add a field, add an entry here.
 //!
 //! `also` has other names for the same value. `headings` are plain words above a column; alone in a filter, they are
-//! searched for as text. `forms` are names that give the value another type or unit.
+//! searched for as text. `forms` are names that give the value another type or unit. `only_in` names the only messages
+//! that can have a value.
 #![allow(
     clippy::redundant_closure_for_method_calls,
     reason = "a method of `Message` is not generic over its lifetimes"
@@ -10,14 +11,14 @@
 use std::fmt;
 use std::sync::Arc;
 
-use kafkascope_protocol::protocol::{Catalog, Meaning, Side, Type};
+use kafkascope_protocol::protocol::{Catalog, Meaning, SchemaKind, Side, Type};
 use kafkascope_protocol::select::FieldPath;
 use kafkascope_traffic::conversation::{Message, MessageKind};
 
 use super::getter::EnvelopeGetter::{
     Address, BothAddresses, ClientId, ConnectionNumber, Flag, Named, Number, Packets, Text, Time, TimeSpent,
 };
-use super::getter::{AppliesTo, BatchValue, Extent, Getter, RecordGetter};
+use super::getter::{BatchValue, Extent, Getter, RecordGetter};
 use super::{FieldInfo, FieldType, Form, WiresharkField};
 use crate::filter::record::RecordHead;
 use crate::filter::role::{BatchRole, Candidate, Role};
@@ -32,6 +33,16 @@ macro_rules! list {
     };
 }
 
+/// The `only_in` of an entry, which it may leave out.
+macro_rules! side {
+    () => {
+        None
+    };
+    ($side:ident) => {
+        Some(Side::$side)
+    };
+}
+
 /// Makes [`Field`] and [`FIELDS`] from one list, so that neither can lack a field.
 macro_rules! fields {
     ($($variant:ident {
@@ -42,6 +53,7 @@ macro_rules! fields {
         about: $about:literal,
         ty: $ty:expr,
         extent: $extent:expr,
+        $(only_in: $side:ident,)?
         getter: $getter:expr,
     })*) => {
         /// A property of messages.
@@ -67,6 +79,7 @@ macro_rules! fields {
                 field: Field::$variant,
                 ty: $ty,
                 about: $about,
+                only_in: side!($($side)?),
             }),*];
 
         #[allow(clippy::inline_always, reason = "it lets the compiler merge these matches with those of the callers")]
@@ -265,7 +278,7 @@ fields! {
         about: "client library and version",
         ty: FieldType::Text,
         extent: Extent::Client,
-        getter: Getter::Body(AppliesTo::Connection, software),
+        getter: Getter::Introduction(software),
     }
     User {
         name: "user",
@@ -300,6 +313,7 @@ fields! {
         about: "number of a response's request",
         ty: FieldType::Number,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(Number(|message| Some(message.request?.request.cast_signed()))),
     }
     Latency {
@@ -308,6 +322,7 @@ fields! {
         about: "time from request to response",
         ty: FieldType::Duration,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(Number(|message| message.latency())),
     }
     Queued {
@@ -316,6 +331,7 @@ fields! {
         about: "part of it until the previous response",
         ty: FieldType::Duration,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(TimeSpent(|message| message.request.as_ref()?.queued())),
     }
     Waited {
@@ -324,6 +340,7 @@ fields! {
         about: "part of it spent waiting for data or members",
         ty: FieldType::Duration,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(TimeSpent(|message| message.request.as_ref()?.waited())),
     }
     Delay {
@@ -332,6 +349,7 @@ fields! {
         about: "the rest of the latency",
         ty: FieldType::Duration,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(TimeSpent(|message| message.request.as_ref()?.delay())),
     }
     Transfer {
@@ -340,6 +358,7 @@ fields! {
         about: "first to last byte of request and response",
         ty: FieldType::Duration,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(TimeSpent(|message| message.request.as_ref()?.transfer())),
     }
     RoundTrip {
@@ -348,6 +367,7 @@ fields! {
         about: "TCP round trip to the broker",
         ty: FieldType::Duration,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(TimeSpent(|message| message.request.as_ref()?.round_trip())),
     }
     ProxyTime {
@@ -356,6 +376,7 @@ fields! {
         about: "time spent in a proxy",
         ty: FieldType::Duration,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(Number(|message| message.proxy_time())),
     }
     Throttle {
@@ -364,7 +385,8 @@ fields! {
         about: "time that the broker asks the client to pause",
         ty: FieldType::Duration,
         extent: Extent::Message,
-        getter: Getter::Body(AppliesTo::Message, throttle),
+        only_in: Response,
+        getter: Getter::Body(throttle),
     }
     Unanswered {
         name: "unanswered",
@@ -385,52 +407,52 @@ fields! {
         about: "topic, by name or id",
         ty: FieldType::Topic,
         extent: Extent::Topic,
-        getter: Getter::Body(AppliesTo::Exchange, topic),
+        getter: Getter::Body(topic),
     }
     Partition {
         name: "partition",
         about: "partition number",
         ty: FieldType::Number,
         extent: Extent::Partition,
-        getter: Getter::Body(AppliesTo::Exchange, partition),
+        getter: Getter::Body(partition),
     }
     Group {
         name: "group",
         also: ["group_id", "group.id", "kafka.group_id"],
         about: "consumer, share or streams group",
         ty: FieldType::Text,
-        extent: Extent::Message,
-        getter: Getter::Body(AppliesTo::Exchange, group),
+        extent: Extent::Entity,
+        getter: Getter::Body(group),
     }
     Member {
         name: "member",
         also: ["member_id"],
         about: "member id or static instance id",
         ty: FieldType::Text,
-        extent: Extent::Message,
-        getter: Getter::Body(AppliesTo::Exchange, |candidate| candidate.means(Meaning::Member).then_some(Role::Text)),
+        extent: Extent::Entity,
+        getter: Getter::Body(|candidate| candidate.means(Meaning::Member).then_some(Role::Text)),
     }
     Transaction {
         name: "transaction",
         also: ["transactional_id", "transactional.id"],
         about: "transactional id",
         ty: FieldType::Text,
-        extent: Extent::Message,
-        getter: Getter::Body(AppliesTo::Exchange, transaction),
+        extent: Extent::Entity,
+        getter: Getter::Body(transaction),
     }
     ProducerId {
         name: "producer_id",
         about: "producer id",
         ty: FieldType::Number,
         extent: Extent::Batch(BatchValue::ProducerId),
-        getter: Getter::Body(AppliesTo::Exchange, producer_id),
+        getter: Getter::Body(producer_id),
     }
     Acks {
         name: "acks",
         about: "acknowledgements requested by the producer",
         ty: FieldType::Code("Acks"),
         extent: Extent::Message,
-        getter: Getter::Body(AppliesTo::Exchange, |candidate| (candidate.key() == "acks").then_some(Role::Signed)),
+        getter: Getter::Body(|candidate| (candidate.key() == "acks").then_some(Role::Signed)),
     }
     Codec {
         name: "codec",
@@ -439,14 +461,14 @@ fields! {
         about: "compression of batches",
         ty: FieldType::Code("CompressionType"),
         extent: Extent::Batch(BatchValue::Codec),
-        getter: Getter::Body(AppliesTo::Exchange, |candidate| candidate.in_batches(BatchRole::Codecs)),
+        getter: Getter::Body(|candidate| candidate.in_batches(BatchRole::Codecs)),
     }
     Records {
         name: "records",
         about: "number of records",
         ty: FieldType::Number,
         extent: Extent::Message,
-        getter: Getter::Body(AppliesTo::Exchange, |candidate| candidate.in_batches(BatchRole::RecordCount)),
+        getter: Getter::Body(|candidate| candidate.in_batches(BatchRole::RecordCount)),
     }
     RecordSize {
         name: "records.size",
@@ -464,10 +486,10 @@ fields! {
     }
     Offset {
         name: "offset",
-        about: "offset in a partition",
+        about: "offset in the log of a partition",
         ty: FieldType::Number,
         extent: Extent::Record,
-        getter: Getter::Body(AppliesTo::Exchange, offset),
+        getter: Getter::Body(offset),
     }
     Error {
         name: "error",
@@ -475,6 +497,7 @@ fields! {
         about: "error code other than 0, or a refused login",
         ty: FieldType::Code("ErrorCode"),
         extent: Extent::AnyElement,
+        only_in: Response,
         getter: Getter::ErrorCodes,
     }
     Fault {
@@ -527,6 +550,7 @@ fields! {
         about: "a later request was answered first",
         ty: FieldType::Flag,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(Flag(|message| message.request.is_some_and(|request| request.is_out_of_order))),
     }
     ExpectedCorrelationId {
@@ -534,6 +558,7 @@ fields! {
         about: "what a response without a request should have had",
         ty: FieldType::Number,
         extent: Extent::Message,
+        only_in: Response,
         getter: Getter::Envelope(Number(|message| message.expected_correlation.map(i64::from))),
     }
     StreamOffset {
@@ -618,6 +643,8 @@ fn offset(candidate: &Candidate<'_>) -> Option<Role> {
     match (candidate.ty, candidate.key()) {
         (Type::Int64, "fetchOffset") => Some(Role::FetchOffset),
         (Type::Int64, "offset" | "committedOffset" | "baseOffset") => Some(Role::Number),
+        // The offsets that a producer sends are placeholders. Only the response has those in the log.
+        _ if candidate.plan.kind == SchemaKind::Request => None,
         _ => candidate.in_batches(BatchRole::Offsets),
     }
 }

@@ -22,7 +22,10 @@ pub enum Getter<'f> {
     /// A flag that is known once the outcome of a request is.
     Exchange(fn(ExchangeFacts) -> bool),
     /// The values are in those fields of the body to which the function gives a role.
-    Body(AppliesTo, fn(&Candidate<'_>) -> Option<Role>),
+    Body(fn(&Candidate<'_>) -> Option<Role>),
+    /// Like [`Getter::Body`], in a request with which a client introduces itself. All later messages of the connection
+    /// have the value too.
+    Introduction(fn(&Candidate<'_>) -> Option<Role>),
     /// All error codes in the body other than 0.
     ErrorCodes,
     /// Whether the decoder finds invalid bytes.
@@ -132,17 +135,6 @@ pub enum RecordGetter<'f> {
     Header(&'f str),
 }
 
-/// Which messages have a value that was found in the body of one of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AppliesTo {
-    /// Only the message itself has the value.
-    Message,
-    /// A response inherits the value from its request.
-    Exchange,
-    /// All later messages of the connection inherit the value.
-    Connection,
-}
-
 /// What one value of a field describes. This decides which conditions the same element of a message has to meet, and
 /// whether a grouping counts messages, batches or records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -152,6 +144,8 @@ pub enum Extent {
     Connection,
     /// A whole message or exchange.
     Message,
+    /// A group, a member or a transaction. A message can name several, but they aren't tied to its topics.
+    Entity,
     Topic,
     Partition,
     /// A record batch, whose header has the value.
@@ -186,9 +180,14 @@ impl Extent {
     /// Whether the topics, partitions, batches, records or headers of one message can have different values.
     pub fn is_within_message(self) -> bool {
         match self {
-            Self::Client | Self::Connection | Self::Message => false,
+            Self::Client | Self::Connection | Self::Message | Self::Entity => false,
             Self::Topic | Self::Partition | Self::Batch(_) | Self::Record | Self::AnyElement => true,
         }
+    }
+
+    /// Whether the value names something that an exchange is about, whichever of its messages has it.
+    pub fn is_subject(self) -> bool {
+        matches!(self, Self::Entity | Self::Topic | Self::Partition | Self::Batch(BatchValue::ProducerId))
     }
 
     /// Whether the value names a topic or partition.

@@ -33,6 +33,24 @@ pub fn is_known(path: &FieldPath, catalog: &Catalog) -> bool {
     messages.any(|schema| has_path(schema, path, |_| true)) || is_in_contents(path, catalog)
 }
 
+/// Whether a request can have a field with this path.
+pub(super) fn is_in_requests(path: &FieldPath, catalog: &Catalog) -> bool {
+    let mut requests = catalog.schemas().filter(|schema| schema.kind == SchemaKind::Request);
+    requests.any(|schema| has_path(schema, path, |_| true)) || is_in_contents(path, catalog)
+}
+
+/// Whether a message with records, or the other one of its exchange, has a field with this path outside of them.
+pub(in crate::filter) fn is_beside_records(path: &FieldPath, catalog: &Catalog) -> bool {
+    let messages = catalog.schemas().filter(|schema| is_message(schema));
+    let mut keys =
+        messages.filter(|schema| has_path(schema, path, |_| true)).filter_map(|schema| schema.api_key).peekable();
+    if keys.peek().is_none() {
+        return false;
+    }
+    let with_records: Vec<i16> = apis_with_records(catalog).collect();
+    keys.any(|key| with_records.contains(&key))
+}
+
 /// The type of the fields that a path can stand for.
 pub(in crate::filter) fn type_of(path: &FieldPath, catalog: &Catalog) -> FieldType {
     use Primitive::{Int8, Int16, Int32, Int64, Uint16};

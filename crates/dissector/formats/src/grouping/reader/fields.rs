@@ -109,7 +109,7 @@ impl<'p> Reader<'_, 'p> {
         let Some(plan) = self.message.layout.body else { return };
         for (_, dimension) in self.dimensions() {
             if dimension.origin == Origin::Body
-                && let Getter::Body(_, role_of) = dimension.field.getter()
+                && let Getter::Body(role_of) | Getter::Introduction(role_of) = dimension.field.getter()
                 && let Some(role) = role_of(&Candidate::new(plan, field, member))
                 && let Some(reading) = role.read(value)
             {

@@ -1,0 +1,122 @@
+//! Which fields a response has from its request, and what is kept of a request for that.
+//!
+//! A response has all fields in the body of its request, unless its own schema has a field of that name. The names of
+//! topics, groups and other [subjects](super::Extent::is_subject) are those of both messages, because a response may
+//! leave out what it is about. Only the results of conditions are kept, never the body.
+
+use std::sync::{Arc, OnceLock};
+
+use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
+use kafkascope_protocol::select::FieldPath;
+
+use super::{Candidate, Conditions, Elements, Filter};
+
+/// What one version of an API's requests passes on to their responses. Sets of conditions are bits.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Inherited {
+    /// Conditions that are quickly evaluated.
+    pub in_body: u64,
+    /// Conditions for which batches may have to be decompressed.
+    pub in_records: u64,
+    /// Conditions on fields of the request that aren't passed on, because the response has such a field itself.
+    pub(super) shadowed: u64,
+}
+
+impl Inherited {
+    pub(super) fn new(filter: &Filter, request: &Plan, catalog: &Catalog) -> Self {
+        let response = request.api_key.and_then(|key| catalog.api_plan(ApiKey(key), Side::Response, request.version));
+        let subjects = filter.bits(|condition| condition.field.extent().is_subject());
+        let of_response = response.map_or(0, |response| in_schema(filter, response)) & !subjects;
+        let of_request = in_schema(filter, request);
+        let mut in_body = of_request;
+        if request.has_payloads() {
+            in_body |= filter.in_contents | filter.bits(|condition| condition.field.extent().is_place());
+        }
+        let in_records = if request.has_records() { filter.in_contents } else { 0 };
+        let passed = filter.inheritable & !of_response;
+        Self {
+            in_body: passed & in_body & !in_records,
+            // The response to a request with records has none that could be selected.
+            in_records: if filter.is_for_records { 0 } else { passed & in_records },
+            shadowed: filter.inheritable & of_request & of_response,
+        }
+    }
+}
+
+/// The conditions on fields that a version of a message has.
+fn in_schema(filter: &Filter, plan: &Plan) -> u64 {
+    let mut found = 0;
+    FieldPath::for_each(plan, |path, field, ty| {
+        let candidate = Candidate { plan, field, ty, keys: &path.keys };
+        found |= filter.bits(|condition| condition.field.role_of(&candidate).is_some());
+    });
+    found
+}
+
+/// What is known about a message before it is decoded.
+#[derive(Debug, Default)]
+pub struct Known {
+    pub conditions: Conditions,
+    pub request: Option<Box<OfRequest>>,
+    /// It isn't selected, and only read for what later messages inherit.
+    pub is_left_out: bool,
+}
+
+/// What was found in the request of an exchange, besides the results in [`Known::conditions`].
+#[derive(Debug, Default)]
+pub struct OfRequest {
+    /// For its response: where the request meets the conditions in [`Inherited::in_body`].
+    pub elements: Elements,
+    /// For both messages.
+    pub records: Option<Arc<RecordSearch>>,
+}
+
+/// The evaluation of [`Inherited::in_records`]. It takes too long for the thread that finds the messages, so the thread
+/// that gets the request makes it, and the one that gets the response waits for the result.
+#[derive(Debug)]
+pub struct RecordSearch {
+    pub(super) wanted: u64,
+    pub(super) result: OnceLock<(Conditions, Elements)>,
+}
+
+impl RecordSearch {
+    pub fn new(wanted: u64) -> Self {
+        Self { wanted, result: OnceLock::new() }
+    }
+
+    /// The size of its result in memory. `None` if it wasn't made yet.
+    pub fn size(&self) -> Option<usize> {
+        self.result.get().map(|(_, elements)| elements.size())
+    }
+
+    /// Ends the wait for a search that will never be made.
+    pub fn abandon(&self) {
+        self.result.get_or_init(Default::default);
+    }
+}
+
+impl Known {
+    /// The search in the records of the message, or of its request.
+    #[inline]
+    pub fn record_search(&self) -> Option<&RecordSearch> {
+        self.request.as_ref()?.records.as_deref()
+    }
+
+    /// The known conditions, with the result of [`Known::record_search`]. It waits for that.
+    #[inline]
+    pub fn conditions_of(&self, side: Side) -> Conditions {
+        let Some(search) = self.record_search() else { return self.conditions };
+        let (found, _) = *search.result.wait();
+        self.conditions | if side == Side::Request { found } else { Conditions::all_met(found.met) }
+    }
+
+    /// Where the request meets conditions, apart from its records.
+    pub(super) fn in_request_body(&self) -> Option<&Elements> {
+        self.request.as_ref().map(|request| &request.elements)
+    }
+
+    /// Where the records of the request meet conditions.
+    pub(super) fn in_request_records(&self) -> Option<&Elements> {
+        self.record_search().map(|search| &search.result.wait().1)
+    }
+}

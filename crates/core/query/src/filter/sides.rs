@@ -1,0 +1,63 @@
+//! Notes for filters that may have been meant for exchanges, but select requests and responses apart.
+
+use kafkascope_protocol::protocol::{ApiKey, Side};
+
+use super::{Conditions, Field, Filter};
+
+const EXCHANGES: &str = "`kafkascope list --exchanges`";
+
+impl Filter {
+    /// The results of the conditions on `type`, and of those on fields that a message in this direction never has.
+    pub fn conditions_of_side(&self, side: Side) -> Conditions {
+        let on_side = self.conditions_on(&Field::Side);
+        let accepting = self.bits(|condition| condition.accepts_number((side == Side::Response).into()));
+        let absent = if side == Side::Request { self.only_in_responses } else { 0 };
+        Conditions { evaluated: on_side | absent, met: on_side & accepting }
+    }
+
+    fn may_select(&self, side: Side) -> bool {
+        self.evaluate(self.conditions_of_side(side)) != Some(false)
+    }
+
+    /// Says what differs from the result for exchanges, if users are likely to expect that one.
+    pub fn note_on_sides(&self) -> Option<String> {
+        let [plain, negated] = self.expression.conditions();
+        if self.may_select(Side::Request) {
+            let field = self.first_field(negated & self.only_in_responses)?;
+            return Some(format!(
+                "a request never has {field}, so requests are selected whatever their responses have; add `response`, \
+                 or use {EXCHANGES}"
+            ));
+        }
+        let field = self.first_field(plain & self.only_in_responses)?;
+        if !self.may_select(Side::Response) {
+            return Some(format!("a request never has {field}; {EXCHANGES} joins requests with their responses"));
+        }
+        // With `response`, the user has said whose they are.
+        if self.conditions_on(&Field::Side) != 0 {
+            return None;
+        }
+        let field = self.first_field(self.bits(|condition| matches!(condition.field, Field::Size | Field::Fault)))?;
+        Some(format!("{field} is that of the response here; {EXCHANGES} also tries that of its request"))
+    }
+
+    /// Says that conditions weren't tried on the requests of an API, if the filter only asks for responses.
+    pub(super) fn note_on_shadowed_fields(&self, api: &str, conditions: u64) -> Option<String> {
+        let field = self.first_field(conditions).filter(|_| !self.may_select(Side::Request))?;
+        Some(format!("{api} responses have their own {field}; {EXCHANGES} also tries that of their requests"))
+    }
+
+    /// Says that a filter for records has a field that produced ones lack, unless it leaves these out anyway.
+    pub(super) fn note_on_produced_records(&self) -> Option<String> {
+        let field = self.first_field(self.only_in_responses & !self.conditions_on(&Field::Error))?;
+        let on_api = self.conditions_on(&Field::Api);
+        let met = on_api & self.bits(|condition| condition.accepts_number(ApiKey::PRODUCE.0.into()));
+        (self.evaluate(Conditions { evaluated: on_api, met }) != Some(false))
+            .then(|| format!("only fetched records can match {field}, because produced ones are in requests"))
+    }
+
+    /// The field of the first of some conditions.
+    fn first_field(&self, conditions: u64) -> Option<&Field> {
+        self.conditions.get(conditions.trailing_zeros() as usize).map(|condition| &condition.field)
+    }
+}
