@@ -107,6 +107,7 @@ mod scopes;
 mod secret_evidence;
 mod secret_twins;
 mod secrets;
+mod selection;
 mod slice;
 mod stacks;
 mod stats;

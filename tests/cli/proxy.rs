@@ -145,6 +145,23 @@ fn metadata(client: &mut TcpStream, broker: &mut (impl Read + Write), nodes: &[(
     brokers.iter().map(|broker| broker["port"].as_u64().unwrap().try_into().unwrap()).collect()
 }
 
+/// Sends frames through a proxy with these options, and returns what it prints. Requests go from client to broker.
+#[cfg(unix)]
+pub(crate) fn replay(messages: &[kafkascope::Message], options: &[&str]) -> Vec<Json> {
+    let listener = Broker::bootstrap(None);
+    let mut proxy = Proxy::start(&[options, &[&format!("127.0.0.1:{}", listener.port)]].concat());
+    let mut client = connect(proxy.port);
+    let mut broker = listener.accept();
+    for message in messages {
+        if message.is_request() {
+            pass(&mut client, &mut broker, message.frame());
+        } else {
+            pass(&mut broker, &mut client, message.frame());
+        }
+    }
+    proxy.stop(0)
+}
+
 #[test]
 fn writes_exchanges_and_records_as_json() {
     let in_exchange = "/request/body/topicData/0/partitionData/0/records/0/records/0/_logOffset";

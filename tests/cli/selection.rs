@@ -1,0 +1,176 @@
+//! Every command, the library and the terminal UI select what a plain reference selects, for drawn filters.
+//!
+//! `KAFKASCOPE_SEED` draws other filters, and `KAFKASCOPE_THOROUGH` more of them.
+
+mod commands;
+mod drawing;
+mod reference;
+mod values;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+
+use kafkascope::Capture;
+use kafkascope_index::matching::follow;
+use kafkascope_index::{Indexer, MessageIndex};
+use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_query::filter::{FIELDS, Field, Filter, Source};
+
+use kafkascope_testing::{catalog, random_trials, report};
+use kafkascope_traffic::capture::{Captures, Reread};
+
+use self::values::{Exchange, Message, Row};
+use crate::names::lines;
+use crate::stdout;
+
+const TRANSACTIONS: &str = "captures/44-java-txn.pcap";
+
+/// A capture, and the JSON of its whole exchanges.
+struct Traffic {
+    path: String,
+    exchanges: Vec<Exchange>,
+}
+
+impl Traffic {
+    fn read(path: &str) -> Self {
+        let json = lines(stdout(&["export", "-q", "--exchanges", path]).as_bytes());
+        Self { path: path.to_owned(), exchanges: values::exchanges(&json) }
+    }
+
+    fn draw_filters(&self, usual: usize) -> Vec<Filter> {
+        let draw = |seed| drawing::parse(&drawing::filter(&self.exchanges, &mut fastrand::Rng::with_seed(seed)));
+        random_trials(0..100_000, usual).into_iter().map(draw).collect()
+    }
+
+    /// All messages with their exchanges, in the order of the capture.
+    fn messages(&self) -> Vec<(&Exchange, &Message)> {
+        let all =
+            self.exchanges.iter().flat_map(|exchange| exchange.messages().map(move |message| (exchange, message)));
+        let mut all: Vec<_> = all.collect();
+        all.sort_by_key(|(_, message)| message.index);
+        all
+    }
+
+    fn numbers(&self, is_selected: impl Fn(&Exchange, &Message) -> bool) -> Vec<u64> {
+        let selected = self.messages().into_iter().filter(|(exchange, message)| is_selected(exchange, message));
+        selected.map(|(_, message)| message.index).collect()
+    }
+
+    fn selected_messages(&self, filter: &Filter) -> Vec<u64> {
+        self.numbers(|exchange, message| reference::selects_message(filter, exchange, message))
+    }
+
+    /// The number of the first message of each.
+    fn selected_exchanges(&self, filter: &Filter) -> Vec<u64> {
+        let selected = self.exchanges.iter().filter(|exchange| reference::selects_exchange(filter, exchange));
+        selected.map(|exchange| exchange.messages().next().unwrap().index).collect()
+    }
+
+    fn listed_halves(&self, filter: &Filter) -> Vec<u64> {
+        self.numbers(|exchange, message| reference::lists_half(filter, exchange, message))
+    }
+
+    fn selected_records(&self, filter: &Filter) -> Vec<(&Message, &Row)> {
+        let mut selected = Vec::new();
+        for (exchange, message) in self.messages() {
+            let records = message.records.iter().filter(|row| reference::selects_row(filter, exchange, message, row));
+            selected.extend(records.map(|record| (message, record)));
+        }
+        selected
+    }
+
+    /// The number of the message and the offset of each.
+    fn offsets_of_selected_records(&self, filter: &Filter) -> Vec<(u64, Option<i64>)> {
+        self.selected_records(filter).into_iter().map(|(message, record)| (message.index, record.offset)).collect()
+    }
+}
+
+/// Says what was selected wrongly, if anything.
+fn difference<T: Ord + std::fmt::Debug>(expected: &[T], found: &[T]) -> Option<String> {
+    let [all_expected, all_found] = [expected, found].map(BTreeSet::from_iter);
+    let missing: Vec<_> = all_expected.difference(&all_found).take(5).collect();
+    let extra: Vec<_> = all_found.difference(&all_expected).take(5).collect();
+    let counts = format!("{} instead of {}", found.len(), expected.len());
+    (expected != found).then(|| format!("{counts}; missing {missing:?}, extra {extra:?}"))
+}
+
+/// Many filters on the messages, exchanges and rows of one capture.
+fn compare_many(path: &str, usual: usize) {
+    let traffic = Traffic::read(path);
+    let index = MessageIndex::new(catalog());
+    let captures = Captures::open([Path::new(path)], Reread::Yes).unwrap();
+    let never = AtomicBool::new(false);
+    Indexer::new(&index, captures, kafkascope::conversation::Options::default()).run(&never);
+    let (filters, mut problems, mut telling) = (traffic.draw_filters(usual), Vec::new(), 0);
+    for filter in &filters {
+        let capture = || Capture::open(path).unwrap().with_filter(&filter.text).unwrap();
+        let messages: Vec<u64> = capture().map(|message| message.unwrap().number).collect();
+        let records = capture().records().unwrap().map(Result::unwrap);
+        let records: Vec<_> = records.map(|record| (record.message, record.offset)).collect();
+        let in_ui = follow(&index, DecodeOptions::new(catalog()), filter.clone(), &never, &|_, _| {}).changes;
+        let in_ui: Vec<u64> = in_ui.into_iter().filter_map(|(number, is_listed)| is_listed.then_some(number)).collect();
+        let differences = [
+            ("messages", difference(&traffic.selected_messages(filter), &messages)),
+            ("records", difference(&traffic.offsets_of_selected_records(filter), &records)),
+            ("the UI's list", difference(&traffic.listed_halves(filter), &in_ui)),
+            ("partitions", commands::compare_partitions(&traffic, filter)),
+        ];
+        for (what, difference) in differences {
+            problems.extend(difference.map(|difference| format!("{path}: {}: {what}: {difference}", filter.text)));
+        }
+        telling += usize::from((1..traffic.messages().len()).contains(&messages.len()));
+    }
+    report(&problems);
+    assert!(telling * 3 > filters.len(), "only {telling} of {} filters select some messages", filters.len());
+}
+
+#[test]
+fn filters_on_transactions_agree_with_the_reference() {
+    compare_many(TRANSACTIONS, 50);
+}
+
+#[test]
+fn filters_on_several_topics_agree_with_the_reference() {
+    compare_many("captures/topic-ids.pcap.gz", 30);
+}
+
+#[test]
+fn filters_on_errors_agree_with_the_reference() {
+    compare_many("captures/44-java-errors-part.pcap", 50);
+    compare_many("captures/44-java-admin-topics.pcap", 30);
+}
+
+#[test]
+fn filters_on_logins_and_old_batches_agree_with_the_reference() {
+    compare_many("captures/44-franz-sasl-scram256.pcap", 30);
+    compare_many("captures/39-java-0.10.2.2-none.pcap", 15);
+    compare_many("captures/39-java-0.9.0.1-gzip.pcap", 30);
+}
+
+#[test]
+fn responses_get_the_records_of_their_requests_from_other_threads() {
+    let traffic = Traffic::read("captures/many-topics.pcap.gz");
+    for text in ["records.key contains 1 latency>1ms", "topic=orders partition>3 records.size>20 records.key"] {
+        let expected = traffic.selected_messages(&drawing::parse(text));
+        assert!(expected.len() > 5, "{text}");
+        for jobs in ["1", "2", "7"] {
+            let found = stdout(&["list", "-q", "--fields", "index", "-j", jobs, "-f", text, &traffic.path]);
+            let found: Vec<u64> = found.lines().map(|line| line.parse().unwrap()).collect();
+            assert_eq!(found, expected, "{text}, {jobs} threads");
+        }
+    }
+}
+
+#[test]
+fn the_reference_has_values_for_every_field_of_the_body() {
+    let captures = [TRANSACTIONS, "captures/44-franz-sasl-scram256.pcap"].map(Traffic::read);
+    let exchanges = captures.iter().flat_map(|traffic| &traffic.exchanges);
+    let entries: Vec<_> = exchanges.flat_map(Exchange::messages).flat_map(|message| &message.entries).collect();
+    let is_in_json =
+        |field: &Field| matches!(field.source(), Source::Body | Source::Connection) && *field != Field::Summary;
+    let lacks_values = |field: &Field| !entries.iter().any(|entry| entry.name.is(field));
+    let lacking = FIELDS.iter().filter(|info| is_in_json(&info.field) && lacks_values(&info.field));
+    // No broker in these captures has quotas.
+    assert_eq!(lacking.map(|info| info.name).collect::<Vec<_>>(), ["throttle"]);
+}
