@@ -28,6 +28,7 @@ use kafkascope_paste::notation::{
 use kafkascope_pipeline::MessageInput;
 use kafkascope_protocol::dissect::{
     DecodeOptions, Excerpt, NodeKind, ResponseLayouts, Scope, TopicNames, Tree, dissect_records,
+    resembles_response_with_secret,
 };
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::log_messages;
@@ -379,7 +380,11 @@ impl<'a, 'p> Finder<'a, 'p> {
             is_guess || matches!(explained.finding, Finding::Unknown)
         };
         let may_be_value = *hint == Hint::None && is_whole_dump && findings.peek().is_none_or(is_open);
-        if may_be_value && origin.decodes(segment.bytes, self.decoding) {
+        // A format such as `hex` fits any bytes, and nothing in a value is withheld.
+        if may_be_value
+            && origin.decodes(segment.bytes, self.decoding)
+            && !resembles_response_with_secret(segment.bytes)
+        {
             return self.add_value(segment);
         }
         if may_be_value && self.are_batches(segment.bytes, findings.peek()) {
