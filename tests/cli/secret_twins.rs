@@ -1,12 +1,13 @@
 //! Every command must print the same for [twins](kafkascope_testing::twins), which differ only in a secret.
 //!
-//! Commands, formats, tables and flags come from the declaration of the command line, so a new one is tried without a
+//! Commands, formats, tables, flags and the common options come from the declaration of the command line, so a new one is tried without a
 //! change here. A new command, or an option with a free value, fails these tests until they are told how to try it.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::fs;
 use std::process::Output;
+use std::time::Duration;
 
 use clap::{Arg, Command};
 use kafkascope::dissect::{DecodeOptions, Tree, dissect, dissect_payload};
@@ -16,8 +17,8 @@ use kafkascope::protocol::{Catalog, Side};
 use kafkascope::repair::Repairer;
 use kafkascope_query::filter::FIELDS;
 use kafkascope_testing::capture::pcapng;
-use kafkascope_testing::report;
 use kafkascope_testing::twins::{self, requests, responses};
+use kafkascope_testing::{project_path, read, report};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -27,6 +28,13 @@ const MANY: u32 = 12;
 const MAX_LEAK: usize = 4;
 /// The input of the commands that read one capture.
 pub(crate) const CAPTURE: &str = "twin.pcapng";
+
+/// The files for common options.
+const OUTPUT: &str = "out.file";
+const EMPTY: &str = "empty.txt";
+const TOPICS: &str = "topics.txt";
+const SCHEMAS: &str = "schema.json";
+const REGISTRY: &str = "registry.json";
 
 /// The arguments that give a command its input. `None` if it is tried elsewhere, or has no use for twins.
 #[allow(clippy::match_same_arms, reason = "each has its own reason")]
@@ -74,6 +82,76 @@ fn uses_of(command: &str, option: &Arg) -> Vec<String> {
     values.iter().filter(|value| !keeps_secrets(value)).map(|value| format!("--{name} {value}")).collect()
 }
 
+/// The ways to give a common option.
+enum CommonUse {
+    /// With these values, it hides nothing that would be printed without it. So it is given together with its like.
+    Together(Vec<String>),
+    Alone(&'static str),
+    /// Twins can't try it, for the reason given with it.
+    Never,
+}
+
+#[allow(clippy::match_same_arms, reason = "each has its own reason")]
+fn common_use(command: &str, option: &Arg) -> CommonUse {
+    let name = option.get_long().unwrap();
+    let together = |value: &str| CommonUse::Together(vec![format!("--{name} {value}")]);
+    let declared = option.get_possible_values();
+    match name {
+        // One is meant to show secrets, and the other does the same as a file name.
+        "show-secrets" | "read" => CommonUse::Never,
+        // The packets of twins have no checksums, and an empty slice is refused.
+        "check-checksums" if command == "slice" => CommonUse::Never,
+        "json" | "quiet" | "check-checksums" => CommonUse::Alone(""),
+        // It only ends after a count, and twins have no records to count.
+        "follow" if command == "records" => CommonUse::Never,
+        "follow" => CommonUse::Alone("--count 20"),
+        "count" => CommonUse::Alone("20"),
+        "output" => CommonUse::Alone(OUTPUT),
+        "filter" => CommonUse::Alone("fault||error||request"),
+        "max-frame" => CommonUse::Alone("60"),
+        // It is tried as an option of its own.
+        "message" if command == "diff" => CommonUse::Never,
+        "message" => together("1-"),
+        "from" => together("+0s"),
+        "to" => together("+9999s"),
+        "jobs" => together("2"),
+        "port" => together("9092"),
+        "decode-as" => together("9092=kafka"),
+        "decode" => together("*=hex"),
+        "max-inflate" => together("100000"),
+        "time-zone" => together("+09:00"),
+        "keylog" | "config" => together(EMPTY),
+        "topics" => together(TOPICS),
+        "schemas" => together(SCHEMAS),
+        "registry" => together(REGISTRY),
+        // Only a registry at a URL has certificates, and twins have no records to ask it about.
+        "registry-ca" => CommonUse::Never,
+        _ if !option.get_action().takes_values() => together(""),
+        _ if !declared.is_empty() => {
+            CommonUse::Together(declared.iter().map(|value| format!("--{name} {}", value.get_name())).collect())
+        }
+        _ => panic!("say how to try '--{name}' with twins"),
+    }
+}
+
+/// Lines of options that have each common option in the help of a command, with each of its declared values.
+fn common_lines(command: &Command) -> Vec<String> {
+    let mut lines = Vec::new();
+    let mut together = Vec::new();
+    for option in command.get_arguments().filter(|option| option.is_global_set() && !option.is_hide_set()) {
+        match common_use(command.get_name(), option) {
+            CommonUse::Together(uses) => together.push(uses),
+            CommonUse::Alone(value) => lines.push(format!("--{} {value}", option.get_long().unwrap())),
+            CommonUse::Never => {}
+        }
+    }
+    for round in 0..together.iter().map(Vec::len).max().unwrap_or(0) {
+        let options: Vec<&str> = together.iter().map(|uses| uses[round % uses.len()].as_str()).collect();
+        lines.push(options.join(" "));
+    }
+    lines
+}
+
 /// Two folders with the same files, but for the secrets in them.
 struct Inputs {
     folders: [TempDir; 2],
@@ -90,6 +168,11 @@ impl Inputs {
             let folder = TempDir::new().unwrap();
             fs::write(folder.path().join("twin.pcapng"), &captures[twin]).unwrap();
             fs::write(folder.path().join("first.pcapng"), &captures[0]).unwrap();
+            fs::write(folder.path().join(EMPTY), "").unwrap();
+            fs::write(folder.path().join(TOPICS), read(&project_path("tests/data/topics/described.txt.gz"))).unwrap();
+            let draft = project_path("tests/data/seeds/kip_1073/DescribeClusterResponse.revision-9.json");
+            fs::copy(draft, folder.path().join(SCHEMAS)).unwrap();
+            fs::copy(project_path("tests/data/values/registry.json"), folder.path().join(REGISTRY)).unwrap();
             let mut pasted = String::new();
             for byte in pasted_responses.iter().flat_map(|twins| &twins.frames[twin]) {
                 write!(pasted, "{byte:02x}").unwrap();
@@ -106,9 +189,17 @@ impl Inputs {
         Self::new(&requests::mistakes(MANY), &responses::comparable(MANY / 3))
     }
 
+    /// What is written to [`OUTPUT`] counts as printed.
     fn run(&self, line: &str, twin: usize) -> Output {
         let arguments: Vec<&str> = line.split_whitespace().collect();
-        crate::kafkascope(&arguments).current_dir(self.folders[twin].path()).output().unwrap()
+        let folder = self.folders[twin].path();
+        let mut output =
+            crate::kafkascope(&arguments).current_dir(folder).timeout(Duration::from_mins(2)).output().unwrap();
+        if let Ok(written) = fs::read(folder.join(OUTPUT)) {
+            output.stdout.extend(written);
+            fs::remove_file(folder.join(OUTPUT)).unwrap();
+        }
+        output
     }
 
     /// Runs a command line for both twins, and notes if the outputs differ. Returns whether it was accepted.
@@ -161,6 +252,8 @@ fn compare_all_uses(inputs: &Inputs, command: &Command, input: &str, problems: &
             combinations.extend(formats.iter().map(|format| [format.clone(), other.clone()]));
         }
     }
+    combinations.extend(common_lines(command).into_iter().map(|options| [String::new(), options]));
+
     let mut untried: BTreeSet<&String> = combinations.iter().flatten().collect();
     for [format, other] in &combinations {
         if inputs.compare(&format!("{name} {format} {other} {input}"), problems) {
