@@ -117,9 +117,11 @@ fn wait_for_broker(readiness: &mut Readiness, limit: Duration, context: &Context
         log(&text);
     }
     readiness.wait(limit)?;
-    match &readiness.broker {
-        Ok(broker) => context.terminal.note(&format!("the proxy is ready: {broker} answers")),
-        Err(_) => log("no broker has answered within the time of --wait; the command is started anyway"),
+    if let Ok(broker) = &readiness.broker {
+        context.terminal.note(&format!("the proxy is ready: {broker} answers"));
+    } else {
+        let time = units::duration(limit.as_nanos().try_into().unwrap_or(i64::MAX));
+        log(&format!("no broker has answered within {time} (--wait); the command is started anyway"));
     }
     Ok(())
 }
