@@ -9,6 +9,7 @@ mod terminal;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
@@ -19,17 +20,28 @@ use tempfile::TempDir;
 use self::effects::{Effect, Trial};
 use crate::live::script;
 
+/// Runs the command on this machine, and notes that it was asked for the host `broker7`.
+const SSH: &str = r#"for command; do [ "$command" = broker7 ] && : > broker7.visited; done; exec sh -c "$command""#;
+
 /// Files that trials name as `@NAME`, beside those of the project as `./PATH`.
-struct Fixtures(TempDir);
+struct Fixtures {
+    folder: TempDir,
+    /// Its port is in use, but not for listening.
+    connection: TcpStream,
+    /// Without it, the connection would be reset, and its port be free again.
+    _listener: TcpListener,
+}
 
 impl Fixtures {
     fn new() -> Self {
-        let fixtures = Self(tempfile::tempdir().unwrap());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let connection = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        let fixtures = Self { folder: tempfile::tempdir().unwrap(), connection, _listener: listener };
         for (name, contents) in effects::files() {
             fs::write(fixtures.path(name), contents).unwrap();
         }
         // `live --ssh` gets its packets from these, so it needs no privileges, and always sees the same traffic.
-        script(fixtures.path("ssh").as_ref(), r#"for command; do :; done; exec sh -c "$command""#);
+        script(fixtures.path("ssh").as_ref(), SSH);
         script(fixtures.path("kafkascope-capture").as_ref(), r#"[ "$1" = --version ] || exit 69"#);
         let tcpdump = r#"case $1 in --version | -d) exit;; esac; echo "$@" > tcpdump.arguments; exec cat "$CAPTURE""#;
         script(fixtures.path("tcpdump").as_ref(), tcpdump);
@@ -37,21 +49,22 @@ impl Fixtures {
     }
 
     fn path(&self, name: &str) -> String {
-        self.0.path().join(name).display().to_string()
+        self.folder.path().join(name).display().to_string()
     }
 
     /// Splits a line into words. `~` stands for a space in a word.
     fn words(&self, line: &str) -> Vec<String> {
         let word = |word: &str| match (word.strip_prefix('@'), word.strip_prefix("./")) {
+            _ if word == effects::BROKER => crate::proxy_recording::broker().to_string(),
             (Some(name), _) => self.path(name),
             (_, Some(path)) => project_path(path).display().to_string(),
-            _ => word.replace('~', " "),
+            _ => word.replace('~', " ").replace(effects::CLOSED, &self.connection.local_addr().unwrap().to_string()),
         };
         line.split_whitespace().map(word).collect()
     }
 
     fn search_path(&self) -> String {
-        format!("{}:{}", self.0.path().display(), std::env::var("PATH").unwrap())
+        format!("{}:{}", self.folder.path().display(), std::env::var("PATH").unwrap())
     }
 }
 
@@ -75,9 +88,14 @@ impl Outcome {
         self.code == Some(2)
     }
 
-    /// A note that an option was seen isn't an effect.
-    fn results(&self) -> (Option<i32>, &[u8], &BTreeMap<String, Vec<u8>>) {
-        (self.code, &self.stdout, &self.files)
+    /// A panic or a signal changes all results, so it would pass for any effect.
+    fn has_crashed(&self) -> bool {
+        !matches!(self.code, Some(0..=3)) || self.stderr.contains("panicked")
+    }
+
+    /// What it has printed and written. A note that an option was seen isn't an effect, and neither is an exit code.
+    fn results(&self) -> (&[u8], &BTreeMap<String, Vec<u8>>) {
+        (&self.stdout, &self.files)
     }
 }
 
@@ -89,11 +107,12 @@ struct Runner {
 }
 
 impl Runner {
-    fn run(&mut self, trial: &Trial, options: &str) -> Outcome {
+    /// Fails if the program crashes.
+    fn run(&mut self, trial: &Trial, options: &str) -> Result<Outcome, String> {
         let line = format!("{} {} {options} {}", self.command, trial.beside, effects::input(&self.command, trial));
         let key = (line, trial.capture.to_owned(), trial.is_on_terminal);
         if let Some(known) = self.outcomes.get(&key) {
-            return known.clone();
+            return Ok(known.clone());
         }
         let folder = tempfile::tempdir().unwrap();
         fs::copy(project_path("captures/44-kafkajs-tls13-chacha.keylog"), folder.path().join(effects::PROTECTED))
@@ -108,36 +127,41 @@ impl Runner {
             stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
             files: files_in(folder.path()),
         };
+        ensure(!outcome.has_crashed(), &format!("'{}' crashed with {}\n{}", key.0, output.status, outcome.stderr))?;
         self.outcomes.insert(key, outcome.clone());
-        outcome
+        Ok(outcome)
     }
 
     /// Returns what is wrong, if the option doesn't have its effect.
     fn check(&mut self, option: &Arg, trial: &Trial) -> Result<(), String> {
         let name = typed(option);
-        if let Effect::TriedIn(file) = trial.effect {
-            let source = fs::read_to_string(project_path(&format!("tests/cli/{file}"))).unwrap();
-            return ensure(source.contains(&name), &format!("{file} doesn't try it"));
+        if let Effect::SeenBy(attempt) = trial.effect {
+            attempt(&name);
+            return Ok(());
         }
-        let without = self.run(trial, "");
+        let without = self.run(trial, "")?;
         if let Effect::EachValueDiffers = trial.effect {
             return self.check_values(option, trial);
         }
-        let with = self.run(trial, &format!("{name} {}", trial.value));
+        let with = self.run(trial, &format!("{name} {}", trial.value))?;
         let holds = match trial.effect {
             Effect::Refused(reason) => return ensure(with.is_refused() && with.stderr.contains(reason), &with.stderr),
             Effect::IsRead(problem) => {
                 return ensure(with.stderr.contains(problem) && !without.has(problem), &with.stderr);
             }
             Effect::Changes(_) => with.results() != without.results(),
+            Effect::KeepsResults => {
+                (with.code, with.results()) == (without.code, without.results()) && with.stderr == without.stderr
+            }
+            Effect::Exits(code) => with.code == Some(code) && without.code == Some(0),
             Effect::SameAs(other) => {
-                with.results() != without.results() && with.results() == self.run(trial, other).results()
+                with.results() != without.results() && with.results() == self.run(trial, other)?.results()
             }
             Effect::Shows(text) => with.has(text) && !without.has(text),
             Effect::Hides(text) => !with.has(text) && without.has(text),
             Effect::WritesJson => is_json(&with.stdout) && !is_json(&without.stdout),
             Effect::Quiets => with.stderr.is_empty() && !without.stderr.is_empty(),
-            Effect::EachValueDiffers | Effect::TriedIn(_) => unreachable!(),
+            Effect::EachValueDiffers | Effect::SeenBy(_) => unreachable!(),
         };
         ensure(holds && !with.is_refused(), &format!("expected {}\n{}", trial.effect, with.stderr))
     }
@@ -145,7 +169,7 @@ impl Runner {
     fn check_values(&mut self, option: &Arg, trial: &Trial) -> Result<(), String> {
         let mut seen: Vec<Outcome> = Vec::new();
         for value in option.get_possible_values().iter().filter(|value| !value.is_hide_set()) {
-            let outcome = self.run(trial, &format!("{}={}", typed(option), value.get_name()));
+            let outcome = self.run(trial, &format!("{}={}", typed(option), value.get_name()))?;
             ensure(!outcome.is_refused(), &outcome.stderr)?;
             let is_new = seen.iter().all(|other| other.results() != outcome.results());
             ensure(is_new, &format!("{} does the same as another value", value.get_name()))?;
@@ -159,12 +183,13 @@ impl Runner {
         let name = typed(option);
         let value = effects::harmless_value(&name).ok_or("say which value it takes")?;
         let trial = Trial::default();
-        let without = self.run(&trial, "");
-        let with = self.run(&trial, &format!("{name} {value}"));
+        let without = self.run(&trial, "")?;
+        let with = self.run(&trial, &format!("{name} {value}"))?;
         if with.is_refused() && !without.is_refused() {
             return ensure(with.stderr.contains(&name), &format!("the refusal doesn't name it: {}", with.stderr));
         }
-        ensure(with.results() == without.results(), "it has an effect, but isn't in the help")?;
+        let is_same = (with.code, with.results()) == (without.code, without.results());
+        ensure(is_same, "it has an effect, but isn't in the help")?;
         let is_noted = with.stderr.contains(&format!("{name} has no effect"));
         ensure(is_noted || effects::holds_anyway(&self.command, &name), "it is silently ignored")
     }
@@ -235,7 +260,7 @@ fn options_work_or_are_refused_in_the_other_half_of_the_commands() {
     try_half(1);
 }
 
-/// These two need a server, so their own options are tried where it is. `proxy` hands all others to the code of `live`.
+/// These two need a server, so only their own options are tried. `proxy` hands all others to the code of `live`.
 #[test]
 fn options_of_commands_that_need_a_server_are_tried() {
     let commands = commands();
@@ -249,6 +274,15 @@ fn options_of_commands_that_need_a_server_are_tried() {
         assert!(!own.is_empty(), "{command}");
         report(&problems_of(command, &own));
     }
+}
+
+#[test]
+fn a_crash_is_no_effect() {
+    let mut runner = Runner { command: "proxy".to_owned(), fixtures: Fixtures::new(), outcomes: HashMap::new() };
+    // The proxy ends like its command, so it can stand in for a program that has panicked.
+    let trial = Trial::default().beside("--listen 127.0.0.1:0").of("-- sh -c exit~101");
+    assert!(runner.run(&trial, "").is_err_and(|problem| problem.contains("crashed with exit status: 101")));
+    assert!(runner.run(&trial.of("-- true"), "").is_ok());
 }
 
 #[test]

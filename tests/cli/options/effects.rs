@@ -6,7 +6,10 @@ use kafkascope::protocol::Side;
 use kafkascope_testing::capture::pcapng;
 use kafkascope_testing::{project_path, read};
 
-use self::Effect::{Changes, EachValueDiffers, Hides, IsRead, Quiets, Refused, SameAs, Shows, TriedIn, WritesJson};
+use self::Effect::{
+    Changes, EachValueDiffers, Exits, Hides, IsRead, KeepsResults, Quiets, Refused, SameAs, SeenBy, Shows, WritesJson,
+};
+use super::{Fixtures, endless};
 
 /// How the outcome differs from that without the option.
 #[derive(Clone, Copy)]
@@ -15,6 +18,10 @@ pub(super) enum Effect {
     Changes(&'static str),
     /// The results change as with these other options.
     SameAs(&'static str),
+    /// It only changes how the work is done, so it is accepted and all outputs stay the same.
+    KeepsResults,
+    /// The exit code is this one instead of 0.
+    Exits(i32),
     Shows(&'static str),
     Hides(&'static str),
     /// The file that it names is read: its mistake is reported.
@@ -24,8 +31,8 @@ pub(super) enum Effect {
     /// No two of its declared values have the same results.
     EachValueDiffers,
     Refused(&'static str),
-    /// It needs a server, privileges or time, and this file of tests has that.
-    TriedIn(&'static str),
+    /// It needs keys or time. This function gets the name of the option, and fails unless that has its effect.
+    SeenBy(fn(&str)),
 }
 
 impl fmt::Display for Effect {
@@ -35,9 +42,11 @@ impl fmt::Display for Effect {
             SameAs(other) => write!(formatter, "the change of {other}"),
             Shows(text) | IsRead(text) | Refused(text) => write!(formatter, "the new text {text:?}"),
             Hides(text) => write!(formatter, "the text {text:?} to vanish"),
+            KeepsResults => write!(formatter, "the same results"),
+            Exits(code) => write!(formatter, "the exit code {code}"),
             WritesJson => write!(formatter, "JSON"),
             Quiets => write!(formatter, "no more notes"),
-            EachValueDiffers | TriedIn(_) => write!(formatter, "other results"),
+            EachValueDiffers | SeenBy(_) => write!(formatter, "other results"),
         }
     }
 }
@@ -90,6 +99,12 @@ pub(super) const VALUES: &str = "@values.pcapng";
 pub(super) const REGISTRY: &str = "./tests/data/values/registry.json";
 pub(super) const RUNNING: &str = "./tests/data/capture-files/running-broker.pcap.gz";
 const TRUNCATED: &str = "./captures/44-snaplen96-java.pcap";
+/// Stands for the address of a broker that the test starts.
+pub(super) const BROKER: &str = "BROKER";
+/// Stands for an address of the test at which nothing listens.
+pub(super) const CLOSED: &str = "CLOSED";
+/// The proxy needs a reason to end, and the port that it takes by default may be in use.
+const BRIEFLY: &str = "--listen 127.0.0.1:0 --duration 1ms";
 /// A file in the working folder that `-o` refuses to overwrite.
 pub(super) const PROTECTED: &str = "protected.keylog";
 
@@ -110,6 +125,7 @@ pub(super) fn files() -> Vec<(&'static str, Vec<u8>)> {
         ("topics.toml", b"[topics]\npaths = [\"ids.txt\"]".into()),
         ("hex.toml", b"[decode]\n\"*\" = \"hex\"".into()),
         ("no-batch.json", br#"{"api":"Produce","apiVersion":9,"type":"request","body":{"topicData":[{"partitionData":[{"records":[]}]}]}}"#.into()),
+        ("client.properties", b"security.protocol=SSL\nssl.truststore.location=missing.jks".into()),
         ("wrong.pem", b"nothing".into()),
         ("baseline.json", export("check -q --all --format json captures/tour.pcapng")),
         ("produce.hex", export("show -q -c 1 -f Produce --format hex captures/44-kafkajs-gzip.pcap")),
@@ -143,12 +159,17 @@ fn odd_request(port: u16) -> Vec<u8> {
 }
 
 /// The arguments that give a command its input.
+#[allow(clippy::match_same_arms, reason = "each has its own reason")]
 pub(super) fn input(command: &str, trial: &Trial) -> String {
     let other_input = if trial.capture == SMALL { None } else { Some(trial.capture) };
     match command {
+        "live" | "layout" | "explain" | "encode" if trial.capture.is_empty() => String::new(),
+        // The trial names the host itself.
+        "live" if trial.value == "broker7" => String::new(),
         "live" => "--ssh here".to_owned(),
+        "proxy" => format!("{BROKER} {}", other_input.unwrap_or_default()),
+        "schema fetch" => format!("https://{CLOSED}"),
         "diff" => format!("{} ./captures/44-java-acks0.pcap", trial.capture),
-        "explain" | "encode" if trial.capture.is_empty() => String::new(),
         "explain" => format!("-r {}", other_input.unwrap_or("@produce.hex")),
         "encode" => other_input.unwrap_or("@request.json").to_owned(),
         "layout" => other_input.unwrap_or("ApiVersions").to_owned(),
@@ -208,7 +229,7 @@ fn common(command: &str, option: &str) -> Option<Trial> {
         "--to" => with("+300ms", SameAs("-f time<+300ms")),
         "--follow" => flag(Shows("waiting for the key log")).beside("-c 2 --keylog later.keylog"),
         "--read" => with(LOGIN, Changes("results of both captures")),
-        "--jobs" => flag(TriedIn("jobs.rs")),
+        "--jobs" => with("3", KeepsResults),
         "--output" => with("out.file", Shows("out.file")),
         "--force" => flag(Changes("the file to be replaced")).beside("-o protected.keylog"),
         "--json" => flag(WritesJson),
@@ -273,7 +294,7 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("check", "--show-records") => {
             flag(Changes("records on the page")).beside("--format html").of("./tests/data/malformed/crc.pcap")
         }
-        ("check", "--fail-on") => with("note", Changes("the exit code 1")).of(TOUR),
+        ("check", "--fail-on") => with("note", Exits(1)).of(TOUR),
         ("check" | "live", "--only") => with("protocol", Changes("fewer findings")).of(TOUR),
         ("check" | "live", "--baseline") => with("@baseline.json", Changes("fewer findings")).of(TOUR),
         ("check", "--set") => with("unknown-topic.count=777", Shows("count=777")).beside("--explain unknown-topic"),
@@ -302,7 +323,7 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("show" | "explain", "--color") => with("always", Shows("\x1b[")).on_terminal(),
         ("diff", "--color") => with("always", Shows("\x1b[")).beside("-m 1,3"),
         ("check", "--color") => with("always", Shows("\x1b[")).of(TOUR),
-        ("records", "--show-secrets") => flag(TriedIn("secrets.rs")),
+        ("records", "--show-secrets") => flag(Shows("CANARY")).of("./tests/data/security/config-secrets.pcapng"),
         ("records", "--schemas") => with("@wrong.toml", IsRead("wrong.toml")),
         ("encode", "--quiet") => flag(Quiets).of("@no-batch.json"),
         ("encode" | "layout" | "schema list" | "schema show" | "schema error" | "schema diff", "--schemas") => {
@@ -312,20 +333,31 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("layout", "--request") => flag(Hides("ApiVersionsResponse")),
         ("layout", "--response") => flag(Hides("ApiVersionsRequest")),
         ("layout", "--example") => flag(Changes("typical values")),
-        ("layout", "--all") => flag(TriedIn("html.rs")),
-        ("schema diff", "--descriptions") => flag(TriedIn("schemas.rs")),
+        ("layout", "--all") => flag(Shows("pages")).beside("--format html -o pages").of(""),
+        ("schema diff", "--descriptions") => flag(Hides("--descriptions shows them"))
+            .of("./tests/data/seeds/kip_1073/DescribeClusterResponse.revision-9.json DescribeClusterResponse"),
         ("man", "--all") => with("pages", Shows("pages")),
-        ("schema fetch", "--registry-ca" | "--config") => flag(TriedIn("registry.rs")),
+        ("schema fetch", "--registry-ca") => with("@wrong.pem", IsRead("certificate")),
+        ("schema fetch", "--config") => with("@missing.toml", IsRead("missing.toml")),
         (_, "--format") => flag(EachValueDiffers),
         ("live" | "proxy", _) => return of_session(option),
         _ => return None,
     })
 }
 
+/// Without the option, the same would happen, but only after a long time.
+fn limits_the_wait_for_a_broker(option: &str) {
+    let fixtures = Fixtures::new();
+    let line = fixtures.words(&format!("proxy {CLOSED} --listen 127.0.0.1:0 {option} 7ms -- true"));
+    let log = crate::kafkascope(&[]).args(line).output().unwrap().stderr;
+    assert!(String::from_utf8_lossy(&log).contains("no broker has answered within 7 ms"), "{}", log.escape_ascii());
+}
+
 fn of_session(option: &str) -> Option<Trial> {
     Some(match option {
         "--interface" => with("eth7", Shows("eth7")),
-        "--list" | "--duration" => flag(TriedIn("live.rs")),
+        "--list" => flag(SeenBy(endless::prints_lines_on_a_terminal)),
+        "--duration" => flag(SeenBy(endless::ends_after_a_time)),
         "--records" => flag(Shows("k3")),
         "--check" => flag(Changes("findings")),
         "--describe" => flag(Changes("descriptions")),
@@ -334,17 +366,28 @@ fn of_session(option: &str) -> Option<Trial> {
         "--write" => with("saved.pcapng", Shows("saved.pcapng")),
         "--ring-size" => with("2k", Shows("saved_00002")).beside("-w saved.pcapng"),
         "--ring-files" => with("1", Hides("saved_00002")).beside("-w saved.pcapng --ring-size 2k"),
-        "--keep-on" | "--keep-max" => flag(TriedIn("recorder.rs")),
+        "--keep-on" => {
+            with("note", Shows("Keeping incident 1")).beside("-w a.pcapng --ring-size 1M --ring-files 2").of(TOUR)
+        }
+        "--keep-max" => {
+            with("7", Shows("of at most 7")).beside("-w a.pcapng --ring-size 1M --ring-files 2 --keep-on note").of(TOUR)
+        }
         "--packets" => with("10", Changes("fewer messages")),
-        "--size" => flag(TriedIn("options/endless.rs")),
-        "--pid" => flag(TriedIn("live_pid.rs")),
-        "--ssh" => flag(TriedIn("live_ssh.rs")),
+        "--size" => flag(SeenBy(endless::ends_after_a_size)),
+        // No process has an id beyond 2^22. Capturing in a namespace needs privileges.
+        "--pid" => with("4194305", IsRead("process 4194305")).of(""),
+        "--ssh" => with("broker7", Shows("broker7.visited")),
         "--snaplen" => with("4711", Shows("4711")),
         "--buffer" => with("3", Shows("3072")),
         "--promiscuous" => flag(Changes("other arguments of tcpdump")),
-        "--client-config" | "--listen" => flag(TriedIn("proxy.rs")),
-        "--advertise" => flag(TriedIn("proxy_recording.rs")),
-        "-X" | "--fail-on" | "--wait" => flag(TriedIn("proxy/command.rs")),
+        "--client-config" => with("@client.properties", IsRead("missing.jks")).beside(BRIEFLY),
+        "--listen" => with("127.0.0.1:0", Hides(":9900")).beside("--duration 1ms"),
+        "--advertise" => with("[::1]", Shows("bootstrap.servers=[::1]:")).beside(BRIEFLY),
+        "-X" => {
+            with("ssl.truststore.location=missing.jks -X security.protocol=SSL", IsRead("missing.jks")).beside(BRIEFLY)
+        }
+        "--fail-on" => with("error", Refused("cannot judge")).beside("--listen 127.0.0.1:0").of("-- true"),
+        "--wait" => flag(SeenBy(limits_the_wait_for_a_broker)),
         _ => return None,
     })
 }

@@ -36,10 +36,28 @@ fn a_count_on_a_terminal_ends_the_capture_and_its_recording() {
     assert_eq!(saved.lines().count(), 5);
 }
 
-#[test]
-fn a_size_ends_the_capture() {
+/// Without the option, the terminal UI would open, and wait for a key after the end of the capture.
+pub(super) fn prints_lines_on_a_terminal(option: &str) {
     let fixtures = endless();
-    let mut live = crate::kafkascope(&["live", "--ssh", "here", "--size", "2k", "--fields", "api"]);
+    let Some(terminal) = terminal::start(&fixtures, "lines-live", &format!("live --ssh here -c 5 {option}")) else {
+        return;
+    };
+    terminal.expect(&["ApiVersions", "ENDED"]);
+}
+
+pub(super) fn ends_after_a_size(option: &str) {
+    assert!(output_until_the_end(option, "2k").starts_with(b"ApiVersions\n"));
+}
+
+/// The time may be over before the first packet, so the only effect is that the program ends.
+pub(super) fn ends_after_a_time(option: &str) {
+    output_until_the_end(option, "1ms");
+}
+
+/// Fails unless the option ends the capture.
+fn output_until_the_end(option: &str, value: &str) -> Vec<u8> {
+    let fixtures = endless();
+    let mut live = crate::kafkascope(&["live", "--ssh", "here", option, value, "--fields", "api"]);
     let ended = live.env("PATH", fixtures.search_path()).timeout(std::time::Duration::from_mins(2)).assert().success();
-    assert!(ended.get_output().stdout.starts_with(b"ApiVersions\n"));
+    ended.get_output().stdout.clone()
 }

@@ -2,11 +2,9 @@
 
 mod keys;
 
-use std::fs;
-
 use clap::Arg;
 
-use super::effects::Effect::{Hides, IsRead, Shows, TriedIn};
+use super::effects::Effect::{Hides, IsRead, KeepsResults, SeenBy, Shows};
 use super::effects::{KEYS, LOGIN, REGISTRY, RUNNING, TLS, Trial, VALUES, flag, harmless_value, with};
 use super::{Fixtures, commands, typed};
 use crate::tui::Terminal;
@@ -39,8 +37,10 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--config" => with("@wrong.toml", IsRead("surplus")),
         "--json" => flag(Shows("\"index\"")),
         "--debug" => flag(IsRead("would write over the terminal UI")),
-        "--color" | "--force" | "--quiet" => flag(TriedIn("options/terminal/keys.rs")),
-        "--jobs" => flag(TriedIn("jobs.rs")),
+        "--color" => flag(SeenBy(keys::removes_colors)),
+        "--force" => flag(SeenBy(keys::allows_replacing_a_key_log)),
+        "--quiet" => flag(SeenBy(keys::suppresses_notes)),
+        "--jobs" => with("3", KeepsResults),
         _ => return None,
     })
 }
@@ -70,9 +70,12 @@ fn try_on_screen(fixtures: &Fixtures, option: &Arg) {
     let (text, is_shown) = match trial.effect {
         Shows(text) | IsRead(text) => (text, true),
         Hides(text) => (text, false),
-        TriedIn(file) => {
-            let source = fs::read_to_string(kafkascope_testing::project_path(&format!("tests/cli/{file}"))).unwrap();
-            return assert!(source.contains(&name), "{file} doesn't try {name}");
+        SeenBy(attempt) => return attempt(&name),
+        KeepsResults => {
+            let line = format!("open {name} {} {}", trial.value, trial.capture);
+            let Some(terminal) = start(fixtures, &format!("option{name}"), &line) else { return };
+            terminal.expect(&["32 messages", "ApiVersionsRequest"]);
+            return assert!(!terminal.quit().contains("has no effect"), "{line}");
         }
         _ => panic!("a screen can't show the effect of {name}"),
     };
@@ -83,7 +86,8 @@ fn try_on_screen(fixtures: &Fixtures, option: &Arg) {
             terminal.expect(&[text]);
         } else {
             let screen = settled(&terminal);
-            assert!(!screen.contains(text), "{line}:\n{screen}");
+            assert!(!screen.contains(text) && !screen.contains("panicked"), "{line}:\n{screen}");
+            assert!(!screen.contains("internal error"), "{line}:\n{screen}");
         }
     }
 }
