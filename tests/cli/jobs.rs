@@ -1,14 +1,14 @@
 //! The output doesn't depend on the number of threads.
 
-use assert_cmd::cargo::cargo_bin_cmd;
 use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::protocol::Side;
 use kafkascope_testing::capture::Capture;
-use kafkascope_testing::project_path;
+use kafkascope_testing::{project_path, report};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
-use crate::{frame, stdout};
+use crate::secret_twins::{CAPTURE, input_of};
+use crate::{frame, kafkascope, outputs, stdout};
 
 #[test]
 fn output_is_the_same_for_any_number_of_threads() {
@@ -19,39 +19,29 @@ fn output_is_the_same_for_any_number_of_threads() {
         .filter(|path| path.extension().is_some_and(|extension| extension == "pcap" || extension == "pcapng"))
         .collect();
     captures.sort();
-    // Together they fill several batches.
-    let commands = [
-        &["list"][..],
-        &["list", "--exchanges"],
-        &["show"],
-        &["export"],
-        &["export", "--format", "tree"],
-        &["export", "--exchanges"],
-        &["export", "--format", "csv"],
-        &["export", "--table", "exchanges"],
-        &["export", "--table", "records"],
-        &["records"],
-        &["packets"],
-        &["stats", "--format", "json"],
-        &["describe", "--format", "json"],
-        &["stats", "--by", "partition", "--format", "json"],
-        &["check", "--format", "sarif"],
-        &["list", "--fold"],
-        &["list", "--fold", "--format", "ndjson"],
-    ];
-    for command in commands {
-        let output = |jobs: &str| {
-            let mut program = cargo_bin_cmd!("kafkascope");
-            let output = program.args(command).args(["--jobs", jobs]).args(&captures).output().unwrap();
-            assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
-            (output.stdout, output.stderr)
+    // Half of them are enough to fill several batches.
+    let captures: Vec<&str> = captures.iter().step_by(2).map(|path| path.to_str().unwrap()).collect();
+    let mut problems = Vec::new();
+    for command in kafkascope::cli::declaration().get_subcommands() {
+        let input = match input_of(command.get_name()) {
+            Some(CAPTURE) => captures.as_slice(),
+            _ if command.get_name() == "diff" => &["captures/tour.pcapng", "captures/44-java-failover.pcap"],
+            _ => continue,
         };
-        let expected = output("1");
-        assert!(expected.0.len() > 10_000, "{command:?}");
-        for jobs in ["7", "2"] {
-            assert!(output(jobs) == expected, "{command:?} --jobs {jobs}");
+        for line in outputs::of_command(command) {
+            let run = |jobs| {
+                let arguments: Vec<&str> = line.split(' ').chain(["--jobs", jobs]).collect();
+                kafkascope(&arguments).args(input).output().unwrap()
+            };
+            let expected = run("1");
+            if !expected.status.success() || expected.stdout.is_empty() {
+                problems.push(format!("{line} has no output: {}", String::from_utf8_lossy(&expected.stderr)));
+            }
+            let differing = ["7", "2"].into_iter().filter(|jobs| run(jobs) != expected);
+            problems.extend(differing.map(|jobs| format!("{line} differs with --jobs {jobs}")));
         }
     }
+    report(&problems);
 }
 
 /// Produce v3 with acks=0, for partition 0 of topic `t`.

@@ -86,6 +86,7 @@ mod offsets;
 #[cfg(unix)]
 mod options;
 mod order;
+mod outputs;
 #[cfg(unix)]
 mod packages;
 mod packets;

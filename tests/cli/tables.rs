@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::{fs, str};
 
+use kafkascope_formats::tables::Table;
 use kafkascope_testing::{key_log_option, project_path};
 use serde_json::{Value, json};
 
@@ -30,6 +31,10 @@ fn read(path: &Path, options: &[&str]) -> Vec<Value> {
     let output = kafkascope(&arguments).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     str::from_utf8(&output.stdout).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+fn table_names() -> Vec<String> {
+    crate::outputs::names::<Table>()
 }
 
 fn table(path: &Path, name: &str) -> Vec<Value> {
@@ -216,7 +221,7 @@ fn tables_of_exchanges_combine_both_messages() {
 fn all_columns_are_documented() {
     let page = fs::read_to_string(project_path("docs/formats.md")).unwrap();
     let path = project_path("captures/44-java-txn.pcap");
-    for name in ["messages", "exchanges", "batches", "records", "fields"] {
+    for name in &table_names() {
         for column in table(&path, name).first().unwrap().as_object().unwrap().keys() {
             assert!(page.contains(&format!("`{column}`")), "{column}");
         }
@@ -227,7 +232,7 @@ fn all_columns_are_documented() {
 fn csv_has_the_same_rows() {
     let path = project_path("captures/44-java-txn.pcap");
     let path = path.to_str().unwrap();
-    for table in ["messages", "exchanges", "batches", "records"] {
+    for table in &table_names() {
         let json = stdout(&["export", "--table", table, path]);
         let csv = stdout(&["export", "--table", table, "--format", "csv", path]);
         assert_eq!(csv.lines().count(), json.lines().count() + 1);
@@ -294,13 +299,14 @@ fn secrets_are_withheld() {
     for name in ["44-java-sasl-plain.pcap", "44-java-tokens.pcap", "44-kafkapython-sasl-scram512.pcap"] {
         let path = project_path("captures").join(name);
         let path = path.to_str().unwrap();
-        for table in ["messages", "exchanges", "batches", "records"] {
+        for table in &table_names() {
             let count = |options: &[&str]| {
                 let output = stdout(&[&["export", "-q", "--table", table, path], options].concat());
-                output.matches("<withheld: ").count()
+                // The table of fields says it in a column of its own.
+                output.matches("<withheld: ").count() + output.matches(r#""label":"withheld""#).count()
             };
-            let is_message = matches!(table, "messages" | "exchanges");
-            assert!(count(&[]) > 0 || !is_message, "{name} {table}");
+            let has_only_records = matches!(table.as_str(), "batches" | "records");
+            assert!(count(&[]) > 0 || has_only_records, "{name} {table}");
             assert_eq!(count(&["--show-secrets"]), 0);
         }
     }
@@ -338,7 +344,7 @@ fn parquet_has_the_values_of_json() {
     let folder = tempfile::tempdir().unwrap();
     for capture in ["44-java-txn.pcap", "39-java-0.9.0.1-gzip.pcap", "44-franz-zstd.pcap"] {
         let path = project_path("captures").join(capture);
-        for name in ["messages", "exchanges", "batches", "records"] {
+        for name in &table_names() {
             let output = folder.path().join(name);
             read(&path, &["--format", "parquet", "--table", name, "-o", output.to_str().unwrap()]);
             let reader = SerializedFileReader::new(fs::File::open(output).unwrap()).unwrap();
