@@ -389,10 +389,10 @@ impl Partitions {
     fn add_commits(&mut self, commits: impl Iterator<Item = Commit>) {
         for commit in commits {
             // Statistics list a partition even if the capture only has its commits.
+            let (_, partition) = self.partitions.row(commit.place);
             if commit.is_selected {
                 let (topic, _) = commit.place;
                 self.topics.row(topic);
-                let (_, partition) = self.partitions.row(commit.place);
                 partition.is_used = true;
             }
             let end = self.get(commit.place).and_then(|partition| partition.end_for_consumer_at(commit.offset));
@@ -402,12 +402,19 @@ impl Partitions {
 
     /// Counts the records of a partition in a message, as far as the filter selects them.
     fn count_records(&mut self, message: &Observation<'_>, row: Row<'_, '_>, place: Place, role: Role) {
+        let (_, partition) = self.partitions.row(place);
+        if let Some(records) = row.carried().map(|carried| &carried.all) {
+            partition.carried.add(partition::CarriedRecords {
+                produced: role == Role::Produced && records.records > 0,
+                replicated: role == Role::Replicated && records.records > 0,
+                transactional: records.is_transactional,
+            });
+        }
         if !row.is_selected() {
             return;
         }
         let (name, _) = place;
         let (_, topic) = self.topics.row(name);
-        let (_, partition) = self.partitions.row(place);
         partition.is_used = true;
         if let Some(carried) = row.carried() {
             topic.volume.add(role, &carried.selected);

@@ -25,7 +25,9 @@ const MAX_WATERMARK_AGE: Duration = Duration::from_seconds(5);
 pub struct Partition {
     /// A selected message reads it, writes it or commits an offset.
     pub is_used: bool,
+    /// The records in the selected messages. Only statistics may read it, because a filter mustn't change conclusions.
     pub volume: Volume,
+    pub(crate) carried: CarriedRecords,
     /// The broker that last accepted or returned its records.
     pub broker: Option<SocketAddr>,
     /// The last broker that served it as only a leader does, unless that broker has refused it since.
@@ -61,6 +63,22 @@ pub struct Partition {
     pub(crate) markers: Ranges,
 }
 
+/// The kinds of records that any message has had for a partition, selected or not.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) struct CarriedRecords {
+    pub produced: bool,
+    pub replicated: bool,
+    pub transactional: bool,
+}
+
+impl CarriedRecords {
+    pub(super) fn add(&mut self, other: Self) {
+        self.produced |= other.produced;
+        self.replicated |= other.replicated;
+        self.transactional |= other.transactional;
+    }
+}
+
 /// Acknowledged records that only the leader is known to have.
 #[derive(Debug, Clone, Copy)]
 struct Unreplicated {
@@ -76,7 +94,7 @@ impl Partition {
 
     /// Whether it has batches of transactions, so that not all of its offsets are records.
     pub fn is_transactional(&self) -> bool {
-        self.volume.total.is_transactional || !self.markers.is_empty()
+        self.carried.transactional || !self.markers.is_empty()
     }
 
     /// The offset after the last record that the capture knows of.
@@ -199,6 +217,7 @@ impl Partition {
         self.watermark_held = self.watermark_held.max(later.watermark_held);
         self.reported = self.reported.max(later.reported);
         self.volume.absorb(&later.volume);
+        self.carried.add(later.carried);
         self.broker = later.broker.or(self.broker);
         self.high_watermark = self.high_watermark.max(later.high_watermark);
         self.last_stable_offset = self.last_stable_offset.max(later.last_stable_offset);

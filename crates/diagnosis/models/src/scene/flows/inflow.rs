@@ -114,7 +114,7 @@ impl<'a> Inflow<'a> {
     }
 
     fn is_replicated(&self) -> bool {
-        self.partition.is_some_and(|partition| partition.volume.replicated > 0)
+        self.partition.is_some_and(|partition| partition.carried.replicated)
     }
 
     /// The records that were acknowledged or sent with `acks=0`. `None` without producers, or if it isn't known whether any

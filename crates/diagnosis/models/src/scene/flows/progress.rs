@@ -267,7 +267,7 @@ fn commit_points(committed: &Committed, partition: Option<&Partition>) -> Vec<Po
 /// Consumers with a rack can fetch from a follower (KIP-392). Producers and followers always show the leader's log.
 fn may_read_follower(description: &Description<'_>, inflow: &Inflow<'_>, reader: &Reader<'_>) -> bool {
     let is_leader_seen =
-        inflow.partition.is_some_and(|partition| partition.volume.produced > 0 || partition.volume.replicated > 0);
+        inflow.partition.is_some_and(|partition| partition.carried.produced || partition.carried.replicated);
     let mut clients = reader.shares.keys().filter_map(|instance| description.clients.get(instance));
     !is_leader_seen && clients.any(|client| client.setting("client.rack").is_some())
 }
