@@ -144,10 +144,9 @@ fn baselines_match_findings_about_more_or_fewer_instances() {
 fn a_filter_does_not_change_rebalances() {
     let stats = ["stats", "-q", "--by", "rebalance", "--format", "csv", &capture("rebalance-loop.pcap")];
     let (all, selected) = (stdout(&stats), stdout(&[&stats[..], &["-f", "client_id=thumbnails-1"]].concat()));
-    assert!(
-        selected.contains("member timed out,thumbnails-2") && selected.lines().all(|row| all.contains(row)),
-        "{selected}"
-    );
+    // The last column lists those that ignore the filter.
+    let mut rows = selected.lines().map(|row| row.rsplit_once(',').unwrap().0);
+    assert!(selected.contains("member timed out,thumbnails-2") && rows.all(|row| all.contains(row)), "{selected}");
 }
 
 /// The broker's request log has ABORT markers for both: after a timeout, and when a successor registered.

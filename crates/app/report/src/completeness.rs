@@ -1,6 +1,7 @@
 //! What all reports say about messages that they couldn't count.
 
 use kafkascope_base::units;
+use kafkascope_document::{Counted, Filtering};
 use kafkascope_models::model::Coverage;
 use kafkascope_pipeline::Summary;
 
@@ -9,12 +10,37 @@ pub(crate) const ONLY_FORWARDED: &str =
     "The filter matches only copies that a proxy has forwarded, which don't count; select the proxy's address instead";
 
 /// What makes a capture incomplete.
-pub(crate) fn losses(summary: &Summary, coverage: &Coverage) -> Vec<String> {
-    let mut losses = summary.missing();
-    let undecoded = coverage.selected.undecoded;
-    // Otherwise it would only repeat the number of truncated messages.
-    if undecoded > 0 && undecoded != summary.messages.truncated {
-        losses.push(units::counted(undecoded, "message not fully decoded", "messages not fully decoded"));
+pub(crate) struct Losses {
+    of_packets: Vec<String>,
+    pub of_messages: Vec<String>,
+    filtering: Filtering,
+}
+
+impl Losses {
+    pub(crate) fn new(summary: &Summary, coverage: &Coverage) -> Self {
+        let mut of_messages = Vec::new();
+        let undecoded = coverage.undecoded;
+        // Otherwise it would only repeat the number of truncated messages.
+        if undecoded > 0 && undecoded != summary.messages.truncated {
+            of_messages.push(units::counted(undecoded, "message not fully decoded", "messages not fully decoded"));
+        }
+        Self { of_packets: summary.missing(), of_messages, filtering: coverage.filtering }
     }
-    losses
+
+    pub(crate) fn all(&self) -> Vec<String> {
+        [self.of_packets.as_slice(), &self.of_messages].concat()
+    }
+
+    /// Lists them after a label. With a range of time, messages and packets need a sentence each.
+    pub(crate) fn sentences(&self, label: &str) -> Vec<String> {
+        let [for_packets, for_messages] =
+            [Counted::AllPackets, Counted::AllMessages].map(|counted| self.filtering.marked(label, counted));
+        let lists = if for_packets == for_messages {
+            vec![(for_packets, self.all())]
+        } else {
+            vec![(for_packets, self.of_packets.clone()), (for_messages, self.of_messages.clone())]
+        };
+        let filled = lists.into_iter().filter(|(_, losses)| !losses.is_empty());
+        filled.map(|(label, losses)| format!("{label}: {}", losses.join(", "))).collect()
+    }
 }

@@ -35,7 +35,6 @@ use kafkascope_models::analysis::Analysis;
 use kafkascope_models::observation::Needs;
 use kafkascope_pages::html;
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
-use kafkascope_query::filter::Matcher;
 
 pub(crate) use self::facts::Facts;
 use self::facts::{Detail, examine};
@@ -83,7 +82,7 @@ pub fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let mut analysis = Analysis::new(options.decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    let mut analysis = Analysis::of_input(&input, options.decoding, Needs::FINDINGS);
     let mut summary = pipeline::run_relayed(input, &mut analysis)?;
     summary.limits.extend(analysis.limits());
     let detail = if describe.all {

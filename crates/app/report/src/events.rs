@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
+use kafkascope_document::Counted;
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_models::analysis::{Analysis, Window};
@@ -12,7 +13,6 @@ use kafkascope_models::observation::{EventType, Needs};
 use kafkascope_models::scene::Connectivity;
 use kafkascope_models::scene::{Description, Evidence, StoryEvent, fold, story};
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
-use kafkascope_query::filter::Matcher;
 
 use crate::watch::{Update, watch};
 
@@ -29,6 +29,9 @@ pub struct EventRow {
     pub evidence: Evidence,
     pub is_notable: bool,
 }
+
+/// A filter chooses the events, but their summaries count like the models.
+pub const COUNTED: Counted = Counted::AllMessages;
 
 /// Live, the same event isn't printed again for this long, and an error that hasn't recurred for so long has ended.
 const QUIET: i64 = 30 * Time::SECOND;
@@ -53,6 +56,11 @@ pub fn rows(analysis: &Analysis<'_>, mut keep: impl FnMut(&StoryEvent) -> bool) 
     rows.collect()
 }
 
+/// What is said if there are no [`rows`].
+pub fn absence(analysis: &Analysis<'_>) -> &'static str {
+    if analysis.filtering().has_filter() { "No changes or errors match the filter" } else { "No changes or errors" }
+}
+
 fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Write) -> io::Result<Summary> {
     let colors = Colors { enabled: options.color };
     let (mut printed, mut recent, mut previous) = (HashSet::default(), HashMap::<_, Time>::default(), None);
@@ -74,7 +82,8 @@ fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Wr
                 continue;
             }
             if previous.is_none() {
-                writeln!(out, "{}", colors.dim(format!("{:>15}  {:15} Summary", "Time", "Event")))?;
+                let summary = update.analysis.filtering().marked("Summary", COUNTED);
+                writeln!(out, "{}", colors.dim(format!("{:>15}  {:15} {summary}", "Time", "Event")))?;
             }
             let time = options.time.text(
                 row.time,
@@ -85,12 +94,12 @@ fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dyn Wr
             let kind = colors.with(if row.is_notable { "1;33" } else { "1" }, format!("{:15}", row.kind));
             writeln!(out, "{time:>15}  {kind} {} {}", row.summary, colors.dim(format!("[{}]", row.evidence)))?;
         }
-        if update.is_last && previous.is_none() { writeln!(out, "No changes or errors") } else { Ok(()) }
+        if update.is_last && previous.is_none() { writeln!(out, "{}", absence(update.analysis)) } else { Ok(()) }
     };
     if options.is_live {
         return watch(input, None, options, out, &mut view);
     }
-    let mut analysis = Analysis::new(options.decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    let mut analysis = Analysis::of_input(&input, options.decoding, Needs::FINDINGS);
     let mut summary = pipeline::run_relayed(input, &mut analysis)?;
     summary.limits.extend(analysis.limits());
     view(&Update::of(&Window::new(analysis, None), &summary, true), out)?;

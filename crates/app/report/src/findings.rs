@@ -22,7 +22,6 @@ use kafkascope_models::scene::Scene;
 use kafkascope_models::stats::Intervals;
 use kafkascope_pages::html::{Contents, Subject};
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
-use kafkascope_query::filter::Matcher;
 
 pub use self::live::{Alert, Key, News, QUIET, Round, Watching, uncited, watch};
 pub use self::owned::{Examination, diagnostic, examine};
@@ -89,7 +88,7 @@ pub fn write<'p>(
         Input::Captures(input) if check.format == CheckFormat::Html => Some(Replay::new(input)),
         _ => None,
     };
-    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    let mut analysis = Analysis::of_input(&input, decoding, Needs::FINDINGS);
     if check.format == CheckFormat::Html {
         analysis = analysis.with_statistics(Intervals::adaptive());
     }
@@ -105,7 +104,7 @@ pub fn write<'p>(
                 format!("{}\n{}", describe::text(&facts, options), text::page(&results, &facts, check, options))
             }
             CheckFormat::Text => text::page(&results, &facts, check, options),
-            CheckFormat::Json => json::array(&results.findings).into_text(),
+            CheckFormat::Json => json::array(&results.findings, analysis.filtering()).into_text(),
             CheckFormat::Sarif => documents::sarif(&results, &check.source),
             CheckFormat::Junit => documents::junit(&results),
             CheckFormat::Markdown => markdown::write(&documents::list(&results)),

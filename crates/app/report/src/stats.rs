@@ -69,8 +69,7 @@ impl<'p> Printer<'_, 'p> {
             StatsView::Intervals(length) => Intervals::fixed(length.nanoseconds()),
             _ => Intervals::default(),
         };
-        let filter = input.filter().map(Matcher::filter);
-        let mut analysis = Analysis::new(options.decoding, view.needs(), filter).with_statistics(intervals);
+        let mut analysis = Analysis::of_input(&input, options.decoding, view.needs()).with_statistics(intervals);
         let mut summary = pipeline::run(input, &mut analysis)?;
         summary.limits.extend(analysis.limits());
 

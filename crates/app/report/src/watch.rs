@@ -9,7 +9,6 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::analysis::{Analysis, AnalysisPart, AnalysisRenderer, Window};
 use kafkascope_models::observation::Needs;
 use kafkascope_pipeline::{self as pipeline, Input, Report, Summary, Unit};
-use kafkascope_query::filter::Matcher;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
@@ -46,7 +45,7 @@ pub(crate) fn watch<'p>(
     out: &mut dyn Write,
     view: View<'_>,
 ) -> io::Result<Summary> {
-    let analysis = Analysis::new(options.decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    let analysis = Analysis::of_input(&input, options.decoding, Needs::FINDINGS);
     let mut report = Watch {
         window: Window::new(analysis, period),
         start: None,

@@ -4,6 +4,7 @@ use kafkascope_base::table::Align;
 use kafkascope_query::cell::Cell;
 use serde_json::Value;
 
+use super::counted::{Counted, Filtering};
 use super::table::{FilledColumn, Heading, Layout, Row, Style, Table};
 
 type Getter<'a, R, T> = Box<dyn Fn(&R) -> T + 'a>;
@@ -16,12 +17,16 @@ pub struct Columns<'a, R> {
     members: Vec<(&'static str, Getter<'a, R, Value>)>,
     /// Columns that are added from now on are details.
     adds_details: bool,
+    /// What a column counts unless it says otherwise.
+    counted: Counted,
+    filtering: Filtering,
 }
 
 /// The definition of one column. Its methods set what is optional.
 pub struct Column<'a, R> {
     heading: Heading,
     layout: Layout,
+    counted: Counted,
     get: Getter<'a, R, Cell>,
     json: JsonForm<'a, R>,
     hidden_if_all: Option<CellTest>,
@@ -35,13 +40,12 @@ enum JsonForm<'a, R> {
     Omitted,
 }
 
-impl<R> Default for Columns<'_, R> {
-    fn default() -> Self {
-        Self { all: Vec::new(), members: Vec::new(), adds_details: false }
-    }
-}
-
 impl<'a, R> Columns<'a, R> {
+    /// Starts without columns. `counted` is what those will count that don't [say otherwise](Column::counts).
+    pub fn new(counted: Counted, filtering: Filtering) -> Self {
+        Self { all: Vec::new(), members: Vec::new(), adds_details: false, counted, filtering }
+    }
+
     /// Adds a column to all formats. The getter returns a [`Cell`], or a count, a duration, a text or a phrase. If the
     /// value may be unknown, it returns an `Option` of these.
     pub fn add<T: Into<Cell>>(
@@ -65,6 +69,7 @@ impl<'a, R> Columns<'a, R> {
         self.all.push(Column {
             heading,
             layout,
+            counted: self.counted,
             get,
             json: JsonForm::Cell,
             hidden_if_all: None,
@@ -81,6 +86,11 @@ impl<'a, R> Columns<'a, R> {
     /// Makes the columns that are added after this call details, which overviews leave out.
     pub fn start_details(&mut self) {
         self.adds_details = true;
+    }
+
+    /// Says what the columns count that are added after this call.
+    pub fn start_counting(&mut self, counted: Counted) {
+        self.counted = counted;
     }
 
     /// Joins the columns about a subject, such as a topic, with those that differ among the subject's rows.
@@ -105,7 +115,8 @@ impl<'a, R> Columns<'a, R> {
             let remarks = columns.remove(position);
             columns.push(remarks);
         }
-        Table { title, style: Style::Data, columns, rows: rows.iter().map(annotate).collect(), notes: Vec::new() }
+        let rows = rows.iter().map(annotate).collect();
+        Table { title, style: Style::Data, columns, rows, notes: Vec::new(), filtering: self.filtering }
     }
 
     /// Makes the JSON object of a row, for reports whose JSON is nested.
@@ -127,6 +138,12 @@ impl<'a, R> Columns<'a, R> {
 }
 
 impl<'a, R> Column<'a, R> {
+    /// Says that the column counts something else than its neighbors.
+    pub fn counts(&mut self, counted: Counted) -> &mut Self {
+        self.counted = counted;
+        self
+    }
+
     /// Lets narrow terminals hide the column: see [`Heading::priority`].
     pub fn priority(&mut self, priority: u8) -> &mut Self {
         self.heading.priority = priority;
@@ -178,6 +195,6 @@ impl<'a, R> Column<'a, R> {
             heading.priority = priority;
         }
         let layout = Layout { is_hidden: self.hidden_if_all.is_some_and(all), ..self.layout };
-        FilledColumn { heading, layout, cells }
+        FilledColumn { heading, layout, counted: self.counted, cells }
     }
 }

@@ -8,12 +8,14 @@
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
 mod columns;
+mod counted;
 mod link;
 mod table;
 
 pub use self::columns::{Column, Columns};
+pub use self::counted::{Counted, Filtering, UNFILTERED};
 pub use self::link::{Link, NextRecord, Scope};
-pub use self::table::{FilledColumn, Heading, Layout, Row, Style, Table};
+pub use self::table::{FilledColumn, Heading, Layout, Part, Row, Style, Table};
 pub use kafkascope_query::cell::{Cell, CellRef, ColumnType, Contents, Header, Phrase};
 
 /// Blocks in the order in which they are read. All texts outside of tables are already escaped for terminals.
@@ -66,7 +68,7 @@ pub enum Span {
 }
 
 /// Labelled lines about one subject, such as a client.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct Section {
     pub title: String,
     /// The filter that selects the subject's messages.
@@ -127,6 +129,11 @@ impl Span {
 }
 
 impl Section {
+    /// Starts a section whose lines all count the same.
+    pub fn new(title: &str, counted: Counted, filtering: Filtering) -> Self {
+        Self { title: filtering.marked(title, counted), filter: String::new(), is_marked: false, lines: Vec::new() }
+    }
+
     /// Adds a line, unless its text is empty.
     pub fn add(&mut self, label: &'static str, text: String) {
         if !text.is_empty() {

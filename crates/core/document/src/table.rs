@@ -7,6 +7,7 @@ use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_query::cell::Cell;
 
+use super::counted::{Counted, Filtering};
 use super::link::Link;
 
 /// A table that is small enough to be kept in memory. It is made by [`Columns`](super::Columns).
@@ -18,6 +19,15 @@ pub struct Table {
     pub rows: Vec<Row>,
     /// Sentences below the table, without their periods.
     pub notes: Vec<String>,
+    pub filtering: Filtering,
+}
+
+/// Those columns of a table whose figures count the same, beside the ones that name the rows.
+#[derive(Debug)]
+pub struct Part<'t> {
+    /// The table's title with the [mark](Filtering::mark) of the figures, if they need one.
+    pub marked_title: Option<String>,
+    pub table: Cow<'t, Table>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,6 +70,7 @@ pub struct Layout {
 pub struct FilledColumn {
     pub heading: Heading,
     pub layout: Layout,
+    pub counted: Counted,
     pub cells: Vec<Cell>,
 }
 
@@ -87,6 +98,41 @@ impl Table {
 
     pub fn column(&self, key: &str) -> Option<&FilledColumn> {
         self.columns.iter().find(|column| column.heading.key == key)
+    }
+
+    /// The tables that people get to see. With a filter, figures that count different things never share one.
+    pub fn parts(&self) -> Vec<Part<'_>> {
+        let mark = |column: &FilledColumn| self.filtering.mark(column.counted);
+        let mut kinds: Vec<&FilledColumn> = Vec::new();
+        for column in self.shown_columns().filter(|column| column.counted != Counted::Name) {
+            if kinds.iter().all(|known| mark(known) != mark(column)) {
+                kinds.push(column);
+            }
+        }
+        if self.columns.iter().all(|column| mark(column).is_none()) || kinds.is_empty() {
+            return vec![Part { marked_title: None, table: Cow::Borrowed(self) }];
+        }
+        // Without a title of its own, a part would seem to be under that of the one before it.
+        kinds.small_code_sort_by_key(|kind| mark(kind).is_some());
+
+        let mut parts = Vec::new();
+        for (number, kind) in (1..).zip(&kinds) {
+            let mut table = self.clone();
+            table.columns.retain(|column| column.counted == Counted::Name || mark(column) == mark(kind));
+            if number < kinds.len() {
+                table.notes.clear();
+            }
+            let marked_title = mark(kind).map(|_| self.filtering.marked(self.title, kind.counted));
+            parts.push(Part { marked_title, table: Cow::Owned(table) });
+        }
+        parts
+    }
+
+    /// For formats that keep the table whole: the keys of the columns with a mark. `None` if there are none.
+    pub fn unfiltered_keys(&self) -> Option<Cell> {
+        let marked = self.columns.iter().filter(|column| self.filtering.is_marked(column.counted));
+        let keys: Vec<&str> = marked.map(|column| &*column.heading.key).collect();
+        (!keys.is_empty()).then(|| Cell::names(keys, false))
     }
 
     /// Whether people see a column, given enough room.

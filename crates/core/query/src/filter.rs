@@ -338,6 +338,11 @@ impl Filter {
         self.range() != 0
     }
 
+    /// Whether it selects by nothing else than time or number.
+    pub fn is_range(&self) -> bool {
+        self.range() == self.bits(|_| true)
+    }
+
     /// Whether the user decides about forwarded messages, which counts otherwise leave out.
     pub fn names_legs(&self) -> bool {
         self.bits(|condition| condition.field.tells_legs_apart()) != 0

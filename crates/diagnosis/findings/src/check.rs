@@ -158,7 +158,7 @@ fn select(cx: &Context<'_>, cases: &[Case], links: &Causes, connections: &[&Conn
         let is_in_time =
             !cx.coverage.has_range() || tally.times.is_none_or(|times| cx.coverage.selected.overlaps(times));
         let has_connection = is_of_connections && is_in_time && tally.peers.iter().any(|(own, _)| peers.contains(own));
-        !cx.coverage.is_filtered || tally.is_selected || has_connection
+        !cx.coverage.filtering.has_filter() || tally.is_selected || has_connection
     };
     let selected = cases.iter().enumerate().filter(|(_, case)| is_selected(case));
     let with_causes = selected.flat_map(|(position, _)| links.chain(position));

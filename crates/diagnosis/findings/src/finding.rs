@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
 use kafkascope_base::time::Time;
+use kafkascope_document::Counted;
 use kafkascope_models::model::{Citation, Peers, Subject};
 use kafkascope_models::observation::{Instance, Misfit, Place, Symbol, Symbols};
 use kafkascope_protocol::dissect::ClusterKey;
@@ -25,6 +26,8 @@ pub struct Finding {
     pub severity: Severity,
     /// One sentence with the figures of this case. Escaped.
     pub summary: String,
+    /// What its figures and its evidence count. With a filter, the summary ends with that.
+    pub counted: Counted,
     pub basis: Basis,
     /// Who broke the protocol.
     pub side: Option<Side>,
@@ -152,6 +155,7 @@ impl Finding {
             info: case.info,
             severity: case.severity,
             summary,
+            counted: folded.counted(cx),
             basis: if case.inference.is_some() { Basis::Inferred } else { Basis::Observed },
             side: case.side,
             misfit: case.misfit.clone(),
@@ -212,11 +216,18 @@ impl<'c> Folded<'c> {
         if self.inferred_topic().is_some() {
             remarks.push("the topic's id and name are joined by inference".to_owned());
         }
+        remarks.extend(cx.coverage.filtering.mark(self.counted(cx)));
+        remarks
+    }
+
+    /// A filter only chooses among the cases. Its range of time limits the messages of a case, but not the packets.
+    fn counted(&self, cx: &Context<'_>) -> Counted {
         let has_only_packets = self.cases().all(|case| case.tally.citations.is_empty());
         if cx.coverage.has_range() && self.worst.info.area == Area::Network && has_only_packets {
-            remarks.push("in whole connections, regardless of the filter".to_owned());
+            Counted::WholeConnections
+        } else {
+            Counted::AllMessages
         }
-        remarks
     }
 
     fn one_of_how_many(&self) -> Option<String> {

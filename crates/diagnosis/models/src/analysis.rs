@@ -8,10 +8,11 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
-use kafkascope_pipeline::{Report, Unit};
+use kafkascope_document::Filtering;
+use kafkascope_pipeline::{Input, Report, Unit};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{Filter, RowBits};
+use kafkascope_query::filter::{Filter, Matcher, RowBits};
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
 
@@ -39,9 +40,16 @@ impl<'p> Analysis<'p> {
         let selects_records = needs.partitions && filter.is_some_and(|filter| RowBits::new(filter).selects_records());
         let needs = Needs { batches: needs.batches || selects_records, ..needs };
         let mut follower = Follower::new(needs);
-        follower.models.coverage = Coverage::new(filter.is_some(), filter.is_some_and(Filter::has_range));
+        follower.models.coverage = Coverage::new(Filtering::new(filter));
         let (filter, statistics) = (filter.cloned().map(Arc::new), Statistics::default());
         Self { decoding, needs, filter, matches: None, follower, statistics, has_statistics: false }
+    }
+
+    /// An analysis of the messages that an input selects.
+    pub fn of_input(input: &Input<'_, 'p>, decoding: DecodeOptions<'p>, needs: Needs) -> Self {
+        let mut analysis = Self::new(decoding, needs, input.filter().map(Matcher::filter));
+        analysis.follower.models.coverage.filtering.is_counted = input.is_counted();
+        analysis
     }
 
     #[must_use]
@@ -57,6 +65,10 @@ impl<'p> Analysis<'p> {
 
     /// For messages from an index, where the filter was applied before: the sorted numbers of those that match.
     pub fn use_matches(&mut self, matches: Arc<[u64]>) {
+        // The models get all messages from the first match to the last, even if the filter only has numbers.
+        let has_holes =
+            matches.first().zip(matches.last()).is_some_and(|(first, last)| last - first >= matches.len() as u64);
+        self.follower.models.coverage.filtering.within_range |= has_holes;
         self.matches = Some(matches);
     }
 
@@ -76,6 +88,10 @@ impl<'p> Analysis<'p> {
 
     pub fn filter(&self) -> Option<&Filter> {
         self.filter.as_deref()
+    }
+
+    pub fn filtering(&self) -> Filtering {
+        self.models().coverage.filtering
     }
 
     pub fn catalog(&self) -> &'p Catalog {

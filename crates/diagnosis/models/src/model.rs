@@ -69,7 +69,7 @@ impl Models {
 
     /// The connections to brokers that the filter selects.
     pub fn selected_connections(&self) -> Vec<&Connection> {
-        if !self.coverage.is_filtered {
+        if !self.coverage.filtering.has_filter() {
             return self.kafka_connections();
         }
         let is_in_time = |time: Time| self.coverage.selected.overlaps((time, time));

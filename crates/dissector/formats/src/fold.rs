@@ -7,6 +7,7 @@ use crate::grouping::{FieldColumns, fold};
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, brief};
 use kafkascope_base::width::width;
+use kafkascope_document::UNFILTERED;
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_query::zone::Zone;
 use serde_json::json;
@@ -62,7 +63,7 @@ fn write_json(folded: &Folded, out: &mut dyn Write) -> io::Result<()> {
         let mut reasons: Vec<&str> = section.reasons.iter().map(Reason::name).collect();
         reasons.dedup();
         for line in &section.lines {
-            let object = json!({
+            let mut object = json!({
                 "kind": if line.kind == LineKind::Exchange { "exchange" } else { "connection" },
                 "client_id": section.client_id,
                 "hosts": section.hosts.iter().map(ToString::to_string).collect::<Vec<_>>(),
@@ -81,6 +82,11 @@ fn write_json(folded: &Folded, out: &mut dyn Write) -> io::Result<()> {
                 "summary": line.summary(),
                 "filter": line.filter,
             });
+            if folded.filtering.is_marked(line.kind.counted())
+                && let Some(members) = object.as_object_mut()
+            {
+                members.insert(UNFILTERED.to_owned(), json!(["summary"]));
+            }
             out.write_all(format!("{object}\n").as_bytes())?;
         }
     }
@@ -163,7 +169,10 @@ fn write_text(folded: &Folded, options: &FormatOptions<'_>, out: &mut dyn Write)
     for sentence in &folded.introduction {
         writer.paragraph(sentence);
     }
-    let scope = format!("Summary ({})", clock.period(folded.start, folded.end));
+    let period = clock.period(folded.start, folded.end);
+    let is_of_capture = folded.filtering.has_filter() && !folded.filtering.is_counted;
+    let scope =
+        if is_of_capture { format!("Summary (the capture covers {period})") } else { format!("Summary ({period})") };
     writer.row(&TITLES.map(str::to_owned), &scope, Ink::Header, Ink::Header);
     for section in &folded.sections {
         writer.heading(section);

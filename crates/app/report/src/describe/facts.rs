@@ -1,7 +1,7 @@
 //! What the tables and sections of a description are made from: the scene, the user's choices, and some indexes.
 
 use foldhash::HashMap;
-use kafkascope_document::{Scope, Section};
+use kafkascope_document::{Counted, Filtering, Scope, Section};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::model::{Models, Subject};
@@ -16,13 +16,16 @@ use super::marks::Marks;
 use super::selection::Selection;
 use super::values::Clock;
 use super::{mismatch, restarts};
-use crate::completeness::losses;
+use crate::completeness::Losses;
 use crate::verdict::{Only, Results};
 
 /// The most rows of a table, and sections of a kind, in a complete description.
 const MAX_COMPLETE: usize = 2000;
 /// The events of a host are looked at for each of its clients, so only this many are kept.
 const MAX_EVENTS_OF_HOST: usize = 64;
+
+/// What all figures of a description count. A filter only chooses the rows, the sections and the events.
+pub(super) const COUNTED: Counted = Counted::AllMessages;
 
 /// How much a description has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -94,7 +97,7 @@ pub(super) fn examine<T>(
 impl<'a> Facts<'a> {
     pub(crate) fn new(scene: Scene<'a>, scope: &'a Scope, summary: &'a Summary) -> Self {
         let models = scene.connectivity.models;
-        let selection = Selection { scene, models, scope };
+        let selection = Selection { scene, models, scope, has_filter: models.coverage.filtering.has_filter() };
         let clock = Clock { start: summary.start.unwrap_or_default() };
         let mut hosts_per_id = HashMap::default();
         for instance in scene.description.clients.keys() {
@@ -145,6 +148,10 @@ impl<'a> Facts<'a> {
         self.marks = Marks::new(findings);
     }
 
+    pub(crate) fn filtering(&self) -> Filtering {
+        self.models.coverage.filtering
+    }
+
     pub(crate) fn has_focus(&self) -> bool {
         self.focus.is_some()
     }
@@ -183,9 +190,9 @@ impl<'a> Facts<'a> {
     }
 
     /// What makes the counts incomplete.
-    pub(super) fn losses(&self) -> Vec<String> {
-        let mut losses = losses(self.summary, &self.models.coverage);
-        losses.extend(self.description.limit().map(|what| format!("too many {what}")));
+    pub(super) fn losses(&self) -> Losses {
+        let mut losses = Losses::new(self.summary, &self.models.coverage);
+        losses.of_messages.extend(self.description.limit().map(|what| format!("too many {what}")));
         losses
     }
 
@@ -219,11 +226,11 @@ impl<'a> Facts<'a> {
 
     /// Starts the section about a subject.
     pub(super) fn section(&self, title: String, subject: Subject) -> Section {
+        let title = title + &self.names.in_cluster(subject.cluster(self.names));
         Section {
-            title: title + &self.names.in_cluster(subject.cluster(self.names)),
             filter: self.filter(subject),
             is_marked: self.marks.has_subject(subject),
-            lines: Vec::new(),
+            ..Section::new(&title, COUNTED, self.filtering())
         }
     }
 

@@ -3,13 +3,14 @@
 mod cluster;
 
 use foldhash::HashSet;
+use kafkascope_document::Counted;
 use kafkascope_formats::document::json::{Breaks, Json};
 use kafkascope_models::model::{Fate, Subject};
 use kafkascope_models::observation::Place;
 use kafkascope_models::scene::{Account, Again, Reader, StoryEvent};
 use serde_json::{Value, json};
 
-use super::facts::Facts;
+use super::facts::{COUNTED, Facts};
 use super::sections::encrypted;
 use super::sums::Sent;
 use super::tables::{brokers, clients, topics};
@@ -23,16 +24,16 @@ pub(crate) fn outline<'a>(facts: &'a Facts<'a>) -> Json<'a> {
         ("topics", Json::rows(topics::json(facts))),
     ];
     let members = vec![
-        ("cluster", Json::value(cluster::object(facts))),
-        ("incomplete", Json::value(facts.losses())),
-        ("encrypted", Json::value(encrypted::json(facts))),
-        ("clients", Json::rows(clients::json(facts))),
-        ("partitions", Json::rows(partitions)),
-        ("replicas", Json::rows(cluster::replicas(facts))),
-        ("events", Json::rows(chosen_events(facts).map(|chosen| event(facts, chosen)))),
-        ("flows", Json::Object(Breaks::BetweenItems, flows)),
+        ("cluster", COUNTED, Json::value(cluster::object(facts))),
+        ("incomplete", Counted::AllPackets, Json::value(facts.losses().all())),
+        ("encrypted", Counted::WholeConnections, Json::value(encrypted::json(facts))),
+        ("clients", COUNTED, Json::rows(clients::json(facts))),
+        ("partitions", COUNTED, Json::rows(partitions)),
+        ("replicas", COUNTED, Json::rows(cluster::replicas(facts))),
+        ("events", COUNTED, Json::rows(chosen_events(facts).map(|chosen| event(facts, chosen)))),
+        ("flows", COUNTED, Json::Object(Breaks::BetweenItems, flows)),
     ];
-    Json::Object(Breaks::BetweenItems, members)
+    Json::of_figures(Breaks::BetweenItems, facts.filtering(), members)
 }
 
 fn partition(facts: &Facts<'_>, (topic, number): Place, account: &Account<'_>) -> Value {

@@ -43,7 +43,7 @@ pub(super) fn explain(selection: Selection<'_>) -> String {
     let Some(Unmatched { kind, pattern, known }) = first_unmatched(selection) else {
         return "Nothing matches all of these options together".to_owned();
     };
-    let lacks = format!("Nothing matches: this capture has no {}", kind.name());
+    let lacks = format!("Nothing matches: {} has no {}", selection.models.coverage.filtering.extent(), kind.name());
     let caveat = caveat(selection, kind).map(|text| format!(" ({text})")).unwrap_or_default();
     let list = if known.is_empty() {
         String::new()
@@ -65,7 +65,7 @@ pub(super) fn explain(selection: Selection<'_>) -> String {
 }
 
 fn first_unmatched(selection: Selection<'_>) -> Option<Unmatched<'_>> {
-    let Selection { scene, models, scope } = selection;
+    let Selection { scene, models, scope, .. } = selection;
     let names = &models.names;
     let clients = || scene.description.clients.keys();
     if let Some(pattern) = &scope.client

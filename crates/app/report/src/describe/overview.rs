@@ -5,11 +5,12 @@ use std::net::SocketAddr;
 use foldhash::HashSet;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::table::truncate;
+use kafkascope_base::units::amount;
 use kafkascope_findings::Finding;
 use kafkascope_models::observation::{EventType, Symbol};
 use kafkascope_models::scene::StoryEvent;
 
-use super::facts::Facts;
+use super::facts::{COUNTED, Facts};
 use super::nodes;
 use crate::wording::{any_amount, joined, topic_count};
 
@@ -26,7 +27,12 @@ pub(super) fn heading(facts: &Facts<'_>) -> Option<String> {
         topic_count(models.topics()),
         any_amount(groups, "group"),
     ]);
-    Some(format!("{}{}: {counts}", duration(facts), vantage_point(facts)))
+    let extent = format!("{}{}", duration(facts), vantage_point(facts));
+    if !facts.filtering().is_marked(COUNTED) {
+        return Some(format!("{extent}: {counts}"));
+    }
+    let messages = amount(models.coverage.selected.messages, "message");
+    Some(format!("{}; the filter selects {messages} of {counts}", facts.filtering().marked(&extent, COUNTED)))
 }
 
 /// All times in the text count from the first packet, so the heading does too, unless the user has chosen a period.

@@ -12,7 +12,7 @@ use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::observation::Instance;
 use kafkascope_models::scene::{Profile, Role};
 
-use super::facts::Facts;
+use super::facts::{COUNTED, Facts};
 use super::sections::{client, cluster, encrypted, group, topic};
 use super::values::id_stem;
 use super::{OrderedSet, overview, tables};
@@ -87,7 +87,7 @@ pub(super) fn to_text(document: &Document, options: &FormatOptions<'_>) -> Strin
 impl Page {
     fn of_tables(facts: &Facts<'_>) -> Self {
         let mut remarks = Vec::from_iter(tables::clients::quiet_remark(facts));
-        remarks.extend_from_slice(&facts.restarts);
+        remarks.extend(facts.restarts.iter().map(|restart| facts.filtering().marked(restart, COUNTED)));
         remarks.extend(overview::changes(facts));
         Self { tables: tables::all(facts), remarks, ..Self::default() }
     }
@@ -174,9 +174,8 @@ impl Page {
     }
 }
 
-fn incompleteness(facts: &Facts<'_>) -> Option<String> {
-    let losses = facts.losses();
-    (!losses.is_empty()).then(|| format!("Incomplete, so counts may be off: {}", losses.join(", ")))
+fn incompleteness(facts: &Facts<'_>) -> Vec<String> {
+    facts.losses().sentences("Incomplete, so counts may be off")
 }
 
 /// Clients with findings come first, then those that make no progress, and then the rest by their traffic. Further

@@ -105,7 +105,7 @@ pub(super) fn topics<'a>(facts: &Facts<'a>) -> Vec<RankedTopic<'a>> {
 }
 
 fn is_chosen_topic(facts: &Facts<'_>, flow: &Flow<'_>) -> bool {
-    let is_filtered = facts.models.coverage.is_filtered;
+    let is_filtered = facts.models.coverage.filtering.has_filter();
     let fits_filter = flow
         .partitions
         .iter()

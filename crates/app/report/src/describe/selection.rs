@@ -14,14 +14,20 @@ pub(super) struct Selection<'a> {
     pub scene: Scene<'a>,
     pub models: &'a Models,
     pub scope: &'a Scope,
+    pub has_filter: bool,
 }
 
 impl<'a> Selection<'a> {
+    /// For the parts of a subject that the filter has chosen. Sums over only some of them would pass for the whole.
+    pub(super) fn unfiltered(self) -> Self {
+        Self { has_filter: false, ..self }
+    }
+
     /// The clients that fit the filter and all options.
     pub(super) fn clients(self) -> impl Iterator<Item = &'a Profile<'a>> {
         self.scene.description.clients.values().filter(move |client| {
             let topics = client.roles().flat_map(|role| &role.places).map(|(topic, _)| *topic);
-            client.activity.is_selected
+            (client.activity.is_selected || !self.has_filter)
                 && self.has_client(client.instance)
                 && self.has_group(client.groups.iter().copied())
                 && self.has_topic(topics.chain(client.activity.wanted.iter().copied()))
@@ -39,7 +45,7 @@ impl<'a> Selection<'a> {
         let partition = self.models.partitions.get(place);
         let producers = account.writers.iter().map(|written| written.instance);
         let consumers = account.readers.iter().flat_map(|reader| reader.shares.keys().copied());
-        let fits_filter = !self.models.coverage.is_filtered || partition.is_some_and(|partition| partition.is_used);
+        let fits_filter = !self.has_filter || partition.is_some_and(|partition| partition.is_used);
         fits_filter
             && self.has_topic([topic])
             && self.has_group(account.readers.iter().filter_map(|reader| reader.group))

@@ -12,7 +12,7 @@ use kafkascope_pages::html::{self, render};
 
 use self::diagram::Diagram;
 use self::plot::Plot;
-use super::facts::Facts;
+use super::facts::{COUNTED, Facts};
 use super::ranking::{self, RankedTopic};
 use super::tables;
 use crate::wording::cut_off;
@@ -37,6 +37,8 @@ struct Body<'a> {
 #[derive(Template)]
 #[template(path = "flows.html", whitespace = "minimize")]
 struct FlowsPart {
+    /// What the diagram and the plots count, if they need to say so.
+    mark: Option<String>,
     /// The HTML of the diagram.
     diagram: Option<String>,
     /// The title and the HTML of each table.
@@ -76,7 +78,8 @@ pub(crate) fn flows_html(facts: &Facts<'_>) -> io::Result<Option<String>> {
     let mut plots: Vec<Plot> = all_plots.by_ref().take(MAX_PLOTS).collect();
     plots.sort_by_key(|plot| !plot.is_marked);
     let more_plots = cut_off(&mut plots, MAX_OPEN);
-    render(&FlowsPart { diagram, tables, plots, more_plots, is_cut: all_plots.next().is_some() }).map(Some)
+    let mark = facts.filtering().mark(COUNTED);
+    render(&FlowsPart { mark, diagram, tables, plots, more_plots, is_cut: all_plots.next().is_some() }).map(Some)
 }
 
 /// A plot for each reader of a topic, or else one of its writes.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kafkascope_document::{Counted, UNFILTERED};
 use kafkascope_formats::document::json::{Breaks, Json};
 use serde_json::{Value, json};
 
@@ -10,31 +11,37 @@ use super::comparison::{Comparison, Subject};
 use super::fact::{Change, Kind, Outcome};
 use super::findings::FindingChange;
 use super::matching::Basis;
-use super::snapshot::Snapshot;
+use super::snapshot::{COUNTED, Snapshot};
 use super::value::{Reading, Unit};
 
 pub(super) fn comparison<'a>(comparison: &'a Comparison<'_>, [name_before, name_after]: &[String; 2]) -> Json<'a> {
     let Comparison { snapshots: [before, after], unmatched: [only_before, only_after], subjects, findings } =
         comparison;
     let members = vec![
-        ("after", Json::value(capture(after, name_after, only_after))),
-        ("before", Json::value(capture(before, name_before, only_before))),
-        ("differs", Json::value(comparison.differs())),
-        ("findings", Json::Array(Breaks::None, Box::new(findings.iter().map(finding).map(Json::Value)))),
-        ("subjects", Json::Array(Breaks::None, Box::new(subjects.iter().map(subject).map(Json::Value)))),
+        ("after", Counted::Selected, Json::value(capture(after, name_after, only_after))),
+        ("before", Counted::Selected, Json::value(capture(before, name_before, only_before))),
+        ("differs", COUNTED, Json::value(comparison.differs())),
+        ("findings", COUNTED, Json::Array(Breaks::None, Box::new(findings.iter().map(finding).map(Json::Value)))),
+        ("subjects", COUNTED, Json::Array(Breaks::None, Box::new(subjects.iter().map(subject).map(Json::Value)))),
     ];
-    Json::Object(Breaks::None, members)
+    Json::of_figures(Breaks::None, before.filtering, members)
 }
 
 fn capture(snapshot: &Snapshot, name: &str, unmatched: &[Vec<&Client>]) -> Value {
-    json!({
+    let mut object = json!({
         "file": name,
         "messages": snapshot.messages,
         "duration_ms": rounded(snapshot.duration.nanoseconds() as f64 / 1e6),
         "incomplete": snapshot.missing,
         "has_rates": !snapshot.is_lossy,
         "unmatched_clients": ids(&unmatched.concat()),
-    })
+    });
+    if snapshot.filtering.is_marked(Counted::AllPackets)
+        && let Some(members) = object.as_object_mut()
+    {
+        members.insert(UNFILTERED.to_owned(), json!(["incomplete"]));
+    }
+    object
 }
 
 fn finding(change: &FindingChange<'_>) -> Value {

@@ -4,6 +4,7 @@ use std::io;
 
 use foldhash::HashMap;
 use kafkascope_base::duration::Duration;
+use kafkascope_document::{Counted, Filtering};
 use kafkascope_findings::{Finding, Thresholds, check_scene};
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::analysis::Analysis;
@@ -12,13 +13,15 @@ use kafkascope_models::observation::Needs;
 use kafkascope_models::scene::Scene;
 use kafkascope_pages::diff::DiffFormat;
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
-use kafkascope_query::filter::Matcher;
 
 use super::client::Client;
 use super::cluster::{self, Parts};
 use super::fact::Shared;
 use super::findings::Found;
 use crate::describe::{Facts, Scope, cluster_ids, flows_html};
+
+/// A filter chooses the clients and the findings that are compared, but doesn't change their facts.
+pub(super) const COUNTED: Counted = Counted::AllMessages;
 
 /// A capture is lossy if it has a gap or an undecoded message for more than one in so many messages.
 const LOSSY_ONE_IN: u64 = 10;
@@ -28,6 +31,7 @@ pub struct Snapshot {
     /// The number of the selected messages, and the time that they span.
     pub(super) messages: u64,
     pub(super) duration: Duration,
+    pub(super) filtering: Filtering,
     pub(super) missing: Vec<String>,
     /// So much is missing that it has no rates, averages and shares.
     pub(super) is_lossy: bool,
@@ -45,7 +49,7 @@ impl Snapshot {
         (thresholds, format): (&Thresholds, DiffFormat),
         options: &FormatOptions<'p>,
     ) -> io::Result<(Self, Summary)> {
-        let mut analysis = Analysis::new(options.decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+        let mut analysis = Analysis::of_input(&input, options.decoding, Needs::FINDINGS);
         let mut summary = pipeline::run_relayed(input, &mut analysis)?;
         let snapshot = Scene::with(analysis.models(), analysis.catalog(), analysis.filter(), |scene| {
             let checked = check_scene(scene, thresholds);
@@ -64,7 +68,7 @@ impl Snapshot {
     fn new(Scene { description, catalog, .. }: Scene<'_>, findings: Vec<Finding>, summary: &Summary) -> Self {
         let (models, selected) = (description.models, &description.models.coverage.selected);
         let is_lossy = summary.is_one_way()
-            || selected.undecoded * LOSSY_ONE_IN > selected.messages
+            || models.coverage.undecoded * LOSSY_ONE_IN > models.coverage.messages
             || summary.streams.gaps * LOSSY_ONE_IN > summary.messages.messages;
         let mut errors = HashMap::<Subject, Vec<(i64, u64)>>::default();
         for ((Subject { client, host, .. }, code), count) in models.clients.errors.counts.rows() {
@@ -84,6 +88,7 @@ impl Snapshot {
         Self {
             messages: selected.messages,
             duration: selected.times.map_or(Duration::ZERO, |(first, last)| last - first),
+            filtering: models.coverage.filtering,
             missing: summary.missing(),
             is_lossy,
             clients: clients.collect(),

@@ -13,7 +13,7 @@ use kafkascope_pages::diff::page::{Page, Section};
 
 use super::comparison::Comparison;
 use super::findings::FindingChange;
-use super::snapshot::Snapshot;
+use super::snapshot::{COUNTED, Snapshot};
 use crate::wording::listed;
 
 // Without `--all`, these limits keep the page to about one screen.
@@ -59,7 +59,8 @@ pub(super) fn page(comparison: &Comparison<'_>, options: &DiffOptions) -> Page {
 }
 
 fn source(name: &str, snapshot: &Snapshot) -> String {
-    format!("{name}: {} in {}", amount(snapshot.messages, "message"), snapshot.duration)
+    let noun = if snapshot.filtering.has_filter() { "selected message" } else { "message" };
+    format!("{name}: {} in {}", amount(snapshot.messages, noun), snapshot.duration)
 }
 
 fn sections(comparison: &Comparison<'_>, options: &DiffOptions, left_out: &mut LeftOut) -> Vec<Section> {
@@ -82,6 +83,7 @@ fn sections(comparison: &Comparison<'_>, options: &DiffOptions, left_out: &mut L
 
 fn subject_sections(comparison: &Comparison<'_>, options: &DiffOptions, left_out: &mut LeftOut) -> SubjectSections {
     let mut sections = SubjectSections::default();
+    let [Snapshot { filtering, .. }, _] = comparison.snapshots;
     let mut lines = 0;
     for (subject, outcome) in comparison.subjects.iter().filter(|(_, outcome)| !outcome.changes.is_empty()) {
         if lines >= options.limit(MAX_SUBJECT_LINES) {
@@ -93,7 +95,7 @@ fn subject_sections(comparison: &Comparison<'_>, options: &DiffOptions, left_out
         lines += TITLE_LINES + rows.shown.len();
         left_out.differences += rows.left_out;
 
-        let section = Section { title: names::title(subject), rows: rows.shown };
+        let section = Section { title: filtering.marked(&names::title(subject), COUNTED), rows: rows.shown };
         if sections.effects.is_empty() && outcome.changes.iter().any(|change| change.kind.is_cause()) {
             sections.causes.push(section);
         } else {

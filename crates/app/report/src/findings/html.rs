@@ -60,6 +60,8 @@ struct Body<'a> {
     /// Time, kind and summary, and the number of those that are left out.
     events: Vec<(String, &'static str, String)>,
     more_events: usize,
+    /// What the findings and events count, if they need to say so.
+    mark: Option<String>,
     tables: Vec<(&'static str, String)>,
 }
 
@@ -111,6 +113,7 @@ pub(super) fn report<'p>(
     options: &FormatOptions<'p>,
 ) -> io::Result<String> {
     let analysis = results.analysis;
+    let filtering = analysis.filtering();
     let findings = results.findings.get(..MAX_FINDINGS).unwrap_or(&results.findings);
     let changes = events::rows(analysis, |_| true);
     let Digest { mut totals, tables, connections } = Digest::new(analysis, results.summary, options);
@@ -131,10 +134,13 @@ pub(super) fn report<'p>(
     let mut timeline = None;
     if let Some((first, last)) = whole_period(analysis, findings, &changes) {
         // This period replaces that of the messages, because attempts to connect may go on after the last one.
-        if analysis.statistics.times.is_some() {
-            totals.remove(0);
+        // But it would pass for that of the selected messages.
+        if !filtering.has_filter() {
+            if analysis.statistics.times.is_some() {
+                totals.remove(0);
+            }
+            totals.insert(0, span(&options.zone, first, last));
         }
-        totals.insert(0, span(&options.zone, first, last));
         let mut periods: Vec<Period> = entries.iter().flat_map(precursors).collect();
         periods.extend(entries.iter().filter_map(period));
         periods.extend(rebalances(analysis));
@@ -157,6 +163,7 @@ pub(super) fn report<'p>(
         findings: entries,
         events: changes.iter().take(MAX_EVENTS).map(event).collect(),
         more_events: changes.len().saturating_sub(MAX_EVENTS),
+        mark: filtering.mark(events::COUNTED),
         timeline,
         flows: describe::flows_html(facts)?,
         tables: first_rows(tables)?,

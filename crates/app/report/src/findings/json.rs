@@ -1,5 +1,6 @@
 //! Findings as JSON: an array with one object per line.
 
+use kafkascope_document::{Filtering, UNFILTERED};
 use kafkascope_findings::Finding;
 use kafkascope_formats::document::json::{Breaks, Json};
 use kafkascope_models::model::Citation;
@@ -7,11 +8,11 @@ use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::Mark;
 use serde_json::{Value, json};
 
-pub(super) fn array(findings: &[Finding]) -> Json<'_> {
-    Json::Array(Breaks::BetweenItems, Box::new(findings.iter().map(object)))
+pub(super) fn array(findings: &[Finding], filtering: Filtering) -> Json<'_> {
+    Json::Array(Breaks::BetweenItems, Box::new(findings.iter().map(move |finding| object(finding, filtering))))
 }
 
-fn object(finding: &Finding) -> Json<'_> {
+fn object(finding: &Finding, filtering: Filtering) -> Json<'_> {
     let evidence = finding.evidence.iter().map(message).chain(finding.packets.iter().map(packet));
     let mut members = vec![
         ("name", Json::value(finding.info.name)),
@@ -40,6 +41,9 @@ fn object(finding: &Finding) -> Json<'_> {
     }
     if !finding.precursors.is_empty() {
         members.push(("preceded_by", Json::value(precursors(finding))));
+    }
+    if filtering.is_marked(finding.counted) {
+        members.push((UNFILTERED, Json::value(["summary", "count", "evidence"])));
     }
     Json::Object(Breaks::None, members)
 }

@@ -5,6 +5,7 @@ mod news;
 use std::io::{self, Write};
 
 use kafkascope_base::time::Time;
+use kafkascope_document::Counted;
 use kafkascope_findings::{Finding, Thresholds, check};
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::FormatOptions;
@@ -65,7 +66,8 @@ pub fn watch<'p>(
             writeln!(out, "{}", paragraph(&finding, options, advice).join("\n"))?;
         }
         if update.is_last && !checked.unexamined.texts.is_empty() {
-            writeln!(out, "Incomplete: {}", checked.unexamined.texts.join(", "))?;
+            let label = update.analysis.filtering().marked("Incomplete", Counted::AllMessages);
+            writeln!(out, "{label}: {}", checked.unexamined.texts.join(", "))?;
         }
         let topics = update.analysis.models().names.topics();
         listener(&Round { now: update.now, alerts, topics, is_last: update.is_last }, out)

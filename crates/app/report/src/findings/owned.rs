@@ -10,7 +10,6 @@ use kafkascope_models::scene::Scene;
 use kafkascope_pipeline::{self as pipeline, Input};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::Matcher;
 use kafkascope_query::zone::Zone;
 
 use super::text::{Advice, paragraph};
@@ -30,7 +29,7 @@ pub struct Examination {
 
 /// Reads messages, and applies the rules with their default thresholds.
 pub fn examine<'p>(input: Input<'_, 'p>, only: &Only, decoding: DecodeOptions<'p>) -> io::Result<Examination> {
-    let mut analysis = Analysis::new(decoding, Needs::FINDINGS, input.filter().map(Matcher::filter));
+    let mut analysis = Analysis::of_input(&input, decoding, Needs::FINDINGS);
     let mut summary = pipeline::run_relayed(input, &mut analysis)?;
     summary.limits.extend(analysis.limits());
     Scene::with(analysis.models(), analysis.catalog(), analysis.filter(), |scene| {

@@ -1,6 +1,7 @@
 //! The table of connections for the terminal UI and web pages, which look up single rows and show all their values.
 
-use kafkascope_document::Table;
+use foldhash::HashSet;
+use kafkascope_document::{Part, Table};
 use kafkascope_formats::document::cell;
 use kafkascope_models::analysis::Analysis;
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -54,12 +55,24 @@ impl ConnectionTable {
 
     /// Titles and values of all that is known about a row, in groups. Values are truncated to `room` columns.
     pub fn details(&self, row: usize, room: usize) -> Vec<Vec<(String, String)>> {
-        let detail = |key: &&str| {
-            let column = self.table.column(key)?;
-            let value = column.cell(row);
-            (!value.is_empty()).then(|| (column.heading.title.to_string(), cell::text(value, room)))
-        };
-        DETAILS.iter().map(|keys| keys.iter().filter_map(detail).collect()).collect()
+        let mut groups = Vec::new();
+        let mut shown = HashSet::default();
+        for Part { marked_title, table } in self.table.parts() {
+            let mut detail = |key: &&'static str| {
+                let column = table.column(key).filter(|column| !column.cell(row).is_empty())?;
+                // All parts have the columns that name the connection.
+                shown.insert(*key).then(|| (column.heading.title.to_string(), cell::text(column.cell(row), room)))
+            };
+            let of_part: Vec<Vec<_>> =
+                DETAILS.iter().map(|keys| keys.iter().filter_map(&mut detail).collect()).collect();
+            if let Some(title) = marked_title
+                && of_part.iter().any(|group| !group.is_empty())
+            {
+                groups.push(vec![(title, String::new())]);
+            }
+            groups.extend(of_part);
+        }
+        groups
     }
 }
 

@@ -46,8 +46,8 @@ pub(super) fn write(
         Part { key: "topics", table: topics, rows: 6 },
         Part { key: "groups", table: explained_groups(source), rows: 4 },
         Part { key: "errors", table: explained_errors(source), rows: 4 },
-        Part { key: "encrypted_brokers", table: encrypted::brokers(&encrypted), rows: 6 },
-        Part { key: "encrypted_hosts", table: encrypted::hosts(&encrypted), rows: 6 },
+        Part { key: "encrypted_brokers", table: encrypted::brokers(&encrypted, source.filtering()), rows: 6 },
+        Part { key: "encrypted_hosts", table: encrypted::hosts(&encrypted, source.filtering()), rows: 6 },
     ];
     if format == StatsFormat::Json {
         let mut members = vec![("total", totals::json(source, summary))];
@@ -124,8 +124,8 @@ pub fn linked_overview<'p>(
     document.add(linked(explained_errors(source), undescribed));
     document.add(linked(delays::brokers(source, &BTreeMap::new()), undescribed));
     document.add(linked(connections::busiest(source), undescribed));
-    document.add(linked(encrypted::brokers(&encrypted), as_broker));
-    document.add(linked(encrypted::hosts(&encrypted), as_client));
+    document.add(linked(encrypted::brokers(&encrypted, source.filtering()), as_broker));
+    document.add(linked(encrypted::hosts(&encrypted, source.filtering()), as_client));
     document
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use kafkascope_base::time::Time;
-use kafkascope_document::{Cell, Columns};
+use kafkascope_document::{Cell, Columns, Counted, Filtering};
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::model::Models;
 use kafkascope_models::observation::{Place, Symbol};
@@ -30,7 +30,7 @@ pub(super) struct Source<'s, 'p> {
 impl<'s, 'p> Source<'s, 'p> {
     pub(super) fn new(analysis: &'s Analysis<'p>, decoding: DecodeOptions<'p>, zone: &'s Zone) -> Self {
         let models = analysis.models();
-        let has_whole_clients = analysis.filter().map_or(!models.coverage.is_filtered, Filter::selects_clients);
+        let has_whole_clients = analysis.filter().is_none_or(Filter::selects_clients);
         Self {
             statistics: &analysis.statistics,
             models,
@@ -39,6 +39,10 @@ impl<'s, 'p> Source<'s, 'p> {
             has_whole_clients,
             always_names_cluster: false,
         }
+    }
+
+    pub(super) fn filtering(&self) -> Filtering {
+        self.models.coverage.filtering
     }
 
     pub(super) fn name(&self, name: Symbol) -> String {
@@ -74,7 +78,7 @@ impl<'s, 'p> Source<'s, 'p> {
         let names = &self.models.names;
         let is_named = self.always_names_cluster || names.has_several_clusters();
         let cluster = move |row: &R| if is_named { self.cluster_id(names.cluster(subject(row)?)) } else { None };
-        columns.add("cluster", "Cluster", cluster).priority(1);
+        columns.add("cluster", "Cluster", cluster).priority(1).counts(Counted::Name);
     }
 }
 

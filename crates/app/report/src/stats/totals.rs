@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use kafkascope_base::time::Time;
 use kafkascope_base::units::{self, amount};
-use kafkascope_document::Cell;
+use kafkascope_document::{Cell, Counted};
 use kafkascope_formats::document::cell;
 use kafkascope_formats::document::json::{Breaks, Json};
 use kafkascope_models::scene::percent;
@@ -14,7 +14,7 @@ use kafkascope_query::zone::Zone;
 
 use super::source::Source;
 use super::tables::clients::refused_versions;
-use crate::completeness::{ONLY_FORWARDED, losses};
+use crate::completeness::{Losses, ONLY_FORWARDED};
 use crate::wording::{cut_off, size};
 
 /// The width of a client id in a sentence, and in a list of several.
@@ -28,44 +28,52 @@ pub(super) fn lines(source: &Source<'_, '_>, summary: &Summary) -> Vec<String> {
     if total.messages() == 0 && coverage.selected.forwarded > 0 {
         return vec![ONLY_FORWARDED.to_owned()];
     }
-    let packets = amount(summary.packets.packets, "packet");
+    let packets = source.filtering().marked(&amount(summary.packets.packets, "packet"), Counted::AllPackets);
     let Some((first, last)) = source.statistics.times else {
-        let what = if coverage.is_filtered { "No message matches the filter" } else { "No Kafka messages" };
+        let what = if coverage.filtering.has_filter() { "No message matches the filter" } else { "No Kafka messages" };
         return vec![format!("{what} in {packets}")];
     };
     let messages = amount(total.messages(), "message");
-    let connections = amount(connections(source, summary), "connection");
-    let mut lines =
-        vec![span(source.zone, first, last), format!("{messages}, {}, {connections}, {packets}", size(total.bytes))];
+    let (connections, counted) = connections(source, summary);
+    let connections = source.filtering().marked(&amount(connections, "connection"), counted);
+    // A mark at the end of a list would seem to apply to all of it.
+    let separator = if source.filtering().has_filter() { " selected from" } else { "," };
+    let amounts = format!("{messages}, {}, {connections}{separator} {packets}", size(total.bytes));
+    let mut lines = vec![span(source.zone, first, last), amounts];
     lines.extend(most_bytes(source));
     lines.extend(refused_clients(source));
-    lines.push(match losses(summary, coverage).as_slice() {
-        [] => "Complete: nothing is missing from these connections".to_owned(),
-        losses => format!("Incomplete: {}", losses.join(", ")),
-    });
+    let losses = Losses::new(summary, coverage).sentences("Incomplete");
+    if losses.is_empty() {
+        lines.push("Complete: nothing is missing from these connections".to_owned());
+    }
+    lines.extend(losses);
     lines
 }
 
 pub(super) fn json<'a>(source: &Source<'_, '_>, summary: &Summary) -> Json<'a> {
     let Statistics { times, total, .. } = source.statistics;
+    let (connections, counted) = connections(source, summary);
     let mut members = vec![
-        ("start", Json::value(times.map(|(first, _)| first.to_string()))),
-        ("end", Json::value(times.map(|(_, last)| last.to_string()))),
-        ("requests", Json::value(total.requests)),
-        ("responses", Json::value(total.responses)),
-        ("errors", Json::value(total.errors)),
-        ("bytes", Json::value(total.bytes)),
-        ("connections", Json::value(connections(source, summary))),
-        ("packets", Json::value(summary.packets.packets)),
+        ("start", Counted::Selected, Json::value(times.map(|(first, _)| first.to_string()))),
+        ("end", Counted::Selected, Json::value(times.map(|(_, last)| last.to_string()))),
+        ("requests", Counted::Selected, Json::value(total.requests)),
+        ("responses", Counted::Selected, Json::value(total.responses)),
+        ("errors", Counted::Selected, Json::value(total.errors)),
+        ("bytes", Counted::Selected, Json::value(total.bytes)),
+        ("connections", counted, Json::value(connections)),
+        ("packets", Counted::AllPackets, Json::value(summary.packets.packets)),
     ];
-    members.extend(summary.losses().map(|loss| (loss.key, Json::value(loss.count))));
-    Json::Object(Breaks::None, members)
+    members.extend(summary.losses().map(|loss| (loss.key, Counted::AllPackets, Json::value(loss.count))));
+    Json::of_figures(Breaks::None, source.filtering(), members)
 }
 
 /// The number of connections with messages that match the filter, or of all if there are too many to track.
-fn connections(source: &Source<'_, '_>, summary: &Summary) -> u64 {
-    let counted = &source.statistics.connections;
-    if counted.others().is_some() { summary.messages.connections } else { counted.rows().len() as u64 }
+fn connections(source: &Source<'_, '_>, summary: &Summary) -> (u64, Counted) {
+    let selected = &source.statistics.connections;
+    if selected.others().is_some() {
+        return (summary.messages.connections, Counted::AllPackets);
+    }
+    (selected.rows().len() as u64, Counted::Selected)
 }
 
 /// Names the client and the API with the most bytes, because their tables are sorted by messages.

@@ -3,13 +3,14 @@
 use std::fmt::Write;
 
 use kafkascope_base::units::{self, amount};
+use kafkascope_document::Counted;
 use kafkascope_findings::{Checked, Finding, Severity};
 use kafkascope_models::analysis::Analysis;
 use kafkascope_pipeline::Summary;
 
 use super::baseline::Baseline;
 use super::only::Only;
-use crate::completeness::{ONLY_FORWARDED, losses};
+use crate::completeness::{Losses, ONLY_FORWARDED};
 use crate::wording::{any_amount, joined, topic_count};
 
 /// What decides whether a capture passes `--fail-on`.
@@ -109,7 +110,13 @@ impl<'c, 'p> Results<'c, 'p> {
 
     /// `None` if the findings speak for themselves.
     fn verdict(&self) -> Option<String> {
-        let place = if self.is_scoped { " in these flows" } else { "" };
+        let place = if self.is_scoped {
+            " in these flows"
+        } else if self.analysis.filtering().within_range {
+            " in the selected messages"
+        } else {
+            ""
+        };
         Some(if let Some(reason) = self.inconclusive() {
             format!("inconclusive: {reason}")
         } else if self.only.is_given() {
@@ -145,7 +152,8 @@ impl<'c, 'p> Results<'c, 'p> {
     /// The clients that make no progress. `describe` has them in its tables.
     fn lack_of_progress(&self) -> Option<String> {
         let standstills = self.standstills();
-        (!standstills.is_empty()).then(|| format!("No progress: {}", standstills.join("; ")))
+        let label = self.analysis.filtering().marked("No progress", Counted::AllMessages);
+        (!standstills.is_empty()).then(|| format!("{label}: {}", standstills.join("; ")))
     }
 
     /// A test with `--only` passes just as well if the traffic did nothing, so this says what it did. For a diagnosis, the
@@ -177,7 +185,8 @@ impl<'c, 'p> Results<'c, 'p> {
             blind_spots.extend_from_slice(&self.checked.blind_spots_of_flows);
         }
         if !blind_spots.is_empty() && self.inconclusive().is_none() {
-            lines.push(format!("Not in this capture: {}", blind_spots.join("; ")));
+            let place = self.analysis.filtering().extent();
+            lines.push(format!("Not in {place}: {}", blind_spots.join("; ")));
         }
         let others: Vec<_> = self.others.iter().filter(|finding| finding.is_marked()).collect();
         if !others.is_empty() {
@@ -228,7 +237,9 @@ impl<'c, 'p> Results<'c, 'p> {
         ]);
         let messages = amount(examined.messages, "message");
         let verdict = self.verdict().map(|verdict| format!("; {verdict}")).unwrap_or_default();
-        let text = format!("Examined {messages} of {subjects} in {}{verdict}", units::duration(last.since(first)));
+        // The rules examine the other messages as well.
+        let verb = if self.analysis.filtering().within_range { "The filter selects" } else { "Examined" };
+        let text = format!("{verb} {messages} of {subjects} in {}{verdict}", units::duration(last.since(first)));
         [
             vec![text],
             Vec::from_iter(self.lack_of_progress().or_else(|| self.tested_work())),
@@ -244,7 +255,7 @@ impl<'c, 'p> Results<'c, 'p> {
         if coverage.selected.forwarded > 0 {
             return ONLY_FORWARDED.to_owned();
         }
-        let is_filtered = coverage.is_filtered && self.summary.messages.messages > 0;
+        let is_filtered = coverage.filtering.has_filter() && self.summary.messages.messages > 0;
         let mut text =
             if is_filtered { "No message matches the filter" } else { "No Kafka messages to examine" }.to_owned();
         if let count @ 1.. = self.checked.connections {
@@ -259,12 +270,9 @@ impl<'c, 'p> Results<'c, 'p> {
 
     /// What couldn't be examined, as sentences.
     pub(crate) fn caveats(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        let mut missing = losses(self.summary, &self.analysis.models().coverage);
-        missing.extend(self.checked.unexamined.texts.iter().cloned());
-        if !missing.is_empty() {
-            lines.push(format!("Incomplete: {}", missing.join(", ")));
-        }
+        let mut losses = Losses::new(self.summary, &self.analysis.models().coverage);
+        losses.of_messages.extend_from_slice(&self.checked.unexamined.texts);
+        let mut lines = losses.sentences("Incomplete");
         lines.extend(self.analysis.models().names.inference_note());
         if !self.summary.limits.is_empty() {
             let text = "There may be more: to examine less at a time, use --from and --to, or a slice";

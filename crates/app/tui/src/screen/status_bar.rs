@@ -3,6 +3,7 @@
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::width::start;
+use kafkascope_document::{Counted, Filtering};
 use kafkascope_formats::capture_notes::snap_length;
 use kafkascope_live::RelayState;
 use ratatui::buffer::Buffer;
@@ -15,6 +16,7 @@ use crate::draw::text::{Pen, keep_end};
 use crate::panes::buttons::{Buttons, TABS_WIDTH};
 use crate::panes::live_line::{Display, LiveLine, Source};
 use crate::saving::Progress;
+use crate::views::ViewKind;
 
 /// Columns that the status needs beside the views.
 const STATUS: u16 = 60;
@@ -243,9 +245,14 @@ impl Screen<'_> {
     fn findings(&self) -> Option<(String, Style)> {
         let theme = self.context.theme;
         let reports = &self.tables.views().reports;
+        // These views only show the findings that the filter selects. Elsewhere, the other counters need the room.
+        let shows_findings = matches!(self.tables.views().shown, ViewKind::Findings | ViewKind::Overview);
+        let filtering = Filtering::new(self.list.filter().parsed.as_ref().filter(|_| shows_findings));
+        // No filter applies to the count, not even a range.
+        let total = |count, one, many| filtering.marked(&counted(count, one, many), Counted::AllPackets);
         Some(match reports.totals {
-            Some((count, Some(_))) => (counted(count, "finding", "findings"), theme.heading()),
-            Some((count @ 1.., None)) => (counted(count, "note", "notes"), Style::new()),
+            Some((count, Some(_))) => (total(count, "finding", "findings"), theme.heading()),
+            Some((count @ 1.., None)) => (total(count, "note", "notes"), Style::new()),
             Some(_) if self.list.messages().kept() > 0 => ("no findings".to_owned(), Style::new()),
             None if reports.is_checking() => ("checking…".to_owned(), theme.faint()),
             None if reports.is_check_cancelled => ("not checked".to_owned(), theme.faint()),

@@ -134,6 +134,23 @@ fn ladder_goes_from_generation_to_generation() {
     });
 }
 
+/// Of the two notes in the capture, none is about the producer of transactions.
+#[test]
+fn views_say_which_figures_ignore_the_filter() {
+    with_ui(&capture("consumer-lag.pcap.gz"), (160, 60), MONOCHROME, |ui| {
+        for view in ["3", "4", "6", "9"] {
+            ui.press(view);
+            assert!(!ui.text().contains("whole capture"), "{}", ui.text());
+        }
+        ui.press("f \"client_id=tx-producer\" enter 3");
+        ui.assert_shown(&["packets (whole capture)", "Flows from producers to consumers (whole capture)"]);
+        ui.press("4");
+        ui.assert_shown(&["2 notes (whole capture)", "no rule matched in the selected messages"]);
+        ui.press("6");
+        ui.assert_shown(&["Connections (whole capture)"]);
+    });
+}
+
 #[test]
 fn ladder_has_the_same_rebalances_with_a_filter() {
     with_ui(&root().join("tests/data/groups/rebalance-loop.pcap"), (120, 500), MONOCHROME, |ui| {
@@ -185,6 +202,7 @@ fn connections_filter_their_messages() {
             (ViewKind::Messages, Some("connection == 2"))
         );
         ui.press("6");
-        assert_eq!(ui.place(), (1, 1));
+        // It has a row for its selected messages, and one for its packets.
+        assert_eq!(ui.place(), (1, 2));
     });
 }

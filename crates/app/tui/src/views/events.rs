@@ -27,12 +27,13 @@ pub(super) fn sheet(Facts { examiner, examination, summary }: &Facts<'_, '_>, fo
         };
         Row { is_marked: event.is_notable, ..Row::new(cells, target) }
     };
+    let summary = examination.analysis.filtering().marked("Summary", events::COUNTED);
     let columns =
-        vec![Column::new("Time", Align::Right, 0), Column::new("Event", Align::Left, 0), Column::wrapped("Summary")];
+        vec![Column::new("Time", Align::Right, 0), Column::new("Event", Align::Left, 0), Column::wrapped(summary)];
     sheet.table(columns, events.into_iter().take(MAX_ROWS).map(row));
     note_limit(&mut sheet, count, theme.faint());
     if count == 0 && examination.examined() > 0 {
-        sheet.text("No changes or errors", theme.faint());
+        sheet.text(events::absence(&examination.analysis), theme.faint());
     }
     sheet
 }

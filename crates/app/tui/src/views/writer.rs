@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kafkascope_base::table::Align;
-use kafkascope_document::{self as document, Block, FilledColumn, ListItem, Purpose, Section, Table};
+use kafkascope_document::{self as document, Block, FilledColumn, ListItem, Part, Purpose, Section, Table};
 use kafkascope_formats::document::cell;
 use kafkascope_render::regions::Region;
 use ratatui::style::Style;
@@ -27,11 +27,13 @@ pub(super) struct Writer {
     target: Target,
     /// The findings and remarks since the last other block. They share a table, so that they can be selected.
     sentences: Vec<Row>,
+    /// A title says what its table counts, which the title of the view doesn't.
+    has_marked_title: bool,
 }
 
 impl Writer {
     pub(super) fn new(theme: Theme, target: Target) -> Self {
-        Self { sheet: Sheet::default(), theme, target, sentences: Vec::new() }
+        Self { sheet: Sheet::default(), theme, target, sentences: Vec::new(), has_marked_title: false }
     }
 
     pub(super) fn block(&mut self, block: Block) {
@@ -58,7 +60,17 @@ impl Writer {
     }
 
     /// Adds a table with `unfolded` rows before the fold. `target` says where the row at a position leads.
-    pub(super) fn table(&mut self, table: &Table, unfolded: usize, target: impl Fn(usize) -> Target) {
+    pub(super) fn table(&mut self, whole: &Table, unfolded: usize, target: impl Fn(usize) -> Target) {
+        let parts = whole.parts();
+        // A long part would hide that another one follows.
+        let unfolded = if parts.len() > 1 { FIRST_ROWS } else { unfolded };
+        for Part { marked_title, table } in parts {
+            self.has_marked_title |= marked_title.is_some();
+            self.part(&table, marked_title.unwrap_or_else(|| table.title.to_owned()), unfolded, &target);
+        }
+    }
+
+    fn part(&mut self, table: &Table, title: String, unfolded: usize, target: &dyn Fn(usize) -> Target) {
         self.end_sentences();
         let of_subject = table.columns.iter().take_while(|column| column.layout.is_of_subject).count();
         let mut rows = Vec::new();
@@ -90,12 +102,14 @@ impl Writer {
         self.sheet.folded_table(columns, rows, unfolded);
         let notes = limit_note(table.len()).into_iter().chain(table.notes.iter().cloned());
         let notes = notes.map(|note| (note, self.theme.faint())).collect();
-        self.sheet.caption((table.title.to_owned(), self.theme.focused_heading()), notes);
+        self.sheet.caption((title, self.theme.focused_heading()), notes);
     }
 
     pub(super) fn finish(mut self) -> Sheet {
         self.end_sentences();
-        self.sheet.drop_only_title();
+        if !self.has_marked_title {
+            self.sheet.drop_only_title();
+        }
         self.sheet
     }
 

@@ -204,9 +204,10 @@ fn assert_filters_select_without_changing(rule: &str, capture: &[u8], decoders: 
     let filtered = |filter| {
         analyze(capture.to_vec(), decoders, Some(filter), |it| crate::check(it, &Thresholds::default()).findings)
     };
-    let [all, selected] = [all, &filtered(&own.filter)]
-        .map(|findings| findings.iter().map(|it| (it.summary.clone(), it.caused_by, it.count)).collect::<Vec<_>>());
-    assert!(selected.iter().any(|(summary, ..)| *summary == own.summary), "{}: {selected:#?}", own.summary);
+    let marked = |finding: &Finding| format!("{} (whole capture)", finding.summary);
+    let all: Vec<_> = all.iter().map(|it| (marked(it), it.caused_by, it.count)).collect();
+    let selected: Vec<_> = filtered(&own.filter).into_iter().map(|it| (it.summary, it.caused_by, it.count)).collect();
+    assert!(selected.iter().any(|(summary, ..)| *summary == marked(own)), "{}: {selected:#?}", own.summary);
     assert!(selected.iter().all(|finding| all.contains(finding)), "{}: {selected:#?}", own.filter);
     assert!(filtered("client_id=nobody").is_empty(), "{rule}");
 }

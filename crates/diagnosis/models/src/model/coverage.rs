@@ -20,6 +20,7 @@ use std::sync::{Arc, OnceLock};
 
 use kafkascope_base::bounded::Table;
 use kafkascope_base::time::Time;
+use kafkascope_document::Filtering;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::exchange::{Exchange, Outcome};
 use kafkascope_traffic::conversation::Unanswered;
@@ -35,13 +36,11 @@ use super::connections::Connections;
 use crate::observation::Observation;
 
 #[derive(Debug, Default)]
-#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Coverage {
     /// Only what matches a filter is reported.
-    pub is_filtered: bool,
+    pub filtering: Filtering,
     /// A request log has left out records, so no count of them is known.
     pub lacks_records: bool,
-    has_range: bool,
     last_message: Option<Time>,
     last_packet: Option<Time>,
     /// The times that the files of each capture point cover.
@@ -57,6 +56,10 @@ pub struct Coverage {
     pub asked: u64,
     /// The number of responses whose request is known.
     pub answered: u64,
+    /// The number of messages, selected or not.
+    pub messages: u64,
+    /// How many of them weren't fully decoded: see [`Selected::undecoded`].
+    pub undecoded: u64,
     pub selected: Selected,
 }
 
@@ -93,13 +96,13 @@ enum Missed {
 }
 
 impl Coverage {
-    pub fn new(is_filtered: bool, has_range: bool) -> Self {
-        Self { is_filtered, has_range, ..Self::default() }
+    pub fn new(filtering: Filtering) -> Self {
+        Self { filtering, ..Self::default() }
     }
 
     /// Whether the models only got the messages in a range of time, but TCP and TLS of whole connections.
     pub fn has_range(&self) -> bool {
-        self.has_range
+        self.filtering.by_range
     }
 
     /// How far the reading has got. Not every connection was watched until then.
@@ -124,7 +127,7 @@ impl Coverage {
 
     /// The coverage for a follower that starts with these connections.
     pub(super) fn successor(&self, connections: &Connections) -> Self {
-        let mut next = Self { last_packet: self.last_packet, ..Self::new(self.is_filtered, self.has_range) };
+        let mut next = Self { last_packet: self.last_packet, ..Self::new(self.filtering) };
         for (number, resumed) in self.resumed.rows().filter(|(number, _)| connections.get(**number).is_some()) {
             let (_, inherited) = next.resumed.row(*number);
             *inherited = *resumed;
@@ -201,8 +204,12 @@ impl Coverage {
         self.lacks_records |= message.lacks_records;
         self.asked += u64::from(message.is_request() && message.expects_response());
         self.answered += u64::from(message.answers.is_some());
+        let is_faulty = message.fault.is_some() && !message.is_request() && !message.has_corrupt_batch;
+        let is_undecoded = (!message.is_decoded && !message.is_at_edge) || is_faulty;
+        self.messages += 1;
+        self.undecoded += u64::from(is_undecoded);
         if message.is_match {
-            self.selected.add(message);
+            self.selected.add(message, is_undecoded);
         }
     }
 }

@@ -16,7 +16,7 @@ const MAX_LISTED: usize = 2;
 impl Scene<'_> {
     /// The work that has succeeded, as parts of a list. Its counts are of all messages, so there is none with a filter.
     pub fn achievements(&self) -> Vec<String> {
-        if self.connectivity.models.coverage.is_filtered {
+        if self.connectivity.models.coverage.filtering.has_filter() {
             return Vec::new();
         }
         let parts = [self.acknowledgments(), self.fetches(), self.commits()];
@@ -64,11 +64,7 @@ impl Scene<'_> {
 
     /// What the capture as a whole can't show, as parts of a list.
     pub fn general_blind_spots(&self) -> Vec<String> {
-        let mut parts = Vec::new();
-        if self.connectivity.models.coverage.is_filtered {
-            parts.push("what the filter leaves out".to_owned());
-        }
-        parts.extend(self.absent_brokers());
+        let mut parts = Vec::from_iter(self.absent_brokers());
         parts.extend(self.unidentified_tls());
         parts.extend(self.lacking_in_generated_packets().map(str::to_owned));
         parts

@@ -1,14 +1,17 @@
 //! Writes a table as comma-separated values, with the keys of its columns in the first line.
 
-use kafkascope_document::Table;
+use kafkascope_document::{Table, UNFILTERED};
 
 use crate::rows;
 
 pub fn write(table: &Table) -> Vec<u8> {
     let mut out = Vec::new();
-    rows::csv_header(&mut out, table.columns.iter().map(|column| &*column.heading.key));
+    let unfiltered = table.unfiltered_keys();
+    let keys = table.columns.iter().map(|column| &*column.heading.key);
+    rows::csv_header(&mut out, keys.chain(unfiltered.as_ref().map(|_| UNFILTERED)));
     for row in 0..table.rows.len() {
-        rows::csv(&mut out, table.columns.iter().map(|column| column.cell(row).into()));
+        let cells = table.columns.iter().map(|column| column.cell(row));
+        rows::csv(&mut out, cells.chain(&unfiltered).map(Into::into));
     }
     out
 }

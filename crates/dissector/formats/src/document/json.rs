@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use kafkascope_document::{CellRef, Table};
+use kafkascope_document::{CellRef, Counted, Filtering, Table, UNFILTERED};
 use serde_json::Value;
 
 use crate::{escape, rows};
@@ -39,6 +39,22 @@ impl Breaks {
 impl<'a> Json<'a> {
     pub fn value(value: impl Into<Value>) -> Self {
         Self::Value(value.into())
+    }
+
+    /// An object whose members say what they count. With a filter, it ends with the keys of those that need a mark.
+    pub fn of_figures(breaks: Breaks, filtering: Filtering, figures: Vec<(&'static str, Counted, Self)>) -> Self {
+        let mut members = Vec::new();
+        let mut unfiltered = Vec::new();
+        for (key, counted, value) in figures {
+            members.push((key, value));
+            if filtering.is_marked(counted) {
+                unfiltered.push(key);
+            }
+        }
+        if !unfiltered.is_empty() {
+            members.push((UNFILTERED, Self::value(unfiltered)));
+        }
+        Self::Object(breaks, members)
     }
 
     /// An array with a line for each value.
@@ -87,11 +103,12 @@ impl<'a> Json<'a> {
 
 fn write_table(table: &Table, out: &mut dyn Write) -> io::Result<()> {
     let mut text = vec![b'['];
+    let unfiltered = table.unfiltered_keys();
     for (position, row) in table.rows.iter().enumerate() {
         Breaks::BeforeItems.write_before(position, &mut text)?;
         let cells = table.columns.iter().map(|column| (&*column.heading.key, column.cell(position).into()));
         let mark = row.is_others.then_some(("others", CellRef::Flag(true)));
-        rows::json(&mut text, cells.chain(mark));
+        rows::json(&mut text, cells.chain(mark).chain(unfiltered.as_ref().map(|keys| (UNFILTERED, keys.into()))));
     }
     text.push(b']');
     out.write_all(&text)

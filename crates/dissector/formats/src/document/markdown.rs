@@ -1,7 +1,7 @@
 //! Writes a document as GitHub Flavored Markdown.
 
 use kafkascope_base::table::Align;
-use kafkascope_document::{Block, Cell, Document, ListItem, Purpose, Section, Span, Style, Table};
+use kafkascope_document::{Block, Cell, Document, ListItem, Part, Purpose, Section, Span, Style, Table};
 
 use super::cell;
 use crate::escape::{markdown as escaped, markdown_code};
@@ -27,9 +27,13 @@ pub fn write(document: &Document) -> String {
                 }
                 paragraphs.push(labelled_lines(section));
             }
-            Block::Table(table) => {
-                paragraphs.push(grid(table));
-                paragraphs.extend(table.notes.iter().map(|note| sentence(note)));
+            Block::Table(whole) => {
+                for Part { marked_title, table } in whole.parts() {
+                    // A heading would also cover the tables that follow.
+                    paragraphs.extend(marked_title.map(|text| format!("**{}**\n", escaped(&text))));
+                    paragraphs.push(grid(&table));
+                    paragraphs.extend(table.notes.iter().map(|note| sentence(note)));
+                }
             }
         }
     }

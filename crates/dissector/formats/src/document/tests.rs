@@ -1,4 +1,4 @@
-use kafkascope_document::{Block, Columns, Document, Phrase, Row, Style, Table};
+use kafkascope_document::{Block, Columns, Counted, Document, Filtering, Phrase, Row, Style, Table};
 use serde_json::json;
 
 use super::json::Json;
@@ -13,7 +13,7 @@ struct Topic {
 const TOPICS: [Topic; 2] = [Topic { name: "audit", lag: None }, Topic { name: "orders", lag: Some(1200) }];
 
 fn columns() -> Columns<'static, Topic> {
-    let mut columns = Columns::<Topic>::default();
+    let mut columns = Columns::<Topic>::new(Counted::Selected, Filtering::default());
     columns.add("topic", "Topic", |topic| topic.name);
     columns.add("lag", "Lag", |topic| topic.lag).priority(1);
     columns

@@ -4,7 +4,7 @@ mod column;
 
 use kafkascope_base::table::wrap;
 use kafkascope_base::width::width;
-use kafkascope_document::{Block, Document, ListItem, Purpose, Section, Style, Table};
+use kafkascope_document::{Block, Document, ListItem, Part, Purpose, Section, Style, Table};
 
 use self::column::{MIN_WRAPPED, TextColumn};
 use super::fit::GAP;
@@ -47,7 +47,7 @@ impl Writer {
             Block::Sentences(purpose, texts) => texts.iter().for_each(|text| self.sentence(*purpose, text)),
             Block::List(items) => self.lines.extend(items.iter().flat_map(ListItem::plain_lines)),
             Block::Section(section) => self.section(section),
-            Block::Table(table) => self.table(table),
+            Block::Table(table) => self.parts(table),
         }
     }
 
@@ -82,6 +82,18 @@ impl Writer {
                 self.lines.push(self.colors.dim(format!("{label:LABELS$}")) + part);
                 previous_label = line.label;
             }
+        }
+    }
+
+    fn parts(&mut self, whole: &Table) {
+        for (position, Part { marked_title, table }) in whole.parts().into_iter().enumerate() {
+            if position > 0 {
+                self.lines.push(String::new());
+            }
+            if let Some(title) = marked_title {
+                self.sentence(Purpose::Heading, &title);
+            }
+            self.table(&table);
         }
     }
 

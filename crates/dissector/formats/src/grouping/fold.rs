@@ -32,6 +32,7 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
+use kafkascope_document::{Counted, Filtering};
 use kafkascope_pipeline::{Input, Report, Summary};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Matcher;
@@ -85,6 +86,7 @@ pub struct Folded {
     pub introduction: Vec<String>,
     /// Those with the most important reasons come first.
     pub sections: Vec<Section>,
+    pub filtering: Filtering,
     /// The numbers of the messages that only repeat an earlier exchange, in ascending order.
     pub repeats: Vec<u64>,
 }
@@ -149,6 +151,16 @@ pub struct InferredTopics {
     pub names: Vec<(String, String)>,
     /// The sentence that says so, without a period.
     pub note: Option<String>,
+}
+
+impl LineKind {
+    /// What the summary of such a line counts.
+    pub fn counted(self) -> Counted {
+        match self {
+            Self::Exchange => Counted::Selected,
+            Self::Connection => Counted::WholeConnections,
+        }
+    }
 }
 
 impl Folded {

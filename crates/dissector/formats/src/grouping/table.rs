@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use kafkascope_base::bounded::Recent;
-use kafkascope_document::{self as document, Cell, Columns};
+use kafkascope_document::{self as document, Cell, Columns, Counted, Filtering};
 use kafkascope_pipeline::Limit;
 
 use super::dimension::{Grouping, Level, Origin};
@@ -238,7 +238,8 @@ impl<'g> Table<'g> {
     }
 
     fn columns(&self) -> Columns<'_, (&Key, &Row)> {
-        let mut columns = Columns::<(&Key, &Row)>::default();
+        // A grouping only gets the selected messages, so none of its columns ever needs a mark.
+        let mut columns = Columns::<(&Key, &Row)>::new(Counted::Selected, Filtering::default());
         let dimensions = self.grouping.columns().into_iter().take(self.grouping.dimensions.len());
         for (position, heading) in dimensions.enumerate() {
             columns.add_with_heading(heading, move |(key, _)| key::values(key).nth(position).map(key::cell).into());

@@ -4,7 +4,7 @@ use std::io;
 
 use askama::Template;
 use kafkascope_base::table::{columns, wrap};
-use kafkascope_document::{self as document, Block, Columns, Document, Purpose};
+use kafkascope_document::{self as document, Block, Columns, Counted, Document, Filtering, Purpose};
 use kafkascope_formats::document::json::Json;
 use kafkascope_formats::document::markdown;
 use kafkascope_formats::escape;
@@ -114,13 +114,14 @@ impl DiffOptions {
 
 /// The page with a table for each section. Text has no tables, because long values read better like a patch.
 fn document(page: Page) -> Document {
-    let mut columns = Columns::<Row>::default();
+    // The titles of the sections already say what they count.
+    let mut columns = Columns::<Row>::new(Counted::Selected, Filtering::default());
     columns.add("what", "what", |row| row.label.clone());
     columns.add("before", "before", |Row { cells: [before, _], .. }| before.clone());
     columns.add("after", "after", |Row { cells: [_, after], .. }| after.clone());
     columns.add("change", "change", |row| row.remark.clone());
 
-    let mut sources = document::Section::default();
+    let mut sources = document::Section::new("", Counted::Selected, Filtering::default());
     for (side, source) in SIDES.into_iter().zip(page.sources) {
         sources.add(side, source);
     }

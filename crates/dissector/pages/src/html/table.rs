@@ -3,7 +3,7 @@
 use std::io;
 
 use askama::Template;
-use kafkascope_document::{Cell, FilledColumn, Style, Table};
+use kafkascope_document::{Cell, FilledColumn, Part, Style, Table};
 use kafkascope_formats::document::cell;
 
 /// The width of a text or a list of names in a table of data.
@@ -13,6 +13,7 @@ const MAX_CELL: usize = 48;
 #[template(path = "table.html", whitespace = "suppress")]
 struct Markup<'a> {
     table: &'a Table,
+    marked_title: Option<String>,
     /// The columns that are shown, each with whether it has numbers.
     columns: Vec<(&'a FilledColumn, bool)>,
 }
@@ -24,9 +25,11 @@ impl Markup<'_> {
     }
 }
 
-pub fn write(table: &Table) -> io::Result<String> {
-    super::render(&Markup {
-        table,
-        columns: table.shown_columns().map(|column| (column, column.is_numeric())).collect(),
-    })
+pub fn write(whole: &Table) -> io::Result<String> {
+    let mut html = String::new();
+    for Part { marked_title, table } in whole.parts() {
+        let columns = table.shown_columns().map(|column| (column, column.is_numeric())).collect();
+        html += &super::render(&Markup { table: &table, marked_title, columns })?;
+    }
+    Ok(html)
 }

@@ -78,7 +78,7 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
     if producer.places.is_empty() {
         let topics = looked_up(facts, client);
         let lookups = if topics.is_empty() { topics } else { format!(", looked up {topics}") };
-        return section.add("writes", format!("no records in this capture{lookups}"));
+        return section.add("writes", format!("no records in {}{lookups}", facts.filtering().extent()));
     }
     let accounts = producer.places.iter().filter_map(|place| facts.description.partitions.get(place));
     let sent = Sent::of(accounts.filter_map(|account| account.writer(client.instance)));
@@ -115,7 +115,7 @@ fn add_membership(facts: &Facts<'_>, client: &Profile<'_>, section: &mut Section
     };
     let about_records = match client.foreign_protocol(facts.models) {
         Some(protocol) => format!(", whose protocol type is {}", facts.names.quoted(protocol)),
-        None => "; this capture has no Fetch request from it".to_owned(),
+        None => format!("; {} has no Fetch request from it", facts.filtering().extent()),
     };
     section.add_all("member", with_admission(Admission::Member).map(|groups| format!("of {groups}{about_records}")));
     section.add_all("refused", with_admission(Admission::Refused).map(|groups| format!("by {groups}")));
@@ -166,7 +166,7 @@ fn what_it_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, p
     } else if began_earlier && client.activity.has_called(ApiKey::FETCH) {
         "unknown partitions, because its fetch session began before the capture".to_owned()
     } else {
-        "no partition in this capture".to_owned()
+        format!("no partition in {}", facts.filtering().extent())
     };
     let own_groups = client.unrefused_groups(facts.models);
     let groups = if own_groups.is_empty() { String::new() } else { format!(", in {}", groups(facts, &own_groups)) };
@@ -212,7 +212,7 @@ fn commits(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, read: &
     let has_coordinator = client.setting("group.protocol").is_some();
     let would_show = has_coordinator && facts.has_all_of(client.instance);
     let is_due = client.fetched > Some(0) && client.duration() >= COMMIT_PERIOD;
-    (is_due && would_show && !read.has_commits).then(|| "none in this capture".to_owned())
+    (is_due && would_show && !read.has_commits).then(|| format!("none in {}", facts.filtering().extent()))
 }
 
 fn odd_commits(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>) -> Option<String> {

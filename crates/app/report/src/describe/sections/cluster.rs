@@ -13,7 +13,7 @@ use kafkascope_models::scene::{self, Follower, Node, replicated};
 use kafkascope_protocol::dissect::ClusterKey;
 
 use super::events;
-use crate::describe::facts::Facts;
+use crate::describe::facts::{COUNTED, Facts};
 use crate::describe::nodes;
 use crate::wording::{counted, cut_off, joined, listed, number, size};
 
@@ -69,7 +69,7 @@ fn section(facts: &Facts<'_>, cluster: &Cluster, followers: &[Follower]) -> Opti
     let shows_healthy = asks_for_broker || facts.shows_routine();
 
     let filter = facts.filter_in(cluster.key, Subject::ALL);
-    let mut section = Section { title: title(facts, cluster), filter, ..Section::default() };
+    let mut section = Section { filter, ..Section::new(&title(facts, cluster), COUNTED, facts.filtering()) };
     // On the first screen, the table of brokers says enough about the nodes.
     if asks_for_broker || facts.is_complete() {
         for node in nodes.iter().take(limit) {

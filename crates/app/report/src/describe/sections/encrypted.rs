@@ -8,8 +8,7 @@ use std::net::SocketAddr;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::units::{self, amount};
-use kafkascope_document::Section;
-use kafkascope_models::model::Subject;
+use kafkascope_document::{Counted, Section};
 use kafkascope_models::scene::{Encrypted, Pause, Traffic};
 use serde_json::{Value, json};
 
@@ -36,7 +35,7 @@ fn chosen(facts: &Facts<'_>) -> Encrypted {
 
 pub(in crate::describe) fn section(facts: &Facts<'_>) -> Section {
     let Encrypted { brokers, hosts } = chosen(facts);
-    let mut section = facts.section("TLS that wasn't decrypted".to_owned(), Subject::ALL);
+    let mut section = Section::new("TLS that wasn't decrypted", Counted::WholeConnections, facts.filtering());
     let limit = if facts.scope.is_all() { MAX_LINES } else { usize::MAX };
     for (broker, traffic) in slowest_first(&brokers).take(limit) {
         let volume = volume(broker, traffic, traffic.broker_bytes, traffic.client_bytes);

@@ -7,8 +7,9 @@ use kafkascope_models::observation::{Instance, Symbol};
 
 use super::events;
 use super::reading::{Reading, first_lines};
-use crate::describe::Ordered;
 use crate::describe::facts::Facts;
+use crate::describe::selection::Selection;
+use crate::describe::{Ordered, OrderedSet};
 use crate::wording::{joined, listed};
 
 const MAX_MEMBERS: usize = 8;
@@ -21,19 +22,29 @@ struct Activity<'a> {
 }
 
 pub(in crate::describe) fn sections(facts: &Facts<'_>, is_wanted: impl Fn(Subject) -> bool) -> Vec<Section> {
+    let chosen = chosen(facts.selection);
     let mut groups = activities(facts);
-    groups.retain(|name, _| facts.selection.has_group([*name]) && is_wanted(Subject::ALL.group(*name)));
+    groups.retain(|name, _| {
+        chosen.contains(name) && facts.selection.has_group([*name]) && is_wanted(Subject::ALL.group(*name))
+    });
     groups.iter().filter_map(|(name, activity)| section(facts, *name, activity)).collect()
+}
+
+/// The groups of the chosen clients, and those that read the chosen partitions.
+fn chosen(selection: Selection<'_>) -> OrderedSet<Symbol> {
+    let of_clients = selection.clients().flat_map(|client| client.groups.iter().copied());
+    let readers = selection.partitions().flat_map(|(_, account)| &account.readers);
+    of_clients.chain(readers.filter_map(|reader| reader.group)).collect()
 }
 
 fn activities<'a>(facts: &Facts<'a>) -> Ordered<Symbol, Activity<'a>> {
     let mut groups = Ordered::<Symbol, Activity<'a>>::default();
-    for client in facts.selection.clients() {
+    for client in facts.selection.unfiltered().clients() {
         for group in &client.groups {
             groups.entry(*group).or_default().clients.push(client.instance);
         }
     }
-    for (place @ (topic, _), account) in facts.selection.partitions() {
+    for (place @ (topic, _), account) in facts.selection.unfiltered().partitions() {
         for reader in &account.readers {
             let Some(group) = reader.group else { continue };
             groups.entry(group).or_default().topics.entry(topic).or_default().add(facts, place, reader);

@@ -41,7 +41,7 @@ impl<'a> Reading<'a> {
         let records = self.read.text(facts).unwrap_or_else(|| match self.blind {
             Some(blind) => format!("fetches unknown, because {}", blind.text()),
             None if self.may_be_fetched_by_id() => "committed by name, and perhaps fetched by id".to_owned(),
-            None => "no fetch in this capture".to_owned(),
+            None => format!("no fetch in {}", facts.filtering().extent()),
         });
         let lag = lag::text(&self.partitions).map(|lag| format!("; lag {lag}")).unwrap_or_default();
         format!("{name}: {records}{lag}")

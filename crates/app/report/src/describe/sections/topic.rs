@@ -23,10 +23,11 @@ type Readers<'a> = Ordered<String, Reading<'a>>;
 
 pub(in crate::describe) fn sections(facts: &Facts<'_>, is_wanted: impl Fn(Subject) -> bool) -> Vec<Section> {
     let mut topics = Ordered::<Symbol, Accounts<'_>>::default();
-    for (place @ (topic, _), account) in facts.selection.partitions() {
+    for (place @ (topic, _), account) in facts.selection.unfiltered().partitions() {
         topics.entry(topic).or_default().insert(place, account);
     }
-    topics.retain(|topic, _| is_wanted(Subject::ALL.topic(*topic)));
+    let chosen: OrderedSet<Symbol> = facts.selection.partitions().map(|((topic, _), _)| topic).collect();
+    topics.retain(|topic, _| chosen.contains(topic) && is_wanted(Subject::ALL.topic(*topic)));
     topics.iter().map(|(topic, accounts)| section(facts, *topic, accounts)).collect()
 }
 
@@ -44,7 +45,7 @@ fn section(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>) -> Section
     let mut section = facts.section(format!("topic {}", facts.names.text(topic)), subject);
     section.add_all("written", written(facts, accounts));
     section.add("lost", lost(accounts));
-    section.add_all("deleted", counted(deleted, "without a fetch in this capture"));
+    section.add_all("deleted", counted(deleted, &format!("without a fetch in {}", facts.filtering().extent())));
     section.add_all("read by", first_lines(facts, readers.iter().map(|(name, reading)| reading.line(facts, name))));
     section.add_all("unread", unread(facts, topic, accounts, &readers));
     if !facts.scope.is_all() {
@@ -87,7 +88,7 @@ fn unread(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>, readers: &R
         return None;
     }
     let claim = match unread().filter_map(|(_, account)| account.blind).min() {
-        None => "no consumer in this capture asks for them".to_owned(),
+        None => format!("no consumer in {} asks for them", facts.filtering().extent()),
         Some(blind) if readers.values().any(Reading::has_fetches) => {
             format!("no consumer is known to ask for them ({})", blind.text())
         }

@@ -16,7 +16,7 @@ use kafkascope_query::filter::Pattern;
 use serde_json::Value;
 
 use super::cells;
-use crate::describe::facts::Facts;
+use crate::describe::facts::{COUNTED, Facts};
 use crate::describe::nodes;
 use crate::describe::values::{milliseconds, rounded};
 use crate::wording::{any_amount, brief, cut_off, listed};
@@ -38,7 +38,7 @@ struct BrokerRow<'a> {
 }
 
 fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, BrokerRow<'a>> {
-    let mut columns = Columns::<BrokerRow<'a>>::default();
+    let mut columns = Columns::<BrokerRow<'a>>::new(COUNTED, facts.filtering());
     columns.add("id", "Broker", |row| row.name.clone()).align(Align::Left).in_json(|row| row.node.id);
     columns.add("addresses", "Address", |row| Phrase::name(row.address())).in_json(|row| row.node.addresses.clone());
     columns
@@ -93,8 +93,14 @@ fn rows<'a>(facts: &Facts<'a>) -> Vec<BrokerRow<'a>> {
     let all = nodes::all(facts.scene);
     // Without any id, the column stays empty, and so isn't shown.
     let unnamed = if all.iter().any(|node| node.id.is_some()) { "id unknown" } else { "" };
+    let selected = selected_addresses(facts);
     let mut rows = Vec::new();
     for (node, unreachable_since) in nodes::with_loss(facts.scene, all) {
+        let is_selected = selected.as_ref().is_none_or(|selected| node.servers.iter().any(|at| selected.contains(at)));
+        // A broker that has failed is of interest because it has no messages.
+        if !is_selected && unreachable_since.is_none() && !facts.marks.has_node(&node) {
+            continue;
+        }
         let client_address = node.servers.iter().find(|address| used.contains(address)).copied();
         rows.push(BrokerRow {
             name: name(&node).unwrap_or_else(|| Phrase::words(unnamed)),
@@ -107,6 +113,14 @@ fn rows<'a>(facts: &Facts<'a>) -> Vec<BrokerRow<'a>> {
         });
     }
     rows
+}
+
+/// The addresses of the brokers with selected connections. `None` if the filter doesn't choose among brokers.
+fn selected_addresses(facts: &Facts<'_>) -> Option<HashSet<SocketAddr>> {
+    if !facts.filtering().within_range {
+        return None;
+    }
+    Some(facts.models.selected_connections().iter().map(|connection| connection.broker).collect())
 }
 
 fn name(node: &Node<'_>) -> Option<Phrase> {

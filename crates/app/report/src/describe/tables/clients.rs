@@ -13,7 +13,7 @@ use kafkascope_models::scene::{Count, Motion, Profile, Records};
 use serde_json::Value;
 
 use super::cells;
-use crate::describe::facts::Facts;
+use crate::describe::facts::{COUNTED, Facts};
 use crate::describe::values::{id_stem, milliseconds, raw_name, with_known_counts};
 use crate::wording::{and_more, any_amount, cut_off, listed};
 
@@ -29,7 +29,7 @@ struct ClientRow<'a> {
 }
 
 fn columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, ClientRow<'a>> {
-    let mut columns = Columns::<ClientRow<'a>>::default();
+    let mut columns = Columns::<ClientRow<'a>>::new(COUNTED, facts.filtering());
     columns
         .add("client_id", "Client", |row| cells::client(facts, row.client.instance))
         .in_json(|row| raw_name(facts.names, row.client.instance.id));
@@ -82,7 +82,8 @@ pub(in crate::describe) fn json<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item 
 /// Names the clients that need no row, although they get no records.
 pub(in crate::describe) fn quiet_remark(facts: &Facts<'_>) -> Option<String> {
     let quiet = Candidates::new(facts).quiet;
-    (!quiet.is_empty()).then(|| format!("Clients without records in this capture: {}", names(facts, &quiet)))
+    (!quiet.is_empty())
+        .then(|| format!("Clients without records in {}: {}", facts.filtering().extent(), names(facts, &quiet)))
 }
 
 struct Candidates<'a> {

@@ -13,7 +13,7 @@ use kafkascope_models::scene::{Balance, Flow, Inflow, Outflow, Progress, Stage, 
 use serde_json::Value;
 
 use super::cells;
-use crate::describe::facts::Facts;
+use crate::describe::facts::{COUNTED, Facts};
 use crate::describe::ranking::{MAX_READERS, State, is_chosen_reader};
 use crate::describe::values::{instance, rounded};
 use crate::describe::{Ordered, lag, nodes};
@@ -57,7 +57,7 @@ struct Candidate<'a> {
 
 /// The columns about a partition. In JSON, they are in `flows.topics[].partitions[]`.
 fn partition_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, PartitionRow<'a>> {
-    let mut columns = Columns::<PartitionRow<'a>>::default();
+    let mut columns = Columns::<PartitionRow<'a>>::new(COUNTED, facts.filtering());
     columns.add("partition", "Partition", |row| row.name(facts)).align(Align::Left).in_json(|row| row.number);
     columns.add("cluster", "Cluster", |row| row.cluster(facts)).priority(6).not_in_json();
     columns.add("leader", "Leader", |row| row.leader(facts).map(Phrase::words)).priority(4).not_in_json();
@@ -78,7 +78,7 @@ fn partition_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, PartitionRow<'a>> 
 /// The columns about a reader of a partition. In JSON, they are in `flows.topics[].consumers[].partitions[]`.
 fn reader_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, PartitionRow<'a>> {
     let flows = facts.flows;
-    let mut columns = Columns::<PartitionRow<'a>>::default();
+    let mut columns = Columns::<PartitionRow<'a>>::new(COUNTED, facts.filtering());
     columns
         .add("client", "Consumer", |row| Some(row.reading?.consumer(facts)))
         .in_json(|row| Some(instance(facts.names, row.progress()?.holder?)));

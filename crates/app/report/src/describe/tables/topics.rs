@@ -8,7 +8,7 @@ use kafkascope_models::scene::{Balance, Count, Flow, Outflow, Unit};
 use serde_json::{Value, json};
 
 use super::{cells, partitions};
-use crate::describe::facts::Facts;
+use crate::describe::facts::{COUNTED, Facts};
 use crate::describe::lag;
 use crate::describe::ranking::{self, MAX_READERS, RankedTopic, State, has_share_consumers, is_chosen_reader};
 use crate::describe::values::{instances, raw_name, rounded};
@@ -34,7 +34,7 @@ enum Kind<'a> {
 /// The columns about a whole topic. In JSON, they are in `flows.topics[]`.
 fn topic_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
     let names = facts.names;
-    let mut columns = Columns::<TopicRow<'a>>::default();
+    let mut columns = Columns::<TopicRow<'a>>::new(COUNTED, facts.filtering());
     columns
         .add("topic", "Topic", |row| Phrase::name(names.text(row.flow.topic)))
         .in_json(|row| raw_name(names, row.flow.topic));
@@ -57,7 +57,7 @@ fn topic_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
 
 /// The columns that differ among the rows of a topic. In JSON, they are the `totals` of the topic and of each consumer.
 fn total_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
-    let mut columns = Columns::<TopicRow<'a>>::default();
+    let mut columns = Columns::<TopicRow<'a>>::new(COUNTED, facts.filtering());
     columns
         .add("partitions", "Partitions", |row| Some(Phrase::words(row.balance()?.extent())))
         .align(Align::Right)
@@ -150,7 +150,8 @@ fn legend(table: &Table) -> String {
     let is_bound = |cell: &Cell| matches!(cell, Cell::Phrase(phrase) if phrase.text().starts_with('≥'));
     let has_bounds = table.columns.iter().any(|column| column.is_numeric() && column.cells.iter().any(is_bound));
     let bounds = if has_bounds { "; ≥ means at least" } else { "" };
-    format!("Figures count offsets, which include transaction markers; Lag is at the end of the capture{bounds}")
+    let end = if table.filtering.by_range { "the selected range" } else { "the capture" };
+    format!("Figures count offsets, which include transaction markers; Lag is at the end of {end}{bounds}")
 }
 
 pub(in crate::describe) fn json<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = Value> {

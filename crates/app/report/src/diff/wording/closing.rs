@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use foldhash::fast::RandomState;
 use indexmap::IndexSet;
 use kafkascope_base::units::amount;
+use kafkascope_document::Counted;
 use kafkascope_pages::diff::SIDES;
 use kafkascope_pages::diff::page::Section;
 
@@ -12,7 +13,7 @@ use super::names;
 use crate::diff::client::Client;
 use crate::diff::comparison::{Comparison, Subject};
 use crate::diff::matching::Work;
-use crate::diff::snapshot::Snapshot;
+use crate::diff::snapshot::{COUNTED, Snapshot};
 use crate::wording::listed;
 
 /// How much the two captures have in common.
@@ -50,6 +51,9 @@ fn is_application(instances: &[&Client]) -> bool {
 /// Says what was compared. It only says that nothing differs if the page has no section at all.
 pub(super) fn verdict(comparison: &Comparison<'_>, sections: &[Section]) -> String {
     for (side, snapshot) in SIDES.iter().zip(comparison.snapshots) {
+        if snapshot.messages == 0 && snapshot.filtering.has_filter() {
+            return format!("No message matches the filter {side}");
+        }
         if snapshot.messages == 0 {
             return format!("No Kafka messages to compare {side}");
         }
@@ -87,9 +91,11 @@ pub(super) fn remarks(comparison: &Comparison<'_>, max_items: usize) -> Vec<Stri
             remarks.push(format!("{heading}: {}", listed(items.into_iter(), max_items)));
         }
     };
+    let [Snapshot { filtering, .. }, _] = comparison.snapshots;
+    let seen = if filtering.has_filter() { "selected" } else { "seen" };
     for (side, clients) in SIDES.iter().zip(&comparison.unmatched) {
         add(
-            &format!("Clients only seen {side}"),
+            &filtering.marked(&format!("Clients only {seen} {side}"), COUNTED),
             clients.iter().map(|instances| client_with_work(instances)).collect(),
         );
     }
@@ -98,7 +104,7 @@ pub(super) fn remarks(comparison: &Comparison<'_>, max_items: usize) -> Vec<Stri
     add("Findings that the other capture is too short or incomplete to rule out", uncertain_findings(comparison));
     for (side, snapshot) in SIDES.iter().zip(comparison.snapshots) {
         let effect = if snapshot.is_lossy { "rates aren't compared" } else { "rates may be off" };
-        add(&format!("Incomplete {side}, so {effect}"), losses(snapshot));
+        add(&filtering.marked(&format!("Incomplete {side}, so {effect}"), Counted::AllPackets), losses(snapshot));
     }
     remarks
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use kafkascope_document::{Cell, Columns, Row, Table};
+use kafkascope_document::{Cell, Columns, Counted, Row, Table};
 use kafkascope_models::scene::Traffic;
 use kafkascope_models::stats::Client;
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
@@ -33,8 +33,8 @@ pub(in crate::stats) struct ApiVersion {
 /// Applications by their number of messages, then followers, and then the hosts with `encrypted` traffic.
 pub(in crate::stats) fn table(source: &Source<'_, '_>, encrypted: &BTreeMap<IpAddr, Traffic>) -> Table {
     let catalog = source.decoding.catalog;
-    let mut columns = Columns::<ClientRow<'_>>::default();
-    columns.add("client_id", "Client", |row| row.id.clone());
+    let mut columns = Columns::<ClientRow<'_>>::new(Counted::Selected, source.filtering());
+    columns.add("client_id", "Client", |row| row.id.clone()).counts(Counted::Name);
     columns.add("software", "Software", |row| row.stats.map(software)).priority(3);
     columns
         .add("addresses", "Address", |row| Cell::names(row.addresses.iter().map(IpAddr::to_string), false))

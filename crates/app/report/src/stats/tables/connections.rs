@@ -3,7 +3,7 @@
 //! Signs of trouble are among the last columns that a terminal hides, because they take no room where there is none.
 
 use foldhash::HashSet;
-use kafkascope_document::{Cell, Columns, Row, Table};
+use kafkascope_document::{Cell, Columns, Counted, Row, Table};
 use kafkascope_models::model::{Connection, Library};
 use kafkascope_models::scene::connection_library;
 use kafkascope_models::stats::ConnectionStats;
@@ -39,31 +39,38 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>, connections: &[&Connectio
     let priority_of_bytes = if is_readable { LEAST_IMPORTANT } else { 6 };
     let library = |connection: &Connection| connection_library(connection, &source.models.names).map(Library::name);
 
-    let mut columns = Columns::<ConnectionRow<'_>>::default();
+    let mut columns = Columns::<ConnectionRow<'_>>::new(Counted::Selected, source.filtering());
     add_messages(source, &mut columns);
+    columns.start_counting(Counted::AllPackets);
     add_lifetime(source, &mut columns);
     columns.add("client_bytes", "Sent", |row| bytes_sent(&row.established()?.client)).priority(priority_of_bytes);
     columns.add("broker_bytes", "Received", |row| bytes_sent(&row.established()?.server)).priority(priority_of_bytes);
     add_delivery(&mut columns);
     add_tls(source, &mut columns);
-    columns.add("library", "Library", |row| library(row.connection?)).priority(15);
-    columns.add("user", "User", |row| Some(source.name(row.connection?.user?))).priority(14);
-    columns.add("leg", "Leg", |row| row.connection?.is_forwarded.then_some("forwarded")).priority(3);
+    columns.add("library", "Library", |row| library(row.connection?)).priority(15).counts(Counted::AllMessages);
+    columns
+        .add("user", "User", |row| Some(source.name(row.connection?.user?)))
+        .priority(14)
+        .counts(Counted::AllMessages);
+    columns
+        .add("leg", "Leg", |row| row.connection?.is_forwarded.then_some("forwarded"))
+        .priority(3)
+        .counts(Counted::Name);
     columns.add("turns", "Turns", |row| Some(Cell::unless_zero(row.undecrypted_requests()?.waits.turns))).priority(9);
     columns.add("longest_wait_ms", "Longest wait", |row| longest_wait(row.undecrypted_requests()?)).priority(3);
     columns.table_with("Connections", &rows, |row| Row { is_others: row.connection.is_none(), ..Row::default() })
 }
 
 fn add_messages<'a>(source: &'a Source<'_, '_>, columns: &mut Columns<'a, ConnectionRow<'a>>) {
-    columns.add("connection", "Connection", ConnectionRow::name);
-    columns.add("client", "Client", ConnectionRow::client).priority(6);
-    columns.add("broker", "Broker", ConnectionRow::broker);
+    columns.add("connection", "Connection", ConnectionRow::name).counts(Counted::Name);
+    columns.add("client", "Client", ConnectionRow::client).priority(6).counts(Counted::Name);
+    columns.add("broker", "Broker", ConnectionRow::broker).counts(Counted::Name);
     columns.add("client_id", "Client id", |row| row.client_ids(source)).priority(3);
     columns.add("requests", "Requests", |row| Some(row.stats?.traffic.requests)).priority(4);
     columns.add("responses", "Responses", |row| Some(row.stats?.traffic.responses)).priority(16);
     columns.add("errors", "Errors", |row| Some(row.stats?.traffic.errors)).priority(1).priority_if_all(is_zero, 5);
     columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.stats?.traffic.bytes))).priority(8);
-    columns.add("rtt_ms", "RTT", ConnectionRow::round_trip).priority(12);
+    columns.add("rtt_ms", "RTT", ConnectionRow::round_trip).priority(12).counts(Counted::AllPackets);
 }
 
 fn add_lifetime<'a>(source: &'a Source<'_, '_>, columns: &mut Columns<'a, ConnectionRow<'a>>) {
@@ -137,10 +144,13 @@ fn add_tls<'a>(source: &'a Source<'_, '_>, columns: &mut Columns<'a, ConnectionR
 /// A short table of the connections with messages, the busiest first. Unlike the whole table, it needs no model.
 pub(in crate::stats) fn busiest(source: &Source<'_, '_>) -> Table {
     let rows = Entry::ranked(&source.statistics.connections, |stats| stats.traffic.messages());
-    let mut columns = Columns::<Entry<'_, u64, ConnectionStats>>::default();
-    columns.add("connection", "Connection", |row| row.name(|number| Cell::id(Some(*number))));
-    columns.add("client", "Client", |row| Some(row.key.and(row.stats.client)?.to_string()));
-    columns.add("broker", "Broker", |row| Some(row.key.and(row.stats.broker)?.to_string())).priority(3);
+    let mut columns = Columns::<Entry<'_, u64, ConnectionStats>>::new(Counted::Selected, source.filtering());
+    columns.add("connection", "Connection", |row| row.name(|number| Cell::id(Some(*number)))).counts(Counted::Name);
+    columns.add("client", "Client", |row| Some(row.key.and(row.stats.client)?.to_string())).counts(Counted::Name);
+    columns
+        .add("broker", "Broker", |row| Some(row.key.and(row.stats.broker)?.to_string()))
+        .priority(3)
+        .counts(Counted::Name);
     columns.add("client_id", "Client id", |row| source.client_ids(&row.stats.client_ids)).priority(2);
     columns.add("requests", "Requests", |row| row.stats.traffic.requests);
     columns.add("responses", "Responses", |row| row.stats.traffic.responses).priority(9);

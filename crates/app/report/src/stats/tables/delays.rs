@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 
 use foldhash::HashSet;
 use kafkascope_base::duration::Duration;
-use kafkascope_document::{Cell, Columns, Row, Table};
+use kafkascope_document::{Cell, Columns, Counted, Row, Table};
 use kafkascope_models::scene::Traffic;
 use kafkascope_models::stats::ApiStats;
 
@@ -39,8 +39,8 @@ pub(in crate::stats) fn apis(source: &Source<'_, '_>) -> Table {
     let rows: Vec<_> =
         entries.iter().map(|api| Served { key: api.key, stats: Some(api.stats), encrypted: None }).collect();
 
-    let mut columns = Columns::<Served<'_, &str>>::default();
-    columns.add("api", "API", |row| row.key.copied().unwrap_or(OTHERS));
+    let mut columns = Columns::<Served<'_, &str>>::new(Counted::Selected, source.filtering());
+    columns.add("api", "API", |row| row.key.copied().unwrap_or(OTHERS)).counts(Counted::Name);
     add_traffic_and_times(&mut columns);
     columns.table_with("APIs", &rows, Served::annotate)
 }
@@ -87,10 +87,12 @@ pub(in crate::stats) fn brokers(source: &Source<'_, '_>, encrypted: &BTreeMap<So
         if names_cluster && row.stats.is_some() { source.cluster_id(last_cluster(row.key?)) } else { None }
     };
 
-    let mut columns = Columns::<Served<'_, SocketAddr>>::default();
-    columns.add("broker", "Broker", |row| row.key.map_or_else(|| OTHERS.to_owned(), ToString::to_string));
+    let mut columns = Columns::<Served<'_, SocketAddr>>::new(Counted::Selected, source.filtering());
+    columns
+        .add("broker", "Broker", |row| row.key.map_or_else(|| OTHERS.to_owned(), ToString::to_string))
+        .counts(Counted::Name);
     add_traffic_and_times(&mut columns);
-    columns.add("cluster", "Cluster", cluster).priority(1);
+    columns.add("cluster", "Cluster", cluster).priority(1).counts(Counted::Name);
     encrypted::add_columns(&mut columns, |row| row.encrypted);
     columns.table_with("Brokers", &rows, Served::annotate)
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_document::{Cell, Columns, Counted, Filtering, Table};
 use kafkascope_models::model::Connection;
 use kafkascope_models::scene::{Encrypted, Traffic};
 
@@ -18,18 +18,23 @@ pub(in crate::stats) fn traffic(source: &Source<'_, '_>) -> Encrypted {
     Encrypted::new(if has_any { source.models.selected_connections() } else { Vec::new() })
 }
 
-pub(in crate::stats) fn brokers(encrypted: &Encrypted) -> Table {
-    table("broker", "Broker", &encrypted.brokers)
+pub(in crate::stats) fn brokers(encrypted: &Encrypted, filtering: Filtering) -> Table {
+    table("broker", "Broker", &encrypted.brokers, filtering)
 }
 
-pub(in crate::stats) fn hosts(encrypted: &Encrypted) -> Table {
-    table("host", "Client host", &encrypted.hosts)
+pub(in crate::stats) fn hosts(encrypted: &Encrypted, filtering: Filtering) -> Table {
+    table("host", "Client host", &encrypted.hosts, filtering)
 }
 
 /// `key` and `title` are those of the column of addresses.
-fn table<A: Display>(key: &'static str, title: &'static str, by_address: &BTreeMap<A, Traffic>) -> Table {
-    let mut columns = Columns::<(&A, &Traffic)>::default();
-    columns.add(key, title, |(address, _)| address.to_string());
+fn table<A: Display>(
+    key: &'static str,
+    title: &'static str,
+    by_address: &BTreeMap<A, Traffic>,
+    filtering: Filtering,
+) -> Table {
+    let mut columns = Columns::<(&A, &Traffic)>::new(Counted::WholeConnections, filtering);
+    columns.add(key, title, |(address, _)| address.to_string()).counts(Counted::Name);
     add_columns(&mut columns, |(_, traffic)| Some(traffic));
     columns.start_details();
     columns.add("rtt_ms", "RTT", |(_, traffic)| traffic.round_trip).priority(4);
@@ -38,6 +43,7 @@ fn table<A: Display>(key: &'static str, title: &'static str, by_address: &BTreeM
 
 /// Adds the columns with which the tables of brokers and clients end, too.
 pub(super) fn add_columns<'a, R: 'a>(columns: &mut Columns<'a, R>, traffic: fn(&R) -> Option<&Traffic>) {
+    columns.start_counting(Counted::WholeConnections);
     columns.add("encrypted_connections", "Encrypted", move |row| Some(traffic(row)?.connections));
     columns
         .add("encrypted_client_bytes", "To brokers", move |row| traffic(row)?.client_bytes.map(Cell::Size))

@@ -1,6 +1,6 @@
 //! The table of error codes. Those that are only routine come last.
 
-use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::stats::{ERROR_IN_TOKEN, ErrorStats, Links};
 use kafkascope_query::names::code_name;
 
@@ -16,8 +16,8 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         code => Cell::text(&code_name(catalog, "ErrorCode", code)),
     };
 
-    let mut columns = Columns::<Entry<'_, i64, ErrorStats>>::default();
-    columns.add("error", "Error", |row| row.name(name));
+    let mut columns = Columns::<Entry<'_, i64, ErrorStats>>::new(Counted::Selected, source.filtering());
+    columns.add("error", "Error", |row| row.name(name)).counts(Counted::Name);
     columns.add("count", "Responses", |row| row.stats.responses);
     columns.add("apis", "APIs", |row| api_names(source, &row.stats.apis)).priority(2);
     columns.add("clients", "Clients", |row| source.client_ids(&row.stats.clients)).priority(1);

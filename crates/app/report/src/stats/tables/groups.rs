@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use kafkascope_base::sort::SmallCodeSort;
-use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::model::{Group, Rebalance};
 use kafkascope_models::observation::{Client, Symbol};
 
@@ -22,19 +22,23 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let rows = Entry::in_order(groups, models.groups.others().filter(|group| group.is_selected));
     let lags = models.partitions.group_lags();
 
-    let mut columns = Columns::<Entry<'_, Symbol, Group>>::default();
-    columns.add("group", "Group", |row| row.name(|group| source.name(*group)));
+    let mut columns = Columns::<Entry<'_, Symbol, Group>>::new(Counted::AllMessages, source.filtering());
+    columns.add("group", "Group", |row| row.name(|group| source.name(*group))).counts(Counted::Name);
     columns.add("protocol", "Protocol", |row| row.stats.protocol.name()).priority(3);
     columns.add("members", "Member ids", |row| Cell::unless_zero(row.stats.members));
     columns.add("generations", "Generations", |row| Cell::unless_zero(row.stats.generation_count())).priority(4);
     columns.add("rebalances", "Rebalances", |row| row.stats.known_rebalances());
     columns.add("rebalance_max_ms", "Longest rebalance", |row| row.stats.longest_rebalance).priority(2);
-    columns.add("lag", "Lag", |row| lags.get(row.key?)?.records.map(Cell::Int)).priority(1);
+    columns
+        .add("lag", "Lag", |row| lags.get(row.key?)?.records.map(Cell::Int))
+        .priority(1)
+        .counts(Counted::SelectedReaders);
     columns
         .add("partitions_without_lag", "Partitions with unknown lag", |row| {
             Some(Cell::unless_zero(lags.get(row.key?)?.unknown))
         })
-        .priority(1);
+        .priority(1)
+        .counts(Counted::SelectedReaders);
     source.add_cluster(&mut columns, |row| row.key.copied());
     columns.table_with("Groups", &rows, Entry::annotate)
 }
@@ -44,9 +48,9 @@ pub(in crate::stats) fn rebalances(source: &Source<'_, '_>) -> Table {
     rows.small_code_sort_by_key(|rebalance| rebalance.start);
     let client_id = |client| if let Client::Id(id) = client { Some(source.name(id)) } else { None };
 
-    let mut columns = Columns::<&Rebalance>::default();
+    let mut columns = Columns::<&Rebalance>::new(Counted::AllMessages, source.filtering());
     columns.add("time", "Time", |row| source.time(row.start));
-    columns.add("group", "Group", |row| source.name(row.group));
+    columns.add("group", "Group", |row| source.name(row.group)).counts(Counted::Name);
     columns.add("protocol", "Protocol", |row| row.protocol.name()).priority(6);
     columns.add("generation", "Generation", |row| Cell::Id(row.generation)).priority(3);
     columns.add("duration_ms", "Duration", |row| row.duration());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
-use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::stats::Interval;
 
 use crate::stats::entry::Entry;
@@ -19,8 +19,8 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>, length: Duration) -> Tabl
     let rows = Entry::in_order(series.iter().collect(), source.statistics.intervals.rows.others());
     let start = |number: &i64| source.time(Time::from_nanoseconds((length * *number).nanoseconds()));
 
-    let mut columns = Columns::<Entry<'_, i64, Interval>>::default();
-    columns.add("time", "Time", |row| row.name(start));
+    let mut columns = Columns::<Entry<'_, i64, Interval>>::new(Counted::Selected, source.filtering());
+    columns.add("time", "Time", |row| row.name(start)).counts(Counted::Name);
     columns.add("requests", "Requests", |row| row.stats.traffic.requests);
     columns.add("responses", "Responses", |row| row.stats.traffic.responses).priority(9);
     columns.add("errors", "Errors", |row| row.stats.traffic.errors).priority(1);

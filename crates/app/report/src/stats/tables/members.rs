@@ -2,7 +2,7 @@
 
 use foldhash::HashMap;
 use kafkascope_base::sort::SmallCodeSort;
-use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::model::{Membership, Models};
 use kafkascope_models::observation::Place;
 
@@ -17,8 +17,8 @@ struct MemberRow<'a> {
 }
 
 pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
-    let mut columns = Columns::<MemberRow<'_>>::default();
-    columns.add("group", "Group", |row| source.name(row.member.group));
+    let mut columns = Columns::<MemberRow<'_>>::new(Counted::AllMessages, source.filtering());
+    columns.add("group", "Group", |row| source.name(row.member.group)).counts(Counted::Name);
     columns.add("client_id", "Client", |row| Some(source.name(row.member.instance.id?))).priority(1);
     columns.add("host", "Host", |row| row.member.instance.host.to_string());
     columns.add("state", "State", |row| state(source.models, row.member)).priority(3);
@@ -27,7 +27,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("lag", "Lag", |row| Cell::int(row.lags.iter().copied().reduce(i64::saturating_add)));
     columns.add("partitions_without_lag", "Lag unknown for", |row| Cell::unless_zero(row.unknown_lags()));
     columns.add("partitions_from", "Partitions from", MemberRow::source_of_partitions).priority(4);
-    columns.add("member", "Member", |row| source.name(row.member.member)).priority(5);
+    columns.add("member", "Member", |row| source.name(row.member.member)).priority(5).counts(Counted::Name);
     columns.table("Members", &rows(source.models))
 }
 

@@ -2,7 +2,7 @@
 
 use foldhash::HashMap;
 use kafkascope_base::sort::SmallCodeSort;
-use kafkascope_document::{Cell, Columns, Row, Table};
+use kafkascope_document::{Cell, Columns, Counted, Row, Table};
 use kafkascope_models::model::{Consumers, Cursor, Models, Offset, Partition, PartitionLag};
 use kafkascope_models::observation::{Place, Symbol};
 use kafkascope_query::history::Role;
@@ -30,10 +30,15 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let models = source.models;
     let end_to_end = |row: &PartitionRow<'_>, percent| row.partition.end_to_end.percentile(percent).map(Cell::Duration);
 
-    let mut columns = Columns::<PartitionRow<'_>>::default();
-    columns.add("topic", "Topic", |row| row.topic().map_or_else(|| OTHERS.to_owned(), |topic| source.name(topic)));
-    columns.add("partition", "Partition", |row| row.place.map(|(_, number)| Cell::Id(number)));
-    columns.add("leader", "Leader", |row| models.nodes.leader(row.place?).map(Cell::Id)).priority(3);
+    let mut columns = Columns::<PartitionRow<'_>>::new(Counted::Selected, source.filtering());
+    columns
+        .add("topic", "Topic", |row| row.topic().map_or_else(|| OTHERS.to_owned(), |topic| source.name(topic)))
+        .counts(Counted::Name);
+    columns.add("partition", "Partition", |row| row.place.map(|(_, number)| Cell::Id(number))).counts(Counted::Name);
+    columns
+        .add("leader", "Leader", |row| models.nodes.leader(row.place?).map(Cell::Id))
+        .priority(3)
+        .counts(Counted::AllMessages);
     columns.add("records_produced", "Records in", |row| {
         row.partition.volume.known(Role::Produced, row.partition.volume.produced)
     });
@@ -48,17 +53,28 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.partition.volume.known_total()?.bytes))).priority(7);
     columns
         .add("high_watermark", "Watermark", |row| Cell::id(row.partition.high_watermark.map(Offset::get)))
-        .priority(4);
+        .priority(4)
+        .counts(Counted::AllMessages);
     columns
         .add("last_stable_offset", "Stable", |row| Cell::id(row.partition.last_stable_offset.map(Offset::get)))
-        .priority(8);
-    columns.add("lag", "Lag", |row| Some(Cell::Int(row.lag?.offsets))).priority(1);
+        .priority(8)
+        .counts(Counted::AllMessages);
+    columns.add("lag", "Lag", |row| Some(Cell::Int(row.lag?.offsets))).priority(1).counts(Counted::SelectedReaders);
     columns.add("end_to_end_p50_ms", "End-to-end p50", |row| end_to_end(row, 50)).priority(5);
     columns.add("end_to_end_p99_ms", "End-to-end p99", |row| end_to_end(row, 99)).priority(6);
     columns.add("share_percent", "Share %", |row| row.share_of_topic(models).map(Cell::Float)).priority(2);
-    columns.add("lag_group", "Lag of", |row| Some(source.name(row.lag?.group?))).priority(10);
-    columns.add("broker", "Broker", |row| Some(row.partition.broker?.to_string())).priority(11);
-    columns.add("lag_client", "Lag of client", |row| Some(source.name(row.lag?.client_id?))).priority(10);
+    columns
+        .add("lag_group", "Lag of", |row| Some(source.name(row.lag?.group?)))
+        .priority(10)
+        .counts(Counted::SelectedReaders);
+    columns
+        .add("broker", "Broker", |row| Some(row.partition.broker?.to_string()))
+        .priority(11)
+        .counts(Counted::AllMessages);
+    columns
+        .add("lag_client", "Lag of client", |row| Some(source.name(row.lag?.client_id?)))
+        .priority(10)
+        .counts(Counted::SelectedReaders);
     add_identity(source, &mut columns, PartitionRow::topic);
     columns.table_with("Partitions", &rows(models), |row| Row { is_others: row.place.is_none(), ..Row::default() })
 }
@@ -79,7 +95,11 @@ fn rows(models: &Models) -> Vec<PartitionRow<'_>> {
         let lag = largest_lag(models, partition, cursors, group_lags.get(place).copied());
         rows.push(PartitionRow { place: Some(*place), partition, lag });
     }
-    rows.extend(all.others().map(|partition| PartitionRow { place: None, partition, lag: None }));
+    rows.extend(all.others().filter(|partition| partition.is_used).map(|partition| PartitionRow {
+        place: None,
+        partition,
+        lag: None,
+    }));
     rows
 }
 

@@ -1,6 +1,6 @@
 //! The table of topics. What applications write and read comes before what is only replicated.
 
-use kafkascope_document::{Cell, Columns, Heading, Table};
+use kafkascope_document::{Cell, Columns, Counted, Heading, Table};
 use kafkascope_models::model::{Topic, Volume};
 use kafkascope_models::observation::Symbol;
 use kafkascope_models::stats::Links;
@@ -34,8 +34,8 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         (volume.produced_bytes.saturating_add(volume.fetched_bytes), volume.replicated_bytes)
     });
 
-    let mut columns = Columns::<Entry<'_, Symbol, Topic>>::default();
-    columns.add("topic", "Topic", |row| row.name(|topic| source.name(*topic)));
+    let mut columns = Columns::<Entry<'_, Symbol, Topic>>::new(Counted::Selected, source.filtering());
+    columns.add("topic", "Topic", |row| row.name(|topic| source.name(*topic))).counts(Counted::Name);
     columns
         .add("records_produced", "Records in", |row| row.stats.volume.known(Role::Produced, row.stats.volume.produced));
     columns
@@ -77,8 +77,14 @@ pub(super) fn add_identity<'a, R: 'a>(
     topic: fn(&R) -> Option<Symbol>,
 ) {
     let names = &source.models.names;
-    columns.add("topic_id", "Id", move |row| Some(Cell::text(&uuid_text(names.topic_id(topic(row)?)?)))).priority(12);
-    columns.add("inferred_topic_id", "Inferred id", move |row| names.inferred_id(topic(row)?)).priority(13);
+    columns
+        .add("topic_id", "Id", move |row| Some(Cell::text(&uuid_text(names.topic_id(topic(row)?)?))))
+        .priority(12)
+        .counts(Counted::Name);
+    columns
+        .add("inferred_topic_id", "Inferred id", move |row| names.inferred_id(topic(row)?))
+        .priority(13)
+        .counts(Counted::Name);
     source.add_cluster(columns, topic);
 }
 

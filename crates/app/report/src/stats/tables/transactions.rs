@@ -1,15 +1,15 @@
 //! The table of transactions, in the order in which they began.
 
-use kafkascope_document::{Cell, Columns, Table};
+use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::model::{Ender, TransactionOutcome};
 use kafkascope_models::scene::{ListedTransaction, listed_transactions};
 
 use crate::stats::source::Source;
 
 pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
-    let mut columns = Columns::<ListedTransaction>::default();
+    let mut columns = Columns::<ListedTransaction>::new(Counted::AllMessages, source.filtering());
     columns.add("time", "Time", |row| source.time(row.entry.first.time)).priority(4);
-    columns.add("transaction", "Transaction", |row| source.name(row.entry.id));
+    columns.add("transaction", "Transaction", |row| source.name(row.entry.id)).counts(Counted::Name);
     columns.add("client_id", "Client", |row| Some(source.name(row.entry.instance.id?))).priority(5);
     columns.add("host", "Host", |row| row.entry.instance.host.to_string()).priority(7);
     columns.add("producer_id", "Producer", |row| Cell::id(row.entry.producer.map(|producer| producer.id))).priority(8);

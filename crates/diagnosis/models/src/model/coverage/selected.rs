@@ -36,10 +36,9 @@ impl Selected {
     }
 
     #[inline]
-    pub(super) fn add(&mut self, message: &Observation<'_>) {
+    pub(super) fn add(&mut self, message: &Observation<'_>, is_undecoded: bool) {
         self.messages += 1;
-        let is_faulty = message.fault.is_some() && !message.is_request() && !message.has_corrupt_batch;
-        self.undecoded += u64::from((!message.is_decoded && !message.is_at_edge) || is_faulty);
+        self.undecoded += u64::from(is_undecoded);
         let bit = match message.key {
             Some(ApiKey(key @ 0..OTHER_API)) => key,
             _ => OTHER_API,

@@ -147,7 +147,7 @@ impl Coverage {
     pub fn messages(&self, connection: &Connection) -> Recorded {
         let Recorded { start, end } = self.packets(connection);
         match self.last_message {
-            Some(last) if self.has_range => Recorded { start, end: end.min(last) },
+            Some(last) if self.has_range() => Recorded { start, end: end.min(last) },
             _ => Recorded { start, end },
         }
     }
@@ -209,7 +209,7 @@ impl Coverage {
 
     /// The proof for what never happened on a connection: all of its messages in the time of the capture are known.
     pub fn throughout(&self, connection: &Connection) -> Option<Watched> {
-        if self.has_range || !self.is_whole(connection, Moment::default(), Aspect::Messages) {
+        if self.has_range() || !self.is_whole(connection, Moment::default(), Aspect::Messages) {
             return None;
         }
         let Recorded { start, end } = self.packets(connection);

@@ -54,7 +54,7 @@ impl Draft<'_> {
             code: None,
             text,
             evidence,
-            is_selected: matches_filter || !coverage.is_filtered,
+            is_selected: matches_filter || !coverage.filtering.has_filter(),
             is_notable: false,
         })
     }

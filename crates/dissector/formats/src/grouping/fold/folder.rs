@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_base::time::Time;
+use kafkascope_document::{Counted, Filtering};
 use kafkascope_pipeline::{self as pipeline, Input, Limit, Report, Summary};
 use kafkascope_query::exchange::{Exchange, ExchangeFilter, InOrder, LinkReader, Listed};
 use kafkascope_query::filter::{Filter, Matcher};
@@ -28,7 +29,7 @@ use super::sample::Sample;
 use super::sections::Arrangement;
 use super::split::split;
 use super::tally::Tallies;
-use super::{Folded, Options, Selector};
+use super::{Folded, LineKind, Options, Section, Selector};
 use crate::grouping::FieldReader;
 
 /// Memory for exchanges that wait for their lines. Half of them are compared at a time, to find outliers and changes.
@@ -223,16 +224,28 @@ impl<'o, 'p> Folder<'o, 'p> {
         };
         self.repeats.messages.sort_unstable();
         let mut introduction = self.brokers.introduction(&self.clients);
+        let sections = arrangement.sections(self.tallies);
+        let filtering = Filtering { is_counted: self.scopes.is_partial, ..Filtering::new(filter) };
+        mark_unfiltered(&mut introduction, &sections, filtering);
         if self.scopes.is_partial {
             introduction.push("This only covers the capture up to the last counted exchange.".to_owned());
         }
-        Folded {
-            start: self.start,
-            end,
-            introduction,
-            sections: arrangement.sections(self.tallies),
-            repeats: self.repeats.messages,
-        }
+        Folded { start: self.start, end, introduction, sections, filtering, repeats: self.repeats.messages }
+    }
+}
+
+/// Says what doesn't follow the filter: the introduction itself, and the summaries of connections.
+fn mark_unfiltered(introduction: &mut Vec<String>, sections: &[Section], filtering: Filtering) {
+    if !filtering.has_filter() {
+        return;
+    }
+    if let Some(first) = introduction.first_mut() {
+        *first = format!("{}: {first}", filtering.marked("Hosts and brokers", Counted::AllPackets));
+    }
+    let mut kinds = sections.iter().flat_map(|section| &section.lines).map(|line| line.kind);
+    if kinds.any(|kind| kind == LineKind::Connection) {
+        let about = filtering.marked("Lines that cite a packet sum up TCP and TLS", LineKind::Connection.counted());
+        introduction.push(format!("{about}."));
     }
 }
 
