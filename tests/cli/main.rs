@@ -44,6 +44,7 @@ mod figures;
 #[cfg(unix)]
 mod files;
 mod filter;
+mod filtered_reports;
 #[cfg(unix)]
 mod first_lines;
 mod flows;
