@@ -121,6 +121,12 @@ fn finds_topics_in_subscriptions_and_assignments() {
     assert!(numbers("SyncGroup partition=3", "28-zk.pcap").is_empty());
 }
 
+/// The Produce request 13 and the ListOffsets requests 39 and 40 have this timeout, and wait 25.8, 11.9 and 12.2 ms.
+#[test]
+fn a_response_has_the_fields_of_its_request() {
+    assert_eq!(numbers("timeoutMs=30000 latency>10ms", "44-java-none.pcap"), [14, 41, 42]);
+}
+
 #[test]
 fn counts_records_once_for_several_conditions() {
     let expected = numbers("records=1", "tour.pcapng");
@@ -166,6 +172,23 @@ fn says_when_exchanges_would_answer_the_question() {
         }
         let notes = notes(&["list", "--exchanges", "-f", filter], "44-java-errors-part.pcap");
         assert!(!notes.contains("--exchanges"), "{filter}: {notes}");
+    }
+}
+
+#[test]
+fn topics_have_rows_if_only_their_produce_responses_match() {
+    let file = capture("44-java-errors-part.pcap");
+    let rows = messages(&["export", "--table", "exchanges", &file]);
+    let refused = rows.iter().filter(|row| row["api"] == "Produce" && row["error"].is_string());
+    let mut expected: Vec<String> = refused.map(|row| row["topics"][0].to_string()).collect();
+    expected.sort();
+    for table in ["topic", "partition"] {
+        let arguments = ["stats", "--by", table, "-f", "Produce error", &file];
+        let rows: Vec<Value> = serde_json::from_str(&stdout(&[&arguments[..], &["--json"]].concat())).unwrap();
+        let mut topics: Vec<String> = rows.iter().map(|row| row["topic"].to_string()).collect();
+        topics.sort();
+        assert_eq!(topics, expected, "{table}");
+        assert!(stdout(&arguments).contains("Produced records aren't counted"), "{table}");
     }
 }
 

@@ -89,8 +89,10 @@ impl Trial<'_> {
                 let count = total["requests"].as_u64().zip(total["responses"].as_u64()).map(|(one, other)| one + other);
                 vec![counts_messages(count), compare_partitions(traffic, filter), self.compare_counted_records()]
             }
-            "check" => vec![counts_messages(number_after(&self.text("check"), "Examined "))],
-            "describe" => vec![self.compare_clients()],
+            "check" => vec![counts_messages(number_after(&self.text("check"), "filter selects "))],
+            "describe" => {
+                vec![counts_messages(number_after(&self.text("describe"), "filter selects ")), self.compare_clients()]
+            }
             "diff" => {
                 let output = self.run(&format!("diff --json {}", traffic.path));
                 vec![counts_messages(lines(&output.stdout).first().and_then(|diff| diff["after"]["messages"].as_u64()))]

@@ -23,6 +23,8 @@ pub(super) struct Source<'s, 'p> {
     pub zone: &'s Zone,
     /// The filter doesn't hide messages of the clients that it selects.
     pub has_whole_clients: bool,
+    /// Says that the filter selects Produce responses without their records.
+    pub note_on_records: Option<String>,
     /// Rows name their cluster even if there is only one. A terminal has no room for that.
     pub always_names_cluster: bool,
 }
@@ -37,6 +39,7 @@ impl<'s, 'p> Source<'s, 'p> {
             decoding,
             zone,
             has_whole_clients,
+            note_on_records: analysis.filter().and_then(Filter::note_on_counted_records),
             always_names_cluster: false,
         }
     }

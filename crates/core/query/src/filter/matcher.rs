@@ -53,6 +53,8 @@ struct Stages {
     bytes: u64,
     /// The conditions in `body` on faults.
     faults: u64,
+    /// The conditions in `body` on fields that only responses have.
+    in_responses: u64,
     line: u64,
 }
 
@@ -94,6 +96,7 @@ impl<'p> Matcher<'p> {
             bytes: filter
                 .bits(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message())),
             faults: filter.conditions_on(&Field::Fault),
+            in_responses: body & filter.only_in_responses,
             line,
         };
         Self {
@@ -153,7 +156,9 @@ impl<'p> Matcher<'p> {
                 met |= bit;
             }
         }
-        Conditions { evaluated: self.stages.envelope, met }
+        // No request has to be decoded for these.
+        let absent = if message.side() == Side::Request { self.stages.in_responses } else { 0 };
+        Conditions { evaluated: self.stages.envelope | absent, met }
     }
 
     /// The conditions that a request passes on to its response.

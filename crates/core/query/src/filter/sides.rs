@@ -2,7 +2,7 @@
 
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
-use super::{Conditions, Field, Filter};
+use super::{ALL_CONDITIONS, Conditions, Field, Filter};
 
 const EXCHANGES: &str = "`kafkascope list --exchanges`";
 
@@ -47,13 +47,24 @@ impl Filter {
         Some(format!("{api} responses have their own {field}; {EXCHANGES} also tries that of their requests"))
     }
 
-    /// Says that a filter for records has a field that produced ones lack, unless it leaves these out anyway.
+    /// Says that a filter for records has a field that produced ones lack.
     pub(super) fn note_on_produced_records(&self) -> Option<String> {
-        let field = self.first_field(self.only_in_responses & !self.conditions_on(&Field::Error))?;
+        let field = self.field_of_produce_responses(!self.conditions_on(&Field::Error))?;
+        Some(format!("only fetched records can match {field}, because produced ones are in requests"))
+    }
+
+    /// Says that a table of topics or partitions doesn't count the records of the Produce responses that it selects.
+    pub fn note_on_counted_records(&self) -> Option<String> {
+        let field = self.field_of_produce_responses(ALL_CONDITIONS).filter(|_| !self.may_select(Side::Request))?;
+        Some(format!("Produced records aren't counted, because they are in requests, which never have {field}"))
+    }
+
+    /// A field in some conditions that only responses have, unless the filter leaves out Produce anyway.
+    fn field_of_produce_responses(&self, conditions: u64) -> Option<&Field> {
         let on_api = self.conditions_on(&Field::Api);
         let met = on_api & self.bits(|condition| condition.accepts_number(ApiKey::PRODUCE.0.into()));
-        (self.evaluate(Conditions { evaluated: on_api, met }) != Some(false))
-            .then(|| format!("only fetched records can match {field}, because produced ones are in requests"))
+        let may_select_produce = self.evaluate(Conditions { evaluated: on_api, met }) != Some(false);
+        self.first_field(conditions & self.only_in_responses).filter(|_| may_select_produce)
     }
 
     /// The field of the first of some conditions.

@@ -265,6 +265,12 @@ impl Partitions {
                 partition.note_refusal(response, error.int());
             }
         }
+        // A filter such as `error` only selects the response, whose partitions still get their rows.
+        if response.is_match && !request.is_match {
+            for (row, place) in response.partitions() {
+                self.count_records(response, row, place, Role::Produced);
+            }
+        }
         self.base_offsets.clear();
         self.base_offsets.extend(Self::assigned_offsets(response));
         self.base_offsets.sort_unstable();

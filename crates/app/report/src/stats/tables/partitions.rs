@@ -76,7 +76,10 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         .priority(10)
         .counts(Counted::SelectedReaders);
     add_identity(source, &mut columns, PartitionRow::topic);
-    columns.table_with("Partitions", &rows(models), |row| Row { is_others: row.place.is_none(), ..Row::default() })
+    let mut table =
+        columns.table_with("Partitions", &rows(models), |row| Row { is_others: row.place.is_none(), ..Row::default() });
+    table.notes.extend(source.note_on_records.clone());
+    table
 }
 
 fn rows(models: &Models) -> Vec<PartitionRow<'_>> {

@@ -67,7 +67,9 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         })
         .priority(11);
     add_identity(source, &mut columns, |row| row.key.copied());
-    columns.table_with("Topics", &rows, Entry::annotate)
+    let mut table = columns.table_with("Topics", &rows, Entry::annotate);
+    table.notes.extend(source.note_on_records.clone());
+    table
 }
 
 /// Adds the columns that tell topics with the same name apart.
