@@ -37,6 +37,8 @@ pub(super) type Write<'w> =
 pub(super) struct FormatTraits {
     /// Its filter selects records instead of messages.
     pub(super) selects_records: bool,
+    /// It only counts the records of the selected messages and rows.
+    pub(super) counts_records: bool,
     /// It combines requests with responses.
     pub(super) has_exchanges: bool,
     /// Its output can't be read before it is complete.
@@ -128,7 +130,7 @@ fn process(
     let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
     let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
     let mut filter = filter_for(traits, context)?;
-    let selects_messages = !traits.has_exchanges && !traits.selects_records;
+    let selects_messages = !traits.has_exchanges && !traits.selects_records && !traits.counts_records;
     let on_sides = filter.as_ref().filter(|_| selects_messages).and_then(Filter::note_on_sides);
     for note in filter.as_ref().and_then(Filter::note).iter().chain(&on_sides) {
         terminal.note(note);

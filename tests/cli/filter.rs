@@ -176,6 +176,18 @@ fn says_when_exchanges_would_answer_the_question() {
 }
 
 #[test]
+fn notes_do_not_contradict_the_result() {
+    let on_records = notes(&["stats", "--by", "records.key", "-f", "request error"], "44-java-errors-part.pcap");
+    assert!(!on_records.contains("never has"), "{on_records}");
+    let on_requests = notes(&["list", "-f", "request not error"], "44-java-txn.pcap");
+    assert!(on_requests.contains("--exchanges") && !on_requests.contains("`response`"), "{on_requests}");
+    let on_rows = notes(&["stats", "--by", "topic", "-f", "Produce offset=8"], "44-java-txn.pcap");
+    assert!(!on_rows.contains("no message"), "{on_rows}");
+    let on_columns = notes(&["list", "--fields", "timeoutMs", "-f", "timeoutMs=30000 response"], "44-java-txn.pcap");
+    assert!(on_columns.contains("without the fields of its request"), "{on_columns}");
+}
+
+#[test]
 fn topics_have_rows_if_only_their_produce_responses_match() {
     let file = capture("44-java-errors-part.pcap");
     let rows = messages(&["export", "--table", "exchanges", &file]);

@@ -88,6 +88,10 @@ impl<'p> Printer<'_, 'p> {
             sort(&mut table, column);
         }
         let total = table.len();
+        if total > 0 && matches!(view, StatsView::Table(StatsTable::Topic | StatsTable::Partition)) {
+            // Records may match although their message doesn't.
+            summary.no_match = None;
+        }
         table.truncate(self.query.top);
         table.mention_total(total);
         let contents = if let StatsView::Table(named) = view { named.contents() } else { "messages" };

@@ -255,6 +255,12 @@ impl Filter {
         self
     }
 
+    /// The fields by which a response may match, although only its request has them.
+    pub fn inheritable_fields(&self) -> Vec<Field> {
+        let inheritable = (0..).zip(&self.conditions).filter(|(number, _)| self.inheritable & 1 << number != 0);
+        inheritable.map(|(_, condition)| condition.field.clone()).collect()
+    }
+
     /// Whether it searches for a text, which selects more among records than among messages.
     pub fn searches_text(&self) -> bool {
         self.conditions_on(&Field::Line) != 0

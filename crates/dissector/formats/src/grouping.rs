@@ -74,7 +74,7 @@ impl<'g, 'p> Report<'p> for Grouped<'g, 'p> {
     type Renderer = GroupingRenderer<'g, 'p>;
 
     fn unit(&self) -> Unit {
-        Unit::Partitions { needs_history: self.needs_history, counts_records: self.grouping.level == Level::Records }
+        Unit::Partitions { needs_history: self.needs_history, counts_records: self.grouping.counts_records() }
     }
 
     fn renderer(&self) -> Self::Renderer {

@@ -122,7 +122,9 @@ impl<'p> Tracker<'p> {
         self.tag = own.met;
         known.conditions = known.conditions | own;
         let needs_records = inherited.in_records != 0 && self.may_match_response(known.conditions, own);
-        if elements.is_empty() && !needs_records || has_acks_0(message) {
+        let is_worth_keeping = needs_records || !elements.is_empty();
+        // Nothing would ever end the wait for a response that isn't requested.
+        if !is_worth_keeping || has_acks_0(message) {
             return;
         }
         let records = needs_records.then(|| Arc::new(RecordSearch::new(inherited.in_records)));

@@ -32,6 +32,11 @@ pub(super) enum Rows {
 }
 
 impl Query {
+    /// Whether its rows count records instead of messages.
+    pub fn counts_records(&self) -> bool {
+        matches!(&self.rows, Rows::Grouping(grouping) if grouping.counts_records())
+    }
+
     /// A name of both a table and a field means the table, unless only the field has the column to sort by.
     /// `interval` is in nanoseconds.
     pub fn new(

@@ -1,5 +1,6 @@
 //! The topics, partitions, batches, records and headers of a message, with the conditions that each of them meets.
 
+use std::cell::RefCell;
 use std::hash::BuildHasher;
 use std::num::NonZeroU64;
 
@@ -119,6 +120,8 @@ pub struct Tree {
     /// The message comes first, and each node after its parent.
     pub(super) nodes: Vec<Node>,
     children: HashMap<(usize, Child), usize>,
+    /// See [`Tree::decide_once`].
+    decisions: RefCell<HashMap<(usize, u64), bool>>,
     /// See [`Elements::is_counted`].
     pub(super) is_counted: bool,
 }
@@ -159,7 +162,8 @@ const ROOT: usize = 0;
 impl Tree {
     /// Merges elements, with the conditions in `placed`. `on_topics` are those on the field `topic`.
     pub(super) fn new<'e>(parts: impl IntoIterator<Item = &'e Elements>, placed: u64, on_topics: u64) -> Self {
-        let mut tree = Self { nodes: Vec::new(), children: HashMap::default(), is_counted: false };
+        let mut tree =
+            Self { nodes: Vec::new(), children: HashMap::default(), decisions: RefCell::default(), is_counted: false };
         tree.add(ROOT, Level::Other);
         // The node of each element.
         let mut nodes = Vec::new();
@@ -256,11 +260,19 @@ impl Tree {
         Surroundings { around: node.above, inside, position }
     }
 
-    /// The batches, records and offsets in a partition.
-    pub(super) fn elements_inside(&self, partition: Surroundings) -> Elements {
-        let mut elements = Elements::default();
-        self.add_children(partition.position, &mut elements);
-        elements
+    /// Decides on a partition that meets the conditions in `met`, by the batches, records and offsets in it. The result
+    /// is kept, because a message may repeat a partition as often as that has batches.
+    pub(super) fn decide_once(
+        &self,
+        partition: Surroundings,
+        met: u64,
+        decide: impl FnOnce(&Elements) -> bool,
+    ) -> bool {
+        *self.decisions.borrow_mut().entry((partition.position, met)).or_insert_with(|| {
+            let mut inside = Elements::default();
+            self.add_children(partition.position, &mut inside);
+            decide(&inside)
+        })
     }
 
     fn add_children(&self, parent: usize, elements: &mut Elements) {

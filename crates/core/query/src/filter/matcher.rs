@@ -343,10 +343,12 @@ impl<'p> Matcher<'p> {
         let mut own = Elements::default();
         let question = Question { wanted, placed: wanted, without_records: rows.contents };
         let mut met = self.answer(message, question, &mut own).met;
-        let has_records = message.layout.body.is_some_and(Plan::has_records);
         if message.side() == Side::Response {
+            // It may have inherited them.
             met |= conditions.met & wanted;
         }
+        // The rows of a request must not match by each other's records.
+        let has_records = message.layout.body.is_some_and(Plan::has_records);
         let in_records = if has_records { None } else { known.in_request_records() };
         Some(self.filter.tree(met, wanted, [Some(&own), known.in_request_body(), in_records].into_iter().flatten()))
     }

@@ -134,6 +134,12 @@ pub struct RowValues<'v> {
     pub words: u64,
 }
 
+impl<'v> RowValues<'v> {
+    fn topic(&self) -> Option<Topic<'v>> {
+        self.topic_id.map(Topic::Id).or(self.topic.map(Topic::Name))
+    }
+}
+
 /// A filter for the rows of one message. By default, it accepts all.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RowFilter<'f> {
@@ -207,15 +213,42 @@ impl<'f> RowFilter<'f> {
 
     pub fn accepts(&self, row: &RowValues<'_>) -> bool {
         let Some((filter, topics)) = self.filter else { return true };
-        let RowBits { place, batch, offset, error, contents, headers, around, .. } = self.bits;
-        let mut wanted = place | batch | offset | error | contents | self.open_words();
-        let topic = || row.topic_id.map(Topic::Id).or(row.topic.map(Topic::Name));
+        let mut of_row = self.own_conditions(filter, topics, row);
+        let mut partition = Surroundings::default();
+        if let Some(tree) = self.partitions {
+            partition =
+                tree.surroundings(row.topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
+            let met = (partition.around | partition.inside) & self.bits.around;
+            of_row = of_row | Conditions { evaluated: self.bits.around, met };
+        }
+        let conditions = of_row | self.message.without(of_row.evaluated);
+        if !filter.is_complete(conditions) {
+            return filter.expression.evaluate(conditions) != Some(false);
+        }
+        // It takes two conditions to tell the parts of a row apart.
+        let in_headers = row.contents & self.bits.headers;
+        if in_headers.count_ones() > 1 {
+            return filter.matches(conditions, in_headers, row.headers);
+        }
+        let in_partition = partition.inside & self.bits.around;
+        match self.partitions {
+            Some(tree) if in_partition.count_ones() > 1 => {
+                tree.decide_once(partition, conditions.met, |inside| filter.matches(conditions, in_partition, [inside]))
+            }
+            _ => filter.matches(conditions, 0, None),
+        }
+    }
+
+    /// Evaluates the conditions on the values that a row has itself.
+    #[inline]
+    fn own_conditions(&self, filter: &Filter, topics: Topics<'_>, row: &RowValues<'_>) -> Conditions {
+        let RowBits { place, batch, offset, error, contents, .. } = self.bits;
         let number =
             |condition: &Condition, number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
-        let own = filter.bits(|condition| match condition.field.own().extent() {
+        let met = filter.bits(|condition| match condition.field.own().extent() {
             // Wireshark doesn't know the names of ids.
             Extent::Topic if condition.field != Field::Topic && row.topic_id.is_some() => false,
-            Extent::Topic => topic().is_some_and(|topic| topics.accepts(condition, topic)),
+            Extent::Topic => row.topic().is_some_and(|topic| topics.accepts(condition, topic)),
             Extent::Partition => number(condition, row.partition),
             Extent::Batch(BatchValue::Codec) => number(condition, row.codec),
             Extent::Batch(BatchValue::ProducerId) => number(condition, row.producer),
@@ -226,30 +259,8 @@ impl<'f> RowFilter<'f> {
                 *condition.field.own() == Field::Offset && number(condition, row.offset)
             }
         });
-        let mut met = (own | row.contents & contents | row.words) & wanted;
-        let mut partition = Surroundings::default();
-        if let Some(tree) = self.partitions {
-            partition = tree.surroundings(topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
-            met |= (partition.around | partition.inside) & around;
-            wanted |= around;
-        }
-        let conditions =
-            Conditions { evaluated: self.message.evaluated | wanted, met: met | self.message.met & !wanted };
-        if !filter.is_complete(conditions) {
-            return filter.expression.evaluate(conditions) != Some(false);
-        }
-        // It takes two conditions to tell the parts of a row apart.
-        let in_headers = row.contents & headers;
-        if in_headers.count_ones() > 1 {
-            return filter.matches(conditions, in_headers, row.headers);
-        }
-        let in_partition = partition.inside & around;
-        match self.partitions {
-            Some(tree) if in_partition.count_ones() > 1 => {
-                filter.matches(conditions, in_partition, [&tree.elements_inside(partition)])
-            }
-            _ => filter.matches(conditions, 0, None),
-        }
+        let evaluated = place | batch | offset | error | contents | self.open_words();
+        Conditions { evaluated, met: (met | row.contents & contents | row.words) & evaluated }
     }
 
     /// A visitor that evaluates the conditions on contents, if there are any.

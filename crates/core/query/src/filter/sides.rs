@@ -24,9 +24,10 @@ impl Filter {
         let [plain, negated] = self.expression.conditions();
         if self.may_select(Side::Request) {
             let field = self.first_field(negated & self.only_in_responses)?;
+            let alternative = if self.may_select(Side::Response) { "add `response`, or " } else { "" };
             return Some(format!(
-                "a request never has {field}, so requests are selected whatever their responses have; add `response`, \
-                 or use {EXCHANGES}"
+                "a request never has {field}, so requests are selected whatever their responses have; {alternative}use \
+                 {EXCHANGES}"
             ));
         }
         let field = self.first_field(plain & self.only_in_responses)?;

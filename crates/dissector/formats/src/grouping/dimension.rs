@@ -108,9 +108,13 @@ impl Grouping {
         Self { dimensions, measures: Vec::new(), level, sort: None, targets, reads_records, lists: false }
     }
 
+    pub fn counts_records(&self) -> bool {
+        self.level == Level::Records
+    }
+
     /// What its rows consist of.
     pub fn unit(&self) -> &'static str {
-        if self.level == Level::Records { "records" } else { "messages" }
+        if self.counts_records() { "records" } else { "messages" }
     }
 
     pub(super) fn columns(&self) -> Vec<Heading> {

@@ -9,12 +9,16 @@ use std::io::{self, Write};
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
-use kafkascope_query::filter::Matcher;
+use kafkascope_query::filter::{Field, Matcher};
 use kafkascope_traffic::conversation::Message;
 
 use crate::aligned::{Aligner, Column};
 use crate::format::FormatOptions;
 use crate::grouping::{FieldColumns, FieldReader, Heir, Inheritance};
+
+/// Why a column can be empty although the filter has matched by its field.
+const ONLY_OWN_VALUES: &str =
+    "a response is printed without the fields of its request, but `export --exchanges` has both";
 
 /// Writes aligned columns with a heading to a terminal, and else separates them by tabs.
 pub fn write<'p>(
@@ -36,10 +40,12 @@ pub fn write<'p>(
         text: String::new(),
         out,
     };
+    let inheritable = input.filter().map(|matcher| matcher.filter().inheritable_fields()).unwrap_or_default();
     let mut summary = pipeline::run(input, &mut report)?;
     if report.has_lines {
         let empty = columns.names().zip(columns.fields()).zip(&report.are_empty).filter(|(_, is_empty)| **is_empty);
-        summary.empty_fields = note_on_empty(empty.map(|((name, field), _)| (name, field.requirement())));
+        let reason = |field: &Field| field.requirement().or(inheritable.contains(field).then_some(ONLY_OWN_VALUES));
+        summary.empty_fields = note_on_empty(empty.map(|((name, field), _)| (name, reason(field))));
     }
     summary.limits.extend(report.inheritance.limit());
     Ok(summary)
