@@ -181,7 +181,7 @@ impl Field {
         }
     }
 
-    /// Whether no request can have a value. Wireshark's fields aren't asked, because they keep its rules.
+    /// Whether no request can have a value outside of its records and payloads. Wireshark's fields aren't asked, because they keep its rules.
     pub(super) fn is_only_in_responses(&self, catalog: &Catalog) -> bool {
         match self {
             Self::Path(path) => !paths::is_in_requests(path, catalog),

@@ -142,7 +142,8 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         Field::Path(path) => filter.in_contents != 0 && paths::is_beside_records(path, catalog),
         _ => false,
     });
-    filter.only_in_responses = filter.bits(|condition| condition.field.is_only_in_responses(catalog));
+    filter.only_in_responses =
+        filter.bits(|condition| condition.field.is_only_in_responses(catalog)) & !filter.in_contents;
     filter.inheritable = filter.bits(|condition| condition.field.is_in_body()) & !filter.only_in_responses;
     filter.ambiguous =
         filter.bits(|condition| matches!(&condition.field, Field::Path(path) if paths::is_ambiguous(path, catalog)));

@@ -147,12 +147,16 @@ pub struct RowFilter<'f> {
     bits: RowBits,
     /// Conditions that aren't known count as met.
     message: Conditions,
+    /// The result for all rows, if their message decides it.
+    decided: Option<bool>,
     partitions: Option<&'f Tree>,
 }
 
 impl<'f> RowFilter<'f> {
     pub fn new(filter: &'f Filter, bits: RowBits, message: &Message<'f, '_>, known: Conditions) -> Self {
-        Self { filter: Some((filter, Topics::of(message))), bits, message: bits.loosen(known), partitions: None }
+        let common = bits.loosen(known);
+        let decided = filter.expression.evaluate(common);
+        Self { filter: Some((filter, Topics::of(message))), bits, message: common, decided, partitions: None }
     }
 
     /// For a message of an exchange that the filter has selected. Only the values of the rows themselves decide.
@@ -177,11 +181,11 @@ impl<'f> RowFilter<'f> {
     }
 
     pub fn accepts_all(&self) -> bool {
-        self.filter.is_none_or(|(filter, _)| filter.expression.evaluate(self.message) == Some(true))
+        self.filter.is_none() || self.decided == Some(true)
     }
 
     pub fn may_accept(&self) -> bool {
-        self.filter.is_none_or(|(filter, _)| filter.expression.evaluate(self.message) != Some(false))
+        self.decided != Some(false)
     }
 
     /// The words that the line of the message doesn't have, so that each record decides.
@@ -213,6 +217,9 @@ impl<'f> RowFilter<'f> {
 
     pub fn accepts(&self, row: &RowValues<'_>) -> bool {
         let Some((filter, topics)) = self.filter else { return true };
+        if let Some(decided) = self.decided {
+            return decided;
+        }
         let mut of_row = self.own_conditions(filter, topics, row);
         let mut partition = Surroundings::default();
         if let Some(tree) = self.partitions {

@@ -33,10 +33,10 @@ pub fn is_known(path: &FieldPath, catalog: &Catalog) -> bool {
     messages.any(|schema| has_path(schema, path, |_| true)) || is_in_contents(path, catalog)
 }
 
-/// Whether a request can have a field with this path.
+/// Whether a request can have a field with this path, outside of records and payloads.
 pub(super) fn is_in_requests(path: &FieldPath, catalog: &Catalog) -> bool {
     let mut requests = catalog.schemas().filter(|schema| schema.kind == SchemaKind::Request);
-    requests.any(|schema| has_path(schema, path, |_| true)) || is_in_contents(path, catalog)
+    requests.any(|schema| has_path(schema, path, |_| true))
 }
 
 /// Whether a message with records, or the other one of its exchange, has a field with this path outside of them.
@@ -125,11 +125,25 @@ fn holds_contents(field: &SchemaField) -> bool {
 
 /// Whether a schema has a suitable field whose path ends with `path`.
 fn has_path(schema: &Schema, path: &FieldPath, is_suitable: impl Fn(&SchemaField) -> bool) -> bool {
+    // Making the paths of all fields takes long, and most schemas lack the name.
+    if !path.keys.last().is_none_or(|key| may_have_key(schema, &schema.fields, key.trim_start_matches('_'), MAX_DEPTH))
+    {
+        return false;
+    }
     let mut found = false;
     visit(schema, &schema.fields, &mut Vec::new(), &mut |keys, field| {
         found |= path.is_end_of(keys.iter().map(|key| &**key)) && is_suitable(field);
     });
     found
+}
+
+/// Whether the name of a field starts with a key. Its name in JSON may lack an ending.
+fn may_have_key(schema: &Schema, fields: &[SchemaField], key: &str, depth: usize) -> bool {
+    fields.iter().any(|field| {
+        let start = field.json.as_deref().unwrap_or(&field.name).get(..key.len());
+        start.is_some_and(|start| start.eq_ignore_ascii_case(key))
+            || depth > 1 && may_have_key(schema, schema.members(field), key, depth - 1)
+    })
 }
 
 /// The names of all fields, as in JSON output.
