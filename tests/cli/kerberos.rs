@@ -151,3 +151,23 @@ fn a_slice_can_have_a_token_and_an_incomplete_copy() {
     let slice = kafkascope(&["slice", "-o", "-", "-"]).write_stdin(capture).assert().success();
     assert_eq!(secrets(&tokens(&path("kerberos-kcat"))).find(&slice.get_output().stdout), None);
 }
+
+#[test]
+fn tokens_of_the_broker_are_withheld_with_a_wrong_correlation_id() {
+    let tokens = tokens(&path("kerberos-kcat"));
+    let secrets = secrets(&tokens);
+    for token in &tokens {
+        let response = frame(&[b"\0\0\0\x03\0\0\xff\xff", &frame(&[&token.bytes]), &[0; 8]]);
+        // Metadata and Heartbeat. The second response also has a byte too many.
+        let requests: [&[u8]; 2] =
+            [b"\0\x03\0\x01\0\0\0\x03\0\x01c\0\0\0\0", b"\0\x0c\0\0\0\0\0\x03\0\x01c\0\0\0\0\0\0\0\0"];
+        for (request, response) in requests.into_iter().zip([response.clone(), frame(&[&response[4..], &[7]])]) {
+            let capture = pcapng(&[(Side::Request, frame(&[request])), (Side::Response, response)], &[]);
+            for command in [&["export", "--table", "fields"][..], &["show"], &["slice"], &["slice", "--packets"]] {
+                let output = kafkascope(&[command, &["-"]].concat()).write_stdin(capture.clone()).output().unwrap();
+                assert!(output.status.success());
+                assert_eq!(secrets.find_in_any_notation(&output.stdout), None, "{command:?}");
+            }
+        }
+    }
+}

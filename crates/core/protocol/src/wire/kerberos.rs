@@ -53,6 +53,7 @@ pub fn split_token(token: &[u8]) -> Option<KerberosToken> {
 }
 
 /// Whether bytes start like a token of Kerberos. This depends on nothing secret.
+#[inline]
 pub fn starts_like_token(bytes: &[u8]) -> bool {
     match bytes {
         [APPLICATION, 0..=0x7f, rest @ ..]

@@ -41,7 +41,9 @@ pub fn find_broker_token(bytes: &[u8]) -> Option<usize> {
     (0..=MAX_OFFSET).find(|offset| bytes.get(*offset..).is_some_and(starts_with_broker_token))
 }
 
-/// Only SCRAM has such tokens: the first one has the salt, and the final one the signature (RFC 5802, section 7).
+/// In SCRAM, the first token has the salt, and the final one the signature (RFC 5802, section 7). In Kerberos, each has a
+/// cipher text or a checksum.
+#[inline]
 pub(super) fn starts_with_broker_token(bytes: &[u8]) -> bool {
     /// Real signatures are much longer, but their end may be missing.
     const MIN_SIGNATURE: usize = 6;
@@ -52,7 +54,7 @@ pub(super) fn starts_with_broker_token(bytes: &[u8]) -> bool {
             rest.get(nonce..).is_some_and(|rest| rest.starts_with(b",s="))
         }
         [b'v', b'=', rest @ ..] => rest.iter().take_while(is_base64).count() >= MIN_SIGNATURE,
-        _ => false,
+        _ => kerberos::starts_like_token(bytes),
     }
 }
 

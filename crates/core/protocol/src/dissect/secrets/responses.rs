@@ -18,9 +18,8 @@ pub const MIN_RESPONSE_WITH_SECRET: usize = 8 + MIN_DIGEST as usize;
 #[inline]
 pub fn has_token_in_place(message: &[u8]) -> bool {
     // In flexible versions, the token follows a length of one or two bytes.
-    let is_at = |offset: usize| message.get(offset..).is_some_and(starts_with_broker_token);
-    let Some([.., short, long, _, classic]) = message.first_chunk::<14>() else { return false };
-    *short == b'=' && is_at(9) || *long == b'=' && is_at(10) || *classic == b'=' && is_at(12)
+    const OFFSETS: [usize; 3] = [9, 10, 12];
+    OFFSETS.into_iter().any(|offset| message.get(offset..).is_some_and(starts_with_broker_token))
 }
 
 /// Whether a frame matches its layout exactly, and has a secret then.
