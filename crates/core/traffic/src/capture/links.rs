@@ -2,6 +2,8 @@
 //!
 //! References: `LINKTYPE_PKTAP` and `LINKTYPE_NFLOG` of tcpdump.org.
 
+use std::ops::Range;
+
 use super::bytes::{ByteOrder, padded};
 use super::{LinkType, SkipReason};
 
@@ -17,6 +19,15 @@ pub(super) fn pktap(bytes: &[u8]) -> Result<(LinkType, &[u8]), SkipReason> {
     };
     let frame = bytes.get(length as usize..).filter(|_| length >= min_length);
     u16::try_from(link).ok().map(LinkType).zip(frame).ok_or(SkipReason::InvalidHeaders)
+}
+
+/// Where the PKTAP header at the start of some bytes has the ids, names and UUIDs of the process and of the one that it
+/// acts for. The offsets are those of `struct pktap_header` and `struct pktap_v2_hdr` in XNU's `pktap.h`.
+pub(super) fn pktap_processes(bytes: &[u8]) -> Vec<Range<usize>> {
+    let Ok((_, frame)) = pktap(bytes) else { return Vec::new() };
+    let length = bytes.len() - frame.len();
+    // In version 2, these are the only fields of variable length, besides the name of the interface.
+    if is_pktap_version_2(bytes) { vec![28..36, 40..length] } else { vec![52..76, 84..108, 124..length] }
 }
 
 /// Both versions have their flags at the same offset.

@@ -14,7 +14,7 @@ use super::layers::{Content, LayerParser};
 use super::tcp_options::TcpOptions;
 use super::trace::{Step, trace};
 use super::tracer::Header;
-use super::{LinkType, Packet};
+use super::{LinkType, Packet, links};
 
 const TCP_HEADER: usize = 20;
 const TCP_CHECKSUM: Range<usize> = 16..18;
@@ -76,30 +76,33 @@ impl PacketLayout {
         }
     }
 
+    /// Whether other programs still find the headers if the packet ends after them. With NFLOG, Wireshark doesn't.
+    pub fn can_be_cut(&self) -> bool {
+        self.steps.first().is_none_or(|link| link.header != Header::Nflog)
+    }
+
+    /// Removes the names and ids of processes from Apple's header.
+    pub fn clear_processes(&self, bytes: &mut [u8]) {
+        for step in self.steps.iter().filter(|step| step.header == Header::Pktap) {
+            for field in links::pktap_processes(bytes.get(step.bytes.clone()).unwrap_or_default()) {
+                clear(bytes, within(step.bytes.start, field));
+            }
+        }
+    }
+
     /// Returns whether that has changed a byte.
     fn clear_secrets_in_headers(&self, bytes: &mut [u8]) -> bool {
-        /// Next header, length, two reserved bytes, security parameters index and sequence number.
-        const BEFORE_SIGNATURE: usize = 12;
-        let mut has_cleared = false;
-        for (position, Step { header, bytes: own }) in self.steps.iter().enumerate() {
-            let secret = match *header {
-                Header::Protocol(ip_number::TCP) => tcp_signature(bytes, own.start..self.data.start),
-                Header::Protocol(ip_number::ICMP | ip_number::IPV6_ICMP) => {
-                    // The quoted checksum covers all of the payload, which the error doesn't have.
-                    quoted_segment(bytes, own).map(|segment| within(segment.start, TCP_CHECKSUM))
-                }
-                Header::Extension(ip_number::AUTHENTICATION_HEADER) => {
-                    self.steps.get(position + 1).map(|next| own.start + BEFORE_SIGNATURE..next.bytes.start)
-                }
-                _ => None,
-            };
-            has_cleared |= secret.is_some_and(|secret| clear(bytes, secret));
+        let mut has_cleared = clear_signatures(&self.steps, bytes);
+        if let (DataKind::Quote, Some(message)) = (self.kind, self.steps.last()) {
+            let quote = after(&message.bytes, SHORT_HEADER).start..message.bytes.end.min(bytes.len());
+            has_cleared |= bytes.get_mut(quote).is_some_and(clear_secrets_in_quote);
         }
-        // Ethernet may end with a checksum of the whole frame. NFLOG has further attributes there.
-        if self.steps.first().is_none_or(|link| link.header != Header::Nflog) {
-            has_cleared |= clear(bytes, self.data.end..bytes.len());
-        }
-        has_cleared
+        // Ethernet may end with a checksum of the whole frame, also in a tunnel. NFLOG has further attributes after it.
+        let frame_end = match self.steps.as_slice() {
+            [Step { header: Header::Nflog, .. }, logged, ..] => logged.bytes.end,
+            _ => bytes.len(),
+        };
+        has_cleared | clear(bytes, self.data.end..frame_end)
     }
 
     /// Goes outward, because the checksum of a tunnel covers those in it.
@@ -199,7 +202,39 @@ fn tcp_payload(bytes: &[u8], segment: Range<usize>) -> Range<usize> {
     after(&segment, header.max(TCP_HEADER))
 }
 
-fn tcp_signature(bytes: &[u8], header: Range<usize>) -> Option<Range<usize>> {
+/// Clears the signatures in some headers, because they cover the payload. Returns whether that has changed a byte.
+fn clear_signatures(steps: &[Step], bytes: &mut [u8]) -> bool {
+    /// Next header, length, two reserved bytes, security parameters index and sequence number.
+    const BEFORE_SIGNATURE: usize = 12;
+    let mut has_cleared = false;
+    for (position, Step { header, bytes: own }) in steps.iter().enumerate() {
+        let signature = match *header {
+            Header::Protocol(ip_number::TCP) => tcp_signature(bytes, own),
+            Header::Extension(ip_number::AUTHENTICATION_HEADER) => {
+                steps.get(position + 1).map(|next| own.start + BEFORE_SIGNATURE..next.bytes.start)
+            }
+            _ => None,
+        };
+        has_cleared |= signature.is_some_and(|signature| clear(bytes, signature));
+    }
+    has_cleared
+}
+
+/// Clears the signatures and checksums of the packet in an ICMP error. They cover all of its payload, which the error
+/// may not have. Returns whether that has changed a byte.
+fn clear_secrets_in_quote(quote: &mut [u8]) -> bool {
+    let (steps, _) = trace(LinkType::RAW, quote, 0);
+    let mut has_cleared = clear_signatures(&steps, quote);
+    for Step { header, bytes: own } in steps {
+        let Header::Protocol(protocol) = header else { continue };
+        let checksum = checksum_field(protocol, quote.get(own.start..).unwrap_or_default());
+        has_cleared |= checksum.is_some_and(|checksum| clear(quote, within(own.start, checksum)));
+    }
+    has_cleared
+}
+
+fn tcp_signature(bytes: &[u8], segment: &Range<usize>) -> Option<Range<usize>> {
+    let header = segment.start..tcp_payload(bytes, segment.clone()).start;
     let options = after(&header, TCP_HEADER);
     Some(within(options.start, TcpOptions(bytes.get(options)?).signature()?))
 }

@@ -44,9 +44,10 @@ impl<'a> TcpOptions<'a> {
             .map(|&[a, b, c, d, e, f, g, h]| u32::from_be_bytes([a, b, c, d])..u32::from_be_bytes([e, f, g, h]))
     }
 
-    /// Where the options have a signature of the segment (RFC 2385, RFC 5925).
+    /// Where the options have a signature of the segment (RFC 2385, RFC 5925), or the start of one.
     pub(super) fn signature(self) -> Option<Range<usize>> {
-        self.find(MD5_SIGNATURE).or_else(|| self.find(AUTHENTICATION))
+        let signature = self.find(MD5_SIGNATURE).or_else(|| self.find(AUTHENTICATION))?;
+        Some(signature.start..signature.end.min(self.0.len()))
     }
 
     pub(super) fn multipath(self) -> Option<MultipathOption> {
@@ -57,7 +58,8 @@ impl<'a> TcpOptions<'a> {
         self.0.get(self.find(wanted)?)
     }
 
-    /// Where the data of the first option of a kind is. Nothing can be found after an impossible length.
+    /// Where the data of the first option of a kind is, even if its end wasn't captured. Nothing can be found after an
+    /// impossible length.
     fn find(self, wanted: u8) -> Option<Range<usize>> {
         let mut rest = self.0;
         loop {
@@ -66,12 +68,12 @@ impl<'a> TcpOptions<'a> {
                 [] | [END, ..] | [_] => return None,
                 [kind, length, after @ ..] => {
                     // The length includes the kind and itself.
-                    let (data, after) = after.split_at_checked(usize::from(*length).checked_sub(2)?)?;
+                    let length = usize::from(*length).checked_sub(2)?;
                     if *kind == wanted {
-                        let end = self.0.len() - after.len();
-                        return Some(end - data.len()..end);
+                        let start = self.0.len() - after.len();
+                        return Some(start..start + length);
                     }
-                    after
+                    after.get(length..)?
                 }
             };
         }

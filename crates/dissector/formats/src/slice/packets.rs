@@ -152,7 +152,9 @@ impl<'p> Slicer<'_, 'p> {
             Level::Secrets => {
                 Some("Captured packets. Secrets, and payload outside of Kafka messages, were overwritten.")
             }
-            Level::Records | Level::All => Some("Captured packets. They were cut after their TCP headers."),
+            Level::Records | Level::All => {
+                Some("Captured packets. What followed their TCP headers was cut off or overwritten.")
+            }
         };
         let comments: Vec<String> =
             origin.map(str::to_owned).into_iter().chain(attempt.topic_comments(topics)).collect();

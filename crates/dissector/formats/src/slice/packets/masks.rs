@@ -50,6 +50,9 @@ impl<'a, 'p> Masker<'a, 'p> {
         attempt: &mut Attempt<'_, '_, 'p>,
     ) -> io::Result<()> {
         let layout = PacketLayout::of(packet.link(), bytes, packet.original_length());
+        if self.slicer.level == Level::All {
+            layout.clear_processes(bytes);
+        }
         if let Some(last) = self.chosen.fragments.datagram_of(packet.number()) {
             return self.mask_fragment(packet, last, &layout, bytes, attempt);
         }
@@ -61,6 +64,11 @@ impl<'a, 'p> Masker<'a, 'p> {
 
     fn keeps_payload(&self) -> bool {
         self.slicer.level < Level::Records
+    }
+
+    /// Fragments that are cut can't be reassembled, so that nobody would see their TCP header.
+    fn can_be_cut(&self, packet: &PacketEntry, layout: &PacketLayout) -> bool {
+        layout.can_be_cut() && self.chosen.fragments.datagram_of(packet.number()).is_none()
     }
 
     fn mask_data(
@@ -76,7 +84,8 @@ impl<'a, 'p> Masker<'a, 'p> {
             DataKind::Dns if self.slicer.level < Level::All => {
                 Masked { is_overwritten: scrub_copies(data, attempt), cut: None }
             }
-            _ if !self.keeps_payload() => Masked::CUT_OFF,
+            _ if !self.keeps_payload() && self.can_be_cut(packet, layout) => Masked::CUT_OFF,
+            _ if !self.keeps_payload() => Masked { is_overwritten: overwrite(data), cut: None },
             DataKind::Segment => self.mask_payload(packet, payload, data, attempt)?,
             DataKind::Dns | DataKind::Quote | DataKind::Other => {
                 attempt.redactor.withheld.outside_messages += u64::from(!data.is_empty());
