@@ -77,10 +77,7 @@ fn slice_has_no_gaps_and_no_secrets() {
         for key in ["truncated", "unmatched_responses", "guessed_unconfirmed"] {
             assert_eq!(after[key], before[key], "{key}");
         }
-        assert_eq!(
-            after["messages"].as_u64(),
-            Some(before["messages"].as_u64().unwrap() - saved["unrecognized"].as_u64().unwrap())
-        );
+        assert_eq!((&after["messages"], &saved["unrecognized"]), (&before["messages"], &json!(0)));
         std::fs::remove_file(&result).unwrap();
     }
 }

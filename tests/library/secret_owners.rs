@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use kafkascope_testing::project_path;
 use regex::Regex;
 
-const OWNERS: [&str; 19] = [
+const OWNERS: [&str; 20] = [
     // The user asks for secrets, or has typed the bytes.
     "src/cli/resolve.rs",
     "src/api/message.rs",
@@ -24,6 +25,7 @@ const OWNERS: [&str; 19] = [
     "crates/dissector/paste/src/explain/score.rs",
     "crates/core/protocol/src/dissect/decode.rs",
     "crates/core/protocol/src/dissect/fit.rs",
+    "crates/core/protocol/src/dissect/masked.rs",
     "crates/core/protocol/src/repair/budget.rs",
     "crates/core/traffic/src/conversation/clusters/signs.rs",
     "crates/core/traffic/src/conversation/context.rs",

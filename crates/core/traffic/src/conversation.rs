@@ -18,6 +18,7 @@
 //! - **Gaps**: a frame with missing bytes is decoded up to the gap, once its end is reached. If its size shows where
 //!   the next frame starts, decoding goes on there; otherwise the next frame is searched for and marked as inferred.
 //!   If the bytes after that frame can't be the next one, the search goes on.
+//! - **Masked bytes** of a slice count as missing, unless they are the text of a value (see `connection::masked`).
 //! - **Skipped bytes** are the balance of the bytes of a connection and those of its messages (see `connection::balance`).
 //! - **Order**: messages are passed on in the order of their times, within a window (see `shared::order`).
 //! - **Proxies**: if both legs were captured, the messages of the second one are marked (see `legs`).

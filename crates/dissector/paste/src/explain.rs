@@ -371,6 +371,9 @@ fn identify<'p>(
     framings: &[Framing],
     show_secrets: bool,
 ) -> Explained<'p> {
+    if let Some(explained) = secrets::explain_masked_response(layouts.catalog(), bytes, hint) {
+        return explained;
+    }
     let is_token = |explained: &Explained<'_>| matches!(explained.finding, Finding::Payload(_));
     let request = secrets::explain_secret(layouts.catalog(), bytes, hint, framings);
     if let Some(explained) = request.filter(|explained| !show_secrets || is_token(explained)) {

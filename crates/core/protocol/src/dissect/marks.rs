@@ -49,6 +49,8 @@ impl Marks {
     pub const ERROR_TOKEN: Self = Self::of(1 << 16);
     /// The message was made from a request log, which has no records. The real one had some.
     pub const RECORDS_NOT_LOGGED: Self = Self::of(1 << 17);
+    /// Bytes of the message were sent, but the capture lacks them.
+    pub const HAS_GAP: Self = Self::of(1 << 18);
 
     const fn of(flags: u32) -> Self {
         Self { flags, proxy_time: 0 }

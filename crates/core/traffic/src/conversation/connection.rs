@@ -4,6 +4,7 @@ mod balance;
 mod holding;
 mod learning;
 mod logging;
+mod masked;
 mod misframed;
 mod requests;
 mod responses;
@@ -14,7 +15,7 @@ mod stray;
 use std::collections::VecDeque;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLayout, has_error_token};
+use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLayout, has_error_token, is_masked};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
@@ -367,6 +368,7 @@ impl KafkaConnection {
                         self.stream(side).needed = needed;
                         return at;
                     }
+                    Err(_) if rest.get(..4).is_some_and(is_masked) => self.skip_masked(shared, side, offset),
                     Err(_) if self.emit_misframed(shared, side, (rest, offset)) => return bytes.len(),
                     Err(_) => {
                         self.lose_framing(shared, side, (rest, offset));
@@ -634,6 +636,7 @@ impl KafkaConnection {
             marks = marks.with(Marks::RECORDS_NOT_LOGGED, true);
             shared.counters.records_not_logged += 1;
         }
+        marks = marks.with(Marks::HAS_GAP, gap > 0 && !marks.has(Marks::UNFINISHED));
         if marks.has(Marks::CUT_BY_END) {
             shared.counters.cut_by_end += 1;
         } else {

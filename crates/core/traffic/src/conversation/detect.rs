@@ -8,7 +8,7 @@
 
 use kafkascope_protocol::dissect::{
     DecodeBudget, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, RequestHead, ResponseLayouts,
-    SecretAccess, Span, Value, Visitor, check_frame, dissect, is_convincing,
+    SecretAccess, Span, Value, Visitor, check_frame, dissect, is_convincing, is_masked_response, masked_end,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire;
@@ -142,9 +142,9 @@ impl<'p> Detector<'p> {
             .is_some_and(|outcome| is_convincing(key, outcome))
     }
 
-    /// Whether a complete frame decodes as a response of any API.
+    /// Whether a complete frame decodes as a response of any API, or is one that a slice has masked.
     pub(super) fn is_response(&self, frame: &[u8], budget: &mut DecodeBudget) -> bool {
-        self.responses.fitting(frame, true, budget).next().is_some()
+        is_masked_response(frame) || self.responses.fitting(frame, true, budget).next().is_some()
     }
 
     /// Whether the beginning of a frame decodes up to its last byte.
@@ -165,7 +165,7 @@ impl<'p> Detector<'p> {
 
     /// Identifies a complete response without a request as the only API that it decodes as. The version is that of
     /// `used`, a request on its connection, or else the newest one that fits; the flag says whether it is certain.
-    /// `None` if there is no such API, or its versions would decode to different fields.
+    /// `None` if there is no such API, its versions would decode to different fields, or masked bytes would decide.
     pub(super) fn identify_response(
         &self,
         frame: &[u8],
@@ -181,6 +181,9 @@ impl<'p> Detector<'p> {
         }
         // Without a budget, the remaining APIs weren't tried.
         let newest = *versions.last().filter(|_| !budget.is_spent())?;
+        if masked_end(self.catalog, &MessageLayout::new(self.catalog, newest, Side::Response), frame).is_some() {
+            return None;
+        }
         match versions.iter().find(|plan| plan.api_key.map(|key| (ApiKey(key), plan.version)) == used) {
             Some(plan) => Some((plan, true)),
             None => versions.iter().all(|plan| plan.decodes_like(newest)).then_some((newest, versions.len() == 1)),
@@ -208,8 +211,6 @@ impl<'p> Detector<'p> {
     pub(super) fn starts_with_response(&self, stream: &mut BufferedStream, is_broker: bool) -> bool {
         const MAX_SEGMENTS: usize = 16;
         const MAX_RESPONSE: u32 = 256 << 10;
-        /// Number of bytes that other data doesn't match by chance.
-        const MIN_EVIDENCE: u64 = 40;
         /// Clients count their requests; a few may be answered elsewhere or never.
         const NEXT_IDS: std::ops::RangeInclusive<i32> = 1..=16;
 
@@ -221,21 +222,28 @@ impl<'p> Detector<'p> {
         chunks.iter().take(MAX_SEGMENTS).any(|chunk| {
             let bytes = bytes.get((chunk.start - *start) as usize..).unwrap_or_default();
             let Some(frame) = response(bytes) else { return false };
-            let mut fitting = self.responses.fitting(frame, true, budget);
-            let Some(plan) = fitting.next() else { return false };
             if is_broker {
-                return true;
+                return self.is_response(frame, budget);
             }
-            let is_unique = fitting.all(|other| other.api_key == plan.api_key);
-            drop(fitting);
             let Some(next) = bytes.get(frame.len()..).and_then(response) else { return false };
             let ids = correlation_id(frame).zip(correlation_id(next));
             let step = ids.and_then(|(id, next)| next.checked_sub(id));
-            is_unique
-                && step.is_some_and(|step| NEXT_IDS.contains(&step))
-                && evidence(self.catalog, plan, frame) >= MIN_EVIDENCE
-                && self.responses.fitting(next, true, budget).next().is_some()
+            step.is_some_and(|step| NEXT_IDS.contains(&step))
+                && self.is_unmistakable(frame, budget)
+                && self.is_response(next, budget)
         })
+    }
+
+    /// Whether a frame is a response that other data doesn't match by chance.
+    fn is_unmistakable(&self, frame: &[u8], budget: &mut DecodeBudget) -> bool {
+        /// Number of bytes that the only fitting API must constrain.
+        const MIN_EVIDENCE: u64 = 40;
+        if is_masked_response(frame) {
+            return true;
+        }
+        let mut fitting = self.responses.fitting(frame, true, budget);
+        let Some(plan) = fitting.next() else { return false };
+        fitting.all(|other| other.api_key == plan.api_key) && evidence(self.catalog, plan, frame) >= MIN_EVIDENCE
     }
 }
 

@@ -22,7 +22,7 @@
 
 use std::fmt;
 
-use kafkascope_protocol::dissect::{DecodeBudget, RequestHead};
+use kafkascope_protocol::dissect::{DecodeBudget, RequestHead, is_masked_response};
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
@@ -376,7 +376,8 @@ impl Searcher<'_, '_> {
     }
 
     fn is_distinctive(&mut self, frame: &[u8]) -> bool {
-        frame.len() >= MIN_DISTINCTIVE && self.detector.identify_response(frame, None, self.budget).is_some()
+        is_masked_response(frame)
+            || frame.len() >= MIN_DISTINCTIVE && self.detector.identify_response(frame, None, self.budget).is_some()
     }
 }
 

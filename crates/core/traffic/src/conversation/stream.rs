@@ -79,6 +79,17 @@ impl Origins {
         self.chunks.iter().map(|chunk| end.since(chunk.time)).max().unwrap_or(0)
     }
 
+    /// Drops the origins of the bytes from a stream offset on.
+    pub(super) fn truncate(&mut self, end: u64) {
+        self.chunks.retain(|chunk| chunk.start < end);
+        if let Some(last) = self.chunks.last_mut() {
+            last.end = last.end.min(end);
+        }
+        self.packets = self.chunks.iter().map(|chunk| chunk.packet).collect();
+        self.packets.sort_unstable();
+        self.packets.dedup();
+    }
+
     /// Index of the capture with the last byte.
     pub(super) fn capture(&self) -> u16 {
         self.chunks.last().map_or(0, |chunk| chunk.place.capture)

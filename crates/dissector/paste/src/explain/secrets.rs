@@ -3,7 +3,7 @@
 
 use kafkascope_protocol::dissect::{
     Circumstances, MessageLayout, RequestHead, ResponseLayouts, SecretEvidence, find_broker_token, fits_exactly,
-    is_bare_token, is_response_with_secret, is_token, resembles_response_with_secret,
+    is_bare_token, is_masked_response, is_response_with_secret, is_token, resembles_response_with_secret,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire::frame::{SIZE_LENGTH, frame_size};
@@ -153,6 +153,21 @@ fn damaged_response<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Explained<'p> {
     layout.context.may_hold_secrets = true;
     let reason = "the bytes resemble a response with a secret".to_owned();
     Explained { guessed: true, reason, ..Explained::whole(bytes, Finding::Response(layout), vec![REMARK.to_owned()]) }
+}
+
+/// Explains a response whose body a slice has masked. Its asterisks would fit some API as numbers.
+pub(super) fn explain_masked_response<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint) -> Option<Explained<'p>> {
+    const REMARK: &str = "the body of this response is masked, as in a slice, so its API and fields are unknown";
+    if *hint == Hint::Request || !starts_with_size(bytes) || !is_masked_response(bytes) {
+        return None;
+    }
+    let layout = MessageLayout { header: catalog.header(Side::Response, 0), ..MessageLayout::unknown(Side::Response) };
+    let reason = "only asterisks follow a size and a correlation id".to_owned();
+    Some(Explained {
+        guessed: true,
+        reason,
+        ..Explained::whole(bytes, Finding::Response(layout), vec![REMARK.to_owned()])
+    })
 }
 
 /// The request that the bytes say they are, if they have a plausible header.

@@ -22,8 +22,12 @@ use crate::conversation::topics::names_metadata_log;
 use crate::conversation::unawaited::UnawaitedRequest;
 
 impl KafkaConnection {
-    pub(super) fn request<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
-        let (catalog, missing) = (shared.catalog, frame.missing());
+    pub(super) fn request<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        mut frame: Frame<'_>,
+    ) {
+        let catalog = shared.catalog;
         if self.expects_tokens {
             let budget = &mut self.requests.buffered.budget;
             self.expects_tokens = match shared.detector.request(frame.bytes, frame.gap > 0, budget) {
@@ -41,6 +45,10 @@ impl KafkaConnection {
             frame.bytes.get(if frame.marks.has(Marks::UNSIZED) { 0 } else { 4 }..).unwrap_or_default(),
         );
         let head = head.or_else(|| without_client_id(catalog, &frame));
+        if let Some(head) = head {
+            frame.cut_masked_end(shared, Side::Request, (head.key, head.version));
+        }
+        let missing = frame.missing();
         let mut fit = match head {
             Some(head) => fit_request(catalog, head.key, head.version, frame.bytes, true, missing),
             None => header_only(catalog, Side::Request, &frame),

@@ -4,11 +4,11 @@ use std::num::{NonZeroI64, NonZeroU64};
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::answer::Depth;
-use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response, has_error_token};
+use kafkascope_protocol::dissect::{Marks, MessageLayout, fit_response, has_error_token, is_masked_response};
 use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::wire::frame::correlation_id;
 
-use super::secrets::seal_misplaced_token;
+use super::secrets::{is_broker_token, seal_misplaced_token};
 use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, Position, header_only};
 use crate::conversation::context::has_replica_id;
 use crate::conversation::in_flight::{Call, InFlightRequest};
@@ -143,7 +143,7 @@ impl KafkaConnection {
     fn matched_response<'p, S: MessageSink<'p> + ?Sized>(
         &mut self,
         shared: &mut Shared<'p, S>,
-        frame: Frame<'_>,
+        mut frame: Frame<'_>,
         request: &InFlightRequest,
     ) {
         self.last_answered = self.last_answered.max(request.index);
@@ -154,6 +154,7 @@ impl KafkaConnection {
             self.token(shared, frame, Side::Response, request.known, Some(request));
             return;
         };
+        frame.cut_masked_end(shared, Side::Response, (key, version));
         let mut fit = fit_response(shared.catalog, key, version, frame.bytes, true, frame.missing());
         fit.layout.context = request.known;
         fit.layout.marks = frame.marks.with(Marks::REPLICATION, request.is_replication);
@@ -200,9 +201,13 @@ impl KafkaConnection {
     }
 
     /// Emits a response whose request was not captured. Unless its API is identified, just the header is decoded.
-    fn unmatched_response<'p, S: MessageSink<'p> + ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: Frame<'_>) {
-        if self.expects_tokens {
-            self.log_token(shared, "it comes from the broker while the client sends tokens");
+    fn unmatched_response<'p, S: MessageSink<'p> + ?Sized>(
+        &mut self,
+        shared: &mut Shared<'p, S>,
+        mut frame: Frame<'_>,
+    ) {
+        if self.expects_tokens || is_broker_token(frame.bytes) {
+            self.log_token(shared, "it comes from the broker while the client sends tokens, or looks like one");
             shared.counters.unmatched += 1;
             self.token(shared, frame, Side::Response, self.context.token(), None);
             return;
@@ -212,11 +217,14 @@ impl KafkaConnection {
         shared.counters.unmatched += u64::from(!is_earlier);
         let (catalog, identified) = (shared.catalog, self.identify(shared, &frame));
         let body = identified.map(|(plan, _)| plan);
+        let (key, version) = (body.and_then(|plan| plan.api_key).map(ApiKey), body.map(|plan| plan.version));
+        if let Some(api) = key.zip(version) {
+            frame.cut_masked_end(shared, Side::Response, api);
+        }
         let mut fit = header_only(catalog, Side::Response, &frame);
         if let Some(plan) = body {
             fit.layout = MessageLayout { header: catalog.header_for(plan, Side::Response), body, ..fit.layout };
         }
-        let (key, version) = (body.and_then(|plan| plan.api_key).map(ApiKey), body.map(|plan| plan.version));
         fit.layout.flag_possible_secrets(catalog, key);
         // Consumers can't fetch the metadata log, so it shows the role before any request has.
         let is_for_replica =
@@ -239,6 +247,10 @@ impl KafkaConnection {
     /// The API of a response without a request: that of the connection's fetch session, or the only one that it decodes
     /// as. The flag says whether the version is certain.
     fn identify<'p, S: ?Sized>(&mut self, shared: &mut Shared<'p, S>, frame: &Frame<'_>) -> Option<(&'p Plan, bool)> {
+        if is_masked_response(frame.bytes) {
+            self.log_unmatched(shared, None, "its body is masked");
+            return None;
+        }
         let fetch = self.context.fetch_session().and_then(|session| {
             let fit = fit_response(shared.catalog, ApiKey::FETCH, session.version, frame.bytes, true, frame.missing());
             session.includes(&fit.layout, frame.bytes).then_some(fit.layout.body).flatten()

@@ -1,7 +1,8 @@
 //! What a connection contributes to the policy for secrets: its login, and its previous request.
 
 use kafkascope_protocol::dissect::{
-    Circumstances, MAX_TOKEN, MessageLayout, SecretEvidence, has_token_in_place, is_bare_token, starts_with_header,
+    Circumstances, MAX_TOKEN, MessageLayout, SecretEvidence, find_broker_token, has_token_in_place, is_bare_token,
+    is_masked, starts_with_header,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 
@@ -29,6 +30,12 @@ pub(super) fn seal_misplaced_token(catalog: &Catalog, layout: &mut MessageLayout
         evidence.seal(layout);
         layout.context.may_hold_secrets = true;
     }
+}
+
+/// Whether a frame is a broker's token without a header, or one that a slice has masked. Its first bytes would pass for a
+/// correlation id.
+pub(super) fn is_broker_token(frame: &[u8]) -> bool {
+    frame.get(4..).is_some_and(|token| find_broker_token(token) == Some(0) || is_masked(token))
 }
 
 impl KafkaConnection {

@@ -3,7 +3,7 @@
 use std::hash::BuildHasher;
 
 use foldhash::quality::FixedState;
-use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate};
+use kafkascope_protocol::dissect::{BatchInfo, Codec, inflate, is_masked, may_have_masked_end};
 use kafkascope_protocol::wire::Bytes;
 use kafkascope_protocol::wire::batch::{batch_header, message_header, sized_record};
 
@@ -16,6 +16,8 @@ const NO_TIMESTAMP: i64 = -1;
 pub(super) struct Fingerprint {
     /// A hash of the record's key, value and headers.
     pub contents: u64,
+    /// A slice has masked them, so the hash only stands for their lengths.
+    pub is_masked: bool,
     timestamp: i64,
 }
 
@@ -32,7 +34,8 @@ pub(super) fn of_records(batches: &[u8], count: usize) -> Vec<Fingerprint> {
         return Vec::new();
     }
     let hash = FixedState::default().hash_one(batches);
-    let stand_in = |position| Fingerprint { contents: hash.wrapping_add(position), timestamp: NO_TIMESTAMP };
+    let stand_in =
+        |position| Fingerprint { contents: hash.wrapping_add(position), is_masked: false, timestamp: NO_TIMESTAMP };
     (0..count as u64).map(stand_in).collect()
 }
 
@@ -41,7 +44,8 @@ fn read_batch(info: BatchInfo, batch: &[u8], limit: usize, fingerprints: &mut Ve
     let hasher = FixedState::default();
     if let Ok((legacy_record, _)) = message_header(Bytes::new(batch)) {
         let contents = hasher.hash_one(legacy_record.as_slice());
-        fingerprints.push(Fingerprint { contents, timestamp: info.base_timestamp });
+        let is_masked = may_have_masked_end(legacy_record.as_slice());
+        fingerprints.push(Fingerprint { contents, is_masked, timestamp: info.base_timestamp });
         return Some(());
     }
     let (body, _) = batch_header(Bytes::new(batch)).ok()?;
@@ -57,6 +61,7 @@ fn read_batch(info: BatchInfo, batch: &[u8], limit: usize, fingerprints: &mut Ve
         let (after, record) = sized_record(rest).ok()?;
         fingerprints.push(Fingerprint {
             contents: hasher.hash_one((record.key, record.value, record.headers)),
+            is_masked: [record.key, record.value].into_iter().flatten().any(is_masked),
             timestamp: info.base_timestamp.wrapping_add(record.timestamp_delta),
         });
         rest = after;

@@ -134,7 +134,7 @@ impl Record {
         self.first.request != attempt.request
     }
 
-    fn is_deduplicated(&self, attempt: &Attempt) -> bool {
+    pub(super) fn is_deduplicated(&self, attempt: &Attempt) -> bool {
         self.is_retried_in(attempt) && attempt.is_idempotent_retry_of(self.first.identity)
     }
 

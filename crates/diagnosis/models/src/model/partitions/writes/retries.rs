@@ -32,7 +32,7 @@ pub(super) struct Retries {
     last_expected: Time,
     /// The latest record with each hash of contents.
     by_contents: HashMap<u64, RecordIndex>,
-    /// Two records had the same contents, so contents don't identify the records of this producer.
+    /// Two records had the same contents, or one is masked. So contents don't identify the records of this producer.
     has_equal_records: bool,
     unacknowledged_records: usize,
     attempts_in_flight: usize,
@@ -140,6 +140,10 @@ impl Retries {
         if self.has_equal_records && record.may_be_followed_by(attempt) {
             return None;
         }
+        // Without their contents, only a sequence number shows that acknowledged records are sent again.
+        if fingerprint.is_masked && record.is_acknowledged() && !record.is_deduplicated(attempt) {
+            return None;
+        }
         record.send_again(attempt);
         candidates.pop_front()
     }
@@ -169,7 +173,7 @@ impl Retries {
         if !record.is_acknowledged() {
             self.unacknowledged_records += 1;
         }
-        if self.by_contents.insert(record.fingerprint.contents, index).is_some() {
+        if self.by_contents.insert(record.fingerprint.contents, index).is_some() || record.fingerprint.is_masked {
             self.has_equal_records = true;
         }
         self.records.push(record);
