@@ -36,7 +36,7 @@ use kafkascope_base::work;
 pub use self::budget::RepairBudget;
 use self::choice::{Candidates, Choice};
 pub use self::diagnosis::Diagnosis;
-use self::framing::{has_right_size, missing_size, wrong_size};
+use self::framing::{has_right_size, may_have_wrong_size, missing_size, wrong_size};
 use self::inspection::{Inspection, Payload, Problem};
 use self::naming::Naming;
 use self::reception::Received;
@@ -227,10 +227,11 @@ impl Repairer {
         let is_over_budget = layout.marks.has(Marks::UNSEARCHED);
         let faulty_payload = if is_misfit || problem.in_records { None } else { problem.payload.as_ref() };
         let found = match (body, faulty_payload) {
-            (Some(_), _) if is_misfit && !is_complete => {
+            (Some(_), _) if is_misfit && !is_complete && may_have_wrong_size(layout) => {
                 let repair = wrong_size(layout, frame).or_else(|| missing_size(layout, frame));
                 Some(Searched::without_reception(Candidates::certain(repair)))
             }
+            (Some(_), _) if is_misfit && !is_complete => Some(Arc::default()),
             _ if is_over_budget => layout.marks.has(Marks::READABLE).then(Arc::default),
             (Some(_), _) if is_sealed => Some(self.search_sealed(options.catalog, layout, frame, &withheld)),
             // A repair within the frame wouldn't explain the bytes after it.

@@ -2,13 +2,19 @@
 
 use super::walk::write_int;
 use super::{Kind, Mistake, Repair, excerpt, fits, naming, wording};
-use crate::dissect::MessageLayout;
+use crate::dissect::{Marks, MessageLayout};
 use crate::wire::frame::SIZE_LENGTH;
 
 /// Whether the size at the start of a frame is that of the bytes after it.
 pub(super) fn has_right_size(frame: &[u8]) -> bool {
     let Some((size, message)) = frame.split_first_chunk() else { return false };
     usize::try_from(i32::from_be_bytes(*size)) == Ok(message.len())
+}
+
+/// Whether a frame may be shorter than its size because that is wrong. Bytes that only the capture lacks were sent, and a
+/// bare token fits any size.
+pub(super) fn may_have_wrong_size(layout: &MessageLayout<'_>) -> bool {
+    layout.truncated == 0 || !layout.marks.has(Marks::HAS_GAP) && layout.header.is_some()
 }
 
 /// The repair of a frame whose message fits all its bytes.

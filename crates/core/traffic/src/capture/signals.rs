@@ -6,6 +6,7 @@ use super::{Generator, Packet, Segment};
 
 /// Window, options and identification of a segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(crate) struct Signals {
     /// The sender can't take any more data.
     pub(crate) is_window_closed: bool,
@@ -21,6 +22,8 @@ pub(crate) struct Signals {
     pub(crate) reports_gap: bool,
     /// The sender has received data twice (D-SACK, RFC 2883).
     pub(crate) reports_duplicate: bool,
+    /// The header has room for such reports, but the capture ends before them.
+    pub(crate) has_cut_reports: bool,
     /// Set if the segment was never on a network.
     pub(crate) generator: Option<Generator>,
 }
@@ -37,6 +40,7 @@ impl Signals {
             is_window_closed: ip.payload.get(14..16) == Some(&[0, 0]),
             window: ip.payload.get(14..).and_then(<[u8]>::first_chunk).map_or(0, |it| u16::from_be_bytes(*it)),
             identification: ip.source.is_ipv4().then_some(ip.label as u16),
+            has_cut_reports: !segment.syn && has_cut_reports(ip.payload),
             ..Self::default()
         };
         let options = ip.payload.get(20..ip.payload.len().saturating_sub(segment.payload.len())).unwrap_or_default();
@@ -62,4 +66,12 @@ impl Signals {
         }
         signals
     }
+}
+
+/// Whether a TCP header is cut off, and long enough for timestamps and a selective acknowledgment.
+fn has_cut_reports(segment: &[u8]) -> bool {
+    const DATA_OFFSET: usize = 12;
+    const WITH_ONE_REPORT: usize = 44;
+    let length = segment.get(DATA_OFFSET).map_or(0, |byte| usize::from(byte >> 4) * 4);
+    length >= WITH_ONE_REPORT && segment.len() < length
 }

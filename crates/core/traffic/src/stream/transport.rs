@@ -140,6 +140,8 @@ pub struct Sent {
     pub closed: Option<Mark>,
     /// How it has waited for data of the other side.
     pub waits: Waits,
+    /// Payload of captured segments that can't be read: it was cut off, or a slice has masked all of it.
+    pub unreadable_bytes: u64,
 }
 
 /// A time in which the receiver acknowledged nothing of what it was sent.

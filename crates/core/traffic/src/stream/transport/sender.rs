@@ -4,6 +4,7 @@ use std::cmp::Ordering;
 use std::ops::Range;
 
 use kafkascope_base::time::Time;
+use kafkascope_protocol::dissect::is_masked;
 
 use super::{Sent, Stall};
 use crate::capture::{Segment, Signals};
@@ -92,9 +93,9 @@ impl Sender {
     /// Forgets the traffic and troubles before the period that ends now.
     pub(super) fn start_period(&mut self) {
         let Sent { packets, syns, max_segment_size, window_scale, largest_window, closed, .. } = self.sent;
-        let Sent { largest_delivered, not_captured, quickest_acknowledgment, .. } = self.sent;
+        let Sent { largest_delivered, not_captured, quickest_acknowledgment, unreadable_bytes, .. } = self.sent;
         let opening = Sent { packets, syns, max_segment_size, window_scale, largest_window, closed, ..Sent::default() };
-        let lasting = Sent { largest_delivered, not_captured, quickest_acknowledgment, ..opening };
+        let lasting = Sent { largest_delivered, not_captured, quickest_acknowledgment, unreadable_bytes, ..opening };
         self.syns.take_if(|_| self.earlier.is_some());
         self.earlier = Some(Box::new(std::mem::replace(&mut self.sent, lasting)));
         (self.last_recovery, self.earlier_stall) = (0, None);
@@ -203,6 +204,7 @@ impl Sender {
                     _ => Notes::KEEP_ALIVE,
                 };
         }
+        self.sent.unreadable_bytes += u64::from(if is_masked(segment.payload) { size } else { segment.truncated });
         self.sent.segments += u64::from(size > 0 && (end > self.next || is_again));
         if start < self.next && end > start {
             let may_be_new = self.fill(start..end) || start < self.forgotten;
@@ -347,7 +349,8 @@ impl Sender {
         if self.acknowledged >= self.next || signals.is_window_closed {
             self.stall = None;
         }
-        if signals.reports_duplicate {
+        // A receiver that has all data can't be reporting a gap.
+        if signals.reports_duplicate || signals.has_cut_reports && position >= self.next {
             self.acquit();
         }
         notes

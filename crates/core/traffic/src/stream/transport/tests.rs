@@ -110,6 +110,7 @@ const GAP: Signals = Signals {
     max_segment_size: None,
     reports_gap: true,
     reports_duplicate: false,
+    has_cut_reports: false,
 };
 const NOTHING: Signals = Signals { reports_gap: false, ..GAP };
 

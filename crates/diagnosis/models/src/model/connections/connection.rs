@@ -179,6 +179,12 @@ impl Connection {
         self.other_protocol == Some(TLS) || self.transport.as_ref().is_some_and(|transport| transport.has_tls_records)
     }
 
+    /// Whether the connection may have messages although none was found, because payload was cut off or masked.
+    pub fn may_hide_messages(&self) -> bool {
+        let has_unreadable_bytes = |transport: &Transport| transport.total(|sent| sent.unreadable_bytes) > 0;
+        !self.has_messages() && self.transport.as_deref().is_some_and(has_unreadable_bytes)
+    }
+
     /// How far the client has got, if any response that can't be read counts as work.
     pub fn apparent_progress(&self) -> Progress {
         if self.has_messages() {
@@ -186,7 +192,10 @@ impl Connection {
         }
         let is_answered = match (self.tls(), &self.transport) {
             (Some(tls), _) => may_have_response(tls),
-            (None, Some(transport)) => transport.start == Start::Missed && transport.server.sent.segments > 0,
+            (None, Some(transport)) => {
+                let sent = &transport.server.sent;
+                sent.unreadable_bytes > 0 || transport.start == Start::Missed && sent.segments > 0
+            }
             (None, None) => false,
         };
         if is_answered { Progress::Working } else { Progress::None }
@@ -388,6 +397,10 @@ impl Connection {
                 self.greeting.get_or_insert(request.reference());
                 self.greets_again |= self.login.is_some() && request.key == Some(ApiKey::API_VERSIONS);
                 self.identify_client(request);
+                // The name of the mechanism may be cut off.
+                if request.key == Some(ApiKey::SASL_HANDSHAKE) && request.is_incomplete {
+                    self.login.get_or_insert(request.reference());
+                }
             }
             // After SaslHandshake v0, SASL tokens have no header, and so no API key.
             Some(ApiKey::SASL_AUTHENTICATE) | None => self.identify_client(request),

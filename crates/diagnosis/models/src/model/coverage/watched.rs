@@ -231,6 +231,7 @@ impl Coverage {
         aspect.sides().iter().all(|side| !connection.missed(*side).any_since(from.time))
             && connection.number.is_none_or(|number| self.resumed(number, aspect) <= from.message)
             && !connection.is_undecrypted()
+            && !connection.may_hide_messages()
     }
 }
 

@@ -198,6 +198,8 @@ impl TransactionalId {
             (Some(ApiKey::TXN_OFFSET_COMMIT), None) if request.version < FIRST_VERSION_WITHOUT_ADD_OFFSETS => {
                 Effect::Other
             }
+            // The missing part may have an error.
+            (_, None) if call.response.is_some_and(|response| !response.is_decoded) => Effect::Work,
             (_, None) => {
                 self.extend(call, coverage, journal);
                 Effect::Work
