@@ -94,6 +94,8 @@ struct Saved {
     key: &'static str,
     count: u64,
     omissions: Omissions,
+    needs_key_log: bool,
+    mixes_link_types: bool,
 }
 
 /// The messages that match the filter, if there is one, and have the wanted numbers.
@@ -127,7 +129,14 @@ fn save_messages(
     slice::add_exchanges(slicer.index, &mut numbers);
     slice::add_required(slicer.index, &mut numbers)?;
     let saved = slicer.write_messages(&numbers.iter().copied(), target)?;
-    Ok(Saved { report: saved.describe(selected, ""), key: "saved", count: saved.messages, omissions: saved.omissions })
+    Ok(Saved {
+        report: saved.describe(selected, ""),
+        key: "saved",
+        count: saved.messages,
+        needs_key_log: false,
+        mixes_link_types: false,
+        omissions: saved.omissions,
+    })
 }
 
 fn save_packets(
@@ -155,6 +164,8 @@ fn save_packets(
         report: saved.describe("") + advice,
         key: "saved_packets",
         count: saved.packets,
+        needs_key_log: saved.needs_keys(),
+        mixes_link_types: saved.mixes_link_types(),
         omissions: saved.omissions,
     })
 }
@@ -174,6 +185,8 @@ impl Saved {
             "left_out": self.omissions.left_out,
             "truncated": truncated.len(),
             "unrecognized": unrecognized,
+            "needs_key_log": self.needs_key_log,
+            "mixed_link_types": self.mixes_link_types,
         })
     }
 }

@@ -1,6 +1,7 @@
 //! `slice`: captures that can be shared.
 
 mod extras;
+mod masked;
 mod packets;
 
 use std::fs;

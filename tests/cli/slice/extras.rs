@@ -112,3 +112,22 @@ fn some_blocks_take_the_numbers_of_packets() {
             .code(code);
     }
 }
+
+/// etl2pcapng names a process on each packet, but only that of a sent one is right.
+#[test]
+fn the_direction_of_a_packet_still_decides_about_its_process() {
+    for (flags, expected) in [("\x01\0\0\0", "\n"), ("\x02\0\0\0", "4711\n")] {
+        let file = capture(|kind, body| match kind {
+            6 => block(kind, &[&body[..body.len() - 4], &option(1, "PID=4711"), &option(2, flags)].concat()),
+            _ => block(kind, body),
+        });
+        let output =
+            |arguments: &[&str], input: Vec<u8>| kafkascope(arguments).write_stdin(input).output().unwrap().stdout;
+        for kind in [&[][..], &["--packets"]] {
+            let slice = output(&[&["slice", "--redact", "none", "-"], kind].concat(), file.clone());
+            assert_eq!(output(&["list", "--fields", "pid", "-"], slice), expected.as_bytes(), "{kind:?}");
+        }
+        let slice = output(&["slice", "--packets", "--redact", "all", "-"], file);
+        assert_eq!(memchr::memmem::find_iter(&slice, &option(2, flags)).count(), 3);
+    }
+}

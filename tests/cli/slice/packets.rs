@@ -276,3 +276,68 @@ fn a_save_needs_no_folder_for_temporary_files() {
     }
     assert_eq!(folder.path().read_dir().unwrap().count(), 2);
 }
+
+#[test]
+fn fragments_and_logged_packets_keep_their_lengths_at_higher_levels() {
+    let request = request();
+    let packets = connection(&[(Side::Request, &request)]);
+    let (_, (nflog, log)) = LINKS.into_iter().find(|(name, _)| *name == "NFLOG").unwrap();
+    let logged: Vec<_> = packets.iter().map(|ip| log(ip)).collect();
+    let split: Vec<_> = (1..).zip(&packets).flat_map(|(id, ip)| fragments(ip, id, 24)).collect();
+    for (link, packets) in [(nflog, logged), (RAW_IP, split)] {
+        let saved = Saved::of_packets(link, &packets, &["--redact", "all"]);
+        assert!(saved.bytes().iter().map(Vec::len).eq(packets.iter().map(Vec::len)));
+        assert!(!saved.has_part_of(PASSWORD) && !saved.has_part_of("86400000"));
+        assert_eq!(saved.run(&["packets", "-q"]).matches("PSH").count(), 1);
+        assert_eq!(findings(&saved.path), [""; 0]);
+    }
+}
+
+#[test]
+fn the_highest_level_has_no_process_in_apples_header() {
+    let fields = |length: usize, fields: &[(usize, &[u8])]| {
+        let mut header = vec![0; length];
+        for (offset, bytes) in fields {
+            header[*offset..][..bytes.len()].copy_from_slice(bytes);
+        }
+        header
+    };
+    // The offsets are those of XNU's pktap.h.
+    let (pid, name, uuid): (&[u8], &[u8], &[u8]) = (&4711_u32.to_le_bytes(), b"shop-billing", &[0xab; 16]);
+    let first: [(usize, &[u8]); 3] = [(0, &[156]), (4, &[1]), (8, &[12])];
+    let first_process = [(52, pid), (56, name), (84, pid), (88, name), (124, uuid), (140, uuid)];
+    let second: [(usize, &[u8]); 2] = [(0, &[88, 40, 0, 0, 56, 72, 12]), (38, &[8])];
+    let second_process = [(28, pid), (32, pid), (40, uuid), (56, name), (72, name)];
+    for (length, fixed, process) in [(156, &first[..], &first_process[..]), (88, &second, &second_process)] {
+        let header = fields(length, &[fixed, process].concat());
+        let packets: Vec<_> =
+            connection(&[(Side::Request, &request())]).iter().map(|ip| [&header[..], ip].concat()).collect();
+        assert_eq!(Saved::of_packets(258, &packets, &[]).run(&["list", "-q", "--fields", "process"]), "shop-billing\n");
+        let saved = Saved::of_packets(258, &packets, &["--redact", "all"]);
+        assert!(saved.bytes().iter().all(|packet| packet[..length] == fields(length, fixed)));
+    }
+}
+
+#[test]
+fn signatures_are_cleared_also_in_quotes_and_if_their_end_is_missing() {
+    let signature = "Zq7wXk9vRt2mYp4s";
+    let start = connection(&[(Side::Request, &request())]);
+    let mut signed = resent(&start[2], 0, &[b"\x01\x01\x13\x12", signature.as_bytes(), &request()].concat());
+    signed[32] = 0xa0;
+    for length in [HEADERS + 12, signed.len()] {
+        let too_big = ipv4(1, &[&[3, 4, 0, 0, 0, 0, 5, 0], &signed[..length]].concat());
+        for level in ["secrets", "all"] {
+            let saved =
+                Saved::of_packets(RAW_IP, &[&start[..], std::slice::from_ref(&too_big)].concat(), &["--redact", level]);
+            assert_eq!(saved.packets.len(), 4);
+            assert!(!saved.has_part_of(signature), "{length} {level}");
+        }
+    }
+}
+
+#[test]
+fn warns_of_mixed_link_types() {
+    let (ethernet, cooked) = (capture_path("44-kafkajs-gzip"), capture_path("44-any-sll2"));
+    assert!(Saved::of(&ethernet, &[cooked.to_str().unwrap()]).report.contains("tcpdump can't read"));
+    assert!(!Saved::of(&ethernet, &[]).report.contains("tcpdump"));
+}

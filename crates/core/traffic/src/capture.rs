@@ -75,11 +75,11 @@ pub(crate) use multipath::{Mapping, MultipathOption};
 pub use names::{Interface, InterfaceId, Names};
 pub use notice::{Answer, Notice, NoticeKind};
 pub use outline::TcpOutline;
-pub use packet::{Comments, CommentsAt, LinkType, Location, Packet};
+pub use packet::{Comments, CommentsAt, LinkType, Location, Packet, PacketDirection};
 pub(crate) use pcapng::HELLOS;
 #[cfg(target_os = "linux")]
 pub use pipe::enlarge_pipe;
-pub use process::{Process, is_process_stamp};
+pub use process::{Process, is_process_stamp, is_wrong_stamp};
 pub use processes::Processes;
 pub(crate) use quotes::quoted_segment;
 pub use reader::CaptureReader;

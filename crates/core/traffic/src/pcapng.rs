@@ -8,7 +8,7 @@ use std::net::IpAddr;
 
 use kafkascope_base::time::Time;
 
-use crate::capture::{ByteOrder, HELLOS, LinkType};
+use crate::capture::{ByteOrder, HELLOS, LinkType, PacketDirection};
 
 pub use captured::CapturedPackets;
 pub use generated_tcp::GeneratedTcp;
@@ -167,10 +167,16 @@ pub fn host_name(out: &mut Vec<u8>, address: IpAddr, name: &str) {
 
 /// Writes a packet. `resolution` must be that of the interface.
 pub fn packet(out: &mut Vec<u8>, packet: &WrittenPacket<'_>, resolution: Resolution) {
-    packet_of_interface(out, 0, packet, resolution);
+    packet_of_interface(out, 0, None, packet, resolution);
 }
 
-fn packet_of_interface(out: &mut Vec<u8>, interface: u32, packet: &WrittenPacket<'_>, resolution: Resolution) {
+fn packet_of_interface(
+    out: &mut Vec<u8>,
+    interface: u32,
+    direction: Option<PacketDirection>,
+    packet: &WrittenPacket<'_>,
+    resolution: Resolution,
+) {
     let time = resolution.units(packet.time);
     block(out, 6, |out| {
         let words = [interface, (time >> 32) as u32, time as u32, packet.data.len() as u32, packet.original_length];
@@ -180,7 +186,10 @@ fn packet_of_interface(out: &mut Vec<u8>, interface: u32, packet: &WrittenPacket
         for comment in packet.comments {
             option(out, COMMENT, comment.as_bytes());
         }
-        if !packet.comments.is_empty() {
+        if let Some(direction) = direction {
+            option(out, PacketDirection::OPTION, &(direction as u32).to_le_bytes());
+        }
+        if !packet.comments.is_empty() || direction.is_some() {
             out.extend(END_OF_OPTIONS);
         }
     });

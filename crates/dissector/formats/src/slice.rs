@@ -5,15 +5,19 @@
 //!
 //! 1. The secrets of all messages that usually have them are collected.
 //! 2. Each message is [redacted](Redactor) and written. If that finds further secrets, it is done again.
-//! 3. The file is read again. Redacting it once more must not change anything, and none of the secrets may be in it.
-//!    Messages that do change are left out. The caller only publishes a file that has nothing left to withhold.
+//! 3. The file is read again, as its recipient will read it. None of the secrets may be in it, and redacting it once more
+//!    must not change anything. If it does, the file is written again with these [`Corrections`]. The caller only
+//!    publishes a file that has nothing left to withhold.
+//! 4. That reading is compared with the [`Inventory`] of saved messages, so that the report counts those that got lost.
 //!
 //! No block or option of the original file is copied, because any of them can have a password: ptcpdump, for example, puts
 //! command lines into comments. Only [`Level::None`] keeps the comments of packets.
 
 mod compress;
+mod corrections;
 mod draft;
 mod echoes;
+mod inventory;
 mod messages;
 mod names;
 mod omissions;
@@ -24,19 +28,18 @@ mod select;
 mod verify;
 
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 
+use corrections::Corrections;
 use draft::Draft;
 pub use draft::Target;
 pub use echoes::Echoes;
-use foldhash::{HashSet, HashSetExt};
+use inventory::Inventory;
 use kafkascope_base::text::sanitize;
-use kafkascope_base::time::Time;
 use kafkascope_index::{Entry, IndexError, MessageBuffer, MessageIndex, Step};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::{ApiKey, Side};
-use kafkascope_traffic::conversation::{Message, Options};
+use kafkascope_traffic::conversation::Message;
 use kafkascope_traffic::pcapng::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT};
 use kafkascope_traffic::topic_sources::{self, Pairs};
 pub use messages::SavedMessages;
@@ -46,8 +49,10 @@ pub use redact::{Level, Redactor, Withheld};
 pub use select::{add_exchanges, add_required, whole_connections};
 use verify::verify;
 
-/// Number of times that messages are removed because the result shows more of them than the original did.
-const ATTEMPTS: usize = 4;
+/// Number of times that a file is written and read again, before it is given up.
+const ATTEMPTS: usize = 6;
+/// After this many of them, a message that still has something to withhold is removed.
+const ATTEMPTS_WITH_REPLACEMENTS: usize = 3;
 
 /// Writes parts of an index as a capture, in which some data is withheld.
 pub struct Slicer<'a, 'p> {
@@ -62,33 +67,33 @@ pub struct Slicer<'a, 'p> {
 struct Attempt<'a, 't, 'p> {
     draft: &'a mut Draft<'t>,
     redactor: &'a mut Redactor<'p>,
-    /// The packets of the messages of which nothing may be written.
-    removed: &'a HashSet<PacketKey>,
+    corrections: &'a Corrections,
 }
 
 /// What it takes to read the file of an attempt again.
 struct Written {
     /// A password can be a word of the file header, which is constant apart from names that were searched before.
     header_length: u64,
-    options: Options,
+    /// It is empty if the file isn't read again.
+    inventory: Inventory,
 }
 
-/// Identifies a packet of a message in the original and the result.
-type PacketKey = (Time, SocketAddr, SocketAddr, Side);
-
 impl<'p> Slicer<'_, 'p> {
-    /// Calls `write` until its result has nothing left to withhold. Returns also the number of messages in that, if it
-    /// was read again.
+    /// Calls `write` until its result has nothing left to withhold.
     fn write_verified(
         &self,
         target: Target<'_>,
         write: &mut dyn FnMut(&mut Attempt<'_, '_, 'p>) -> io::Result<Written>,
-    ) -> io::Result<(Omissions, Option<u64>)> {
+    ) -> io::Result<Omissions> {
         let mut redactor = Redactor::new(self.decoding, self.level);
-        let mut removed = HashSet::new();
+        let mut corrections = Corrections::default();
         if self.level == Level::None {
-            write(&mut Attempt { draft: &mut Draft::unchecked(target), redactor: &mut redactor, removed: &removed })?;
-            return Ok((Omissions { withheld: Withheld::default(), left_out: Vec::new() }, None));
+            write(&mut Attempt {
+                draft: &mut Draft::unchecked(target),
+                redactor: &mut redactor,
+                corrections: &corrections,
+            })?;
+            return Ok(Omissions { withheld: Withheld::default(), left_out: Vec::new() });
         }
         self.learn_secrets(&mut redactor)?;
         let mut draft = Draft::new(target)?;
@@ -97,7 +102,8 @@ impl<'p> Slicer<'_, 'p> {
             draft.clear()?;
             redactor.withheld = Withheld::default();
             let known_secrets = redactor.secrets.len();
-            let written = write(&mut Attempt { draft: &mut draft, redactor: &mut redactor, removed: &removed })?;
+            let written =
+                write(&mut Attempt { draft: &mut draft, redactor: &mut redactor, corrections: &corrections })?;
             if redactor.secrets.is_full() {
                 return Err(refusal("the capture has too many secrets to search for"));
             }
@@ -106,13 +112,16 @@ impl<'p> Slicer<'_, 'p> {
                 continue;
             }
             attempts += 1;
-            let (found, unsafe_messages) = verify(draft.file()?, written, &redactor, self.index)?;
-            if unsafe_messages.is_empty() {
+            let mut reading = verify(draft.file()?, written, &redactor, self.index)?;
+            if reading.corrections.is_empty() {
                 draft.accept()?;
-                let omissions = Omissions { withheld: redactor.withheld, left_out: self.index.extras().names() };
-                return Ok((omissions, Some(found)));
+                let withheld = Withheld { unrecognized: reading.unrecognized, ..redactor.withheld };
+                return Ok(Omissions { withheld, left_out: self.index.extras().names() });
             }
-            removed.extend(unsafe_messages);
+            if attempts > ATTEMPTS_WITH_REPLACEMENTS {
+                reading.corrections.remove_replaced();
+            }
+            corrections.extend(reading.corrections);
         }
         Err(refusal("some messages can't be redacted completely"))
     }
@@ -145,16 +154,19 @@ impl<'p> Slicer<'_, 'p> {
 }
 
 impl<'p> Attempt<'_, '_, 'p> {
-    /// Redacts a message as [`Redactor::redact`] does, unless an earlier attempt has shown that this isn't enough.
+    /// Redacts a message as [`Redactor::redact`] does, and corrects it if an earlier attempt has shown that this isn't enough.
     fn redact(&mut self, message: &Message<'_, 'p>, after_gap: &mut Vec<u8>) -> Vec<u8> {
         let mut frame = self.redactor.redact(message, after_gap);
         if std::mem::take(&mut self.redactor.has_seen_secret) {
             self.redactor.learn(message);
         }
-        if !self.removed.is_empty() && packet_keys(message).any(|key| self.removed.contains(&key)) {
-            frame.clear();
+        let length = frame.len();
+        let is_corrected = self.corrections.apply(message, &mut frame);
+        if frame.len() < length {
             after_gap.clear();
             self.redactor.withheld.add_truncated(message.index);
+        } else if is_corrected {
+            self.redactor.withheld.undecoded += 1;
         }
         frame
     }
@@ -174,13 +186,6 @@ impl<'p> Attempt<'_, '_, 'p> {
     fn has_secret(&self, text: &str) -> bool {
         self.redactor.secrets.find(text.as_bytes(), 0).is_some()
     }
-}
-
-/// Messages are matched by any of their packets, because a damaged one may start or end elsewhere in the result.
-fn packet_keys<'m>(message: &'m Message<'_, '_>) -> impl Iterator<Item = PacketKey> + 'm {
-    let times = message.chunks.iter().map(|chunk| chunk.time).chain([message.time]);
-    let (client, broker, side) = (message.client, message.broker, message.side());
-    times.map(move |time| (time, client, broker, side))
 }
 
 fn unreadable(number: u64, error: &IndexError) -> io::Error {

@@ -174,13 +174,33 @@ impl<'a> Comments<'a> {
         Self { options, offset }
     }
 
-    /// Whether the flags beside the comments say that the capturing host has received the packet.
-    pub(super) fn is_inbound(&self) -> bool {
-        const FLAGS: u16 = 2;
-        const DIRECTION: u32 = 0b11;
-        const INBOUND: u32 = 0b01;
-        let flags = self.options.clone().find(|(code, _)| *code == FLAGS);
-        flags.and_then(|(_, value)| self.options.order.words(value)).is_some_and(|[flags]| flags & DIRECTION == INBOUND)
+    /// The direction that the flags beside the comments give the packet.
+    #[inline]
+    pub fn direction(&self) -> Option<PacketDirection> {
+        let (_, flags) = self.options.clone().find(|(code, _)| *code == PacketDirection::OPTION)?;
+        let [flags] = self.options.order.words(flags)?;
+        PacketDirection::of_flags(flags)
+    }
+}
+
+/// Whether the capturing host has received or sent a packet. The numbers are those in the flags of pcapng.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PacketDirection {
+    /// Received.
+    Inbound = 1,
+    /// Sent.
+    Outbound = 2,
+}
+
+impl PacketDirection {
+    /// The code of the option `epb_flags`.
+    pub(crate) const OPTION: u16 = 2;
+    /// The bits of the direction in these flags.
+    pub(super) const BITS: u32 = 0b11;
+
+    /// Reads the direction from the flags of a packet.
+    pub fn of_flags(flags: u32) -> Option<Self> {
+        [Self::Inbound, Self::Outbound].into_iter().find(|direction| *direction as u32 == flags & Self::BITS)
     }
 }
 

@@ -16,7 +16,7 @@ use super::extras::{Extra, Extras};
 use super::own_comments::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SYNTHETIC_COMMENT, parse_topics};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
-use super::{CaptureError, Comments, InterfaceId, LinkType, Names};
+use super::{CaptureError, Comments, InterfaceId, LinkType, Names, PacketDirection};
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;
@@ -210,6 +210,9 @@ impl PcapNg {
                     range.interface_id = InterfaceId::RECORDS_NOT_LOGGED;
                 }
                 COMMENT => self.note(Extra::PacketComments),
+                // A slice of packets keeps their direction.
+                PacketDirection::OPTION
+                    if self.order.words(value).is_some_and(|[flags]| flags & !PacketDirection::BITS == 0) => {}
                 _ => self.note(Extra::PacketOptions),
             }
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::bytes::ByteOrder;
-use super::{LinkType, Packet, links};
+use super::{LinkType, Packet, PacketDirection, links};
 
 /// Longer names are cut.
 const MAX_NAME: usize = 255;
@@ -35,6 +35,11 @@ pub fn is_process_stamp(comment: &str) -> bool {
     Stamp::parse(comment).is_some()
 }
 
+/// Whether a comment names a process that has nothing to do with a packet of this direction.
+pub fn is_wrong_stamp(comment: &str, direction: Option<PacketDirection>) -> bool {
+    Stamp::parse(comment).is_some_and(|stamp| stamp.is_wrong_for(direction))
+}
+
 impl Process {
     /// `None` if the packet says nothing about its process.
     pub(super) fn of(packet: &Packet<'_>) -> Option<Self> {
@@ -44,7 +49,7 @@ impl Process {
         };
         for comment in packet.comments.clone() {
             let Some(stamp) = Stamp::parse(&comment) else { continue };
-            if stamp.is_only_right_when_sending && packet.comments.is_inbound() {
+            if stamp.is_wrong_for(packet.comments.direction()) {
                 continue;
             }
             process.pid = process.pid.or_else(|| pid(stamp.pid?.parse().ok()?));
@@ -94,6 +99,10 @@ impl<'c> Stamp<'c> {
             .or_else(|| Self::of_ptcpdump(comment))
             .or_else(|| Self::of_rustnet(comment))
             .or_else(|| Self::of_rustnet_script(comment))
+    }
+
+    fn is_wrong_for(&self, direction: Option<PacketDirection>) -> bool {
+        self.is_only_right_when_sending && direction == Some(PacketDirection::Inbound)
     }
 
     /// The process id may be followed by further settings, such as `ProcessorNumber=3`, or by data of the radio.

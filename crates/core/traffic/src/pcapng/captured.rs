@@ -7,7 +7,7 @@ use super::{
     Resolution, Statistics, WrittenInterface, WrittenPacket, commented_section_header, described_interface,
     packet_of_interface, statistics,
 };
-use crate::capture::{InterfaceId, LinkType, Location, Names};
+use crate::capture::{InterfaceId, LinkType, Location, Names, PacketDirection};
 
 /// The state of a pcapng file with captured packets. Interfaces stay apart, because a packet on two of them is no
 /// retransmission.
@@ -37,6 +37,18 @@ impl CapturedPackets {
 
     /// Writes a packet that was read from `place`.
     pub fn packet(&mut self, out: &mut Vec<u8>, place: Location, link: LinkType, packet: &WrittenPacket<'_>) {
+        self.directed_packet(out, place, link, None, packet);
+    }
+
+    /// As [`CapturedPackets::packet`], for a packet whose direction may be known.
+    pub fn directed_packet(
+        &mut self,
+        out: &mut Vec<u8>,
+        place: Location,
+        link: LinkType,
+        direction: Option<PacketDirection>,
+        packet: &WrittenPacket<'_>,
+    ) {
         let id = match place.interface {
             // These are no interfaces, but the results of comments.
             InterfaceId::PLACEHOLDER | InterfaceId::RECORDS_NOT_LOGGED => InterfaceId(1),
@@ -50,9 +62,15 @@ impl CapturedPackets {
             described_interface(out, &WrittenInterface { link, resolution, snap_length: 0, name, filter: None });
             next
         });
-        packet_of_interface(out, number, packet, Resolution::Nanoseconds);
+        packet_of_interface(out, number, direction, packet, Resolution::Nanoseconds);
         self.last_time = packet.time;
         self.packets += 1;
+    }
+
+    /// Whether the packets so far have several link types. libpcap stops reading at the second one.
+    pub fn mixes_link_types(&self) -> bool {
+        let mut links = self.interfaces.keys().map(|interface| interface.link);
+        links.next().is_some_and(|first| links.any(|link| link != first))
     }
 
     /// Ends the file with the number of packets that were dropped while capturing. They explain its gaps.

@@ -19,6 +19,8 @@ pub struct GeneratedTcp {
     /// Their next sequence numbers.
     next: [u32; 2],
     mark: Option<Generator>,
+    /// A packet of the broker was written.
+    pub(super) is_two_way: bool,
 }
 
 /// Maximum payload of an IPv4 or IPv6 packet without options.
@@ -49,7 +51,7 @@ impl GeneratedTcp {
     pub fn new(client: SocketAddr, broker: SocketAddr, number: u64) -> Self {
         // Far from the sequence numbers of earlier connections on the same ports.
         let start = (number as u32).wrapping_mul(0x1000_0000);
-        Self { endpoints: [client, broker], next: [start; 2], mark: None }
+        Self { endpoints: [client, broker], next: [start; 2], mark: None, is_two_way: false }
     }
 
     /// Marks the segments as those of a proxy.
@@ -128,6 +130,7 @@ impl GeneratedTcp {
     fn segment(&mut self, out: &mut Vec<u8>, side: Side, kind: Kind, payload: Payload<'_>, time: Time) {
         let Payload { data, missing, comments } = payload;
         let [client, broker] = self.endpoints;
+        self.is_two_way |= side == Side::Response;
         let (from, to) = if side == Side::Request { (client, broker) } else { (broker, client) };
         let (sequence, acknowledged) = (*self.next(side), *self.next(opposite(side)));
         let mut tcp = TcpHeader::new(from.port(), to.port(), sequence, WINDOW);

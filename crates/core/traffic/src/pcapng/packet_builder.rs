@@ -1,6 +1,7 @@
 //! Generates packets from messages.
 
 use foldhash::{HashMap, HashMapExt};
+use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::Marks;
 use kafkascope_protocol::protocol::Side;
 
@@ -21,7 +22,7 @@ use crate::stream::ConnectionId;
 /// - Bytes missing from the original capture are missing here too: packets have their original length, but end after
 ///   the headers. Bytes captured after such a gap are written if they are passed in.
 /// - If messages may be missing before a message, it follows a gap of one byte, so that other readers know that too.
-///   A capture without gaps gets none.
+///   A complete capture gets none.
 #[derive(Debug)]
 pub struct PacketBuilder {
     connections: HashMap<ConnectionId, GeneratedTcp>,
@@ -117,6 +118,14 @@ impl PacketBuilder {
         let last = message.packets.last().copied().unwrap_or_default();
         let written = if is_shared && last == previous { [written, comments].concat() } else { comments };
         self.last = (last, written);
+    }
+
+    /// Writes a gap of one byte among the responses of a connection, so that readers don't take their absence for silence.
+    /// A connection without any packet of the broker already shows that.
+    pub fn missing_responses(&mut self, out: &mut Vec<u8>, connection: ConnectionId, time: Time) {
+        if let Some(tcp) = self.connections.get_mut(&connection).filter(|tcp| tcp.is_two_way) {
+            tcp.truncated(out, Side::Response, 1, time);
+        }
     }
 
     /// Writes the FIN or RST that closed the original connection.

@@ -4,15 +4,19 @@ use std::collections::BTreeSet;
 use std::io;
 
 use foldhash::HashMap;
+use kafkascope_base::time::Time;
 use kafkascope_base::units::counted;
+use kafkascope_index::packets::PacketCursor;
 use kafkascope_index::{MessageBuffer, Step};
-use kafkascope_traffic::conversation::{Endpoint, Event, Options};
+use kafkascope_protocol::protocol::Side;
+use kafkascope_traffic::capture::is_wrong_stamp;
+use kafkascope_traffic::conversation::{Event, Message, Unanswered};
 use kafkascope_traffic::pcapng::PacketBuilder;
 use kafkascope_traffic::stream::ConnectionId;
 use kafkascope_traffic::topic_sources::Pairs;
 
 use super::select::named_topics;
-use super::{Attempt, Level, Omissions, Slicer, Target, Written, unreadable};
+use super::{Attempt, Inventory, Level, Omissions, Slicer, Target, Written, unreadable};
 
 /// What a slice of messages has.
 #[derive(Debug)]
@@ -48,9 +52,8 @@ impl<'p> Slicer<'_, 'p> {
         let named = if self.level < Level::All { self.index.topics().changed_since(0) } else { Vec::new() };
         let topics = named_topics(self.index, named, numbers.clone())?;
         let messages = numbers.clone().count() as u64;
-        let (mut omissions, found) = self
+        let omissions = self
             .write_verified(target, &mut |attempt| self.generate(&mut numbers.clone(), messages, &topics, attempt))?;
-        omissions.withheld.unrecognized = found.map_or(0, |found| messages.saturating_sub(found));
         Ok(SavedMessages { messages, omissions, level: self.level })
     }
 
@@ -71,7 +74,8 @@ impl<'p> Slicer<'_, 'p> {
             }
         }
         let mut ends = ConnectionEnds::new(self);
-        let mut broker_ports = BTreeSet::new();
+        let mut cursor = PacketCursor::new(index);
+        let mut inventory = Inventory::default();
         let mut buffer = MessageBuffer::sequential();
         for (done, number) in (1..).zip(numbers) {
             ends.write_before(number, &mut builder, &mut attempt.draft.blocks);
@@ -81,19 +85,25 @@ impl<'p> Slicer<'_, 'p> {
             let mut after_gap = after_gap.map_err(|error| unreadable(number, &error))?;
             let frame = attempt.redact(&message, &mut after_gap);
             comments.retain(|comment| attempt.may_keep(comment));
-            if ends.unfinished.get(&message.connection) == Some(&number) {
-                ends.unfinished.remove(&message.connection);
+            if !comments.is_empty() {
+                // Generated packets have no direction, by which readers would know to ignore these comments.
+                let packet = message.packets.first().and_then(|number| cursor.entry(*number));
+                let direction = packet.and_then(|packet| packet.direction());
+                comments.retain(|comment| !is_wrong_stamp(comment, direction));
             }
-            broker_ports.insert(message.broker.port());
+            ends.add(&message, index.unanswered(number));
+            if self.level > Level::None
+                && let Some((entry, first)) = cursor.start_of(number)
+            {
+                inventory.add(&entry, first.time);
+            }
             builder.message(&mut attempt.draft.blocks, &message, &frame, &after_gap, &comments);
             attempt.draft.write_some()?;
             self.report(done, count)?;
         }
-        ends.write_before(u64::MAX, &mut builder, &mut attempt.draft.blocks);
+        ends.write_rest(&mut builder, &mut attempt.draft.blocks);
         attempt.draft.write_all()?;
-        let decode_as = broker_ports.into_iter().map(|port| (Endpoint::from(port), true)).collect();
-        let options = Options { max_frame: u32::MAX >> 1, decode_as, max_buffered: usize::MAX, check_checksums: true };
-        Ok(Written { header_length, options })
+        Ok(Written { header_length, inventory })
     }
 }
 
@@ -104,6 +114,10 @@ struct ConnectionEnds {
     /// Connections whose last message wasn't written, with its number. They aren't closed, or they would seem to have
     /// been idle.
     unfinished: HashMap<ConnectionId, u64>,
+    /// Connections whose last responses the capture lacks.
+    lacking_responses: BTreeSet<ConnectionId>,
+    /// The time of the latest message.
+    now: Time,
 }
 
 impl ConnectionEnds {
@@ -113,16 +127,39 @@ impl ConnectionEnds {
         for entry in index.entries(0, Step::Forward) {
             unfinished.insert(entry.connection, entry.index);
         }
-        Self { events, unfinished }
+        Self { events, unfinished, lacking_responses: BTreeSet::new(), now: Time::default() }
+    }
+
+    /// Notes a message that is written, and why it has no response.
+    fn add(&mut self, message: &Message<'_, '_>, unanswered: Option<Unanswered>) {
+        self.now = self.now.max(message.time);
+        if self.unfinished.get(&message.connection) == Some(&message.index) {
+            self.unfinished.remove(&message.connection);
+        }
+        if unanswered == Some(Unanswered::NotCaptured) {
+            self.lacking_responses.insert(message.connection);
+        } else if message.side() == Side::Response && message.follows_gap() {
+            self.lacking_responses.remove(&message.connection);
+        }
     }
 
     fn write_before(&mut self, number: u64, builder: &mut PacketBuilder, out: &mut Vec<u8>) {
         while let Some((_, event)) = self.events.next_if(|(before, _)| *before <= number) {
             if let Event::Connection(event) = event
-                && event.connection.is_some_and(|connection| !self.unfinished.contains_key(&connection))
+                && let Some(connection) = event.connection.filter(|id| !self.unfinished.contains_key(id))
             {
+                if self.lacking_responses.remove(&connection) {
+                    builder.missing_responses(out, connection, event.time);
+                }
                 builder.close(out, &event);
             }
+        }
+    }
+
+    fn write_rest(mut self, builder: &mut PacketBuilder, out: &mut Vec<u8>) {
+        self.write_before(u64::MAX, builder, out);
+        for connection in self.lacking_responses {
+            builder.missing_responses(out, connection, self.now);
         }
     }
 }

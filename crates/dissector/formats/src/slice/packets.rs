@@ -6,6 +6,7 @@ mod masks;
 mod patches;
 
 use std::io;
+use std::ops::Range;
 
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
@@ -19,7 +20,7 @@ use self::choice::Chosen;
 pub use self::choice::{KafkaTraffic, PacketChoice};
 use self::masks::Masker;
 use super::select::named_topics;
-use super::{Attempt, Level, Omissions, Slicer, Target, Written, refusal};
+use super::{Attempt, Inventory, Level, Omissions, Slicer, Target, Written, refusal};
 
 /// Packets that are chosen at once, and between two reports of progress.
 const CHUNK: u64 = 1024;
@@ -40,12 +41,18 @@ struct Counts {
     foreign: u64,
     /// Connections whose messages were decrypted for the index, but not in the file.
     encrypted: u64,
+    mixes_link_types: bool,
 }
 
 impl SavedPackets {
     /// Whether reading the file takes the key log with which it was read.
     pub fn needs_keys(&self) -> bool {
         self.counts.encrypted > 0
+    }
+
+    /// Whether the packets have several link types, so that programs with libpcap can't read all of them.
+    pub fn mixes_link_types(&self) -> bool {
+        self.counts.mixes_link_types
     }
 
     /// Says what was saved. `place` follows the number of packets.
@@ -65,6 +72,9 @@ impl SavedPackets {
         if !left_out.is_empty() {
             parts.push(format!("left out: {}", left_out.join(", ")));
         }
+        if self.mixes_link_types() {
+            parts.push("warning: tcpdump can't read all of this file, because it mixes link types".to_owned());
+        }
         parts.join("; ")
     }
 }
@@ -78,7 +88,7 @@ impl<'p> Slicer<'_, 'p> {
         let chosen = Chosen::new(self.index, choice)?;
         let topics = self.topics_of(&chosen)?;
         let mut counts = Counts::default();
-        let (mut omissions, _) = self.write_verified(target, &mut |attempt| {
+        let mut omissions = self.write_verified(target, &mut |attempt| {
             counts = Counts::default();
             self.copy(&chosen, &topics, attempt, &mut counts)
         })?;
@@ -118,6 +128,7 @@ impl<'p> Slicer<'_, 'p> {
         let mut masker = Masker::new(self, chosen);
         let has_comments = self.index.has_packet_comments();
         let mut bytes = Vec::new();
+        let mut saved = SavedNumbers::default();
         for first in (chosen.first..=chosen.last).step_by(CHUNK as usize) {
             let numbers = first..(first + CHUNK).min(chosen.last + 1);
             for packet in chosen.packets(self.index, &mut cursor, numbers, &mut counts.foreign)? {
@@ -130,7 +141,9 @@ impl<'p> Slicer<'_, 'p> {
                 comments.retain(|comment| attempt.may_keep(comment));
                 let (time, original_length) = (packet.time(), packet.original_length());
                 let written = WrittenPacket { time, data: &bytes, original_length, comments: &comments };
-                file.packet(&mut attempt.draft.blocks, packet.place(), packet.link(), &written);
+                let blocks = &mut attempt.draft.blocks;
+                file.directed_packet(blocks, packet.place(), packet.link(), packet.direction(), &written);
+                saved.push(packet.number());
                 attempt.draft.write_some()?;
                 counts.written += 1;
             }
@@ -140,9 +153,28 @@ impl<'p> Slicer<'_, 'p> {
             let reason = if chosen.is_all() { "no packet belongs to Kafka" } else { "no connection matches" };
             return Err(refusal(reason));
         }
+        counts.mixes_link_types = file.mixes_link_types();
         file.finish(&mut attempt.draft.blocks, self.index.status().drops);
         attempt.draft.write_all()?;
-        Ok(Written { header_length, options: self.index.options() })
+        Ok(Written { header_length, inventory: self.inventory(&saved) })
+    }
+
+    /// The messages that start in the saved packets.
+    fn inventory(&self, saved: &SavedNumbers) -> Inventory {
+        let mut inventory = Inventory::default();
+        if self.level == Level::None {
+            return inventory;
+        }
+        let mut cursor = PacketCursor::new(self.index);
+        for number in self.index.forgotten().messages + 1..=self.index.len() {
+            let Some((entry, first)) = cursor.start_of(number) else { continue };
+            // The file is read without keys, but whoever has them still finds these.
+            let is_encrypted = self.level == Level::Secrets && first.tls_record > 0;
+            if saved.contains(first.packet) && !is_encrypted {
+                inventory.add(&entry, first.time);
+            }
+        }
+        inventory
     }
 
     fn start_file(&self, topics: &Pairs, attempt: &mut Attempt<'_, '_, 'p>) -> CapturedPackets {
@@ -160,6 +192,24 @@ impl<'p> Slicer<'_, 'p> {
             origin.map(str::to_owned).into_iter().chain(attempt.topic_comments(topics)).collect();
         let names = if self.level == Level::None { self.index.names() } else { Names::default() };
         CapturedPackets::new(&mut attempt.draft.blocks, &comments, names)
+    }
+}
+
+/// The numbers of the saved packets, in ascending ranges.
+#[derive(Default)]
+struct SavedNumbers(Vec<Range<u64>>);
+
+impl SavedNumbers {
+    fn push(&mut self, number: u64) {
+        match self.0.last_mut() {
+            Some(last) if last.end == number => last.end += 1,
+            _ => self.0.push(number..number + 1),
+        }
+    }
+
+    fn contains(&self, number: u64) -> bool {
+        let earlier = self.0.partition_point(|range| range.end <= number);
+        self.0.get(earlier).is_some_and(|range| range.contains(&number))
     }
 }
 

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use clap::ValueEnum;
 use kafkascope_base::units::counted;
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, FaultKind, Marks, Member, MessageLayout, Part, Scope, Span, Value, Visitor,
+    BatchInfo, DecodeOptions, Fault, FaultKind, MASK, Marks, Member, MessageLayout, Part, Scope, Span, Value, Visitor,
     dissect, fits_exactly, is_client_id,
 };
 use kafkascope_protocol::protocol::{Catalog, FieldRole, Plan, Secret, Side, Type};
@@ -50,7 +50,7 @@ pub struct Withheld {
     pub names: u64,
     /// The messages that were truncated, because part of them can't be redacted.
     pub truncated: Vec<u64>,
-    /// Number of messages that readers no longer recognize, such as a withheld response without its request.
+    /// Number of saved messages that a reader of the file doesn't find, or not with their API.
     pub unrecognized: u64,
 }
 
@@ -108,11 +108,9 @@ pub struct Redactor<'p> {
     pub withheld: Withheld,
     /// The messages were redacted before.
     pub(super) is_checking: bool,
-    /// Only whether a message changes matters, so names that are left get no replacement.
+    /// Names that are left are masked, because threads couldn't agree on their replacements.
     pub(super) is_verifying: bool,
 }
-
-pub(super) const MASK: u8 = b'*';
 
 impl<'p> Redactor<'p> {
     pub fn new(decoding: DecodeOptions<'p>, level: Level) -> Self {

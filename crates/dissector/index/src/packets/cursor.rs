@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
-use kafkascope_traffic::capture::{LinkType, Location, Packet, Source};
+use kafkascope_traffic::capture::{LinkType, Location, Packet, PacketDirection, Source};
 use kafkascope_traffic::conversation::Chunk;
 use kafkascope_traffic::stream::ConnectionId;
 
@@ -16,7 +16,7 @@ use super::store::Stored;
 use crate::page::Page;
 use crate::read::read_comments;
 use crate::window::Window;
-use crate::{IndexError, MessageIndex};
+use crate::{Entry, IndexError, MessageIndex};
 
 /// Some TCP streams of an index, on both sides of NAT.
 #[derive(Debug, Clone, Default)]
@@ -61,7 +61,7 @@ pub struct PacketCursor<'i, 'p> {
     buffer: PacketBuffer,
     window: Window,
     finder: MessageFinder,
-    /// That of the last piece.
+    /// That of the last message that was asked for.
     page: Option<Arc<Page>>,
 }
 
@@ -91,6 +91,10 @@ impl PacketEntry {
 
     pub fn link(&self) -> LinkType {
         self.0.link
+    }
+
+    pub fn direction(&self) -> Option<PacketDirection> {
+        self.0.direction
     }
 
     pub fn original_length(&self) -> u32 {
@@ -217,9 +221,7 @@ impl<'i, 'p> PacketCursor<'i, 'p> {
     /// # Errors
     /// As [`PacketCursor::read`].
     pub fn matching_length(&mut self, packet: &PacketEntry, piece: &Piece, own: &[u8]) -> Result<usize, IndexError> {
-        if self.page.as_ref().is_none_or(|page| !page.contains(piece.message)) {
-            self.page = self.index.state().page(piece.message);
-        }
+        self.turn_to(piece.message);
         let Some((record, chunks)) = self.page.as_ref().and_then(|page| page.get(piece.message)) else { return Ok(0) };
         let start = record.stream_offset + piece.offset as u64;
         let end = (start + own.len() as u64).min(record.stream_offset + record.frame_length);
@@ -237,5 +239,18 @@ impl<'i, 'p> PacketCursor<'i, 'p> {
             }
         }
         Ok(end.saturating_sub(start) as usize)
+    }
+
+    /// A message, and the origin of its first byte.
+    pub fn start_of(&mut self, message: u64) -> Option<(Entry, Chunk)> {
+        self.turn_to(message);
+        let (record, chunks) = self.page.as_ref()?.get(message)?;
+        Some((record.entry, *chunks.first()?))
+    }
+
+    fn turn_to(&mut self, message: u64) {
+        if self.page.as_ref().is_none_or(|page| !page.contains(message)) {
+            self.page = self.index.state().page(message);
+        }
     }
 }

@@ -3,7 +3,7 @@
 use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_traffic::capture::{LinkType, Location, Packet, Segment};
+use kafkascope_traffic::capture::{LinkType, Location, Packet, PacketDirection, Segment};
 use kafkascope_traffic::stream::{Anchor, ConnectionId, Direction, Notes, TlsTrace, Trace, Traced};
 
 use super::log::{BLOCK, Log};
@@ -48,6 +48,7 @@ pub(super) struct Stored {
     pub(super) time: Time,
     pub(super) place: Location,
     pub(super) link: LinkType,
+    pub(super) direction: Option<PacketDirection>,
     pub(super) length: u32,
     pub(super) original_length: u32,
     /// That of its segment, or the one that an ICMP error is about.
@@ -82,7 +83,7 @@ impl Stored {
             segment.and_then(|segment| segment.continued).map_or(0, |bytes| u64::from(bytes) + 1),
             self.original_length.saturating_sub(self.length).into(),
             segment.map_or(0, |segment| segment.lap),
-            self.link.0.into(),
+            u64::from(self.link.0) | self.direction.map_or(0, |direction| direction as u64) << u16::BITS,
             self.place.interface.0.into(),
         ]
     }
@@ -96,6 +97,7 @@ impl Stored {
             time: Time::from_nanoseconds(micro.wrapping_mul(1000).wrapping_add(nano).cast_signed()),
             place,
             link: LinkType(link as u16),
+            direction: PacketDirection::of_flags((link >> u16::BITS) as u32),
             length: length as u32,
             original_length: (length + cut) as u32,
             stream: (stream >> 2).checked_sub(1).map(|stream| stream as u32),
@@ -147,7 +149,8 @@ impl PacketStore {
     fn push(&mut self, packet: &Packet<'_>, stream: Option<u32>, segment: Option<Placed>) {
         let Packet { number, time, place, link, original_length, .. } = *packet;
         let length = packet.data.len() as u32;
-        let stored = Stored { number, time, place, link, length, original_length, stream, segment };
+        let direction = packet.comments.direction();
+        let stored = Stored { number, time, place, link, direction, length, original_length, stream, segment };
         for skipped in self.packets.len() + 1..number {
             self.packets.push(stored.other_block(skipped).columns());
         }

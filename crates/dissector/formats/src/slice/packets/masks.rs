@@ -7,6 +7,7 @@ use std::io;
 
 use foldhash::HashMap;
 use kafkascope_index::packets::{PacketCursor, PacketEntry, Payload};
+use kafkascope_protocol::dissect::MASK;
 use kafkascope_traffic::capture::{DataKind, IpFragment, PacketLayout};
 use kafkascope_traffic::stream::tls_records_in;
 
@@ -14,7 +15,7 @@ use super::choice::Chosen;
 use super::fragments::Datagram;
 use super::patches::Patches;
 use super::{read, unreadable};
-use crate::slice::redact::{MASK, scrub};
+use crate::slice::redact::scrub;
 use crate::slice::{Attempt, Level, Slicer};
 
 pub(super) struct Masker<'a, 'p> {

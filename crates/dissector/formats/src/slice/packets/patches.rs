@@ -6,8 +6,8 @@ use std::io;
 
 use foldhash::HashMap;
 use kafkascope_index::MessageBuffer;
+use kafkascope_protocol::dissect::MASK;
 
-use crate::slice::redact::MASK;
 use crate::slice::{Attempt, Slicer};
 
 /// Memory for changes. If an older message is retransmitted, it is redacted again.
