@@ -16,6 +16,7 @@ mod invariants;
 mod locations;
 mod midstream;
 mod observations;
+mod parts;
 mod record_counts;
 mod requests;
 mod resets;
@@ -67,8 +68,10 @@ fn main() -> ExitCode {
         let observed = trial(format!("{name} as models see it"), move || observations::check(&copy));
         let copy = path.clone();
         let encoded = trial(format!("{name} encoded again"), move || encoding::check(&copy));
+        let copy = path.clone();
+        let sliced = trial(format!("{name} in slices"), move || parts::check(&copy));
         let whole = trial(name, move || check(&path, is_own, &totals));
-        [whole, later, observed, encoded]
+        [whole, later, observed, encoded, sliced]
     };
     tests.extend(captures.into_iter().flat_map(test));
     if is_own {

@@ -8,7 +8,7 @@ use std::path::Path;
 use kafkascope::capture::{Captures, Reread};
 use kafkascope::conversation::{Message, MessageReader, MessageSink, Options};
 use kafkascope::dissect::{
-    BatchInfo, Codec, DecodeOptions, Inflated, Member, Part, Scope, Span, Value, Visitor, dissect,
+    BatchInfo, Codec, DecodeOptions, Fault, Inflated, Member, Part, Scope, Span, Value, Visitor, dissect,
 };
 use kafkascope::protocol::Catalog;
 use kafkascope::stream::KeyLog;
@@ -47,7 +47,7 @@ pub(crate) fn check(path: &Path) {
             return;
         }
         let original = Contents::read(path, &catalog, hides_records);
-        let mut result = Contents::read(&sliced, &catalog, hides_records);
+        let result = Contents::read(&sliced, &catalog, hides_records);
         assert!(result.wrong_checksums <= original.wrong_checksums, "{level}: wrong checksum");
         let secret: HashSet<Window> =
             original.withheld.difference(&original.shown).copied().filter(|window| is_distinct(*window)).collect();
@@ -55,23 +55,28 @@ pub(crate) fn check(path: &Path) {
         let windows = copied_parts(&file).flat_map(|part| part.windows(6)).map(|window| window.try_into().unwrap());
         let leaked = windows.chain(result.shown).chain(result.withheld).find(|window| secret.contains(window));
         assert_eq!(leaked.map(|window| window.escape_ascii().to_string()), None, "{level}: {report}");
-        // Responses of an unknown type are withheld completely, so they aren't recognized any more.
-        if level != "all" && result.events.len() == original.events.len() && !report.contains("truncated") {
+        assert_eq!(result.messages.len(), original.messages.len(), "{level}: {report}");
+        if level != "all" {
             // After gaps, responses can be found in another order.
-            result.events.sort();
-            let changed: Vec<&String> =
-                original.events.iter().filter(|events| result.events.binary_search(events).is_err()).collect();
-            assert!(changed.len() <= masked_copies(&report), "{level}: {report}\nbefore the change:\n{}", changed[0]);
+            let kept: HashSet<&str> = result.messages.iter().map(|message| &*message.events).collect();
+            for message in original.messages.iter().filter(|message| !kept.contains(&*message.events)) {
+                // It is unknown where the secrets and records of a malformed message are.
+                let may_change = message.is_malformed || message.has_copy_outside_of_text(&original.secrets);
+                assert!(may_change, "{level}: {report}\nbefore the change:\n{}", message.events);
+            }
         }
         fs::remove_file(&sliced).unwrap();
     }
 }
 
-/// How many copies of secrets were masked outside of their fields. Such a copy is masked wherever it is. In random
-/// messages, it can reach into a number or a length by chance, which changes that message.
-fn masked_copies(report: &str) -> usize {
-    let copies = regex::Regex::new(r"([0-9]+) secrets? in (another|other) place").unwrap();
-    copies.captures(report).map_or(0, |found| found[1].parse().unwrap())
+/// The times of the messages in which a copy of a secret reaches into a number or a length.
+pub(crate) fn messages_with_copies(path: &Path) -> HashSet<i64> {
+    let Contents { messages, secrets, .. } = Contents::read(path, &Catalog::builtin(), false);
+    messages
+        .iter()
+        .filter(|message| message.has_copy_outside_of_text(&secrets))
+        .map(|message| message.time_ns)
+        .collect()
 }
 
 /// The payload and the comments of each packet. Headers are generated, so they only resemble a record by chance.
@@ -100,9 +105,46 @@ struct Contents {
     withheld: HashSet<Window>,
     /// Everything else, including what overlaps with such values in part.
     shown: HashSet<Window>,
-    /// The fields of each message with their positions and numbers.
-    events: Vec<String>,
+    /// Parts of the values of secret fields.
+    secrets: HashSet<Window>,
+    messages: Vec<Decoded>,
     wrong_checksums: u32,
+}
+
+/// What one message consists of.
+#[derive(Default)]
+struct Decoded {
+    time_ns: i64,
+    /// Its fields with their positions and numbers.
+    events: String,
+    /// Its frame and its decompressed data.
+    buffers: Vec<Buffer>,
+    is_malformed: bool,
+}
+
+struct Buffer {
+    bytes: Vec<u8>,
+    /// For each byte, the number of the withheld value that it belongs to.
+    owners: Vec<u32>,
+    /// For each byte, whether it is in the contents of a string or byte array.
+    is_text: Vec<bool>,
+}
+
+impl Buffer {
+    fn new(bytes: &[u8]) -> Self {
+        Self { bytes: bytes.to_vec(), owners: vec![0; bytes.len()], is_text: vec![false; bytes.len()] }
+    }
+}
+
+impl Decoded {
+    /// Whether a copy of a secret reaches into a number or a length, as it can by chance in random messages. It is masked
+    /// there too.
+    fn has_copy_outside_of_text(&self, secrets: &HashSet<Window>) -> bool {
+        self.buffers.iter().any(|buffer| {
+            let mut places = buffer.bytes.array_windows().zip(buffer.is_text.array_windows::<6>());
+            places.any(|(bytes, is_text)| is_text.contains(&false) && secrets.contains(bytes))
+        })
+    }
 }
 
 struct Sink<'p> {
@@ -142,51 +184,77 @@ impl<'p> MessageSink<'p> for Sink<'p> {
         let mut reader = Reader {
             options: options.with_topics(message.topics),
             hides_records: self.hides_records,
-            buffers: vec![(message.frame.to_vec(), vec![0; message.frame.len()])],
+            buffers: vec![Buffer::new(message.frame)],
             batches: Vec::new(),
             payload: None,
             depth: 0,
             is_sensitive: false,
+            is_truncated: message.layout.truncated > 0,
             values: 0,
-            events: String::new(),
+            decoded: Decoded { time_ns: message.time.nanoseconds(), ..Decoded::default() },
             contents: &mut self.contents,
         };
         dissect::<dyn Visitor<'_>>(&message.layout, message.frame, &mut reader);
         reader.finish_buffer();
-        let events = std::mem::take(&mut reader.events);
-        self.contents.events.push(events);
+        let decoded = reader.decoded;
+        let options = DecodeOptions::new(self.catalog);
+        let mut secrets = SecretValues { options, frame: message.frame, parts: &mut self.contents.secrets };
+        dissect::<dyn Visitor<'_>>(&message.layout, message.frame, &mut secrets);
+        self.contents.messages.push(decoded);
+    }
+}
+
+/// Collects the parts of all values that the decoder withholds, which include the configurations of random messages.
+struct SecretValues<'c, 'p> {
+    options: DecodeOptions<'p>,
+    frame: &'c [u8],
+    parts: &'c mut HashSet<Window>,
+}
+
+impl<'p> Visitor<'p> for SecretValues<'_, 'p> {
+    fn options(&self) -> Option<DecodeOptions<'p>> {
+        Some(self.options)
+    }
+
+    fn value(&mut self, _: Member<'p>, value: Value<'_>, span: Span) {
+        let (Value::Withheld(length), 0) = (value, span.buffer) else { return };
+        let secret = &self.frame[(span.end() - length) as usize..span.end() as usize];
+        // Parts with these bytes would be found in most numbers.
+        self.parts.extend(secret.array_windows().filter(|part| !part.contains(&0) && !part.contains(&0xff)));
     }
 }
 
 struct Reader<'c, 'p> {
     options: DecodeOptions<'p>,
     hides_records: bool,
-    /// The frame and decompressed data, and for each byte the number of the withheld value that it belongs to.
-    buffers: Vec<(Vec<u8>, Vec<u32>)>,
+    /// The frame, and the decompressed data that is being decoded.
+    buffers: Vec<Buffer>,
     batches: Vec<bool>,
     /// The key or value of a record that is being decoded: nesting depth and length.
     payload: Option<(u32, u32, &'p str)>,
     depth: u32,
     is_sensitive: bool,
+    is_truncated: bool,
     values: u32,
-    events: String,
+    decoded: Decoded,
     contents: &'c mut Contents,
 }
 
 impl Reader<'_, '_> {
     fn withhold(&mut self, end: u32, length: u32) {
         self.values += 1;
-        let owners = &mut self.buffers.last_mut().unwrap().1;
+        let owners = &mut self.buffers.last_mut().unwrap().owners;
         owners[(end - length) as usize..end as usize].fill(self.values);
     }
 
     fn finish_buffer(&mut self) {
-        let (bytes, owners) = self.buffers.pop().unwrap();
-        for (window, owners) in bytes.windows(6).zip(owners.windows(6)) {
+        let buffer = self.buffers.pop().unwrap();
+        for (window, owners) in buffer.bytes.windows(6).zip(buffer.owners.windows(6)) {
             let is_withheld = owners[0] != 0 && owners.iter().all(|owner| *owner == owners[0]);
             let set = if is_withheld { &mut self.contents.withheld } else { &mut self.contents.shown };
             set.insert(window.try_into().unwrap());
         }
+        self.decoded.buffers.push(buffer);
     }
 }
 
@@ -216,7 +284,7 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
                 {
                     self.payload = None;
                     self.withhold(end, length);
-                    writeln!(self.events, "{name} {end}+{length}").unwrap();
+                    writeln!(self.decoded.events, "{name} {end}+{length}").unwrap();
                 }
                 self.depth -= 1;
             }
@@ -249,6 +317,8 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
             if is_record || is_secret {
                 self.withhold(span.end(), bytes.len() as u32);
             }
+            let end = span.end() as usize;
+            self.buffers.last_mut().unwrap().is_text[end - bytes.len()..end].fill(true);
             if name == "Name" {
                 let text = String::from_utf8_lossy(bytes);
                 // Brokers return the other settings of `password.encoder` as they are.
@@ -257,19 +327,25 @@ impl<'p> Visitor<'p> for Reader<'_, 'p> {
                     !is_encoder && ["password", "secret", "jaas"].iter().any(|part| text.contains(part));
             }
             // Only the ends are the same if keys and values are decoded in one of them.
-            writeln!(self.events, "{name} {}+{}", span.end(), bytes.len()).unwrap();
+            writeln!(self.decoded.events, "{name} {}+{}", span.end(), bytes.len()).unwrap();
         } else if name != "Crc" {
-            writeln!(self.events, "{name} {span:?} {value:?}").unwrap();
+            writeln!(self.decoded.events, "{name} {span:?} {value:?}").unwrap();
         }
     }
 
     fn part(&mut self, part: Part<'_>, span: Span) {
-        if self.payload.is_none() && !matches!(part, Part::ByteLength { .. }) {
-            writeln!(self.events, "{:?} {span:?}", std::mem::discriminant(&part)).unwrap();
+        // If the start of a field that is cut off gets masked, it is as unknown as the rest.
+        let is_cut_field = self.is_truncated && matches!(part, Part::Undecoded(_));
+        if self.payload.is_none() && !is_cut_field && !matches!(part, Part::ByteLength { .. }) {
+            writeln!(self.decoded.events, "{:?} {span:?}", std::mem::discriminant(&part)).unwrap();
         }
     }
 
     fn inflated(&mut self, bytes: &[u8]) {
-        self.buffers.push((bytes.to_vec(), vec![0; bytes.len()]));
+        self.buffers.push(Buffer::new(bytes));
+    }
+
+    fn fault(&mut self, fault: &Fault) {
+        self.decoded.is_malformed |= fault.kind.is_mistake();
     }
 }
