@@ -44,16 +44,44 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
     files.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
 }
 
+/// Whether a line asks for secrets. A comparison doesn't, and an import that would hide the type's name counts as asking.
+fn asks_for_secrets(line: &str) -> bool {
+    static COMPARISON: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"[=!]= SecretAccess::\w+").unwrap());
+    static REQUEST: LazyLock<Regex> = LazyLock::new(|| {
+        let option = r"show_secrets(: | = )(true|line\.)|showing_secrets\(true";
+        Regex::new(&format!(r"{option}|SecretAccess(::(Internal|Shown|\*|\{{)| as )|= SecretAccess;")).unwrap()
+    });
+    !line.trim_start().starts_with("//") && REQUEST.is_match(&COMPARISON.replace_all(line, ""))
+}
+
+#[test]
+fn each_way_to_ask_for_secrets_is_found() {
+    for line in [
+        "    SecretAccess::Internal",
+        "    Mode::Verbose => SecretAccess::Shown,",
+        "    let access = dissect::SecretAccess::Shown;",
+        "    if a == SecretAccess::Withheld { b } else { SecretAccess::Shown }",
+        "use kafkascope_protocol::dissect::SecretAccess::*;",
+        "use kafkascope_protocol::dissect::SecretAccess::{Shown, Withheld};",
+        "use kafkascope_protocol::dissect::SecretAccess as Access;",
+        "type Access = SecretAccess;",
+        "    DecodeOptions { show_secrets: true, ..options }",
+    ] {
+        assert!(asks_for_secrets(line), "{line}");
+    }
+    for line in ["    access == SecretAccess::Shown", "    SecretAccess::Withheld", "/// See [`SecretAccess::Shown`]."]
+    {
+        assert!(!asks_for_secrets(line), "{line}");
+    }
+}
+
 #[test]
 fn only_the_owners_ask_for_secrets_and_each_says_why() {
-    let asks =
-        Regex::new(r"show_secrets(: | = )(true|line\.)|showing_secrets\(true|(^|\{)\s*SecretAccess::(Internal|Shown)")
-            .unwrap();
     let mut found = BTreeSet::new();
     for path in ["src", "crates"].iter().flat_map(|folder| sources(&project_path(folder))) {
         let text = fs::read_to_string(&path).unwrap();
         let lines: Vec<&str> = text.lines().take_while(|line| *line != "mod tests {").collect();
-        for pair in lines.windows(2).filter(|pair| asks.is_match(pair[1])) {
+        for pair in lines.windows(2).filter(|pair| asks_for_secrets(pair[1])) {
             assert!(pair[0].trim_start().starts_with("//"), "{}: say why above {}", path.display(), pair[1]);
             found.insert(path.clone());
         }
