@@ -121,7 +121,7 @@ fn finds_topics_in_subscriptions_and_assignments() {
     assert!(numbers("SyncGroup partition=3", "28-zk.pcap").is_empty());
 }
 
-/// The Produce request 13 and the ListOffsets requests 39 and 40 have this timeout, and wait 25.8, 11.9 and 12.2 ms.
+/// The Produce request 13 and the `ListOffsets` requests 39 and 40 have this timeout, and wait 25.8, 11.9 and 12.2 ms.
 #[test]
 fn a_response_has_the_fields_of_its_request() {
     assert_eq!(numbers("timeoutMs=30000 latency>10ms", "44-java-none.pcap"), [14, 41, 42]);

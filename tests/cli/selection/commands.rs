@@ -228,7 +228,9 @@ pub(super) fn compare_partitions(traffic: &Traffic, filter: &Filter) -> Option<S
             let records = message.records.iter().filter(|record| record.place.starts_with(&partition.place));
             let mut rows: Vec<Row> = records.cloned().collect();
             // The error is counted for the partition in the response.
-            rows.iter_mut().for_each(|row| row.own.retain(|entry| !entry.name.is(&Field::Error)));
+            for row in &mut rows {
+                row.own.retain(|entry| !entry.name.is(&Field::Error));
+            }
             if rows.is_empty() {
                 rows.push(partition.clone());
             }

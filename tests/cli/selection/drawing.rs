@@ -81,7 +81,7 @@ impl<'d> Drawing<'d> {
         };
         let unit = if ["latency", "throttle", "records.age"].contains(&name.as_str()) { "ns" } else { "" };
         let text = match (&entry.value, entry.value.as_i64(), self.random.u8(..10)) {
-            (_, Some(side), _) if name == "type" => ["request", "response"][side as usize].to_owned(),
+            (_, Some(side), _) if name == "type" => if side == 0 { "request" } else { "response" }.to_owned(),
             (_, _, 0) => name,
             (_, Some(number), 1) => format!("{name}>{number}{unit}"),
             (_, Some(number), 2) => format!("{name}<={number}{unit}"),

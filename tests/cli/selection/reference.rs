@@ -9,7 +9,7 @@ use super::values::{Entry, Exchange, Message, Name, Place, Row, Step};
 type Met = Vec<Vec<Place>>;
 
 pub(super) fn selects_message(filter: &Filter, exchange: &Exchange, message: &Message) -> bool {
-    matches(filter, &of_message(filter, exchange, message, &message.entries))
+    matches(filter, &of_message(filter, exchange, message, &Vec::from_iter(&message.entries)))
 }
 
 /// An exchange has the fields of both messages.
@@ -32,21 +32,18 @@ pub(super) fn selects_row(filter: &Filter, exchange: &Exchange, message: &Messag
     let is_in_row = |place: &Place| place.starts_with(&row.place) || row.place.starts_with(place);
     let is_replaced = |entry: &Entry| row.own.iter().any(|own| own.name == entry.name);
     let of_parts = message.entries.iter().filter(|entry| is_in_row(&entry.place) && !is_replaced(entry));
-    let mut met = of_message(filter, exchange, message, of_parts.chain(&row.own));
-    met.iter_mut().for_each(|places| places.retain(is_in_row));
+    let mut met = of_message(filter, exchange, message, &of_parts.chain(&row.own).collect::<Vec<_>>());
+    for places in &mut met {
+        places.retain(is_in_row);
+    }
     matches(filter, &met)
 }
 
 /// A message has its own fields. A response also has those that it inherits.
-fn of_message<'e>(
-    filter: &Filter,
-    exchange: &'e Exchange,
-    message: &Message,
-    own: impl IntoIterator<Item = &'e Entry> + Clone,
-) -> Met {
+fn of_message(filter: &Filter, exchange: &Exchange, message: &Message, own: &[&Entry]) -> Met {
     let met = |condition: &Condition| {
         let request = exchange.request.iter().filter(|_| message.is_response && inherits(message, &condition.field));
-        places(condition, own.clone().into_iter().chain(request.flat_map(|request| &request.entries)))
+        places(condition, own.iter().copied().chain(request.flat_map(|request| &request.entries)))
     };
     filter.conditions.iter().map(met).collect()
 }
@@ -69,7 +66,7 @@ fn places<'e>(condition: &Condition, entries: impl IntoIterator<Item = &'e Entry
 
 fn accepts(condition: &Condition, entry: &Entry) -> bool {
     if condition.operator == Operator::Exists {
-        return !entry.value.is_null() && !(entry.is_count && entry.value == 0);
+        return if entry.is_count { entry.value != 0 } else { !entry.value.is_null() };
     }
     let compare = |number: i64, expected: i64| match condition.operator {
         Operator::Equal => number == expected,

@@ -271,8 +271,10 @@ impl Reader {
         match (definition["entityType"].as_str(), ty.trim_start_matches("[]"), &keys[..]) {
             (Some("topicName"), ..) | (_, "uuid", [.., "topicId"]) | (_, "string", [.., "topics"]) => vec!["topic"],
             (_, "string", [.., "name" | "topic" | "topicName"]) if has_topic_id => vec!["topic"],
-            (_, "int32", [.., "partition" | "partitionId" | "partitionIndex" | "partitionIndexes"])
-            | (_, "int32", [.., "partitionData" | "partitionResponses" | "partitions", "index"]) => vec!["partition"],
+            (_, "int32", [.., "partition" | "partitionId" | "partitionIndex" | "partitionIndexes"]) => {
+                vec!["partition"]
+            }
+            (_, "int32", [.., "partitionData" | "partitionResponses" | "partitions", "index"]) => vec!["partition"],
             (_, _, [.., "partitions"]) if ty == "[]int32" => vec!["partition"],
             (_, _, [.., "key" | "coordinatorKeys"]) if self.schema_name.starts_with("FindCoordinator") => {
                 vec!["group", "transaction"]
@@ -347,7 +349,9 @@ impl Reader {
                 if !elements.is_empty() || ty.is_none_or(|ty| ty.contains(char::is_uppercase)) {
                     add_path(elements.len().into(), true);
                 }
-                elements.iter().for_each(|element| self.object(element, path, place));
+                for element in elements {
+                    self.object(element, path, place);
+                }
             }
             Json::Array(elements) => {
                 for element in elements {
