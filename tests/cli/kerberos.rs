@@ -171,3 +171,15 @@ fn tokens_of_the_broker_are_withheld_with_a_wrong_correlation_id() {
         }
     }
 }
+
+#[test]
+fn a_session_id_that_starts_like_a_wrap_token_is_shown() {
+    let header = serde_json::json!({"correlationId": 1});
+    let body = serde_json::json!({"sessionId": 0x0504_00ff, "responses": [{"topic": "orders"}]});
+    let request = kafkascope::encode_request("Fetch", 11, &serde_json::json!({"header": header, "body": {}}));
+    let response = kafkascope::encode_response("Fetch", 11, &serde_json::json!({"header": header, "body": body}));
+    let capture = pcapng(&[(Side::Request, request.unwrap()), (Side::Response, response.unwrap())], &[]);
+    let output = kafkascope(&["export", "-m", "2", "-"]).write_stdin(capture).output().unwrap();
+    let message: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(message["body"]["responses"][0]["topic"], "orders");
+}

@@ -8,7 +8,7 @@ use kafkascope::protocol::Side::{self, Request, Response};
 use kafkascope_testing::capture::{Capture, pcapng};
 use kafkascope_testing::encapsulation::pcap_records;
 use kafkascope_testing::{capture_path, read};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{frame, kafkascope};
 
@@ -212,4 +212,44 @@ fn responses_that_the_capture_lacks_are_no_silence() {
     file.extend(records.into_iter().filter(is_to_broker).flatten());
     assert_eq!(messages(&file).len(), 16);
     assert_eq!(findings(&slice(&[], &file).0), [""; 0]);
+}
+
+fn encoded(messages: &[Value]) -> Vec<u8> {
+    let lines: Vec<String> = messages.iter().map(Value::to_string).collect();
+    run(&["encode", "--format", "pcapng"], lines.join("\n").as_bytes()).stdout
+}
+
+fn names_of_findings(capture: &[u8]) -> Vec<String> {
+    let findings: Vec<Value> = serde_json::from_slice(&run(&["check", "--all", "--json"], capture).stdout).unwrap();
+    findings.iter().map(|finding| finding["name"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn a_record_with_an_asterisk_as_its_key_is_still_found_twice() {
+    let produce = |id: i32, second: u32, connection: u32| {
+        let record = json!({"key": "*", "value": "order 4711", "timestamp": 1_700_000_000_000_i64});
+        let bodies = [
+            json!({"acks": -1, "topicData": [{"name": "orders", "partitionData": [{"records": [record]}]}]}),
+            json!({"responses": [{"name": "orders", "partitionResponses": [{"baseOffset": id}]}]}),
+        ];
+        ["request", "response"].into_iter().zip(bodies).map(move |(side, body)| {
+            json!({
+                "api": "Produce", "apiVersion": 7, "type": side, "correlationId": id, "clientId": "shop", "body": body,
+                "time": format!("2023-11-14T22:13:{second}Z"), "connection": connection,
+                "client": format!("10.0.0.1:4000{connection}"), "broker": "10.0.0.2:9092",
+            })
+        })
+    };
+    // The second request on the first connection gets no response, so the producer sends both again.
+    let mut unanswered = produce(2, 21, 1).next().unwrap();
+    unanswered["body"]["topicData"][0]["partitionData"][0]["records"][0]["key"] = json!("z");
+    let mut messages: Vec<Value> = produce(1, 21, 1).chain(produce(3, 54, 2)).collect();
+    messages.insert(1, unanswered);
+    assert!(names_of_findings(&encoded(&messages)).contains(&"duplicate-records".to_owned()));
+}
+
+#[test]
+fn a_banner_with_asterisks_is_no_mask() {
+    let frames = [heartbeat(1).to_vec(), vec![(Request, b"**** welcome ****\r\n".to_vec())]].concat();
+    assert!(names_of_findings(&pcapng(&frames, &[])).contains(&"lost-framing".to_owned()));
 }

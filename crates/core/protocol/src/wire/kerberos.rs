@@ -21,6 +21,8 @@ const LEGACY_WRAP: [u8; 2] = [2, 1];
 const WRAP: [u8; 2] = [5, 4];
 
 const FILLER: u8 = 0xff;
+/// The encryption types have no other checksums (RFC 3962, RFC 6803, RFC 8009).
+const CHECKSUM_LENGTHS: [usize; 3] = [12, 16, 24];
 
 /// A token and its fields.
 #[derive(Debug, PartialEq, Eq)]
@@ -62,6 +64,14 @@ pub fn starts_like_token(bytes: &[u8]) -> bool {
         [_, _, 0..=7, FILLER, ..] => bytes.starts_with(&WRAP),
         _ => false,
     }
+}
+
+/// Like [`starts_like_token`], for a place where no token is expected. The start of a wrap token alone could be the id of
+/// a fetch session, so the length of a checksum has to follow, as in every login (RFC 4752, section 3).
+#[inline]
+pub fn starts_like_token_of_login(bytes: &[u8]) -> bool {
+    let has_checksum = || matches!(bytes, [_, _, _, _, 0, length, ..] if CHECKSUM_LENGTHS.contains(&(*length).into()));
+    starts_like_token(bytes) && (!bytes.starts_with(&WRAP) || has_checksum())
 }
 
 struct Reader<'b> {
@@ -144,8 +154,6 @@ impl Reader<'_> {
     fn wrap(&mut self) -> Option<&'static str> {
         const SCHEMA: &str = "SaslGssapiWrap";
         const SEALED: u8 = 2;
-        /// The encryption types have no other checksums (RFC 3962, RFC 6803, RFC 8009).
-        const CHECKSUM_LENGTHS: [usize; 3] = [12, 16, 24];
 
         self.fixed::<2>("TokenType")?;
         let [flags] = self.fixed("WrapFlags")?;

@@ -15,7 +15,7 @@ mod stray;
 use std::collections::VecDeque;
 
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLayout, has_error_token, is_masked};
+use kafkascope_protocol::dissect::{DecodeContext, LayoutMatch, Marks, MessageLayout, has_error_token};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size};
 
@@ -368,7 +368,7 @@ impl KafkaConnection {
                         self.stream(side).needed = needed;
                         return at;
                     }
-                    Err(_) if rest.get(..4).is_some_and(is_masked) => self.skip_masked(shared, side, offset),
+                    Err(_) if masked::starts_masked(rest) => self.skip_masked(shared, side, offset),
                     Err(_) if self.emit_misframed(shared, side, (rest, offset)) => return bytes.len(),
                     Err(_) => {
                         self.lose_framing(shared, side, (rest, offset));

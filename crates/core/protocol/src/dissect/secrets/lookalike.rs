@@ -54,7 +54,7 @@ pub(super) fn starts_with_broker_token(bytes: &[u8]) -> bool {
             rest.get(nonce..).is_some_and(|rest| rest.starts_with(b",s="))
         }
         [b'v', b'=', rest @ ..] => rest.iter().take_while(is_base64).count() >= MIN_SIGNATURE,
-        _ => kerberos::starts_like_token(bytes),
+        _ => kerberos::starts_like_token_of_login(bytes),
     }
 }
 

@@ -1,10 +1,18 @@
 //! Takes the bytes that a slice has masked for bytes that weren't captured, so that nothing is read from them.
 
-use kafkascope_protocol::dissect::{Marks, fit_request, fit_response, masked_end, may_have_masked_end};
+use kafkascope_protocol::dissect::{Marks, fit_request, fit_response, is_masked, masked_end, may_have_masked_end};
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::wire::frame::SIZE_LENGTH;
 
 use super::{Frame, KafkaConnection, Position};
 use crate::conversation::shared::Shared;
+
+/// Whether the size of a frame is masked, and as much of its header as has arrived. Text such as a banner may start with a
+/// few asterisks too.
+pub(super) fn starts_masked(bytes: &[u8]) -> bool {
+    const SIZE_AND_ID: usize = 8;
+    bytes.len() >= SIZE_LENGTH && is_masked(bytes.get(..SIZE_AND_ID).unwrap_or(bytes))
+}
 
 impl Frame<'_> {
     /// Ends a frame of this API and version before the masked bytes at its end, unless they are only the text of a value.
