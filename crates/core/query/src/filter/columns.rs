@@ -30,12 +30,8 @@ pub struct ColumnFilter {
     conditions: Vec<(String, Condition)>,
 }
 
-impl ColumnName {
-    /// The field whose rules apply to the values of the column.
-    pub(super) fn field(&self) -> Field {
-        if matches!(self.ty, FieldType::Code(_)) { Field::Error } else { Field::Line }
-    }
-}
+/// The field whose rules apply to the values of columns: it has no special ones.
+pub(super) const FIELD_OF_COLUMNS: Field = Field::Line;
 
 impl ColumnFilter {
     /// Takes the conditions on columns out of an expression. `None` if they aren't joined to the others by `and`.

@@ -26,6 +26,7 @@ use nom::sequence::delimited;
 use nom::{IResult, Parser as _};
 
 use super::binding::Binding;
+use super::columns::FIELD_OF_COLUMNS;
 use super::field::wireshark::{self, Kind};
 use super::field::{self, Field, FieldType, WiresharkField, paths};
 use super::key::KeyMeaning;
@@ -481,7 +482,7 @@ impl<'t> Parser<'t> {
                 self.note_pitfall(foreign, comparison);
                 (foreign.field(), foreign.ty)
             }
-            None if let Some(column) = self.column(name) => (column.field(), column.ty),
+            None if let Some(column) = self.column(name) => (FIELD_OF_COLUMNS, column.ty),
             None => lookup::field(name, self.names.catalog).map_err(|message| self.error_at(place.clone(), message))?,
         };
         if let Some(note) = near::note_on_name(name) {
@@ -711,11 +712,9 @@ impl<'t> Parser<'t> {
                 };
                 return self.presence(field.field(), place);
             }
-            _ if let Some(column) = self.column(word)
-                && matches!(column.ty, FieldType::Flag | FieldType::Code(_)) =>
-            {
+            _ if self.column(word).is_some_and(|column| column.ty == FieldType::Flag) => {
                 self.after = After::Flag;
-                let condition = Condition { field: column.field(), operator: Operator::Exists, values: Vec::new() };
+                let condition = Condition { field: FIELD_OF_COLUMNS, operator: Operator::Exists, values: Vec::new() };
                 return self.condition_on(word, condition, place);
             }
             "odd" => {

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::ops::Range;
 
 use super::{Comparison, Parser, Token};
-use crate::filter::columns::FIRST_NUMBER;
+use crate::filter::columns::{FIELD_OF_COLUMNS, FIRST_NUMBER};
 use crate::filter::value::convert;
 use crate::filter::{
     ColumnFilter, ColumnName, Condition, Expression, Field, FieldType, FilterError, MAX_CONDITIONS, Operator,
@@ -54,7 +54,7 @@ impl<'t> Parser<'t> {
     /// The field of a column or named field with numbers, which JSON prints as `null` where there is none.
     fn numeric_field(&self, name: &str) -> Option<Field> {
         let (field, ty) = match self.column(name) {
-            Some(column) => (column.field(), column.ty),
+            Some(column) => (FIELD_OF_COLUMNS, column.ty),
             None => find_field(name).map(|info| (info.field, info.ty))?,
         };
         let is_numeric =
