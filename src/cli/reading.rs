@@ -131,7 +131,7 @@ fn process(
     let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
     let mut filter = filter_for(traits, context)?;
     let selects_messages = !traits.has_exchanges && !traits.selects_records && !traits.counts_records;
-    let on_sides = filter.as_ref().filter(|_| selects_messages).and_then(Filter::note_on_sides);
+    let on_sides = if selects_messages { filter.as_ref().and_then(Filter::note_on_sides) } else { None };
     for note in filter.as_ref().and_then(Filter::note).iter().chain(&on_sides) {
         terminal.note(note);
     }

@@ -236,9 +236,12 @@ fn a_filter_chooses_the_subjects_of_a_description_but_changes_none() {
         for pair in paragraphs.windows(2).filter(|pair| pair[1].starts_with('|') || pair[1].starts_with("- *")) {
             let is_finding = pair[1].starts_with("- **!**");
             assert!(pair[usize::from(is_finding)].contains(mark), "{case:?}: {pair:#?}");
+            if is_finding {
+                continue;
+            }
             // The filter chooses among the events, too.
             let figures = pair[1].lines().filter(|line| line.starts_with("- *") && !line.starts_with("- *events*"));
-            for line in figures.filter(|_| !is_finding) {
+            for line in figures {
                 assert!(whole.contains(line), "{case:?}: {line}");
             }
         }

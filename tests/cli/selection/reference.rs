@@ -42,8 +42,9 @@ pub(super) fn selects_row(filter: &Filter, exchange: &Exchange, message: &Messag
 /// A message has its own fields. A response also has those that it inherits.
 fn of_message(filter: &Filter, exchange: &Exchange, message: &Message, own: &[&Entry]) -> Met {
     let met = |condition: &Condition| {
-        let request = exchange.request.iter().filter(|_| message.is_response && inherits(message, &condition.field));
-        places(condition, own.iter().copied().chain(request.flat_map(|request| &request.entries)))
+        let is_inherited = message.is_response && inherits(message, &condition.field);
+        let request = if is_inherited { exchange.request.as_ref() } else { None };
+        places(condition, own.iter().copied().chain(request.into_iter().flat_map(|request| &request.entries)))
     };
     filter.conditions.iter().map(met).collect()
 }

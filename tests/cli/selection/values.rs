@@ -145,7 +145,10 @@ impl Connection {
         if let Some(user) = body["_authBytes"]["username"].as_str() {
             self.introductions.push(entry("user", user, &[]));
         }
-        let Some(epoch) = body["sessionEpoch"].as_i64().filter(|_| json["api"] == "Fetch") else { return };
+        if json["api"] != "Fetch" {
+            return;
+        }
+        let Some(epoch) = body["sessionEpoch"].as_i64() else { return };
         if epoch != std::mem::replace(&mut self.session_epoch, epoch) + 1 || epoch < 0 {
             self.session.clear();
         }

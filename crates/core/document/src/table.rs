@@ -22,7 +22,7 @@ pub struct Table {
     pub filtering: Filtering,
 }
 
-/// Those columns of a table whose figures count the same, beside the ones that name the rows.
+/// A part of a table: the columns that name its rows, and the columns whose figures count the same messages.
 #[derive(Debug)]
 pub struct Part<'t> {
     /// The table's title with the [mark](Filtering::mark) of the figures, if they need one.

@@ -247,7 +247,8 @@ impl Screen<'_> {
         let reports = &self.tables.views().reports;
         // These views only show the findings that the filter selects. Elsewhere, the other counters need the room.
         let shows_findings = matches!(self.tables.views().shown, ViewKind::Findings | ViewKind::Overview);
-        let filtering = Filtering::new(self.list.filter().parsed.as_ref().filter(|_| shows_findings));
+        let filtering =
+            if shows_findings { Filtering::new(self.list.filter().parsed.as_ref()) } else { Filtering::default() };
         // No filter applies to the count, not even a range.
         let total = |count, one, many| filtering.marked(&counted(count, one, many), Counted::AllPackets);
         Some(match reports.totals {

@@ -134,7 +134,7 @@ fn ladder_goes_from_generation_to_generation() {
     });
 }
 
-/// Of the two notes in the capture, none is about the producer of transactions.
+/// The capture has two findings, and neither is about the transactional producer.
 #[test]
 fn views_say_which_figures_ignore_the_filter() {
     with_ui(&capture("consumer-lag.pcap.gz"), (160, 60), MONOCHROME, |ui| {

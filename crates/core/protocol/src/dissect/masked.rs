@@ -38,7 +38,10 @@ pub fn may_have_masked_end(frame: &[u8]) -> bool {
 /// The offset from which a frame with a size is masked, if decoding it would read more than text from those bytes.
 #[cold]
 pub fn masked_end(catalog: &Catalog, layout: &MessageLayout<'_>, frame: &[u8]) -> Option<usize> {
-    let plan = layout.body.filter(|_| may_have_masked_end(frame))?;
+    if !may_have_masked_end(frame) {
+        return None;
+    }
+    let plan = layout.body?;
     let header_end = match layout.side {
         Side::Request => frame.len() - after_client_id(frame.get(SIZE_LENGTH..)?)?.len(),
         Side::Response => response_body_offset(true),

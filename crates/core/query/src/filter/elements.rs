@@ -292,9 +292,9 @@ impl Tree {
 /// The conditions that a partition meets, as bits.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Surroundings {
-    /// Those that it meets itself, or its topic, or the message as a whole.
+    /// The conditions that are met by the partition itself, by its topic, or by the message as a whole.
     pub(super) around: u64,
-    /// Those that only something in it meets.
+    /// The conditions that are only met by a batch, a record or an offset in the partition.
     pub(super) inside: u64,
     position: usize,
 }

@@ -22,7 +22,7 @@ pub struct RowBits {
     pub(super) place: u64,
     /// On producer ids and codecs.
     batch: u64,
-    /// Those in `batch` that a transaction marker meets by its codec, which doesn't count as one of its message.
+    /// The conditions on codecs that accept `none`. A transaction marker meets them, even if its message doesn't.
     of_markers: u64,
     /// On offsets. Those that name a path are in `contents` too.
     offset: u64,
@@ -35,7 +35,7 @@ pub struct RowBits {
     /// On fields outside of batches, such as errors. A row meets them if its partition, its topic or its message as a
     /// whole does. A name can be both here and in `contents`.
     pub(super) around: u64,
-    /// Those in `around` that count the records of a topic or partition.
+    /// The conditions on the number of records in a topic or partition. They are in `around` too.
     pub(super) counts: u64,
     /// On text. A record meets them if its own line has the text, or that of its message.
     words: u64,

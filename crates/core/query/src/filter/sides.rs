@@ -44,7 +44,10 @@ impl Filter {
 
     /// Says that conditions weren't tried on the requests of an API, if the filter only asks for responses.
     pub(super) fn note_on_shadowed_fields(&self, api: &str, conditions: u64) -> Option<String> {
-        let field = self.first_field(conditions).filter(|_| !self.may_select(Side::Request))?;
+        if self.may_select(Side::Request) {
+            return None;
+        }
+        let field = self.first_field(conditions)?;
         Some(format!("{api} responses have their own {field}; {EXCHANGES} also tries that of their requests"))
     }
 
@@ -56,7 +59,10 @@ impl Filter {
 
     /// Says that a table of topics or partitions doesn't count the records of the Produce responses that it selects.
     pub fn note_on_counted_records(&self) -> Option<String> {
-        let field = self.field_of_produce_responses(ALL_CONDITIONS).filter(|_| !self.may_select(Side::Request))?;
+        if self.may_select(Side::Request) {
+            return None;
+        }
+        let field = self.field_of_produce_responses(ALL_CONDITIONS)?;
         Some(format!("Produced records aren't counted, because they are in requests, which never have {field}"))
     }
 
@@ -64,8 +70,10 @@ impl Filter {
     fn field_of_produce_responses(&self, conditions: u64) -> Option<&Field> {
         let on_api = self.conditions_on(&Field::Api);
         let met = on_api & self.bits(|condition| condition.accepts_number(ApiKey::PRODUCE.0.into()));
-        let may_select_produce = self.evaluate(Conditions { evaluated: on_api, met }) != Some(false);
-        self.first_field(conditions & self.only_in_responses).filter(|_| may_select_produce)
+        if self.evaluate(Conditions { evaluated: on_api, met }) == Some(false) {
+            return None;
+        }
+        self.first_field(conditions & self.only_in_responses)
     }
 
     /// The field of the first of some conditions.

@@ -61,7 +61,7 @@ pub struct PacketCursor<'i, 'p> {
     buffer: PacketBuffer,
     window: Window,
     finder: MessageFinder,
-    /// That of the last message that was asked for.
+    /// The page of the index that has the most recently requested message.
     page: Option<Arc<Page>>,
 }
 
