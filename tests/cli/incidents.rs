@@ -129,3 +129,17 @@ fn threads_make_no_difference() {
         assert_eq!(findings(name, &["--jobs", "1"]), findings(name, &["--jobs", "4"]));
     }
 }
+
+/// Java's exceptions gave the true causes.
+#[test]
+fn names_in_certificates_are_matched_as_clients_do() {
+    for (capture, says) in [
+        ("tls12-no-sni", "refused the CA or the name"),
+        ("tls12-address-as-cn", "has 127.0.0.1 only as its common name"),
+        ("tls12-cn-beside-address", "doesn't trust the CA"),
+        ("tls12-partial-wildcard", "doesn't trust the CA"),
+    ] {
+        let found = findings(capture, &["--port", "9093", "--port", "9094", "--port", "9095", "--port", "9096"]);
+        assert!(found[0]["summary"].as_str().unwrap().contains(says), "{capture}: {found:#?}");
+    }
+}

@@ -1,7 +1,5 @@
 //! Parsed X.509 certificates, and their names.
 
-use std::net::IpAddr;
-
 use kafkascope_base::text::escaped;
 use kafkascope_base::time::civil_date;
 use kafkascope_traffic::x509::extension::{Content, KeyUsage};
@@ -11,13 +9,6 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, digest};
 use rustls::pki_types::UnixTime;
 
 use super::der::{Der, OID, SEQUENCE, SET, UTF8_STRING, encode};
-
-/// Tags of a `GeneralName`.
-pub(super) const EMAIL: u8 = 0x81;
-pub(super) const DNS: u8 = 0x82;
-pub(super) const DIRECTORY: u8 = 0xa4;
-pub(super) const URI: u8 = 0x86;
-pub(super) const IP: u8 = 0x87;
 
 /// A parsed certificate.
 pub struct Certificate<'a> {
@@ -96,13 +87,6 @@ impl<'a> Certificate<'a> {
         self.x509.extensions.iter().find(|extension| extension.id == id).map(|extension| extension.value)
     }
 
-    /// The tags and values in subjectAltName, or `None` if it is invalid.
-    pub(super) fn alternative_names(&self) -> Option<Vec<(u8, &'a [u8])>> {
-        let Some(extension) = self.extension(oid::SUBJECT_ALT_NAME) else { return Some(Vec::new()) };
-        let names = Der(extension).enter(SEQUENCE)?.values()?;
-        names.iter().all(|(tag, _)| is_general_name(*tag)).then_some(names)
-    }
-
     /// With TLS 1.2, OpenSSL also refuses an EC key that may not sign, although it accepts the chain.
     pub(super) fn may_sign_key_exchange(&self) -> bool {
         let is_ec = self.x509.public_key.algorithm.id == oid::EC_PUBLIC_KEY;
@@ -116,15 +100,6 @@ impl<'a> Certificate<'a> {
             _ => None,
         }
     }
-
-    pub(super) fn common_names(&self) -> impl Iterator<Item = String> {
-        self.x509.subject.attributes(oid::COMMON_NAME).map(|name| name.text().unwrap_or_default())
-    }
-}
-
-/// Whether a `GeneralName` can have this tag. A string in parts would evade the constraints for its type.
-pub(super) fn is_general_name(tag: u8) -> bool {
-    matches!(tag, EMAIL | DNS | DIRECTORY | URI | IP | 0xa0 | 0xa3 | 0xa5 | 0x88)
 }
 
 /// Encodes a distinguished name so that string types, case and extra spaces don't matter (RFC 5280, section 7.1). This
@@ -149,10 +124,6 @@ pub(super) fn canonical(name: &[u8]) -> Option<Vec<u8>> {
         canonical.extend(encode(SET, &attributes.concat()));
     }
     Some(canonical)
-}
-
-pub(super) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
-    <[u8; 4]>::try_from(bytes).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
 pub(super) fn shortened(text: &str) -> String {

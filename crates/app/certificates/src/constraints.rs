@@ -1,12 +1,12 @@
 //! Checks name constraints (RFC 5280, section 4.2.1.10).
 
+use kafkascope_traffic::x509::host::{
+    DIRECTORY, DNS, EMAIL, IP, Rules, URI, address, alternative_names, common_names, ip_address, is_general_name,
+};
 use kafkascope_traffic::x509::oid;
 
-use super::certificate::{
-    Certificate, DIRECTORY, DNS, EMAIL, IP, URI, canonical, ip_address, is_general_name, shortened,
-};
+use super::certificate::{Certificate, canonical, shortened};
 use super::der::{Der, EXPLICIT, SEQUENCE};
-use super::dialect::Rules;
 
 /// Limits names times constraints, for each certificate below a CA.
 const MAX_COMPARISONS: usize = 100_000;
@@ -31,7 +31,7 @@ pub(super) fn check(
         let may_be_host = depth == 0 || rules == Rules::Java;
         let mut names = names(certificate, may_be_host).ok_or("has name constraints, and signed an invalid name")?;
         // A wildcard can stand for an excluded host.
-        let host = host.filter(|host| depth == 0 && super::host::address(host).is_none());
+        let host = host.filter(|host| depth == 0 && address(host).is_none());
         names.extend(host.map(|host| (DNS, host.into())));
         if names.len().saturating_mul(permitted.len() + excluded.len()) > MAX_COMPARISONS {
             return Err(format!("has name constraints that need more comparisons than the limit of {MAX_COMPARISONS}"));
@@ -67,11 +67,11 @@ fn subtrees(extension: &[u8]) -> Option<[Vec<Name>; 2]> {
 }
 
 fn names(certificate: &Certificate<'_>, may_be_host: bool) -> Option<Vec<Name>> {
-    let mut names = certificate.alternative_names()?.into_iter().map(name).collect::<Option<Vec<_>>>()?;
+    let mut names = alternative_names(&certificate.x509)?.into_iter().map(name).collect::<Option<Vec<_>>>()?;
     let subject = &certificate.x509.subject;
     if may_be_host && names.iter().all(|(tag, _)| *tag != DNS) {
         let is_host = |name: &String| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
-        names.extend(certificate.common_names().filter(is_host).map(|name| (DNS, name.into())));
+        names.extend(common_names(&certificate.x509).filter(is_host).map(|name| (DNS, name.into())));
     }
     names.extend(subject.attributes(oid::EMAIL_ADDRESS).map(|email| (EMAIL, email.bytes().to_vec())));
     if !subject.is_empty() {

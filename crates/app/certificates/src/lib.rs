@@ -17,7 +17,6 @@
 
 pub mod certificate;
 mod constraints;
-mod dialect;
 mod handshake;
 mod host;
 mod paths;
@@ -31,12 +30,12 @@ mod tests;
 use std::collections::HashSet;
 
 pub use kafkascope_traffic::x509::der;
+use kafkascope_traffic::x509::host::Rules;
 use kafkascope_traffic::x509::oid::{ANY_PURPOSE, SERVER_AUTH};
 use rustls::pki_types::{CertificateDer, UnixTime};
 
 use self::certificate::Certificate;
 use self::der::{Der, EXPLICIT, OID, SEQUENCE};
-use self::dialect::Rules;
 pub use self::handshake::{client_config, refusal};
 use self::paths::Search;
 use self::rules::Context;

@@ -1,8 +1,9 @@
 //! Searches for a path of signatures from a server's certificate to a trusted one.
 
+use kafkascope_traffic::x509::host::Rules;
+
 use super::Roots;
 use super::certificate::Certificate;
-use super::dialect::Rules;
 use super::rules::{self, Context, title};
 use super::signature::{self, Algorithms};
 

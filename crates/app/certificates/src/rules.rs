@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 
 use kafkascope_traffic::x509::extension::{Content, Extension, KeyUsage};
+use kafkascope_traffic::x509::host::Rules;
 use kafkascope_traffic::x509::oid;
 use rustls::pki_types::UnixTime;
 
 use super::certificate::{Certificate, shortened};
 use super::constraints;
-use super::dialect::Rules;
 
 /// Extensions that can restrict a certificate, and must be understood even if they aren't critical.
 const RESTRICTIONS: [&[u8]; 7] = [

@@ -1,11 +1,12 @@
 //! Reads X.509 certificates (RFC 5280, section 4): those in captured handshakes, and those that are verified.
 //!
-//! It judges nothing, and tolerates more than DER allows: negative serial numbers, any characters in strings, lengths
+//! Only [`host`] judges. Reading tolerates more than DER allows: negative serial numbers, any characters in strings, lengths
 //! that aren't minimal, a wrong class in most tags, and further values at the end of a sequence. Signatures are checked
 //! on the original bytes, so none of this changes what an issuer has signed.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 
 pub mod extension;
+pub mod host;
 pub mod name;
 pub mod oid;
 #[cfg(test)]

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::LazyLock;
 
+use kafkascope_traffic::x509::host::{DIRECTORY, DNS, EMAIL, IP, URI};
 use ring::rand::SystemRandom;
 use ring::signature::{self as ring_signature, EcdsaKeyPair, Ed25519KeyPair, KeyPair, RsaKeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, alg_id};
 
-use crate::certificate::{DIRECTORY, DNS, EMAIL, IP, URI};
 use crate::der::{BIT_STRING, EXPLICIT, INTEGER, OCTET_STRING, OID, SEQUENCE, SET, UTF8_STRING, encode};
 
 const HOST: &str = "kafka-0.example.test";

@@ -1,9 +1,7 @@
 //! The parts of a server's certificate that clients check.
 
-use std::net::IpAddr;
-
-use crate::x509::der::{Der, Value};
-use crate::x509::extension::Content;
+use crate::x509::der::Der;
+use crate::x509::host::{Hosts, Mismatch, Rules};
 use crate::x509::name::Name;
 use crate::x509::{X509, oid};
 use kafkascope_base::time::Time;
@@ -18,55 +16,49 @@ pub struct Certificate {
     pub not_before: Time,
     /// End of its validity.
     pub not_after: Time,
-    /// Its alternative names and addresses or, without any, its common name.
+    /// Its alternative DNS names or, without any, its common name, and then its addresses.
     pub names: Vec<String>,
     /// The common name of its issuer.
     pub issuer: Option<String>,
+    /// `None` if they are invalid, or too many to keep.
+    hosts: Option<Box<Hosts>>,
 }
 
 impl Certificate {
     /// Reads the first certificate in DER.
     pub(super) fn parse(bytes: &[u8]) -> Option<Self> {
         let certificate = X509::read(&mut Der(bytes))?;
-        let alternatives = match certificate.only_extension(oid::SUBJECT_ALT_NAME).map(|names| &names.content) {
-            Some(Content::SubjectAltName(names)) => names.as_slice(),
-            _ => &[],
-        };
-        let mut names: Vec<String> = alternatives.iter().filter_map(host).take(MAX_NAMES).collect();
-        if names.is_empty() {
-            names.extend(common_name(&certificate.subject));
-        }
+        let hosts = Hosts::of(&certificate);
+        let names: Vec<String> = hosts.iter().flat_map(listed).take(MAX_NAMES).collect();
+        let are_few = |hosts: &Hosts| hosts.names.len() + hosts.addresses.len() <= MAX_NAMES;
         let time = |seconds: i64| Time::saturating_from(i128::from(seconds) * i128::from(Time::SECOND));
         Some(Self {
             not_before: time(certificate.not_before),
             not_after: time(certificate.not_after),
             names,
             issuer: common_name(&certificate.issuer),
+            hosts: hosts.filter(are_few).map(Box::new),
         })
     }
 
-    /// Whether it may be for a host. A wildcard stands for one label (RFC 9525, section 6.3).
+    /// Whether it may be for a host.
     pub fn covers(&self, host: &str) -> bool {
-        let matches = |name: &String| match (name.strip_prefix("*."), host.split_once('.')) {
-            (Some(domain), Some((_, rest))) => domain.eq_ignore_ascii_case(rest),
-            _ => name.eq_ignore_ascii_case(host),
-        };
-        self.names.len() >= MAX_NAMES || self.names.iter().any(matches)
+        self.check_host(host).is_none_or(|verdict| verdict.is_ok())
+    }
+
+    /// Checks that Java or OpenSSL takes it for the certificate of a host. `None` if its names aren't all known.
+    pub fn check_host(&self, host: &str) -> Option<Result<(), Mismatch>> {
+        let hosts = self.hosts.as_ref()?;
+        let host = host.strip_suffix('.').unwrap_or(host);
+        // The packets don't show which CAs the client's system has.
+        let is_public = false;
+        Rules::for_host(Some(host)).iter().map(|rules| hosts.check(host, *rules, is_public)).reduce(Result::or)
     }
 }
 
-/// The text of a `GeneralName`, if it is a DNS name or an IP address.
-fn host(name: &Value<'_>) -> Option<String> {
-    const DNS_NAME: u32 = 2;
-    const IP_ADDRESS: u32 = 7;
-    match name.tag.number {
-        DNS_NAME => unless_too_long(str::from_utf8(name.content).ok()?),
-        IP_ADDRESS => {
-            let address = <[u8; 4]>::try_from(name.content).map(IpAddr::from);
-            Some(address.or_else(|_| <[u8; 16]>::try_from(name.content).map(IpAddr::from)).ok()?.to_string())
-        }
-        _ => None,
-    }
+fn listed(hosts: &Hosts) -> impl Iterator<Item = String> {
+    let names = hosts.names.iter().filter_map(|name| unless_too_long(name));
+    names.chain(hosts.addresses.iter().map(ToString::to_string))
 }
 
 fn common_name(name: &Name<'_>) -> Option<String> {

@@ -24,9 +24,15 @@ figures! {
     struct UnknownCa { sign: String, issuer: Option<String> }
 
     #[fills("Summary", "Inference: wrong-name")]
-    struct WrongName { sign: String, names: String, wanted: String }
+    struct WrongName { sign: String, names: Option<String>, wanted: String }
 
-    #[fills("Summary: expired")]
+    #[fills("Summary", "Inference: misplaced-name")]
+    struct MisplacedName { sign: String, wanted: String, is_common_name: bool }
+
+    #[fills("Summary", "Inference: name-or-ca")]
+    struct NameOrCa { sign: String, names: Option<String> }
+
+    #[fills("Summary: expired, said-expired")]
     struct Expired { sign: String, day: Option<String> }
 
     #[fills("Summary: premature")]
@@ -143,6 +149,10 @@ fn add_case<'c>(cases: &'c mut Cases, subject: Subject, failures: &Failures) -> 
             cases.add(subject, tally, UnknownCa { sign, issuer })
         }
         Reason::WrongName { names, wanted } => cases.add(subject, tally, WrongName { sign, names, wanted }),
+        Reason::MisplacedName { wanted, is_common_name } => {
+            cases.add(subject, tally, MisplacedName { sign, wanted, is_common_name })
+        }
+        Reason::NameOrCa { names } => cases.add(subject, tally, NameOrCa { sign, names }),
         Reason::Expired { day } => cases.add(subject, tally, Expired { sign, day }),
         Reason::Premature { day } => cases.add(subject, tally, Premature { sign, day }),
         Reason::NoCertificate | Reason::BadCertificate | Reason::BrokerDisagrees | Reason::Refused => {

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use kafkascope_base::text::escaped;
 use kafkascope_traffic::stream::{Alert, Certificate, Direction, Handshake, Stage, Transport};
+use kafkascope_traffic::x509::host::{Mismatch, address};
 
 use crate::prelude::*;
 
@@ -39,8 +40,17 @@ pub(super) enum Reason {
         day: String,
     },
     WrongName {
-        names: String,
+        names: Option<String>,
         wanted: String,
+    },
+    /// The certificate has the host, but not in the place where clients look for it.
+    MisplacedName {
+        wanted: String,
+        is_common_name: bool,
+    },
+    /// The client gave up, and it is unknown whether the certificate has the name that it wanted.
+    NameOrCa {
+        names: Option<String>,
     },
     /// The client gave up after a certificate that TLS 1.3 encrypts.
     Hidden,
@@ -89,10 +99,8 @@ impl Reason {
 
     fn of_client(tls: &Handshake, broker: SocketAddr) -> Self {
         let now = tls.hello.time;
-        let issuer = tls.certificate.as_ref().and_then(|certificate| certificate.issuer.as_deref()).map(escaped);
-        let wanted = tls.server_name.as_deref().map_or_else(|| broker.ip().to_string().into(), String::from_utf8_lossy);
         match (&tls.certificate, tls.alert.and_then(|alert| alert.description)) {
-            (_, Some(UNKNOWN_CA)) => Self::Untrusted { issuer },
+            (_, Some(UNKNOWN_CA)) => Self::Untrusted { issuer: tls.certificate.as_ref().and_then(issuer) },
             (_, Some(PROTOCOL_VERSION | INSUFFICIENT_SECURITY)) => Self::ClientDisagrees,
             (Some(certificate), _) if certificate.not_after < now => {
                 Self::Expired { day: Some(day(certificate.not_after)) }
@@ -101,11 +109,27 @@ impl Reason {
                 Self::Premature { day: day(certificate.not_before) }
             }
             (_, Some(CERTIFICATE_EXPIRED)) => Self::Expired { day: None },
-            (Some(certificate), _) if !certificate.covers(&wanted) => {
-                Self::WrongName { names: first_names(certificate), wanted: escaped(&wanted) }
-            }
-            (Some(_), _) => Self::ProbablyUntrusted { issuer },
+            (Some(certificate), _) => Self::of_name(certificate, tls, broker),
             (None, _) => Self::Hidden,
+        }
+    }
+
+    /// Why a client has refused a certificate whose dates are right.
+    fn of_name(certificate: &Certificate, tls: &Handshake, broker: SocketAddr) -> Self {
+        let wanted = tls.server_name.as_deref().map_or_else(|| broker.ip().to_string().into(), String::from_utf8_lossy);
+        let verdict = certificate.check_host(&wanted);
+        let others = if tls.server_name.is_none() { names_without_sni(certificate, broker) } else { Vec::new() };
+        let is_ambiguous = others.iter().any(|name| certificate.covers(name) != certificate.covers(&wanted));
+
+        let names = first_names(certificate);
+        let wanted = escaped(&wanted);
+        match verdict {
+            None => Self::NameOrCa { names },
+            Some(_) if is_ambiguous => Self::NameOrCa { names },
+            Some(Ok(())) => Self::ProbablyUntrusted { issuer: issuer(certificate) },
+            Some(Err(Mismatch::OtherHosts)) => Self::WrongName { names, wanted },
+            Some(Err(Mismatch::OnlyCommonName)) => Self::MisplacedName { wanted, is_common_name: true },
+            Some(Err(Mismatch::AddressAsName)) => Self::MisplacedName { wanted, is_common_name: false },
         }
     }
 
@@ -124,9 +148,12 @@ impl Reason {
         match self {
             Self::Untrusted { .. } => "untrusted",
             Self::ProbablyUntrusted { .. } => "probably-untrusted",
-            Self::Expired { .. } => "expired",
+            Self::Expired { day: Some(_) } => "expired",
+            Self::Expired { day: None } => "said-expired",
             Self::Premature { .. } => "premature",
             Self::WrongName { .. } => "wrong-name",
+            Self::MisplacedName { .. } => "misplaced-name",
+            Self::NameOrCa { .. } => "name-or-ca",
             Self::Hidden => "hidden",
             Self::ClientDisagrees => "client-disagrees",
             Self::CertificateRequired => "certificate-required",
@@ -146,6 +173,8 @@ impl Reason {
             Self::Hidden
                 | Self::ProbablyUntrusted { .. }
                 | Self::WrongName { .. }
+                | Self::MisplacedName { .. }
+                | Self::NameOrCa { .. }
                 | Self::NoCertificate
                 | Self::BadCertificate
                 | Self::BrokerDisagrees
@@ -153,14 +182,29 @@ impl Reason {
     }
 }
 
+/// The names that a client without SNI may have used instead of the broker's address. Java sends no SNI for a name
+/// without a dot (`rawToSNIHostName` in `sun.security.ssl.Utilities`).
+fn names_without_sni(certificate: &Certificate, broker: SocketAddr) -> Vec<&str> {
+    let is_short = |name: &&str| !name.contains('.') && !name.contains(' ') && address(name).is_none();
+    let mut names: Vec<&str> = certificate.names.iter().map(String::as_str).filter(is_short).collect();
+    if broker.ip().is_loopback() {
+        names.push("localhost");
+    }
+    names
+}
+
+fn issuer(certificate: &Certificate) -> Option<String> {
+    certificate.issuer.as_deref().map(escaped)
+}
+
 fn day(time: Time) -> String {
     time.write_rfc3339(&mut [0; Time::TEXT_LENGTH]).chars().take("YYYY-MM-DD".len()).collect()
 }
 
-fn first_names(certificate: &Certificate) -> String {
+fn first_names(certificate: &Certificate) -> Option<String> {
     let mut names: Vec<_> = certificate.names.iter().take(SHOWN_NAMES).map(|name| escaped(name)).collect();
     if certificate.names.len() > SHOWN_NAMES {
         names.push("…".to_owned());
     }
-    names.join(", ")
+    (!names.is_empty()).then(|| names.join(", "))
 }
