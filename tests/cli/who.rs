@@ -65,28 +65,19 @@ fn encoded(messages: &[Value]) -> Vec<Vec<u8>> {
     messages.iter().map(bytes).collect()
 }
 
-/// The ids of a server at 10.0.0.1:9092 that lists two brokers by name, of which broker N leads partition N in epoch 7.
-fn id_after(requests: &[(i64, i64, &str)]) -> Value {
-    id_among(["kafka-1", "kafka-2"], requests)
+fn message(api: &str, side: &str, body: &Value) -> Value {
+    json!({"api": api, "apiVersion": 11, "type": side, "correlationId": 1, "body": body})
 }
 
-fn id_among(hosts: [&str; 2], requests: &[(i64, i64, &str)]) -> Value {
-    let message = |api: &str, side: &str, body: Value| json!({"api": api, "apiVersion": 11, "type": side, "correlationId": 1, "body": body});
-    let brokers = [1, 2].map(|id| json!({"nodeId": id, "host": hosts[id - 1], "port": 9092}));
-    let partitions = [1, 2].map(|id| json!({"partitionIndex": id, "leaderId": id, "leaderEpoch": 7}));
-    let metadata = json!({"brokers": brokers, "topics": [{"name": "shop", "partitions": partitions}]});
-    let mut messages = vec![message("Metadata", "request", json!({})), message("Metadata", "response", metadata)];
-    for (partition, epoch, rack) in requests {
-        let topics = json!([{"topic": "shop", "partitions": [{"partition": partition, "currentLeaderEpoch": epoch}]}]);
-        messages.push(message("Fetch", "request", json!({"topics": topics, "rackId": rack})));
-    }
-    let frames = encoded(&messages);
+/// The id and name of a server at 10.0.0.1:9092 that sends this metadata, and then has these exchanges.
+fn id_with(metadata: &Value, exchanges: &[Vec<Value>]) -> Value {
+    let lookup = vec![message("Metadata", "request", &json!({})), message("Metadata", "response", metadata)];
     let mut capture = Capture::new(&[]);
-    capture.push(Side::Request, &frames[0], &[]);
-    capture.push(Side::Response, &frames[1], &[]);
-    for frame in &frames[2..] {
+    for exchange in [&lookup].into_iter().chain(exchanges) {
+        for (side, frame) in [Side::Request, Side::Response].into_iter().zip(encoded(exchange)) {
+            capture.push(side, &frame, &[]);
+        }
         capture.reconnect();
-        capture.push(Side::Request, frame, &[]);
     }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, capture.bytes).unwrap();
@@ -96,15 +87,53 @@ fn id_among(hosts: [&str; 2], requests: &[(i64, i64, &str)]) -> Value {
     lines(first.as_bytes()).remove(0)
 }
 
+/// Lists two brokers, of which broker N leads partition N in epoch 7.
+fn two_brokers(hosts: [&str; 2]) -> Value {
+    let brokers = [1, 2].map(|id| json!({"nodeId": id, "host": hosts[id - 1], "port": 9092}));
+    let partitions = [1, 2].map(|id| json!({"partitionIndex": id, "leaderId": id, "leaderEpoch": 7}));
+    json!({"brokers": brokers, "topics": [{"name": "shop", "partitions": partitions}]})
+}
+
+/// Without an error code, there is no response.
+fn fetch(partition: i64, epoch: i64, rack: &str, error: Option<i64>) -> Vec<Value> {
+    let asked = json!([{"topic": "shop", "partitions": [{"partition": partition, "currentLeaderEpoch": epoch}]}]);
+    let mut exchange = vec![message("Fetch", "request", &json!({"topics": asked, "rackId": rack}))];
+    if let Some(error) = error {
+        let answered = json!([{"topic": "shop", "partitions": [{"partitionIndex": partition, "errorCode": error}]}]);
+        exchange.push(message("Fetch", "response", &json!({"responses": answered})));
+    }
+    exchange
+}
+
 #[test]
-fn only_a_fetch_from_the_current_leader_proves_a_broker_with_a_name() {
+fn only_a_served_fetch_from_the_current_leader_proves_a_broker_with_a_name() {
+    const OK: Option<i64> = Some(0);
+    const NOT_LEADER: Option<i64> = Some(6);
+    let id_after = |exchanges: &[Vec<Value>]| id_with(&two_brokers(["kafka-1", "kafka-2"]), exchanges);
     let unknown = json!({"broker_id": null, "broker_name": null});
-    assert_eq!(id_after(&[(2, 7, "")]), json!({"broker_id": 2, "broker_name": "kafka-2"}));
+    assert_eq!(id_after(&[fetch(2, 7, "", OK)]), json!({"broker_id": 2, "broker_name": "kafka-2"}));
     assert_eq!(id_after(&[]), unknown);
-    assert_eq!(id_after(&[(2, 6, "")]), unknown, "another epoch may have had another leader");
-    assert_eq!(id_after(&[(2, 7, "zone-a")]), unknown, "a client in a rack may fetch from a follower");
-    assert_eq!(id_after(&[(2, 7, ""), (1, 7, "")]), unknown, "the address leads to both");
-    assert_eq!(id_among(["balancer"; 2], &[(2, 7, "")]), json!({"broker_id": null, "broker_name": "balancer"}));
+    assert_eq!(id_after(&[fetch(2, 7, "", None)]), unknown, "the client has only copied the epoch");
+    assert_eq!(id_after(&[fetch(2, 7, "", NOT_LEADER)]), unknown, "the name leads to another broker");
+    assert_eq!(id_after(&[fetch(2, 6, "", OK)]), unknown, "another epoch may have had another leader");
+    assert_eq!(id_after(&[fetch(2, 7, "zone-a", OK)]), unknown, "a client in a rack may fetch from a follower");
+    assert_eq!(id_after(&[fetch(2, 7, "", OK), fetch(1, 7, "", OK)]), unknown, "the address leads to both");
+    let behind_balancer = id_with(&two_brokers(["balancer"; 2]), &[fetch(2, 7, "", OK)]);
+    assert_eq!(behind_balancer, json!({"broker_id": null, "broker_name": "balancer"}));
+}
+
+#[test]
+fn a_fenced_broker_is_not_taken_for_the_only_one_that_it_lists() {
+    let id = |host: &str, replicas: &[i64]| {
+        let partitions = json!([{"partitionIndex": 0, "leaderId": 2, "replicaNodes": replicas}]);
+        let brokers = json!([{"nodeId": 2, "host": host, "port": 9092}]);
+        let metadata = json!({"brokers": brokers, "topics": [{"name": "shop", "partitions": partitions}]});
+        id_with(&metadata, &[])["broker_id"].as_i64()
+    };
+    assert_eq!(id("kafka", &[2]), Some(2));
+    assert_eq!(id("localhost", &[2]), Some(2));
+    assert_eq!(id("kafka-2", &[2, 1]), None);
+    assert_eq!(id("10.0.0.2", &[2]), None);
 }
 
 const REQUEST: [u8; 11] = [0, 18, 0, 0, 0, 0, 0, 1, 0, 1, b'c'];

@@ -1,7 +1,7 @@
 //! Learns which broker answers at each address.
 //!
 //! Proof is the address in a Metadata response. Host names aren't resolved, and NAT changes addresses, so there are two
-//! more proofs: a server lists only one broker, which has its port; or it is used as the leader of a partition.
+//! more proofs: a server's cluster has only one broker, which has its port; or it answers as the leader of a partition.
 
 mod listing;
 
@@ -18,10 +18,12 @@ use self::listing::{ListedBroker, ListedPartition, Listing};
 use super::clusters::Sighting;
 
 /// A successful write only proves the leader of a Metadata response that is at most this old, because the leader may
-/// have changed unseen. A Fetch request needs no such limit, because it names the leader's epoch.
+/// have changed unseen. A fetch needs no such limit, because its request names the leader's epoch.
 const MAX_AGE: i64 = 10 * Time::SECOND;
 /// After each new list of leaders, so many messages of a connection are compared with it.
 const TRIES: u8 = 16;
+/// Of a Fetch request, so many partitions are looked for in the response.
+const MAX_FETCHED: usize = 8;
 /// The limit of each table. A full one starts again, which only delays proof.
 const MAX_ENTRIES: usize = 1 << 17;
 /// The size and the correlation id differ between responses that say the same.
@@ -44,6 +46,8 @@ pub(super) struct LeaderTrials {
     /// The value of [`BrokerLearner::lists`] that the connection has had all of its tries with.
     lists: u32,
     tries: u8,
+    /// The leaders that the last Fetch request was meant for. Only its response shows whether it has reached them.
+    fetched: Vec<(PartitionKey, BrokerIdentity)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -68,6 +72,7 @@ impl BrokerLearner {
         match (key, side) {
             (ApiKey::METADATA, Side::Response) => true,
             (ApiKey::PRODUCE, Side::Response) | (ApiKey::FETCH, Side::Request) => trials.lists != self.lists,
+            (ApiKey::FETCH, Side::Response) => !trials.fetched.is_empty(),
             _ => false,
         }
     }
@@ -80,17 +85,30 @@ impl BrokerLearner {
         sighting: &Sighting<'_, '_>,
         cluster: ClusterKey,
     ) {
-        if sighting.layout.body.and_then(|plan| plan.api_key) == Some(ApiKey::METADATA.0) {
+        let key = sighting.layout.body.and_then(|plan| plan.api_key).map(ApiKey);
+        if key == Some(ApiKey::METADATA) {
             return self.read_metadata(names, sighting, cluster);
         }
-        let is_advertised = self.advertised.contains(&sighting.server);
-        let leader = if is_advertised { None } else { self.acting_leader(sighting, cluster) };
-        if let Some(leader) = leader {
-            names.prove_broker(sighting.server, leader);
+        if self.advertised.contains(&sighting.server) {
+            return trials.finish(self.lists);
         }
-        trials.tries += 1;
-        if is_advertised || leader.is_some() || trials.tries == TRIES {
-            *trials = LeaderTrials { lists: self.lists, tries: 0 };
+        let partitions = Listing::partitions(sighting.layout, sighting.frame);
+        if sighting.layout.side == Side::Request {
+            trials.fetched = self.addressed_leaders(&partitions, cluster);
+            return trials.count_try(self.lists);
+        }
+        let served = partitions.iter().filter(|partition| !partition.has_error);
+        let mut served = served.flat_map(|partition| keys_of(partition, cluster));
+        let leader = if key == Some(ApiKey::FETCH) {
+            let fetched = std::mem::take(&mut trials.fetched);
+            served.find_map(|served| fetched.iter().find(|(key, _)| *key == served)).map(|(_, leader)| leader.clone())
+        } else {
+            trials.count_try(self.lists);
+            served.find_map(|served| self.recent_leader(served, sighting.time))
+        };
+        if let Some(leader) = leader {
+            names.prove_broker(sighting.server, &leader);
+            trials.finish(self.lists);
         }
     }
 
@@ -114,6 +132,7 @@ impl BrokerLearner {
         if let [only] = brokers.as_slice()
             && only.port == server.port()
             && !self.advertised.contains(&server)
+            && !may_be_another(only, sighting)
         {
             names.prove_broker(server, &only.identity());
         }
@@ -153,17 +172,45 @@ impl BrokerLearner {
         self.lists = self.lists.wrapping_add(1);
     }
 
-    /// The broker that leads a partition which the server has written to, or which a client fetches from its leader.
-    fn acting_leader(&self, sighting: &Sighting<'_, '_>, cluster: ClusterKey) -> Option<&BrokerIdentity> {
-        Listing::partitions(sighting.layout, sighting.frame).iter().find_map(|partition| {
-            let leader = keys_of(partition, cluster).find_map(|key| self.leaders.get(&key))?;
-            let is_proof = match sighting.layout.side {
-                Side::Request => partition.epoch.is_some() && partition.epoch == leader.epoch,
-                Side::Response => !partition.has_error && sighting.time.since(leader.listed_at) <= MAX_AGE,
-            };
-            is_proof.then_some(&leader.broker)
-        })
+    /// The leaders of those partitions of a Fetch request that it asks for in the leader's epoch.
+    fn addressed_leaders(
+        &self,
+        partitions: &[ListedPartition],
+        cluster: ClusterKey,
+    ) -> Vec<(PartitionKey, BrokerIdentity)> {
+        let addressed = partitions.iter().filter_map(|partition| {
+            let (key, leader) = keys_of(partition, cluster).find_map(|key| Some((key, self.leaders.get(&key)?)))?;
+            (partition.epoch.is_some() && partition.epoch == leader.epoch).then(|| (key, leader.broker.clone()))
+        });
+        addressed.take(MAX_FETCHED).collect()
     }
+
+    fn recent_leader(&self, partition: PartitionKey, now: Time) -> Option<BrokerIdentity> {
+        let leader = self.leaders.get(&partition)?;
+        (now.since(leader.listed_at) <= MAX_AGE).then(|| leader.broker.clone())
+    }
+}
+
+impl LeaderTrials {
+    fn count_try(&mut self, lists: u32) {
+        self.tries += 1;
+        if self.tries == TRIES {
+            self.lists = lists;
+            self.tries = 0;
+        }
+    }
+
+    /// Nothing more is to be learned until there is a new list of leaders.
+    fn finish(&mut self, lists: u32) {
+        *self = Self { lists, ..Self::default() };
+    }
+}
+
+/// Whether a server that lists only one broker shows signs of being another one. Fenced brokers aren't listed, not even by
+/// themselves (`KRaftMetadataCache`), but they remain replicas.
+fn may_be_another(only: &ListedBroker, metadata: &Sighting<'_, '_>) -> bool {
+    let is_elsewhere = addresses_of(only, metadata.server).iter().any(|address| !address.ip().is_loopback());
+    is_elsewhere || Listing::has_other_replica(metadata.layout, metadata.frame, only.id)
 }
 
 /// What a server is known to be if it acts as each of the brokers. Brokers with one host and port are behind a load

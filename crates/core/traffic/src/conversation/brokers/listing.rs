@@ -1,4 +1,4 @@
-//! Reads the brokers of a Metadata response, and the partitions of that, a Produce response or a Fetch request.
+//! Reads the brokers of a Metadata response, and the partitions of that, a Produce response or a fetch.
 
 use std::hash::BuildHasher;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ pub(super) struct ListedPartition {
     pub(super) leader: Option<i64>,
     /// The leader's epoch.
     pub(super) epoch: Option<i64>,
-    /// An error code follows the index, as in a Produce response.
+    /// An error code follows the index, as in a Produce or Fetch response.
     pub(super) has_error: bool,
 }
 
@@ -40,6 +40,8 @@ pub(super) struct Listing {
     wants_partitions: bool,
     brokers: Vec<ListedBroker>,
     partitions: Vec<ListedPartition>,
+    /// The lowest and the highest id in the lists of replicas.
+    replicas: Option<(i64, i64)>,
     node_id: Option<i32>,
     host: Option<Arc<str>>,
     /// The start of the next partition: it has the current topic.
@@ -63,6 +65,12 @@ impl Listing {
     /// The partitions of a message. There are none if it has a fault, or may be meant for a follower.
     pub(super) fn partitions(layout: &MessageLayout<'_>, frame: &[u8]) -> Vec<ListedPartition> {
         Self { wants_partitions: true, ..Self::default() }.read(layout, frame).partitions
+    }
+
+    /// Whether a partition of a Metadata response has a replica on another broker than this one.
+    pub(super) fn has_other_replica(layout: &MessageLayout<'_>, frame: &[u8], broker: i32) -> bool {
+        let replicas = Self { wants_partitions: true, ..Self::default() }.read(layout, frame).replicas;
+        replicas.is_some_and(|range| range != (broker.into(), broker.into()))
     }
 
     fn read(mut self, layout: &MessageLayout<'_>, frame: &[u8]) -> Self {
@@ -118,7 +126,13 @@ impl<'p> Visitor<'p> for Listing {
             _ if self.is_done => {}
             Some(field) if self.wants_partitions => self.partition_field(field, value),
             Some(field) => self.broker_field(field, value),
-            None => {}
+            // In Metadata, only the lists of replicas have numbers as their elements.
+            None => {
+                if let Value::Int(id) = value {
+                    let (lowest, highest) = self.replicas.unwrap_or((id, id));
+                    self.replicas = Some((lowest.min(id), highest.max(id)));
+                }
+            }
         }
     }
 
