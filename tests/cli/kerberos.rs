@@ -183,3 +183,12 @@ fn a_session_id_that_starts_like_a_wrap_token_is_shown() {
     let message: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(message["body"]["responses"][0]["topic"], "orders");
 }
+
+#[test]
+fn a_ticket_without_a_handshake_is_named() {
+    let capture = path("kerberos-no-handshake");
+    for command in [&["list"][..], &["list", "--fold"], &["check"]] {
+        let text = stdout(&[command, &["-q", &capture]].concat());
+        assert!(text.contains("kafka/kafka-1.shop.test@SHOP.TEST"), "{text}");
+    }
+}

@@ -471,7 +471,7 @@ pub(super) mod response_order {
 }
 
 pub(super) mod sasl_sequence {
-    use super::Duration;
+    use super::{Duration, Symbol};
 
     crate::figures! {
         /// A token has no handshake before it.
@@ -480,8 +480,17 @@ pub(super) mod sasl_sequence {
             pub is_again: bool,
         }
 
+        /// A bare token has no handshake before it. Only a Kerberos ticket has a service.
+        #[fills("Summary: unannounced", "First step")]
+        pub(crate) struct Unannounced {
+            pub service: Option<Symbol>,
+            pub key_version: Option<i64>,
+            /// It is a ticket, and the first message of its connection. Brokers before Kafka 4 allow that.
+            pub is_legacy_login: bool,
+        }
+
         /// A step whose text needs no figures.
-        #[fills("Summary: unannounced", "Summary: wrapped", "Summary: client-nonce", "Summary: server-nonce")]
+        #[fills("Summary: wrapped", "Summary: client-nonce", "Summary: server-nonce")]
         pub(crate) struct WrongStep {}
 
         /// A wrong step in a login with this mechanism.

@@ -10,7 +10,7 @@ use kafkascope_query::codes::UNSUPPORTED_SASL_MECHANISM;
 
 use super::charge::{API_KEY, Charge};
 use super::figures::sasl_sequence::{
-    ChangedMechanism, Expired, Mechanism, NoHandshake, RefusedMechanism, TooLow, WrongStep,
+    ChangedMechanism, Expired, Mechanism, NoHandshake, RefusedMechanism, TooLow, Unannounced, WrongStep,
 };
 use super::negotiation::has_header;
 use super::{Harm, Rule, Violations};
@@ -216,7 +216,12 @@ impl Login {
                 Charge::of_any_api(BARE, request).describe(Mechanism { mechanism: mechanism.shown() }).file(violations);
             }
             State::Fresh if is_bare => {
-                violations.add(UNANNOUNCED, request, None).describe(WrongStep {});
+                let service = request.top().name(Field::Service);
+                violations.add(UNANNOUNCED, request, None).describe(Unannounced {
+                    service,
+                    key_version: request.top().int(Field::KeyVersion),
+                    is_legacy_login: service.is_some() && request.framing.is_first,
+                });
             }
             _ => {}
         }
