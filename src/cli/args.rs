@@ -149,7 +149,7 @@ pub(crate) enum Command {
     Export(ExportArgs),
     /// Summarize clients, APIs, topics, groups and errors
     ///
-    /// Percentiles and maxima are those of the delay. That is the latency without intended waits, such as a long poll,
+    /// Latency is what the client waited for a response. Delay is the latency without intended waits, such as a long poll,
     /// and without the time behind earlier requests. Errors don't include routine codes such as `MEMBER_ID_REQUIRED`.
     #[command(after_long_help = SUMMARIES)]
     Stats(StatsArgs),

@@ -61,7 +61,7 @@ fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<Stri
     }
     notes.extend(connections);
     notes.extend(capture_notes::busiest_udp_port(summary));
-    notes.extend(counted(&[("", summary.messages.truncated, "truncated message(s)")]));
+    notes.extend(summary.truncated().note());
     notes.extend(capture_notes::cut_packets(summary));
     notes.extend(faults);
     notes.extend(counted(&undecoded(summary)));

@@ -30,6 +30,10 @@ fn a_refusal_in_a_token_is_an_error() {
     for by in ["client", "client_id,mechanism"] {
         assert_eq!(table(by, CAPTURE).iter().filter_map(|row| row["errors"].as_u64()).sum::<u64>(), 3, "{by}");
     }
+    for table in ["messages", "exchanges"] {
+        let rows = rows(&["export", "--table", table, "--format", "ndjson"], CAPTURE);
+        assert_eq!(rows.iter().filter(|row| row["error"] == "login refused in a SASL token").count(), 3, "{table}");
+    }
     assert!(run(&["describe"], CAPTURE).contains("3 SaslAuthenticate (3 failed)"));
     assert!(run(&["list", "--fold"], CAPTURE).contains("error responses"));
 }

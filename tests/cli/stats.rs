@@ -346,7 +346,8 @@ fn all_formats_have_the_same_rows() {
     let print = |format: &str| stdout(&["-q", "stats", "--by", "api", "--format", format, path]);
     let count = Json::read(print("json").as_bytes()).unwrap().elements().len();
     assert!(count > 5);
-    assert_eq!(print("text").lines().count(), count + 1);
+    // Text has a note below the rows.
+    assert_eq!(print("text").lines().count(), count + 2);
     assert_eq!(print("csv").lines().count(), count + 1);
     assert_eq!(print("markdown").lines().count(), count + 2);
     assert!(print("csv").starts_with("api,requests,responses,errors,bytes,p50_ms,p95_ms,p99_ms,max_ms,"));
@@ -462,4 +463,53 @@ fn empty_captures_have_empty_tables() {
     assert_eq!(stdout(&["-q", "stats", "--by", "group", "-f", "error", path]), "No groups match the filter\n");
     assert_eq!(stdout(&["-q", "stats", "--interval", "1s", "--format", "json", path]), "[]\n");
     assert_eq!(stdout(&["-q", "stats", "--format", "json", path]).matches('[').count(), 7);
+}
+
+#[test]
+fn bytes_are_those_that_crossed_the_wire() {
+    let capture = project_path("tests/data/figures/oversized-request.pcap.gz");
+    let path = capture.to_str().unwrap();
+    let packets = stdout(&["packets", "-q", "--format", "ndjson", path]);
+    let payload = |packet: &str| Json::read(packet.as_bytes()).unwrap().at("tcp").at("length").int().unwrap();
+    let sent: i64 = packets.lines().filter(|packet| !packet.contains("retransmitted")).map(payload).sum();
+
+    let total = stats(&capture, &[]).at("total").at("bytes").int().unwrap();
+    assert_eq!(total, sent);
+    for rows in [["--by", "api"], ["--by", "client"], ["--by", "api,broker"], ["--interval", "10s"]] {
+        let table = stats(&capture, &rows);
+        assert_eq!(table.elements().iter().filter_map(|row| row.at("bytes").int()).sum::<i64>(), sent, "{rows:?}");
+    }
+    assert!(stdout(&["stats", "-q", path]).contains("12 messages cut off by a closed connection"));
+    let folded = stdout(&["list", "-q", "--fold", path]);
+    assert!(folded.contains("declared per message") && !folded.contains("bytes missing"), "{folded}");
+}
+
+/// Requests queue up behind those that the slow broker is handling, so their latency is far above their delay.
+#[test]
+fn latencies_are_those_of_the_exported_responses() {
+    let capture = project_path("tests/data/brokers/slow-broker-kafkajs-client.pcap.gz");
+    let exported =
+        stdout(&["list", "-q", "-f", "api=Produce latency", "--fields", "latency_ms", capture.to_str().unwrap()]);
+    let mut latencies: Vec<f64> = exported.lines().map(|latency| latency.parse().unwrap()).collect();
+    latencies.sort_by(f64::total_cmp);
+    for by in ["api", "api,api_version"] {
+        let table = stats(&capture, &["-f", "api=Produce", "--by", by]);
+        for (key, percent) in [("p50", 50), ("p95", 95), ("p99", 99), ("max", 100)] {
+            let expected = latencies[(latencies.len() * percent).div_ceil(100) - 1];
+            let found = number(table.elements()[0].at(&format!("latency_{key}_ms")));
+            assert!((found - expected).abs() <= expected / 100.0, "{by}, {key}: {found}, not {expected}");
+        }
+    }
+}
+
+#[test]
+fn a_request_without_a_header_is_of_no_client() {
+    let mut capture = Capture::new(&[]);
+    capture.push(Side::Request, &frame(&[&[0, 18, 0, 0, 0, 0, 0, 1, 0, 1, b'c']]), &[]);
+    capture.push(Side::Response, &frame(&[&[0, 0, 0, 1, 0, 0, 0, 0, 0, 0]]), &[]);
+    capture.push(Side::Request, &frame(&[&[0, 3, 0, 12, 0, 0]]), &[]);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, capture.bytes).unwrap();
+    let report = stats(file.path(), &[]);
+    assert_eq!((report.at("total").at("requests").int(), report.at("clients").elements().len()), (Some(2), 1));
 }

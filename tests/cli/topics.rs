@@ -245,3 +245,13 @@ fn the_lag_of_a_partition_is_that_of_its_slowest_reader() {
     let partition = rows.iter().find(|row| row["topic"] == "prices" && row["partition"] == 8).unwrap();
     assert_eq!((partition["lag"].as_i64(), &partition["lag_client"]), (lags.last().copied(), &"checkout".into()));
 }
+
+#[test]
+fn misread_bytes_are_no_topic() {
+    let capture = kafkascope_testing::capture_path("misread-topic-id.pcapng");
+    for command in [&["list"][..], &["list", "--fold"], &["show"], &["check"], &["stats"], &["describe"], &["export"]] {
+        let output = kafkascope(command).arg(&capture).output().unwrap();
+        let notes = String::from_utf8(output.stderr).unwrap();
+        assert!(notes.contains("1 message with faults") && !notes.contains("only known by id"), "{command:?}: {notes}");
+    }
+}

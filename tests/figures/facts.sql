@@ -115,20 +115,28 @@ FROM (
     SELECT DISTINCT message, api,
         unnest([error] || regexp_extract_all(body, '"_\w*[eE]rrorCode":"([A-Z_]+)"', 1)) AS name
     FROM messages WHERE type = 'response' AND error IS NOT NULL AND NOT forwarded
-    UNION ALL
-    SELECT message, api, 'login refused in a SASL token' FROM messages
-    WHERE type = 'response' AND api LIKE 'Sasl%' AND error IS NULL AND contains(body, '{"error":') AND NOT forwarded
 ) WHERE name <> 'NONE';
 
--- Each message without the second leg of a proxy. A response has no client if no request of its connection was
--- captured.
+-- The bytes of each message that crossed the wire, at least and at most. A stream can only end within its last message.
+-- If packets are missing or truncated as well, the tables don't say how much of that message was sent.
+CREATE TABLE wire_sizes AS
+WITH last_messages AS (SELECT max(message) AS message FROM messages GROUP BY connection, type), holes AS (
+    SELECT EXISTS (FROM packets WHERE list_has_any(notes, ['previous segment not captured', 'truncated'])) AS has_holes
+)
+SELECT message, if(last_messages.message IS NULL, size, size - coalesce(gap, 0)) AS least_bytes,
+    if(has_holes, size, least_bytes) AS most_bytes
+FROM messages LEFT JOIN last_messages USING (message), holes;
+
+-- Each message without the second leg of a proxy. A request has no client if its header can't be read, and a response has
+-- none if no request of its connection was captured.
 CREATE TABLE traffic AS
-SELECT message, connection, coalesce(api, 'unknown') AS api, api_version, client_id, client_ip, size, delay_ms,
-    waited_ms, seconds(time) AS second, type = 'request' AS is_request,
-    client_id IS NOT NULL OR is_request OR request IS NOT NULL AS has_client,
+SELECT message, connection, coalesce(api, 'unknown') AS api, api_version, client_id, client_ip, least_bytes, most_bytes,
+    latency_ms, delay_ms, waited_ms, seconds(time) AS second, type = 'request' AS is_request,
+    client_id IS NOT NULL OR is_request AND (api_key IS NOT NULL OR messages.api IS NOT DISTINCT FROM 'SaslToken')
+        OR request IS NOT NULL AS has_client,
     message IN (SELECT message FROM errors WHERE NOT is_routine) AS has_failed,
     connection IN (SELECT connection FROM fetch_connections WHERE is_follower) AS is_replication
-FROM messages WHERE NOT forwarded;
+FROM messages JOIN wire_sizes USING (message) WHERE NOT forwarded;
 
 -- The requests that only a member of a group sends, or a client that wants to become one.
 CREATE TABLE group_calls AS

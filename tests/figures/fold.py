@@ -80,6 +80,7 @@ WORDS_AFTER_COUNTS = {
 WORDS_WITHOUT_VALUES = (
     "no records|asks for a new session|closes the session|all topics|no topics|READ_COMMITTED|acks=[01]|bytes missing"
     "|gzip|snappy|lz4|zstd|transactional|commit marker|abort marker|last batch incomplete"
+    "|cut off when the connection closed"
 )
 
 
@@ -147,7 +148,7 @@ class Half:
                 self.compare(query, match, self.rows(query))
 
     def check_records(self) -> None:
-        for match in self.take(rf"(?P<values>{VALUES}) per message{SHARE}"):
+        for match in self.take(rf"(?P<values>{VALUES}) (?:declared )?per message{SHARE}"):
             self.compare("message size", match, self.rows(f"{self.side} size"))
         if self.line.api not in ("Produce", "Fetch", "ShareFetch"):
             return
@@ -224,7 +225,7 @@ class Half:
         if noun := WORDS_AFTER_COUNTS.get(self.line.api):
             patterns.append(rf"(?<!\S)(?P<values>{VALUES}) (?P<word>{noun})s?{MOSTLY}{SHARE}")
         # The JSON of a message with missing bytes lacks the elements that its arrays announce.
-        if "bytes missing" in self.text:
+        if "bytes missing" in self.text or "cut off when" in self.text:
             self.text = re.sub(rf"{VALUES} (?:API|broker)s?", "¤", self.text)
         for pattern in patterns:
             for match in self.take(pattern):

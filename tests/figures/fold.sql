@@ -423,7 +423,9 @@ SELECT line, type, unnest([
     CASE body->>'compressionType' WHEN '1' THEN 'gzip' WHEN '2' THEN 'snappy' WHEN '3' THEN 'lz4'
         WHEN '4' THEN 'zstd' END,
     'acks=' || (body->>'acks'),
-    CASE WHEN gap > 0 THEN 'bytes missing' END]), message
+    CASE WHEN gap > 0 THEN 'bytes missing' END,
+    CASE WHEN gap > 0 AND message = max(message) OVER (PARTITION BY connection, type)
+        THEN 'cut off when the connection closed' END]), message
 FROM halves
 UNION
 SELECT line, halves.type,

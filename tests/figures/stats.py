@@ -13,6 +13,14 @@ from score import Score
 from tables import run
 
 TRAFFIC = {"Requests": "requests", "Responses": "responses", "Errors": "errors", "Bytes": "bytes"}
+TIMES = {
+    "Delay p50": "p50_ms",
+    "Delay p99": "p99_ms",
+    "Max delay": "max_ms",
+    "Latency p50": "latency_p50_ms",
+    "Latency p99": "latency_p99_ms",
+    "Max latency": "latency_max_ms",
+}
 ENCRYPTED = {
     "Encrypted": "encrypted_connections",
     "To brokers": "encrypted_client_bytes",
@@ -23,10 +31,7 @@ ENCRYPTED = {
 # For the first heading of each table: its key in JSON, and the keys of its columns. Queries have the same names.
 TABLES = {
     "Client": ("clients", TRAFFIC),
-    "API": (
-        "apis",
-        TRAFFIC | {"Delay p50": "p50_ms", "Delay p95": "p95_ms", "Delay p99": "p99_ms", "Max delay": "max_ms"},
-    ),
+    "API": ("apis", TRAFFIC | TIMES),
     "Topic": (
         "topics",
         {
@@ -101,6 +106,9 @@ def row_lines(table: str, columns: dict[str, str], texts: dict[str, str], row: J
             line.claim(query, subject, f"^<{columns[title]}>$")
             line.claims.extend(keys(row, {columns[title]: f"{query}.{columns[title]}"}, subject, table))
         yield line
+    if table == "apis":
+        only_in_json = {key: f"{query}.{key}" for key in ("p95_ms", "latency_p95_ms")}
+        yield Line("", claims=list(keys(row, only_in_json, subject, table)))
     lists = (key for key in LISTS if key in row)
     claims = [Claim(query, key, subject, Printed.count(len(row[key])), f"{name} has {row[key]}") for key in lists]
     yield Line("", claims=claims)

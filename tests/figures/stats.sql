@@ -10,18 +10,18 @@ WITH openings AS (
     SELECT count(DISTINCT (connection, packet))
     FROM (SELECT connection, seconds(time) AS second FROM messages) ASOF LEFT JOIN openings USING (connection, second)
 )
-SELECT max(second) - min(second) AS duration, count(*) AS messages, sum(size) AS bytes,
+SELECT max(second) - min(second) AS duration, count(*) AS messages, [sum(least_bytes), sum(most_bytes)] AS bytes,
     (FROM connections) AS connections,
     (SELECT count(*) FROM packets) AS packets
 FROM traffic;
 
 -- name: stats_most
 -- "Most bytes: client order-producer (32 %), API Fetch (42 %)": rounded down
-WITH clients AS (SELECT sum(size) AS bytes FROM traffic WHERE has_client GROUP BY client_id), apis AS (
-    SELECT api, sum(size) AS bytes FROM traffic GROUP BY api QUALIFY bytes = max(bytes) OVER ()
+WITH clients AS (SELECT sum(most_bytes) AS bytes FROM traffic WHERE has_client GROUP BY client_id), apis AS (
+    SELECT api, sum(most_bytes) AS bytes FROM traffic GROUP BY api QUALIFY bytes = max(bytes) OVER ()
 )
-SELECT (SELECT max(bytes) FROM clients) * 100 // sum(size) AS client_percent,
-    (SELECT bytes FROM apis WHERE api = $api) * 100 // sum(size) AS api_percent
+SELECT (SELECT max(bytes) FROM clients) * 100 // sum(most_bytes) AS client_percent,
+    (SELECT bytes FROM apis WHERE api = $api) * 100 // sum(most_bytes) AS api_percent
 FROM traffic;
 
 -- name: stats_rows
@@ -35,17 +35,23 @@ SELECT (SELECT count(*) FROM (SELECT DISTINCT client_id FROM traffic WHERE has_c
 -- name: stats_clients
 -- "Requests", "Responses", "Errors", "Bytes" of a client id, with its addresses and its API versions
 SELECT count(*) FILTER (is_request) AS requests, count(*) FILTER (NOT is_request) AS responses,
-    count(*) FILTER (has_failed) AS errors, sum(size) AS bytes, count(DISTINCT client_ip) AS addresses,
+    count(*) FILTER (has_failed) AS errors, [sum(least_bytes), sum(most_bytes)] AS bytes,
+    count(DISTINCT client_ip) AS addresses,
     count(DISTINCT (api, api_version)) FILTER (is_request AND api NOT IN ('unknown', 'SaslToken')) AS versions
 FROM traffic WHERE has_client AND client_id IS NOT DISTINCT FROM $name;
 
 -- name: stats_apis
--- The same for an API; "Delay p50", "Max delay", "Total waits for data or members: JoinGroup 6 s"
-WITH own AS (SELECT *, if(delay_ms >= 0, delay_ms / 1000, NULL) AS delay FROM traffic WHERE api = $name)
+-- The same for an API; "Delay p50", "Max latency", "Total waits for data or members: JoinGroup 6 s"
+WITH own AS (
+    SELECT *, if(delay_ms >= 0, delay_ms / 1000, NULL) AS delay, if(latency_ms >= 0, latency_ms / 1000, NULL) AS latency
+    FROM traffic WHERE api = $name
+)
 SELECT count(*) FILTER (is_request) AS requests, count(*) FILTER (NOT is_request) AS responses,
-    count(*) FILTER (has_failed) AS errors, sum(size) AS bytes,
+    count(*) FILTER (has_failed) AS errors, [sum(least_bytes), sum(most_bytes)] AS bytes,
     percentile(delay, 0.5) AS p50_ms, percentile(delay, 0.95) AS p95_ms, percentile(delay, 0.99) AS p99_ms,
-    max(delay) AS max_ms, sum(waited_ms) FILTER (delay IS NOT NULL) / 1000 AS waited
+    max(delay) AS max_ms, sum(waited_ms) FILTER (delay IS NOT NULL) / 1000 AS waited,
+    percentile(latency, 0.5) AS latency_p50_ms, percentile(latency, 0.95) AS latency_p95_ms,
+    percentile(latency, 0.99) AS latency_p99_ms, max(latency) AS latency_max_ms
 FROM own;
 
 -- name: stats_topics

@@ -76,7 +76,7 @@ impl Selection {
     /// Both are arguments with the capture: those that select, and those of the range alone.
     pub(super) fn export(arguments: &str, range: &str) -> Self {
         let fields = "index,time_ns,type,api,version,size,client_id,client_ip,broker,connection,software,error,topic,\
-                      replicated,queued_ms,waited_ms,delay_ms,transfer_ms,rtt_ms,proxy_time_ms";
+                      replicated,queued_ms,waited_ms,delay_ms,transfer_ms,rtt_ms,proxy_time_ms,latency_ms";
         Self {
             messages: rows_of(&format!("export --fields {fields} {arguments}")),
             batches: rows_of(&format!("export --table batches {arguments}")),
@@ -208,9 +208,15 @@ fn of_messages(messages: &[&Value], key: &str) -> Option<Expected> {
         }
         "bytes" => exactly(sum(messages, "size")),
         "p50_ms" | "p95_ms" | "p99_ms" => percentile(numbers(messages, "delay_ms"), key[1..3].parse().unwrap()),
-        "max_ms" | "rtt_ms" => {
-            let (field, extreme): (_, fn(f64, f64) -> f64) =
-                if key == "max_ms" { ("delay_ms", f64::max) } else { ("rtt_ms", f64::min) };
+        "latency_p50_ms" | "latency_p95_ms" | "latency_p99_ms" => {
+            percentile(numbers(messages, "latency_ms"), key["latency_p".len()..][..2].parse().unwrap())
+        }
+        "max_ms" | "latency_max_ms" | "rtt_ms" => {
+            let (field, extreme): (_, fn(f64, f64) -> f64) = match key {
+                "max_ms" => ("delay_ms", f64::max),
+                "latency_max_ms" => ("latency_ms", f64::max),
+                _ => ("rtt_ms", f64::min),
+            };
             let value = numbers(messages, field).into_iter().reduce(extreme);
             value.map_or(exactly(Value::Null), |value| Expected::About(value, ROUNDING))
         }

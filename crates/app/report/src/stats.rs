@@ -133,6 +133,9 @@ impl<'p> Printer<'_, 'p> {
         if let Some(sorted) = self.query.sort.and_then(|column| table.columns.get_mut(column)) {
             sorted.pin();
         }
+        if self.format == StatsFormat::Text {
+            tables::delays::set_latencies_beside_delays(&mut table);
+        }
         let mut document = Document::default();
         if table.is_empty() {
             let place = if self.is_filtered { "match the filter" } else { "in the capture" };

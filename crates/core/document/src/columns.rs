@@ -144,6 +144,12 @@ impl<'a, R> Column<'a, R> {
         self
     }
 
+    /// Says whether overviews leave the column out, whatever they do with its neighbors.
+    pub fn detail(&mut self, is_detail: bool) -> &mut Self {
+        self.layout.is_detail = is_detail;
+        self
+    }
+
     /// Lets narrow terminals hide the column: see [`Heading::priority`].
     pub fn priority(&mut self, priority: u8) -> &mut Self {
         self.heading.priority = priority;

@@ -14,6 +14,7 @@ mod excerpt;
 mod framing;
 mod inspection;
 mod kafka;
+mod misread_ids;
 mod naming;
 mod reception;
 mod sealed;
@@ -206,6 +207,19 @@ impl Repairer {
     /// `None` if the message fits, as far as it was captured.
     #[cold]
     pub fn diagnose<'p>(
+        &mut self,
+        options: DecodeOptions<'p>,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> Option<Diagnosis> {
+        let diagnosis = self.find_mistake(options, layout, frame)?;
+        if let Some(topics) = options.topics {
+            diagnosis.note_misread_ids(topics, layout, frame);
+        }
+        Some(diagnosis)
+    }
+
+    fn find_mistake<'p>(
         &mut self,
         options: DecodeOptions<'p>,
         layout: &MessageLayout<'p>,

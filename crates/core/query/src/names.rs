@@ -7,6 +7,9 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::capture::{Interface, InterfaceId, Names};
 use kafkascope_traffic::conversation::Message;
 
+/// What stands in the place of an error code for a response that refuses a login in its token.
+pub const TOKEN_REFUSAL: &str = "login refused in a SASL token";
+
 /// The name of a code in an enumeration, or else its number.
 pub fn code_name(catalog: &Catalog, enumeration: &str, code: i64) -> String {
     let name = catalog.enumerations().by_name(enumeration).and_then(|names| names.code(code));

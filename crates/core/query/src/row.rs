@@ -46,10 +46,15 @@ pub enum Cell {
 pub enum Pace {
     #[default]
     Normal,
-    /// The request was queued, or the broker waited by design.
-    Explained,
-    /// The delay is a second or more.
+    /// A second or more.
     Slow,
+}
+
+impl Pace {
+    /// Judges a time in nanoseconds.
+    pub fn of(time: i64) -> Self {
+        if time >= Time::SECOND { Self::Slow } else { Self::Normal }
+    }
 }
 
 /// Number of [`Cell`]s.
@@ -308,16 +313,11 @@ impl<'p> RowBuilder<'p> {
         });
         let summary = self.summarizer.summarize(message);
         row.push(Cell::Errors, |text| text.push_str(summary.errors));
-        row.pace = Pace::Normal;
+        row.pace = message.latency().map(Pace::of).unwrap_or_default();
         row.push(Cell::Summary, |text| text.push_str(summary.text));
         if let Some(answered) =
             message.request.as_ref().filter(|answered| answered.latency >= MIN_WAIT || answered.timing.transfer >= LONG)
         {
-            row.pace = match answered.delay() {
-                Some(Time::SECOND..) => Pace::Slow,
-                Some(delay) if answered.latency - delay >= MIN_WAIT => Pace::Explained,
-                _ => Pace::Normal,
-            };
             row.push(Cell::Summary, |text| {
                 let start = text.len();
                 write_times(text, !summary.text.is_empty(), answered, self.catalog);

@@ -29,7 +29,7 @@ use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_protocol::wire::WireErrorKind;
-use kafkascope_traffic::conversation::{Envelope, Message};
+use kafkascope_traffic::conversation::{Envelope, Message, MessageKind};
 use note::for_each_note;
 use payload::{PayloadStyle, PayloadSummarizer};
 use program::Program;
@@ -154,7 +154,9 @@ impl<'p> Summarizer<'p> {
     #[cold]
     fn leave_out_misread(&mut self, message: &Message<'_, 'p>) {
         let diagnosis = self.repairer.diagnose(DecodeOptions::new(self.catalog), &message.layout, message.frame);
-        let trusted = diagnosis.and_then(|diagnosis| diagnosis.trusted(&message.layout, message.frame));
+        let Some(diagnosis) = diagnosis else { return };
+        diagnosis.note_misread_ids(message.topics, &message.layout, message.frame);
+        let trusted = diagnosis.trusted(&message.layout, message.frame);
         let (Some((layout, frame)), Some(plan)) = (trusted, message.layout.body) else { return };
         self.errors.clear();
         self.text.clear();
@@ -177,8 +179,9 @@ impl<'p> Summarizer<'p> {
             Program::new(plan, &rule)
         });
         // A Kerberos token is recognized even if its handshake wasn't captured.
-        let has_token =
-            !message.layout.context.mechanism.is_empty() || message.key() == Some(ApiKey::SASL_AUTHENTICATE);
+        let has_token = !message.layout.context.mechanism.is_empty()
+            || message.key() == Some(ApiKey::SASL_AUTHENTICATE)
+            || message.kind == MessageKind::SaslToken;
         // Tokens are described below.
         let payloads = if has_token { PayloadStyle::Hidden } else { PayloadStyle::Summary(payloads) };
         let Message { frame, topics, .. } = *message;

@@ -63,7 +63,9 @@ pub use buffers::SharedBuffer;
 pub use connection_event::{ConnectionEvent, ConnectionEventKind, Event, Item, TLS, UNKNOWN_PROTOCOL};
 pub use context::request_context;
 pub use endpoint::{Endpoint, EndpointError};
-pub use message::{AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, Unanswered, chunks_before, waited};
+pub use message::{
+    AnsweredRequest, Envelope, Message, MessageKind, OwnedMessage, Unanswered, chunks_before, waited, wire_size,
+};
 pub use proxy::ProxyCounters;
 pub use session::MessageReader;
 pub use shared::{Counters, MessageSink, Options};

@@ -68,8 +68,10 @@ pub struct Observation<'p> {
     /// `None` for SASL tokens and unknown APIs.
     pub key: Option<ApiKey>,
     pub version: i16,
-    /// Size on the wire.
+    /// The size that its sender has declared.
     pub bytes: u64,
+    /// How much of that size has crossed the wire.
+    pub wire_bytes: u64,
     /// A request in a version that Kafka 4 doesn't support any more.
     pub is_removed: bool,
     /// Bytes in it or messages before it are missing, or its start or version is uncertain. Absent values mean nothing
@@ -89,7 +91,7 @@ pub struct Observation<'p> {
     /// Its request was sent before the capture began, or the capture or, for a response, the connection ended while
     /// it was sent. So what it lacks is no hole in the capture.
     pub is_at_edge: bool,
-    /// Its client id is unknown, as opposed to null: the capture lacks its request, or the end of its header.
+    /// Its client id is unknown, as opposed to null: the capture lacks its request, or its header can't be read.
     pub has_unknown_client: bool,
     /// See [`Message::is_replication`](kafkascope_traffic::conversation::Message::is_replication).
     pub is_replication: bool,

@@ -47,13 +47,20 @@ pub struct ApiStats {
 /// Where the time of exchanges went, in nanoseconds.
 #[derive(Debug, Default)]
 pub struct Times {
-    delays: DenseSpread,
-    pub max_delay: Option<i64>,
+    pub latencies: Durations,
+    pub delays: Durations,
     /// Sums of the queued, waited, delay and transfer times.
     pub totals: Option<[i64; 4]>,
     pub in_proxy: ProxyTime,
     /// The shortest one.
     pub round_trip: Option<i64>,
+}
+
+/// The distribution of one time of responses, in nanoseconds.
+#[derive(Debug, Default)]
+pub struct Durations {
+    spread: DenseSpread,
+    pub max: Option<i64>,
 }
 
 /// Messages with the same client id.
@@ -199,18 +206,27 @@ impl Client {
 impl Times {
     fn add(&mut self, answered: &AnsweredRequest) {
         self.round_trip = self.round_trip.into_iter().chain(answered.round_trip()).min();
+        if let Some(latency) = answered.latency().filter(|latency| *latency >= 0) {
+            self.latencies.add(latency);
+        }
         let Some(nanoseconds) = answered.delay().filter(|delay| *delay >= 0) else { return };
         let parts = [answered.timing.queued, answered.timing.waited, nanoseconds, answered.timing.transfer];
         for (total, part) in self.totals.get_or_insert_default().iter_mut().zip(parts) {
             *total = total.saturating_add(part);
         }
-        self.max_delay = self.max_delay.max(Some(nanoseconds));
-        self.delays.add(nanoseconds.unsigned_abs());
+        self.delays.add(nanoseconds);
+    }
+}
+
+impl Durations {
+    fn add(&mut self, nanoseconds: i64) {
+        self.max = self.max.max(Some(nanoseconds));
+        self.spread.add(nanoseconds.unsigned_abs());
     }
 
-    /// The delay that this percentage of the responses doesn't exceed.
+    /// The time that this percentage of the responses doesn't exceed.
     pub fn percentile(&self, percent: u8) -> Option<i64> {
-        self.delays.percentile(percent).min(self.max_delay)
+        self.spread.percentile(percent).min(self.max)
     }
 }
 

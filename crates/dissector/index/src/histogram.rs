@@ -11,12 +11,14 @@ use super::{Entry, MessageIndex};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Bucket {
     pub requests: u64,
-    /// In both directions.
+    /// What crossed the wire, in both directions.
     pub bytes: u64,
     /// The longest delay of a response, in nanoseconds.
     pub delay: Option<u64>,
     /// Responses with an error code that isn't routine.
     pub errors: u64,
+    /// The longest latency of a response, in nanoseconds.
+    pub latency: Option<u64>,
 }
 
 impl AddAssign for Bucket {
@@ -25,6 +27,7 @@ impl AddAssign for Bucket {
         self.bytes += other.bytes;
         self.delay = self.delay.max(other.delay);
         self.errors += other.errors;
+        self.latency = self.latency.max(other.latency);
     }
 }
 
@@ -87,11 +90,14 @@ impl Histogram {
         self.messages += 1;
         let position = self.position(self.intervals.number(entry.time));
         if let Some(bucket) = position.and_then(|position| self.buckets.get_mut(position)) {
+            let latency = index.latency(entry);
+            let delay = latency.and_then(|latency| entry.timing.delay(latency));
             *bucket += Bucket {
                 requests: (entry.side == Side::Request).into(),
-                bytes: entry.size,
-                delay: index.delay(entry).and_then(|delay| delay.try_into().ok()),
+                bytes: index.wire_size(entry),
+                delay: delay.and_then(|delay| delay.try_into().ok()),
                 errors: entry.has_errors.into(),
+                latency: latency.and_then(|latency| latency.try_into().ok()),
             };
         }
     }

@@ -14,7 +14,7 @@ use kafkascope_query::exchange::Outcome;
 use kafkascope_traffic::capture::{
     CommentsAt, Flow, InputDescription, Names, Notice, PacketCounters, PayloadCounters, Source, is_process_stamp,
 };
-use kafkascope_traffic::conversation::{self, Event, Message, Unanswered};
+use kafkascope_traffic::conversation::{self, Event, Message, Unanswered, wire_size};
 use kafkascope_traffic::stream::{self, ConnectionId, Spans, Transport};
 
 use super::catch_up::CatchUps;
@@ -340,9 +340,26 @@ impl<'p> MessageIndex<'p> {
         }
     }
 
+    /// For a complete response: the time since its request.
+    pub fn latency(&self, response: &Entry) -> Option<i64> {
+        if response.timing.is_cut {
+            return None;
+        }
+        Some(response.time.since(self.entry(response.request?)?.time))
+    }
+
+    /// See [`Message::wire_size`].
+    pub fn wire_size(&self, entry: &Entry) -> u64 {
+        if entry.missing == 0 {
+            return entry.size;
+        }
+        let Some(message) = self.state().find(entry.index) else { return entry.size };
+        wire_size(entry.size, message.message_type.layout.marks, message.record.stream_offset, &message.chunks)
+    }
+
     /// The part of a response's latency that is neither queued nor waited.
     pub fn delay(&self, response: &Entry) -> Option<i64> {
-        response.timing.delay(response.time.since(self.entry(response.request?)?.time))
+        response.timing.delay(self.latency(response)?)
     }
 
     /// Iterates over the messages after or before a number, which doesn't need to exist. Forgotten ones are left out.

@@ -49,7 +49,7 @@ impl Summary {
         let losses = [
             ("dropped_packets", self.drops, "packet(s) dropped during capture"),
             ("gaps", streams.gaps, "gap(s)"),
-            ("truncated", messages.truncated, "truncated message(s)"),
+            ("truncated", messages.truncated, self.truncated().text),
             ("unmatched", messages.unmatched, "unmatched response(s)"),
             ("one_direction", messages.one_way, "connection(s) captured in one direction only"),
             ("before_stream_start", streams.before_start, "packet(s) from before the start of a stream"),
@@ -62,6 +62,14 @@ impl Summary {
         ];
         let losses = losses.into_iter().map(|(key, count, text)| Loss { key, count, text });
         losses.chain(self.rare_losses()).chain([self.skipped()])
+    }
+
+    /// The messages that lack bytes. If closed connections explain all of them, the capture has missed none of these bytes.
+    pub fn truncated(&self) -> Loss {
+        let count = self.messages.truncated;
+        let is_explained = count == self.messages.cut_by_close;
+        let text = if is_explained { "message(s) cut off by a closed connection" } else { "truncated message(s)" };
+        Loss { key: "truncated", count, text }
     }
 
     /// The captured bytes of Kafka connections that are in no message, whatever the cause.

@@ -64,7 +64,7 @@ impl StatsView {
 /// The tables for `--by`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum StatsTable {
-    /// Delays and errors of each API
+    /// Latencies, delays and errors of each API
     Api,
     /// Software, addresses, and API versions that Kafka 4 rejects
     Client,
@@ -80,7 +80,7 @@ pub enum StatsTable {
     Error,
     /// Traffic, TCP and TLS of each connection and failed attempt
     Connection,
-    /// Delays and errors of each broker
+    /// Latencies, delays and errors of each broker
     Broker,
     /// Host, partitions, commits and lag of each member of a group
     Member,

@@ -11,7 +11,9 @@ use super::worker::JobContext;
 /// What the list is sorted by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SortBy {
-    /// The latency without the time that was queued or waited. Both halves of an exchange have the same.
+    /// What the client waited. Both halves of an exchange have the same.
+    Latency,
+    /// The latency without the time that was queued or waited.
     Delay,
     Size,
     /// API keys, smallest first.
@@ -24,7 +26,8 @@ impl SortBy {
     /// The order after this one; `None` is that of the capture.
     pub(crate) fn next(current: Option<Self>) -> Option<Self> {
         match current {
-            None => Some(Self::Delay),
+            None => Some(Self::Latency),
+            Some(Self::Latency) => Some(Self::Delay),
             Some(Self::Delay) => Some(Self::Size),
             Some(_) => None,
         }
@@ -32,6 +35,7 @@ impl SortBy {
 
     pub(crate) fn name(self) -> &'static str {
         match self {
+            Self::Latency => "latency",
             Self::Delay => "delay",
             Self::Size => "size",
             Self::Api => "API",
@@ -42,6 +46,7 @@ impl SortBy {
     /// The name, and its meaning if readers could take it for another column.
     pub(crate) fn description(self) -> &'static str {
         match self {
+            Self::Latency => "latency: what the client waited, also for data or members",
             Self::Delay => "delay: latency without waits for data, members or earlier requests",
             _ => self.name(),
         }
@@ -50,6 +55,7 @@ impl SortBy {
     /// The column that shows the key, and its header.
     pub(crate) fn header(self) -> (Column, &'static str) {
         match self {
+            Self::Latency => (Column::Latency, "Latency ▼"),
             Self::Delay => (Column::Latency, "Delay ▼"),
             Self::Size => (Column::Size, "Size ▼"),
             Self::Api => (Column::Api, "API ▲"),
@@ -60,7 +66,7 @@ impl SortBy {
     /// The order when the user clicks on a column's header; `None` is that of the capture.
     pub(crate) fn of_column(column: Column) -> Option<Self> {
         match column {
-            Column::Latency => Some(Self::Delay),
+            Column::Latency => Some(Self::Latency),
             Column::Size => Some(Self::Size),
             Column::Api | Column::Version => Some(Self::Api),
             Column::Client | Column::Broker => Some(Self::Connection),
@@ -90,9 +96,10 @@ pub(crate) fn sort(index: &MessageIndex<'_>, job: &SortJob, context: &JobContext
             SortBy::Size => i64::try_from(entry.size).unwrap_or(i64::MAX),
             SortBy::Api => entry.key.map_or(i64::MIN, |key| -i64::from(key.0)),
             SortBy::Connection => -i64::try_from(entry.connection.0).unwrap_or(i64::MAX),
+            SortBy::Latency => index.latency(&entry).unwrap_or(i64::MIN),
             SortBy::Delay => index.delay(&entry).unwrap_or(i64::MIN),
         };
-        let request = entry.request.filter(|_| *by == SortBy::Delay);
+        let request = if matches!(by, SortBy::Latency | SortBy::Delay) { entry.request } else { None };
         let place = request.and_then(|request| keys.binary_search_by_key(&request, |(_, number)| *number).ok());
         if let Some((asked, _)) = place.and_then(|place| keys.get_mut(place)) {
             *asked = key;

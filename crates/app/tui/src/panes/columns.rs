@@ -81,6 +81,9 @@ impl Columns {
                 layout.set_width(column, widths.get(column).min(MAX_ADDED));
             }
         }
+        if let Some((column, header)) = sorted_by.map(SortBy::header) {
+            layout.set_width(column, layout.width(column).max(header.chars().count()));
+        }
         for (column, width) in &self.chosen {
             layout.set_width(*column, width.unwrap_or(widths.get(*column)));
         }

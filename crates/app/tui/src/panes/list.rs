@@ -12,7 +12,7 @@ use kafkascope_formats::list::layout::{Canvas, Column, Ink, Layout, RowNames, Wi
 use kafkascope_formats::shorten::cut_end;
 use kafkascope_index::MessageIndex;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_query::row::{Cell, NO_RESPONSE, Row};
+use kafkascope_query::row::{Cell, NO_RESPONSE, Pace, Row};
 use kafkascope_query::zone::Zone;
 use kafkascope_render::regions::Region;
 use ratatui::buffer::Buffer;
@@ -376,9 +376,11 @@ fn with_sort_key<'r>(row: &'r Row, response: Option<u64>, options: &ListOptions<
     let (index, mut row, mut text) = (options.index, Cow::Borrowed(row), String::new());
     match options.sorted_by {
         Some(SortBy::Delay) => {
-            if let Some(delay) = index.entry(row.index).and_then(|entry| index.delay(&entry)) {
+            let delay = index.entry(row.index).and_then(|entry| index.delay(&entry));
+            if let Some(delay) = delay {
                 units::latency(&mut text, delay);
             }
+            row.to_mut().pace = delay.map(Pace::of).unwrap_or_default();
             row.to_mut().replace(Cell::Latency, &text);
         }
         Some(SortBy::Size) if response.is_some() => {

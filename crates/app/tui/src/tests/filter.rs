@@ -75,7 +75,7 @@ fn keys_wait_for_the_exchanges_of_all_matches() {
             ui.order = fastrand::Rng::with_seed(seed);
             ui.press_with(r#"f "latency>100ms" enter 2 S"#, TestUi::draw);
             ui.settle();
-            assert!(ui.notice().starts_with("sorted by delay: latency without"), "seed {seed}: {}", ui.notice());
+            assert!(ui.notice().starts_with("sorted by latency"), "seed {seed}: {}", ui.notice());
         });
     }
 }

@@ -28,22 +28,23 @@ fn is_bar(letter: char) -> bool {
 fn expected_rows(ui: &TestUi, seconds: i64) -> Vec<String> {
     let (index, mut buffer) = (ui.app.index(), MessageBuffer::default());
     let (mut rows, mut intervals) =
-        (RowBuilder::new(index.catalog()), BTreeMap::<i64, (u64, u64, Option<i64>, u64)>::new());
+        (RowBuilder::new(index.catalog()), BTreeMap::<i64, (u64, u64, [Option<i64>; 2], u64)>::new());
     for number in (1..=index.len()).filter(|number| ui.app.list().messages().contains(*number)) {
         let message = index.message(number, &mut buffer).unwrap();
         let elapsed = message.time.since(index.status().first.unwrap()) / 1_000_000_000;
-        let (requests, bytes, delay, errors) = intervals.entry(elapsed / seconds * seconds).or_default();
+        let (requests, bytes, [latency, delay], errors) = intervals.entry(elapsed / seconds * seconds).or_default();
         *requests += u64::from(message.side() == Side::Request);
-        *bytes += message.size();
+        *bytes += message.wire_size();
+        *latency = message.latency().max(*latency);
         *delay = message.request.and_then(|request| request.delay()).max(*delay);
         *errors += u64::from(!rows.row(&message).get(Cell::Errors).is_empty());
     }
-    let row = |(start, (requests, bytes, delay, errors)): (i64, (u64, u64, Option<i64>, u64))| {
+    let row = |(start, (requests, bytes, times, errors)): (i64, (u64, u64, [Option<i64>; 2], u64))| {
         let mut text = format!("{start} s {requests} ");
         units::bytes(&mut text, bytes);
-        if let Some(delay) = delay {
+        for time in times.into_iter().flatten() {
             text.push(' ');
-            units::latency(&mut text, delay);
+            units::latency(&mut text, time);
         }
         if errors > 0 { format!("{text} {errors}") } else { text }
     };

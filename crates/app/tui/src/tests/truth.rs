@@ -34,6 +34,8 @@ fn sorted_column_is_visible_and_in_order() {
     with_ui(&production(), (80, 100), MONOCHROME, |ui| {
         for view in ["1", "2"] {
             ui.press(&format!("{view} S"));
+            ui.assert_shown(&["Latency ▼"]);
+            ui.press("S");
             let delays = column(ui, "Delay ▼", 8).into_iter().filter(|cell| !cell.is_empty());
             let delays: Vec<f64> = delays.map(|cell| cell.strip_suffix(" ms").unwrap().parse().unwrap()).collect();
             assert!(delays.len() > 10 && delays.iter().rev().is_sorted(), "{}", ui.text());
@@ -110,7 +112,7 @@ fn waiting_keys_are_announced_and_can_be_cancelled() {
         ui.assert_shown(&["your keys are waiting for the sort; ctrl-c cancels"]);
         ui.press("ctrl-c");
         assert_eq!((ui.exit.take(), ui.app.list().selected()), (None, Some(1)));
-        assert!(ui.app.typeahead().is_empty() && !ui.text().contains("by delay"));
+        assert!(ui.app.typeahead().is_empty() && !ui.text().contains("by latency"));
         ui.press("3 ctrl-c");
         assert!(ui.exit.is_some());
     });
@@ -118,7 +120,7 @@ fn waiting_keys_are_announced_and_can_be_cancelled() {
 
 #[test]
 fn sorting_and_jumping_wait_for_the_rest_of_a_file() {
-    for (keys, expected) in [("S", 137), (r#": "300" enter j"#, 301), (r#": "+17" enter"#, 215)] {
+    for (keys, expected) in [("S S", 137), (r#": "300" enter j"#, 301), (r#": "+17" enter"#, 215)] {
         let mut ui = start_ui(&options(), &capture("tour.pcapng"), (80, 24));
         ui.press_with(keys, TestUi::draw);
         ui.assert_shown(&["your keys are waiting"]);
@@ -136,7 +138,7 @@ fn sorted_list_says_that_newer_messages_are_missing() {
         drop(resume);
         ui.wait_for(|ui| ui.app.index().status().finished);
         ui.settle();
-        ui.assert_shown(&[&format!("by delay, without {} newer", ui.app.index().len() - ui.app.list().len())]);
+        ui.assert_shown(&[&format!("by latency, without {} newer", ui.app.index().len() - ui.app.list().len())]);
     });
 }
 

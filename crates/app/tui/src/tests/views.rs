@@ -92,9 +92,17 @@ fn exchanges_have_one_row() {
 #[test]
 fn exchanges_can_be_sorted() {
     with_ui(&capture("44-java-errors-part.pcap"), (80, 24), MONOCHROME, |ui| {
-        ui.press("2 S");
-        assert!(ui.text().contains("Delay ▼"), "{}", ui.text());
+        ui.press("2");
+        ui.click("Latency");
+        assert!(ui.text().contains("Latency ▼"), "{}", ui.text());
         let index = &*std::sync::Arc::clone(ui.app.index());
+        let time = |number| index.entry(number).unwrap().time;
+        let rows = ui.app.list().pane().exchanges.iter().flatten();
+        let latencies: Vec<i64> = rows.filter_map(|row| Some(time(row.response?).since(time(row.first)))).collect();
+        assert!(latencies.len() > 20 && latencies.iter().rev().is_sorted(), "{latencies:?}");
+
+        ui.press("S");
+        assert!(ui.text().contains("Delay ▼"), "{}", ui.text());
         let rows = ui.app.list().pane().exchanges.iter().flatten();
         let delays: Vec<i64> = rows.filter_map(|row| index.delay(&index.entry(row.response?)?)).collect();
         assert!(delays.len() > 20 && delays.iter().rev().is_sorted(), "{delays:?}");

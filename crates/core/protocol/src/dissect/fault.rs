@@ -383,7 +383,7 @@ impl Fault {
             FaultKind::Surplus => "a count is too low or a field is surplus, so earlier values may be misread",
             FaultKind::TagSize { .. } => "the size is wrong, or the sender has a different schema for the tagged field",
             FaultKind::FrameSize { .. } => "the size is wrong, or bytes were lost or added in transit",
-            FaultKind::Truncated { .. } => "the capture dropped packets or truncated them to its snap length",
+            FaultKind::Truncated { .. } => "the connection ended, or the capture dropped packets or truncated them",
             FaultKind::NotPrinted { .. } => "the rest was not printed",
             FaultKind::TooDeep => "the schema is recursive, or a compressed message set contains another one",
             FaultKind::Crc { .. } => {

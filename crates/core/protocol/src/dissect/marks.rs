@@ -51,6 +51,10 @@ impl Marks {
     pub const RECORDS_NOT_LOGGED: Self = Self::of(1 << 17);
     /// Bytes of the message were sent, but the capture lacks them.
     pub const HAS_GAP: Self = Self::of(1 << 18);
+    /// The stream ends within the message, with or without a gap before that. Its size is only a declared one.
+    pub const LACKS_END: Self = Self::of(1 << 19);
+    /// It is [unfinished](Marks::UNFINISHED) because one side closed the connection, so the capture misses nothing of it.
+    pub const CUT_BY_CLOSE: Self = Self::of(1 << 20);
 
     const fn of(flags: u32) -> Self {
         Self { flags, proxy_time: 0 }

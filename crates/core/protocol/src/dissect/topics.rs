@@ -103,6 +103,8 @@ impl Contradiction {
 struct Report {
     /// Ids whose lookup failed.
     unnamed: HashSet<TopicId>,
+    /// What the decoder took for ids after the mistake in a malformed message.
+    misread: HashSet<TopicId>,
     /// Ids whose lookup failed, and which a later message has named.
     named_late: HashSet<TopicId>,
     contradictions: Vec<Contradiction>,
@@ -342,9 +344,18 @@ impl TopicNames {
         report.unnamed.contains(&id) || report.named_late.contains(&id)
     }
 
-    /// Number of ids that were looked up and still have no name.
+    /// Number of ids that were looked up and still have no name, without [misread](TopicNames::note_misread) ones.
     pub fn unnamed(&self) -> usize {
-        self.report().unnamed.len()
+        let report = self.report();
+        report.unnamed.len() - report.misread.intersection(&report.unnamed).count()
+    }
+
+    /// Notes that an id is no topic's, because it consists of other fields of a malformed message.
+    pub(crate) fn note_misread(&self, id: TopicId) {
+        let mut report = self.report();
+        if report.misread.len() < MAX_TOPICS {
+            report.misread.insert(id);
+        }
     }
 
     /// Number of ids that were looked up in vain before they got their names.

@@ -12,7 +12,11 @@ use super::anomalies::Anomalies;
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Note {
     MissingBytes(u64),
-    RequestNotSeen { expected_correlation: Option<i32> },
+    /// The connection was closed after this many bytes of the message.
+    CutByClose(u64),
+    RequestNotSeen {
+        expected_correlation: Option<i32>,
+    },
     AssumedVersion(i16),
     UndecodedBytes(u64),
     TrailingBytes(u64),
@@ -24,6 +28,9 @@ impl fmt::Display for Note {
         let size = |bytes: u64| units::text(units::bytes, bytes);
         match *self {
             Self::MissingBytes(bytes) => write!(formatter, "{} missing", size(bytes)),
+            Self::CutByClose(bytes) => {
+                write!(formatter, "connection closed after {} of the declared size", size(bytes))
+            }
             Self::RequestNotSeen { expected_correlation: Some(expected) } => {
                 write!(formatter, "request not seen (expected {expected})")
             }
@@ -39,7 +46,9 @@ impl fmt::Display for Note {
 /// Passes on the notes of a message, most important first.
 #[inline]
 pub(super) fn for_each_note(message: &Message<'_, '_>, anomalies: &Anomalies, mut receive: impl FnMut(Note)) {
-    if message.missing > 0 && !message.is_cut_by_end() {
+    if message.is_cut_by_close() {
+        receive(Note::CutByClose(message.wire_size()));
+    } else if message.missing > 0 && !message.is_cut_by_end() {
         receive(Note::MissingBytes(message.missing));
     }
     let is_earlier = message.answers_earlier_request();

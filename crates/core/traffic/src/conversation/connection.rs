@@ -33,7 +33,7 @@ use super::detect::Detection;
 use super::in_flight::{InFlightRequest, InFlightRequests, Unpairable};
 use super::message::{Envelope, Message, MessageKind, Unanswered};
 use super::search::{Found, Search};
-use super::shared::{MessageSink, Shared};
+use super::shared::{Counters, MessageSink, Shared};
 use super::stream::{BufferedStream, Chunk};
 use super::timing::Backlogs;
 use super::unawaited::UnawaitedRequests;
@@ -493,10 +493,11 @@ impl KafkaConnection {
         let is_abandoned = self.responses.position == Position::FrameStart
             && matches!(end.how, Close::Finished | Close::Reset)
             && end.first.is_some_and(|first| first.by == self.client);
-        let truncated = shared.counters.truncated;
+        let Counters { truncated, cut_by_close, .. } = shared.counters;
         self.flush_partial(shared, Side::Response, Some(end.how));
         if is_abandoned {
             shared.counters.truncated = truncated;
+            shared.counters.cut_by_close = cut_by_close;
         }
         self.release_early(shared, None);
         self.count_rest_as_skipped(&mut shared.counters);
@@ -560,8 +561,12 @@ impl KafkaConnection {
                 (stream.position, stream.is_cut) = (Position::InFrame(left), true);
                 let is_recent = |first: &Chunk| shared.now.since(first.time) <= MAX_TRANSFER;
                 let is_cut_by_end = is_running && stream.buffered.chunks.first().is_some_and(is_recent);
-                stream.marks =
-                    stream.marks.with(Marks::UNFINISHED, close.is_some()).with(Marks::CUT_BY_END, is_cut_by_end);
+                stream.marks = stream
+                    .marks
+                    .with(Marks::UNFINISHED, close.is_some())
+                    .with(Marks::LACKS_END, close.is_some())
+                    .with(Marks::CUT_BY_END, is_cut_by_end)
+                    .with(Marks::CUT_BY_CLOSE, matches!(close, Some(Close::Finished | Close::Reset)));
                 self.emit(shared, side, &bytes, start, (length as u64, left));
             }
             (Position::FrameStart, _) => {
@@ -573,6 +578,7 @@ impl KafkaConnection {
                 if let Some(truncated) = &mut stream.truncated {
                     truncated.missing += left;
                     stream.is_cut = true;
+                    stream.marks = stream.marks.with(Marks::LACKS_END, close.is_some());
                 }
                 self.emit_truncated(shared, side);
             }
@@ -641,6 +647,7 @@ impl KafkaConnection {
             shared.counters.cut_by_end += 1;
         } else {
             shared.counters.truncated += u64::from(gap > 0);
+            shared.counters.cut_by_close += u64::from(marks.has(Marks::CUT_BY_CLOSE));
         }
         let frame = Frame { bytes, length, gap, stream_offset, time, resynced, follows_gap, is_cut, marks };
         match side {

@@ -85,6 +85,15 @@ pub fn chunks_before(chunks: &[Chunk], end: u64) -> &[Chunk] {
     chunks.get(..count).unwrap_or(chunks)
 }
 
+/// How much of the size of a frame has crossed the wire. If its stream ends within it, that is up to its last captured byte.
+#[inline]
+pub fn wire_size(size: u64, marks: Marks, stream_offset: u64, chunks: &[Chunk]) -> u64 {
+    match chunks.last() {
+        Some(last) if marks.has(Marks::LACKS_END) => last.end.saturating_sub(stream_offset),
+        _ => size,
+    }
+}
+
 /// What a message was identified as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MessageKind {
@@ -366,10 +375,18 @@ impl<'a> Message<'a, '_> {
         self.layout.marks.has(Marks::CUT_BY_END)
     }
 
-    /// Whether it is a response whose client id is unknown, as opposed to null.
+    /// Whether its connection was closed while it was being sent. The capture has all of it that was sent.
+    #[inline]
+    pub fn is_cut_by_close(&self) -> bool {
+        self.layout.marks.has(Marks::CUT_BY_CLOSE)
+    }
+
+    /// Whether its client id is unknown, as opposed to null: it is a response without a request, or a request whose header
+    /// can't be read.
     #[inline]
     pub fn has_unknown_client(&self) -> bool {
-        self.layout.marks.has(Marks::UNKNOWN_CLIENT)
+        let lacks_header = matches!(self.kind, MessageKind::Api { key: None, .. }) && self.side() == Side::Request;
+        lacks_header || self.layout.marks.has(Marks::UNKNOWN_CLIENT)
     }
 
     /// For a complete response: the time since its request.
@@ -378,8 +395,14 @@ impl<'a> Message<'a, '_> {
         self.request?.latency()
     }
 
-    /// Size of the frame as sent, including the size field.
+    /// Size of the whole frame, including the size field, as its sender has declared it.
     pub fn size(&self) -> u64 {
         self.frame.len() as u64 + u64::from(self.layout.truncated)
+    }
+
+    /// How much of its [size](Message::size) has crossed the wire, whether the capture has those bytes or not.
+    #[inline]
+    pub fn wire_size(&self) -> u64 {
+        wire_size(self.size(), self.layout.marks, self.stream_offset, self.chunks)
     }
 }

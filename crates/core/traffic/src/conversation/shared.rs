@@ -106,6 +106,8 @@ pub struct Counters {
     pub truncated: u64,
     /// Messages that were still being sent when a capture of running connections ended.
     pub cut_by_end: u64,
+    /// Those of the truncated messages whose connection was closed while they were being sent.
+    pub cut_by_close: u64,
     /// Messages from a request log, which has left out their records.
     pub records_not_logged: u64,
     /// Captured bytes of Kafka connections that are in no message, without repetitions. The handshakes of TLS and proxies

@@ -159,6 +159,7 @@ impl<'p> ObservationReader<'p> {
     fn diagnose(&mut self, message: &Message<'_, 'p>, names: &mut Names, observation: &mut Observation<'p>) {
         let options = DecodeOptions { show_secrets: self.show_secrets, ..DecodeOptions::new(self.catalog) };
         let Some(diagnosis) = self.repairer.diagnose(options, &message.layout, message.frame) else { return };
+        diagnosis.note_misread_ids(message.topics, &message.layout, message.frame);
         // A size that is too high makes a complete message look incomplete.
         let is_certain = !observation.is_incomplete
             || diagnosis.is_torn()
@@ -223,6 +224,7 @@ impl<'p> ObservationReader<'p> {
             key: message.key(),
             version: message.version().unwrap_or(-1),
             bytes: message.size(),
+            wire_bytes: message.wire_size(),
             is_removed: self.is_removed(message),
             is_incomplete: message.missing > 0
                 || message.lacks_records()

@@ -83,6 +83,7 @@ impl Intervals {
             let interval = self.rows.row(number.div_euclid((self.length / length).max(1))).1;
             interval.traffic += more.traffic;
             interval.max_delay = interval.max_delay.max(more.max_delay);
+            interval.max_latency = interval.max_latency.max(more.max_latency);
         }
     }
 }
@@ -97,7 +98,7 @@ mod tests {
     #[test]
     fn adaptive_intervals_equal_those_counted_with_the_final_length() {
         let mut random = fastrand::Rng::with_seed(1);
-        let one = Interval { traffic: Traffic { requests: 1, ..Traffic::default() }, max_delay: None };
+        let one = Interval { traffic: Traffic { requests: 1, ..Traffic::default() }, ..Interval::default() };
         for step in [1, 7, 300, 9000, 4_000_000] {
             let time = |milliseconds| Time::from_nanoseconds(milliseconds * Time::MILLISECOND);
             let times: Vec<i64> = (0..400).map(|it| 1_700_000_000_123 + it * step + random.i64(0..step)).collect();

@@ -21,7 +21,7 @@ pub struct Traffic {
     pub responses: u64,
     /// Responses with at least one error code that isn't routine, or with a token that refuses a login.
     pub errors: u64,
-    /// Total size.
+    /// What crossed the wire.
     pub bytes: u64,
 }
 
@@ -67,7 +67,7 @@ impl AddAssign for ProxyTime {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct FlowKey {
     pub(super) connection: u64,
-    /// Number of the client id; `None` for a response whose client is unknown.
+    /// Number of the client id; `None` if the client is unknown.
     pub(super) client: Option<u32>,
     pub(super) api: Api,
     pub(super) version: i16,
@@ -106,6 +106,7 @@ pub struct Interval {
     pub traffic: Traffic,
     /// In nanoseconds.
     pub max_delay: Option<i64>,
+    pub max_latency: Option<i64>,
 }
 
 /// Statistics of consecutive messages. Names are numbers in `names`.
@@ -140,7 +141,7 @@ impl Part {
             + self.flows.len() * 160
             + size_of_val(&*self.answers)
             + self.errors.len() * 64
-            + self.intervals.len() * 80
+            + self.intervals.len() * 96
     }
 }
 
@@ -189,7 +190,7 @@ impl Part {
             requests: u64::from(is_request),
             responses: u64::from(!is_request),
             errors: u64::from(codes.iter().any(|(_, is_routine)| !is_routine)),
-            bytes: message.size(),
+            bytes: message.wire_size(),
         };
         let version = message.version().unwrap_or(-1);
         self.add(message, FlowKey { connection: message.connection.0, client, api, version, is_copy }, traffic);
@@ -198,6 +199,7 @@ impl Part {
             interval.traffic += traffic;
             let delay = message.request.and_then(|request| request.delay()).filter(|delay| *delay >= 0);
             interval.max_delay = interval.max_delay.max(delay);
+            interval.max_latency = interval.max_latency.max(message.latency().filter(|latency| *latency >= 0));
         }
     }
 }

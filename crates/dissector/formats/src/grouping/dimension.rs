@@ -95,6 +95,7 @@ impl Grouping {
         if level_of(&dimensions) == Level::Records {
             measures.extend(Measure::RECORDS);
         }
+        measures.extend(Measure::LATENCIES);
         Ok(Self { measures, ..Self::of(dimensions, catalog) })
     }
 
@@ -126,16 +127,13 @@ impl Grouping {
     /// Returns the position of the column, or else all that could be named. The sizes and ages of records take longer
     /// to read, so they are only added when one of them is asked for.
     pub fn sort_by(&mut self, name: &str) -> Result<usize, Vec<Heading>> {
-        let mut columns = self.columns();
-        let shown = columns.len();
-        columns.extend(
-            Measure::RECORDS.into_iter().filter(|measure| !self.measures.contains(measure)).map(Measure::column),
-        );
-        let column = Heading::position(&columns, name).ok_or(columns)?;
-        if column >= shown {
-            self.measures.extend(Measure::RECORDS);
+        if Heading::position(&self.columns(), name).is_none() && !self.measures.contains(&Measure::Largest) {
+            let before_latencies = self.measures.len().saturating_sub(Measure::LATENCIES.len());
+            self.measures.splice(before_latencies..before_latencies, Measure::RECORDS);
             self.reads_records = true;
         }
+        let columns = self.columns();
+        let column = Heading::position(&columns, name).ok_or(columns)?;
         Ok(*self.sort.insert(column))
     }
 

@@ -12,6 +12,7 @@ pub(super) struct Totals {
     pub(super) records: u64,
     /// A request log has left out records, so their number and the bytes are unknown.
     pub(super) lacks_records: bool,
+    pub(super) latencies: Spread,
     pub(super) delays: Spread,
     pub(super) connections: u32,
     pub(super) open: u32,
@@ -47,6 +48,8 @@ pub(super) enum Measure {
     Records,
     /// A percentile.
     Delay(u8),
+    /// A percentile.
+    Latency(u8),
     Connections,
     Open,
     Largest,
@@ -62,6 +65,9 @@ impl Measure {
     };
     pub(super) const CONNECTIONS: [Self; 2] = [Self::Connections, Self::Open];
     pub(super) const RECORDS: [Self; 4] = [Self::Largest, Self::MinAge, Self::MeanAge, Self::MaxAge];
+    /// These are the last ones, because programs may read the others by their positions.
+    pub(super) const LATENCIES: [Self; 4] =
+        [Self::Latency(50), Self::Latency(95), Self::Latency(99), Self::Latency(100)];
 
     pub(super) fn column(self) -> Heading {
         let (key, title, priority) = match self {
@@ -69,12 +75,16 @@ impl Measure {
             Self::Errors => ("errors", "Errors", 4),
             Self::BytesIn => ("bytes_in", "Bytes in", 3),
             Self::BytesOut => ("bytes_out", "Bytes out", 3),
-            Self::Bytes => ("bytes", "Bytes", 10),
+            Self::Bytes => ("bytes", "Bytes", 14),
             Self::Records => ("records", "Records", 1),
-            Self::Delay(50) => ("p50_ms", "Delay p50", 7),
-            Self::Delay(95) => ("p95_ms", "Delay p95", 9),
-            Self::Delay(99) => ("p99_ms", "Delay p99", 5),
-            Self::Delay(_) => ("max_ms", "Max delay", 8),
+            Self::Delay(50) => ("p50_ms", "Delay p50", 5),
+            Self::Delay(95) => ("p95_ms", "Delay p95", 12),
+            Self::Delay(99) => ("p99_ms", "Delay p99", 7),
+            Self::Delay(_) => ("max_ms", "Max delay", 10),
+            Self::Latency(50) => ("latency_p50_ms", "Latency p50", 4),
+            Self::Latency(95) => ("latency_p95_ms", "Latency p95", 13),
+            Self::Latency(99) => ("latency_p99_ms", "Latency p99", 8),
+            Self::Latency(_) => ("latency_max_ms", "Max latency", 11),
             Self::Connections => ("connections", "Connections", 6),
             Self::Open => ("open", "Open", 6),
             Self::Largest => ("largest_record", "Largest", 2),
@@ -106,6 +116,7 @@ impl Measure {
             Self::BytesIn | Self::BytesOut | Self::Bytes | Self::Records if totals.lacks_records => None,
             Self::BytesIn | Self::BytesOut | Self::Bytes => self.sum(totals).map(Cell::Size),
             Self::Delay(percent) => totals.delays.percentile(percent).map(Cell::Duration),
+            Self::Latency(percent) => totals.latencies.percentile(percent).map(Cell::Duration),
             Self::Largest => totals.largest.map(|size| Cell::Size(size.into())),
             Self::MinAge => ages.map(|ages| Cell::Duration(ages.min)),
             Self::MeanAge => ages.map(|ages| Cell::Duration((ages.sum / i128::from(ages.count)) as i64)),

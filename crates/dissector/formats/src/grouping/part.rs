@@ -28,7 +28,9 @@ pub(super) struct Head {
     pub(super) connection: u64,
     /// The number of the request that it answers, or 0.
     pub(super) request: u64,
+    /// What crossed the wire.
     pub(super) size: u64,
+    pub(super) latency: Option<i64>,
     pub(super) delay: Option<i64>,
     pub(super) is_request: bool,
     /// A request log has left out its records.

@@ -153,9 +153,11 @@ impl<'g> Table<'g> {
             totals.messages += 1;
             totals.lacks_records |= message.lacks_records;
             bytes += if level == Level::Messages { message.size } else { 0 };
-            if message.delay.is_some_and(|delay| totals.delays.add(delay, 1)) {
-                *memory += BUCKET;
-                self.memory += BUCKET;
+            for (time, spread) in [(message.latency, &mut totals.latencies), (message.delay, &mut totals.delays)] {
+                if time.is_some_and(|time| spread.add(time, 1)) {
+                    *memory += BUCKET;
+                    self.memory += BUCKET;
+                }
             }
             if let Some(open) = &mut self.open {
                 self.has_uncounted_connections |= !count_connection(open, message.connection, key, totals);

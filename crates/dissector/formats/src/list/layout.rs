@@ -403,7 +403,6 @@ impl Layout {
         // `5.0 s` has to look slower than `203.0 ms`.
         let latency_ink = match pace {
             Pace::Normal => Ink::Plain,
-            Pace::Explained => Ink::Faint,
             Pace::Slow => Ink::Header,
         };
         self.cell(canvas, Column::Latency, (latency, width(latency)), latency_ink, excess);

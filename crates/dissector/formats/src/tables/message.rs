@@ -7,6 +7,7 @@ use kafkascope_protocol::dissect::{Member, Span, TopicNames, Value};
 use kafkascope_protocol::protocol::{Catalog, Meaning};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap, ScopeId, Selection};
 use kafkascope_query::filter::{Topic, topic_in};
+use kafkascope_query::names::TOKEN_REFUSAL;
 use kafkascope_query::records::topic_name;
 use kafkascope_traffic::conversation::Message;
 
@@ -15,7 +16,7 @@ use kafkascope_traffic::conversation::Message;
 pub(crate) struct References {
     /// Without duplicates, in message order. Ids of unknown topics are in Kafka's notation.
     pub(super) topics: Vec<Arc<str>>,
-    /// The first error code other than 0, by name.
+    /// The first error code other than 0, by name, or else a refusal in a SASL token.
     pub(super) error: Option<Arc<str>>,
 }
 
@@ -44,6 +45,9 @@ impl<'p> ReferenceReader<'p> {
         self.references.topics.clear();
         self.references.topics.extend(self.found.topics.drain(..));
         self.references.error = self.found.error.take();
+        if self.references.error.is_none() && message.has_error_token() {
+            self.references.error = Some(TOKEN_REFUSAL.into());
+        }
         &self.references
     }
 

@@ -15,6 +15,7 @@ use crate::stats::entry::{Entry, OTHERS};
 use crate::stats::source::Source;
 use crate::wording::{brief, listed};
 
+const DELAY_LEGEND: &str = "Delay is the latency without waits for data, members or earlier requests";
 const MAX_WAITING_APIS: usize = 3;
 
 /// An API or a broker.
@@ -42,10 +43,11 @@ pub(in crate::stats) fn apis(source: &Source<'_, '_>) -> Table {
     let mut columns = Columns::<Served<'_, &str>>::new(Counted::Selected, source.filtering());
     columns.add("api", "API", |row| row.key.copied().unwrap_or(OTHERS)).counts(Counted::Name);
     add_traffic_and_times(&mut columns);
+    add_latencies(&mut columns);
     columns.table_with("APIs", &rows, Served::annotate)
 }
 
-/// An overview lacks the columns of the other parts of the latency, so readers would take the delay for all of it.
+/// An overview lacks the columns of the other parts of the latency, so it says what sets the two times apart.
 pub(in crate::stats) fn legend(source: &Source<'_, '_>) -> Vec<String> {
     let mut waits = Vec::new();
     for (api, stats) in source.statistics.apis.rows() {
@@ -57,12 +59,25 @@ pub(in crate::stats) fn legend(source: &Source<'_, '_>) -> Vec<String> {
         }
     }
     waits.sort_unstable();
-    let mut lines = vec!["Delay is the latency without waits for data, members or earlier requests".to_owned()];
+    let mut lines = vec![DELAY_LEGEND.to_owned()];
     if !waits.is_empty() {
         let texts = waits.iter().map(|(Reverse(waited), api)| format!("{api} {}", brief(*waited)));
         lines.push(format!("Total waits for data or members: {}", listed(texts, MAX_WAITING_APIS)));
     }
     lines
+}
+
+/// Arranges any table with delays for people: the latencies follow them, and a note says how the two differ.
+pub(in crate::stats) fn set_latencies_beside_delays(table: &mut Table) {
+    let last = |key: &str| table.columns.iter().rposition(|column| column.heading.key == key);
+    let (Some(max_delay), Some(max_latency)) = (last("max_ms"), last("latency_max_ms")) else { return };
+    let first_latency = last("latency_p50_ms").unwrap_or(max_latency);
+    if table.columns.get(max_delay).is_some_and(|delays| table.shows(delays)) {
+        table.notes.push(DELAY_LEGEND.to_owned());
+    }
+    if let Some(after_delays) = table.columns.get_mut(max_delay + 1..=max_latency) {
+        after_delays.rotate_right(max_latency - first_latency + 1);
+    }
 }
 
 /// The brokers with messages, and then those that only have `encrypted` traffic.
@@ -94,6 +109,7 @@ pub(in crate::stats) fn brokers(source: &Source<'_, '_>, encrypted: &BTreeMap<So
     add_traffic_and_times(&mut columns);
     columns.add("cluster", "Cluster", cluster).priority(1).counts(Counted::Name);
     encrypted::add_columns(&mut columns, |row| row.encrypted);
+    add_latencies(&mut columns);
     columns.table_with("Brokers", &rows, Served::annotate)
 }
 
@@ -101,22 +117,42 @@ fn add_traffic_and_times<'c, 'a: 'c, K>(columns: &mut Columns<'c, Served<'a, K>>
     columns.add("requests", "Requests", |row| Some(row.stats?.traffic.requests));
     columns.add("responses", "Responses", |row| Some(row.stats?.traffic.responses)).priority(9);
     columns.add("errors", "Errors", |row| Some(row.stats?.traffic.errors));
-    columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.stats?.traffic.bytes))).priority(5);
-    columns.add("p50_ms", "Delay p50", |row| row.stats?.times.percentile(50).map(Cell::Duration)).priority(2);
-    columns.add("p95_ms", "Delay p95", |row| row.stats?.times.percentile(95).map(Cell::Duration)).priority(6);
-    columns.add("p99_ms", "Delay p99", |row| row.stats?.times.percentile(99).map(Cell::Duration)).priority(3);
-    columns.add("max_ms", "Max delay", |row| row.stats?.times.max_delay.map(Cell::Duration)).priority(4);
+    columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.stats?.traffic.bytes))).priority(4);
+    columns.add("p50_ms", "Delay p50", |row| row.delay(50)).priority(2);
+    columns.add("p95_ms", "Delay p95", |row| row.delay(95)).priority(10).detail(true);
+    columns.add("p99_ms", "Delay p99", |row| row.delay(99)).priority(3);
+    columns.add("max_ms", "Max delay", |row| row.stats?.times.delays.max.map(Cell::Duration)).priority(6);
     columns.start_details();
-    columns.add("queued_total_ms", "Total queued", |row| Some(row.time_spent()?.queued)).priority(10);
-    columns.add("waited_total_ms", "Total waited", |row| Some(row.time_spent()?.waited)).priority(11);
-    columns.add("delay_total_ms", "Total delay", |row| Some(row.time_spent()?.delay)).priority(12);
-    columns.add("transfer_total_ms", "Total transfer", |row| Some(row.time_spent()?.transfer)).priority(13);
-    columns.add("rtt_ms", "RTT", Served::round_trip).priority(14);
+    columns.add("queued_total_ms", "Total queued", |row| Some(row.time_spent()?.queued)).priority(12);
+    columns.add("waited_total_ms", "Total waited", |row| Some(row.time_spent()?.waited)).priority(13);
+    columns.add("delay_total_ms", "Total delay", |row| Some(row.time_spent()?.delay)).priority(14);
+    columns.add("transfer_total_ms", "Total transfer", |row| Some(row.time_spent()?.transfer)).priority(15);
+    columns.add("rtt_ms", "RTT", Served::round_trip).priority(16);
     columns.add("proxy_mean_ms", "In proxy", |row| row.stats?.times.in_proxy.mean().map(Cell::Duration)).priority(5);
-    columns.add("proxy_max_ms", "Max in proxy", |row| row.stats?.times.in_proxy.max.map(Cell::Duration)).priority(15);
+    columns.add("proxy_max_ms", "Max in proxy", |row| row.stats?.times.in_proxy.max.map(Cell::Duration)).priority(17);
+}
+
+/// These columns are the last ones, because programs may read the others by their positions.
+fn add_latencies<'c, 'a: 'c, K>(columns: &mut Columns<'c, Served<'a, K>>) {
+    columns.start_counting(Counted::Selected);
+    columns.add("latency_p50_ms", "Latency p50", |row| row.latency(50)).priority(1).detail(false);
+    columns.add("latency_p95_ms", "Latency p95", |row| row.latency(95)).priority(11);
+    columns.add("latency_p99_ms", "Latency p99", |row| row.latency(99)).priority(5).detail(false);
+    columns
+        .add("latency_max_ms", "Max latency", |row| row.stats?.times.latencies.max.map(Cell::Duration))
+        .priority(7)
+        .detail(false);
 }
 
 impl<K> Served<'_, K> {
+    fn latency(&self, percent: u8) -> Option<Cell> {
+        self.stats?.times.latencies.percentile(percent).map(Cell::Duration)
+    }
+
+    fn delay(&self, percent: u8) -> Option<Cell> {
+        self.stats?.times.delays.percentile(percent).map(Cell::Duration)
+    }
+
     fn time_spent(&self) -> Option<TimeSpent> {
         let [queued, waited, delay, transfer] = self.stats?.times.totals?.map(Duration::from_nanoseconds);
         Some(TimeSpent { queued, waited, delay, transfer })

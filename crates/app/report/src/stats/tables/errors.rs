@@ -2,7 +2,7 @@
 
 use kafkascope_document::{Cell, Columns, Counted, Table};
 use kafkascope_models::stats::{ERROR_IN_TOKEN, ErrorStats, Links};
-use kafkascope_query::names::code_name;
+use kafkascope_query::names::{TOKEN_REFUSAL, code_name};
 
 use crate::stats::entry::Entry;
 use crate::stats::source::Source;
@@ -12,7 +12,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     let rows = Entry::ranked(&source.statistics.errors, |error| (error.responses - error.routine, error.routine));
 
     let name = |code: &i64| match *code {
-        ERROR_IN_TOKEN => Cell::text("login refused in a SASL token"),
+        ERROR_IN_TOKEN => Cell::text(TOKEN_REFUSAL),
         code => Cell::text(&code_name(catalog, "ErrorCode", code)),
     };
 

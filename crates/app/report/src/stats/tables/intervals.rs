@@ -26,6 +26,7 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>, length: Duration) -> Tabl
     columns.add("errors", "Errors", |row| row.stats.traffic.errors).priority(1);
     columns.add("bytes", "Bytes", |row| Cell::Size(row.stats.traffic.bytes)).priority(4);
     columns.add("max_ms", "Max delay", |row| row.stats.max_delay.map(Cell::Duration)).priority(3);
+    columns.add("latency_max_ms", "Max latency", |row| row.stats.max_latency.map(Cell::Duration)).priority(2);
     columns.table_with("Intervals", &rows, Entry::annotate)
 }
 

@@ -40,7 +40,8 @@ impl List {
     /// Sorts by the column whose header was clicked, if there is one. A second click restores the order of the capture.
     pub(crate) fn release_header(&mut self, context: &Context) -> Requests {
         let Some(column) = self.pane.columns.release() else { return Requests::none() };
-        self.sort(SortBy::of_column(column).filter(|by| self.sort_key != Some(*by)), context)
+        let sorted_column = self.sort_key.map(|by| by.header().0);
+        self.sort(SortBy::of_column(column).filter(|by| Some(by.header().0) != sorted_column), context)
     }
 
     /// The order that the user has asked for, which may still be being computed.

@@ -31,7 +31,11 @@ struct Series {
     style: fn(Theme) -> Style,
 }
 
-const SERIES: [Series; 4] = [
+const MAX_LATENCY: &str = "Max latency";
+/// A narrower window lacks the latency, because all bars would be too short to compare.
+const MIN_WIDTH_FOR_ALL: u16 = 100;
+
+static SERIES: [Series; 5] = [
     Series {
         name: "Requests",
         width: 8,
@@ -47,6 +51,14 @@ const SERIES: [Series; 4] = [
         value: |bucket| Some(bucket.bytes).filter(|bytes| *bytes > 0),
         write: units::bytes,
         style: |theme| theme.region(Region::ResponseBody),
+    },
+    Series {
+        name: MAX_LATENCY,
+        width: 11,
+        share: 2,
+        value: |bucket| bucket.latency,
+        write: |text, latency| units::latency(text, latency.cast_signed()),
+        style: |theme| theme.region(Region::RecordBatch),
     },
     Series {
         name: "Max delay",
@@ -74,21 +86,24 @@ impl Traffic {
         let labels = [numbers.start(), numbers.end()].map(|number| label(intervals, *number, list).len());
         // The margin, and an arrow after one of the titles.
         let times = labels.into_iter().fold(heading.len(), usize::max) + 3;
-        let figures: usize = SERIES.iter().map(|series| series.width + 4).sum();
-        let shares: usize = SERIES.iter().map(|series| series.share).sum();
+        let shown: Vec<&Series> =
+            SERIES.iter().filter(|series| width >= MIN_WIDTH_FOR_ALL || series.name != MAX_LATENCY).collect();
+        let figures: usize = shown.iter().map(|series| series.width + 4).sum();
+        let shares: usize = shown.iter().map(|series| series.share).sum();
         let bar_width = |series: &Series| usize::from(width).saturating_sub(times + figures) * series.share / shares;
 
         let mut columns = vec![Column::new(heading, Align::Right, 0)];
-        for series in &SERIES {
+        for series in &shown {
             columns.push(Column { width: series.width, ..Column::new(series.name, Align::Right, 0) });
             columns.push(Column { width: bar_width(series), ..Column::new("", Align::Left, 1).at_least(width.into()) });
         }
         // Bars keep their scale while the rows scroll.
         let buckets = self.state.counted.as_ref().map_or(&[][..], |counted| counted.histogram.buckets());
-        let highest = SERIES.each_ref().map(|series| buckets.iter().filter_map(series.value).max().unwrap_or(0));
+        let highest: Vec<u64> =
+            shown.iter().map(|series| buckets.iter().filter_map(series.value).max().unwrap_or(0)).collect();
         let row = |number: i64| {
             let mut cells = vec![Cell::number(label(intervals, number, list), number).styled(theme.faint())];
-            for (series, highest) in SERIES.iter().zip(highest) {
+            for (series, &highest) in shown.iter().zip(&highest) {
                 let value = self.bucket(number).as_ref().and_then(series.value);
                 let figure = value.map(|value| Cell::number(units::text(series.write, value), value.cast_signed()));
                 let bar = value.map(|value| (bar(value, highest, bar_width(series)), (series.style)(theme)));

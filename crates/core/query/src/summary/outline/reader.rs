@@ -6,7 +6,7 @@ use foldhash::HashMap;
 use kafkascope_protocol::dissect::{DecodeOptions, Verdict};
 use kafkascope_protocol::protocol::{Catalog, Plan};
 use kafkascope_protocol::select::PlanMap;
-use kafkascope_traffic::conversation::Message;
+use kafkascope_traffic::conversation::{Message, MessageKind};
 
 use super::collector::{Found, PhraseCollector, Scratch};
 use super::draft::OutlineSlot;
@@ -58,7 +58,7 @@ impl<'p> Outliner<'p> {
 
     /// The result can get more phrases. Clone it to keep it.
     pub fn outline(&mut self, message: &Message<'_, 'p>) -> &mut Outline {
-        let has_token = !message.layout.context.mechanism.is_empty();
+        let has_token = !message.layout.context.mechanism.is_empty() || message.kind == MessageKind::SaslToken;
         let record_check = self.summarizer.record_check_for(message);
         let has_bad_records = record_check
             .is_some_and(|options| Verdict::of_message(options, &message.layout, message.frame).is_malformed());
@@ -125,6 +125,7 @@ fn add_notes(outline: &mut Outline, message: &Message<'_, '_>, anomalies: &Anoma
     for_each_note(message, anomalies, |note| {
         let words = match note {
             Note::MissingBytes(_) => "bytes missing",
+            Note::CutByClose(_) => "cut off when the connection closed",
             // The other half of the exchange shows that.
             Note::RequestNotSeen { .. } => return,
             Note::AssumedVersion(_) => "decoded as an older version",

@@ -12,7 +12,7 @@ pub struct Calls {
     /// The version of the last message.
     pub version: i16,
     pub requests: u64,
-    /// The size of requests and responses together.
+    /// What crossed the wire, of requests and responses together.
     pub bytes: u64,
     /// Number of responses with errors that aren't routine.
     pub failures: u64,
@@ -48,7 +48,7 @@ impl Calls {
     pub(super) fn add(&mut self, message: &Observation<'_>) {
         self.version = message.version;
         self.requests += u64::from(message.is_request());
-        self.bytes += message.bytes;
+        self.bytes += message.wire_bytes;
         self.failures += u64::from(message.has_failure());
         if !message.is_request() {
             self.error = message.error();

@@ -83,7 +83,8 @@ impl<'p> Reader<'_, 'p> {
         let outline = self.outliner.outline(message);
         // Records have their sizes already.
         if outline.record_bytes == 0 && message.size() >= MIN_NOTABLE_SIZE {
-            outline.phrase().number(Sense::Bytes, message.size().cast_signed()).words(" per message").end();
+            let words = if message.wire_size() < message.size() { " declared per message" } else { " per message" };
+            outline.phrase().number(Sense::Bytes, message.size().cast_signed()).words(words).end();
         }
         if let Some((columns, reader)) = &mut self.fields {
             reader.read(message);
