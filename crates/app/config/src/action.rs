@@ -266,7 +266,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Action::PreviousMessage, "previous-message", &["K", "shift-up"], "Previous message, from any pane"),
             entry(Action::SetMark, "set-mark", &["m"], "Mark the message with a letter"),
             entry(Action::GoToMark, "go-to-mark", &["'"], "Go to the message marked with a letter"),
-            entry(Action::Sort, "sort", &["S"], "Sort by latency, delay or size; in a table: by the next column"),
+            entry(Action::Sort, "sort", &["S"], "Sort by latency, delay or size, or by the next column"),
         ],
     ),
     (

@@ -65,7 +65,7 @@ fn lists_of_messages_have_these_keys_too() {
     for view in ["1", "2"] {
         with_ui(&capture("tour.pcapng"), (120, 30), MONOCHROME, |ui| {
             for (keys, text) in
-                [(r#"/ "no such dlq" enter"#, "not found"), ("S", "by delay"), ("c", "Copy "), ("esc s", "Save")]
+                [(r#"/ "no such dlq" enter"#, "not found"), ("S", "by latency"), ("c", "Copy "), ("esc s", "Save")]
             {
                 ui.press(&format!("{} {keys}", if keys.starts_with('/') { view } else { "" }));
                 ui.assert_shown(&[text]);
