@@ -19,7 +19,7 @@ use kafkascope_traffic::conversation::{Event, Unanswered};
 pub use self::filter::ExchangeFilter;
 pub use self::in_order::{InOrder, Listed};
 pub use self::link::has_acks_0;
-pub use self::link::{BatchIdentity, Link, LinkReader};
+pub use self::link::{BatchIdentity, Link, LinkReader, batch_checksum};
 pub use self::resends::Resend;
 use self::resends::{Fate, Resends};
 use crate::filter::ExchangeFacts;
@@ -256,7 +256,8 @@ impl<T> Exchanges<T> {
         };
         (exchange.outcome, exchange.response) = (outcome, response);
         if let Some(request) = &exchange.request {
-            self.resends.settle(&request.link, fate);
+            let answered = exchange.response.as_ref().map(|response| response.link.time);
+            self.resends.settle(&request.link, fate, answered);
         }
         let copies = std::mem::take(&mut exchange.copies);
         if fate == Fate::Lost {

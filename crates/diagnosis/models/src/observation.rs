@@ -157,6 +157,8 @@ pub struct Carried {
     pub selected: RecordsOverview,
     /// In a request, with [`Needs::resends`].
     pub identity: Option<BatchIdentity>,
+    /// That of the batch with this identity.
+    pub checksum: Option<u32>,
 }
 
 /// The value of [`Field::Key`] for a key. It is 0 for an empty one.

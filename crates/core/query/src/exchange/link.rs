@@ -35,7 +35,7 @@ pub struct Link {
     /// It rejects a batch.
     pub(super) has_error: bool,
     /// The batches that may be sent again.
-    pub(super) batches: Vec<BatchId>,
+    pub(super) batches: Vec<SentBatch>,
 }
 
 impl Link {
@@ -64,8 +64,8 @@ impl Link {
     }
 
     /// Adds a batch that may be sent again. `place` has a hash of its topic, and its partition.
-    pub fn add_batch(&mut self, client: IpAddr, place: (u64, i32), identity: BatchIdentity) {
-        self.batches.push(BatchId::new(client, place, identity));
+    pub fn add_batch(&mut self, client: IpAddr, place: (u64, i32), identity: BatchIdentity, checksum: Option<u32>) {
+        self.batches.push(SentBatch { id: BatchId::new(client, place, identity), checksum });
     }
 
     pub(super) fn size(&self) -> usize {
@@ -91,6 +91,18 @@ impl BatchIdentity {
         let (producer, first) = sequence.map_or((-1, header.crc), |first| (header.producer_id, first));
         Some(Self { producer, epoch: header.producer_epoch, first })
     }
+}
+
+/// The checksum in the header of the first batch, unless that has a legacy format.
+pub fn batch_checksum(records: &[u8]) -> Option<u32> {
+    Some(wire::read(records, batch_header)?.crc)
+}
+
+/// A batch in a request. Its checksum tells it from another one with the same sequence number.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct SentBatch {
+    pub id: BatchId,
+    pub checksum: Option<u32>,
 }
 
 /// Identifies a batch.
@@ -188,10 +200,9 @@ impl<'p> FieldConsumer<'p, Target> for Collector {
             (Target::Topic, Value::Uuid(id)) => self.topic = FixedState::default().hash_one(id),
             (Target::Partition, Value::Int(partition)) => self.partition = partition as i32,
             (Target::Records, Value::Records(Some(batch))) => {
-                let Self { client, topic, partition, .. } = *self;
-                self.link
-                    .batches
-                    .extend(BatchIdentity::of(batch).map(|it| BatchId::new(client, (topic, partition), it)));
+                if let Some(identity) = BatchIdentity::of(batch) {
+                    self.link.add_batch(self.client, (self.topic, self.partition), identity, batch_checksum(batch));
+                }
             }
             _ => {}
         }

@@ -3,6 +3,8 @@
 //! A batch is the same if it has the same producer, epoch, partition and first sequence number or, if the producer
 //! isn't idempotent, the same checksum. Forwarded requests are no resends. Nor are the copies of a proxy whose legs
 //! weren't paired: they follow at once, and the original is answered afterwards, whereas a client has given up on it.
+//!
+//! A client may build a batch anew for a retry. But if it had no reason for one, another checksum means other records.
 
 use std::net::SocketAddr;
 
@@ -10,7 +12,7 @@ use kafkascope_base::bounded::Recent;
 use kafkascope_base::time::Time;
 use kafkascope_traffic::stream::ConnectionId;
 
-use super::link::{BatchId, Link};
+use super::link::{BatchId, Link, SentBatch};
 
 /// The earlier request with one of a request's batches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +44,9 @@ struct Sent {
     connection: ConnectionId,
     broker: SocketAddr,
     fate: Fate,
+    checksum: Option<u32>,
+    /// When its response came.
+    answered: Option<Time>,
 }
 
 /// Proxies forward a request sooner, and clients rarely give up sooner.
@@ -63,16 +68,18 @@ impl Resends {
         }
         let Link { number: request, time, connection, broker, .. } = *link;
         let mut found = None;
-        for batch in &link.batches {
-            let sent = Sent { request, time, connection, broker, fate: Fate::Pending };
-            let before = self.open.insert(*batch, sent).or_else(|| self.accepted.remove(batch));
+        for &SentBatch { id: batch, checksum } in &link.batches {
+            let sent = Sent { request, time, connection, broker, fate: Fate::Pending, checksum, answered: None };
+            let before = self.open.insert(batch, sent).or_else(|| self.accepted.remove(&batch));
             // A damaged request can contain a batch twice.
             let Some(before) = before.filter(|before| before.request != request) else { continue };
             let after = time.since(before.time);
+            let waited = before.answered.unwrap_or(time).since(before.time);
             let is_certain = match before.fate {
                 Fate::Rejected | Fate::Lost => true,
                 // Equal records of the same millisecond have the same checksum. After a timeout, clients reconnect.
                 _ if before.connection == connection && !batch.is_numbered() => continue,
+                _ if before.connection == connection && before.checksum != checksum && waited < TIMEOUT => continue,
                 _ if before.connection == connection => true,
                 Fate::Accepted if batch.is_numbered() || after >= TIMEOUT && before.broker == broker => true,
                 Fate::Pending | Fate::Unknown if after >= TIMEOUT => true,
@@ -87,10 +94,11 @@ impl Resends {
         found
     }
 
-    pub(super) fn settle(&mut self, link: &Link, fate: Fate) {
-        for batch in &link.batches {
+    pub(super) fn settle(&mut self, link: &Link, fate: Fate, answered: Option<Time>) {
+        for SentBatch { id: batch, .. } in &link.batches {
             let Some(sent) = self.open.get_mut(batch).filter(|sent| sent.request == link.number) else { continue };
             sent.fate = fate;
+            sent.answered = answered;
             if matches!(fate, Fate::Accepted | Fate::Unknown)
                 && let Some(sent) = self.open.remove(batch)
             {

@@ -4,7 +4,6 @@ use kafkascope_protocol::protocol::Catalog;
 use kafkascope_traffic::conversation::Item;
 use kafkascope_traffic::stream::ConnectionId;
 
-use super::link::BatchId;
 use super::*;
 use crate::filter::{Conditions, Elements, Filter};
 use crate::zone::Zone;
@@ -36,9 +35,13 @@ fn request(number: u64) -> Item<Half<()>> {
 }
 
 fn send(number: u64, connection: u64, producer: i64, first: u32) -> Item<Half<()>> {
-    let identity = BatchIdentity { producer, epoch: 0, first };
-    let batch = BatchId::new(Ipv4Addr::LOCALHOST.into(), (0, 0), identity);
-    item(Link { connection: ConnectionId(connection), batches: vec![batch], ..link(number, Side::Request, None) })
+    send_with_checksum(number, connection, BatchIdentity { producer, epoch: 0, first }, first)
+}
+
+fn send_with_checksum(number: u64, connection: u64, identity: BatchIdentity, checksum: u32) -> Item<Half<()>> {
+    let mut link = Link { connection: ConnectionId(connection), ..link(number, Side::Request, None) };
+    link.add_batch(Ipv4Addr::LOCALHOST.into(), (0, 0), identity, Some(checksum));
+    item(link)
 }
 
 fn response(number: u64, request: u64) -> Item<Half<()>> {
@@ -142,6 +145,17 @@ fn equal_records_are_resent_only_after_a_failure() {
     };
     assert!(resends(twice(false)).is_empty());
     assert_eq!(resends(twice(true)), [3]);
+}
+
+#[test]
+fn another_batch_with_the_same_sequence_number_is_only_a_retry_after_a_wait() {
+    let send =
+        |number, checksum| send_with_checksum(number, 1, BatchIdentity { producer: 5, epoch: 0, first: 7 }, checksum);
+    assert!(resends(|| vec![send(1, 10), send(2, 11)]).is_empty());
+    assert!(resends(|| vec![send(1, 10), response(2, 1), send(900, 11)]).is_empty());
+    assert_eq!(resends(|| vec![send(1, 10), send(2, 10)]), [2]);
+    assert_eq!(resends(|| vec![send(1, 10), send(900, 11)]), [900]);
+    assert_eq!(resends(|| vec![send(1, 10), response(899, 1), send(900, 11)]), [900]);
 }
 
 #[test]

@@ -265,7 +265,8 @@ fn checks_sequence_numbers() {
                  is 5 instead of 0 in the first batch of epoch 2";
     assert_eq!(after(numbered(2, 5), Err(OUT_OF_ORDER)), [epoch]);
     let reused = "client shop reused sequence numbers for orders[0] in Produce v9: BaseSequence of producer 7 is 0 \
-                  instead of 5, although another batch had been acknowledged with that number";
+                  instead of 5, although another batch had that number; the broker acknowledged it as a duplicate \
+                  without writing it, so its records are lost";
     assert_eq!(after(RecordBatch { records: plain(1).records, ..numbered(1, 0) }, Ok(0)), [reused]);
     let duplicate = "broker 10.0.0.1:9092 wrote a duplicate to orders[0] in Produce v9: it had acknowledged sequence \
                      number 0 of producer 7, and gave it the new offset 5 instead of the first one";

@@ -60,9 +60,10 @@ fn fill_link(link: &mut Link, message: &Message<'_, '_>, observation: &Observati
         return;
     }
     for (row, (topic, partition)) in observation.partitions() {
-        let Some(identity) = row.carried().and_then(|carried| carried.identity) else { continue };
+        let Some(carried) = row.carried() else { continue };
+        let Some(identity) = carried.identity else { continue };
         let topic = FixedState::default().hash_one((observation.cluster, names.get(topic.0).0));
-        link.add_batch(message.client.ip(), (topic, partition as i32), identity);
+        link.add_batch(message.client.ip(), (topic, partition as i32), identity, carried.checksum);
     }
 }
 

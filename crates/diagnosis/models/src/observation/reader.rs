@@ -13,6 +13,7 @@ use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, PlanMap,
 use kafkascope_protocol::wire::batch::{batch_header, control_type, message_header, sized_record};
 use kafkascope_protocol::wire::{self, Bytes};
 use kafkascope_query::codes::{FENCED_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER};
+use kafkascope_query::exchange::batch_checksum;
 use kafkascope_query::summary::Summarizer;
 use kafkascope_traffic::conversation::{Envelope, Message};
 
@@ -516,7 +517,14 @@ impl<'p> Collector<'_, '_, 'p> {
         if self.observation.facts.len() < MAX_FACTS {
             let identity =
                 (self.needs.resends && self.observation.is_request()).then(|| BatchIdentity::of(records)).flatten();
-            self.observation.carried.push(Carried { row: self.current, all: overview, selected: overview, identity });
+            let checksum = if identity.is_some() { batch_checksum(records) } else { None };
+            self.observation.carried.push(Carried {
+                row: self.current,
+                all: overview,
+                selected: overview,
+                identity,
+                checksum,
+            });
             if self.needs.batches || self.needs.findings || self.observation.key == Some(ApiKey::SHARE_FETCH) {
                 self.batches(records);
             }

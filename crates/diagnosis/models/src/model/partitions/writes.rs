@@ -170,16 +170,21 @@ impl Writes {
                 self.refusals.add(response, place, retries.contents(&attempt));
             }
         }
+        let acknowledged_before = stream.fates.get(Fate::Acknowledged);
         let has_new_offsets = stream.settle(&mut attempt, &outcome);
 
         if let Some(base_offset) = outcome.base_offset
             && let Some(response) = exchange.response()
             && let Some(answer) = answer
         {
+            let (_, log) = self.logs.row(place);
+            let newly_acknowledged = stream.fates.get(Fate::Acknowledged).saturating_sub(acknowledged_before);
+            let is_deduplicated = log.end() > Some(base_offset)
+                && stream.count_deduplicated(&attempt, newly_acknowledged, &mut self.frames);
             // Offsets below the end of the log show a truncation, unless the broker has recognized a duplicate.
             let is_idempotent_retry = exchange.resends.is_some() && attempt.identity.is_some();
-            let log_end = if has_new_offsets && !is_idempotent_retry { attempt.log_end } else { None };
-            let (_, log) = self.logs.row(place);
+            let log_end =
+                if has_new_offsets && !is_deduplicated && !is_idempotent_retry { attempt.log_end } else { None };
             log.append(response, answer, base_offset..base_offset + i64::from(attempt.records), log_end);
             log.start = log.start.max(answer.int(Field::LogStartOffset).map(Offset::new));
             stream.keep_acknowledged(position, attempt);

@@ -660,12 +660,23 @@ pub(super) mod wrong_sequence {
 
     crate::figures! {
         /// A batch doesn't continue its producer's sequence.
-        #[fills("Summary", "Summary: reused")]
+        #[fills("Summary")]
         pub(crate) struct OtherSequence {
             pub place: Place,
             pub producer: i64,
             pub sequence: i64,
             pub expected: i64,
+        }
+
+        /// A batch has the sequence number of another one.
+        #[fills("Summary: reused")]
+        pub(crate) struct ReusedSequence {
+            pub place: Place,
+            pub producer: i64,
+            pub sequence: i64,
+            pub expected: i64,
+            /// The broker has acknowledged it with the offsets of the other batch.
+            pub is_dropped: bool,
         }
 
         /// The first batch of an epoch doesn't start at 0.

@@ -11,7 +11,7 @@ use kafkascope_query::codes::OUT_OF_ORDER_SEQUENCE_NUMBER;
 use super::append::{Acknowledged, Append, Known, RECENTLY};
 use super::figures::inconsistent_log::{AcceptedGap, FencedBatch, StoredTwice};
 use super::figures::refused_valid_batch::CalledOutOfOrder;
-use super::figures::wrong_sequence::{NotReset, OtherSequence};
+use super::figures::wrong_sequence::{NotReset, OtherSequence, ReusedSequence};
 use super::{Harm, Rule, Violations};
 use crate::figure::Figures;
 use crate::model::{Aspect, Citation, Moment, Offset};
@@ -218,7 +218,9 @@ impl Irregular<'_, '_> {
             );
         }
         if self.is_watched && run.is_settled && self.was_sent_after(run) && !run.checksums.contains(&checksum) {
-            self.blame_client(REUSED, OtherSequence { place, producer, sequence, expected: run.next }, violations);
+            let is_dropped = self.append.offset.is_some_and(|offset| offset < run.last.end);
+            let figures = ReusedSequence { place, producer, sequence, expected: run.next, is_dropped };
+            self.blame_client(REUSED, figures, violations);
         }
     }
 

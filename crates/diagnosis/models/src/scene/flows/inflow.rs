@@ -12,7 +12,7 @@ use kafkascope_base::time::Time;
 use super::periods::{EDGE, Period, hull, per_second};
 use crate::model::{Fate, Models, Offset, Partition, SessionReading, Tenure, length};
 use crate::observation::{Place, Shape};
-use crate::scene::{Account, Count, Offsets, Reader};
+use crate::scene::{Account, Count, Offsets, Reader, Written};
 
 /// A rate needs the log to be watched for this long, or for half of a shorter capture.
 const MIN_SPAN: Duration = Duration::from_seconds(2);
@@ -117,12 +117,11 @@ impl<'a> Inflow<'a> {
         self.partition.is_some_and(|partition| partition.carried.replicated)
     }
 
-    /// The records that were acknowledged or sent with `acks=0`. `None` without producers, or if it isn't known whether any
+    /// The records that producers in the capture have added to the log. `None` without producers, or if it isn't known whether any
     /// record arrived.
     fn sent_records(&self) -> Option<u64> {
         let fates = || self.account.writers.iter().map(|written| &written.stream.fates);
-        let accepted = fates().map(|fates| fates.get(Fate::Acknowledged) + fates.get(Fate::Unrequested));
-        let sent = accepted.reduce(u64::saturating_add)?;
+        let sent = self.account.writers.iter().map(Written::gained_offsets).reduce(u64::saturating_add)?;
         if sent == 0 && fates().any(|fates| fates.get(Fate::Unknown) > 0) {
             return None;
         }

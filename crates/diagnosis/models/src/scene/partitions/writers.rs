@@ -39,6 +39,12 @@ impl<'m> Written<'m> {
         self.stream.mishaps.as_deref()
     }
 
+    /// The offsets that the log has gained by its records, if those with `acks=0` have arrived.
+    pub fn gained_offsets(&self) -> u64 {
+        let accepted = self.fates.get(Fate::Acknowledged) + self.fates.get(Fate::Unrequested);
+        accepted.saturating_sub(self.mishaps().map_or(0, |mishaps| mishaps.deduplicated))
+    }
+
     /// Its copies that may be in the log besides the acknowledged ones. A broker doesn't read from a connection that it has
     /// closed, so what was sent there isn't.
     fn suspects(&self, models: &Models) -> u64 {

@@ -37,6 +37,10 @@ pub struct Mishaps {
     pub resent: u64,
     /// Records that were acknowledged with a second offset.
     pub duplicates: u64,
+    /// Acknowledged records that the log didn't gain, because their batch had the sequence number of an earlier one.
+    pub deduplicated: u64,
+    /// Those of them that differ from the records of the earlier batch, and so are lost.
+    pub dropped: u64,
     /// Records that were written after younger ones.
     pub reordered: u64,
     /// Copies of acknowledged records that may be in the log too, although they weren't acknowledged.

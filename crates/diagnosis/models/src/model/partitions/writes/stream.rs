@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use foldhash::HashSet;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
@@ -205,6 +206,32 @@ impl Stream {
     #[inline]
     pub(super) fn keep_acknowledged(&mut self, position: usize, attempt: Attempt) {
         self.attempts.insert(position, attempt);
+    }
+
+    /// Returns whether the broker has answered an attempt with the offsets of an earlier one with its sequence number, instead
+    /// of writing it. `newly_acknowledged` of its records had no acknowledgment before.
+    pub(super) fn count_deduplicated(
+        &mut self,
+        attempt: &Attempt,
+        newly_acknowledged: u64,
+        frames: &mut Frames,
+    ) -> bool {
+        let is_original = |other: &&Attempt| {
+            attempt.is_idempotent_retry_of(other.identity) && other.base_offset == attempt.base_offset
+        };
+        let first_recent = self.attempts.len().saturating_sub(2 * RECENT_ATTEMPTS);
+        let Some(original) = self.attempts.range(first_recent..).find(is_original) else { return false };
+        if newly_acknowledged == 0 {
+            return true;
+        }
+        let written: HashSet<u64> = frames.fingerprints(original).iter().map(|record| record.contents).collect();
+        let mishaps = self.mishaps.get_or_insert_default();
+        mishaps.deduplicated += newly_acknowledged;
+        if !written.is_empty() {
+            let others = frames.fingerprints(attempt).into_iter().filter(|record| !written.contains(&record.contents));
+            mishaps.dropped += newly_acknowledged.min(others.count() as u64);
+        }
+        true
     }
 
     /// Counts the outcome of an attempt. Returns false if the broker may have answered with offsets that it had
