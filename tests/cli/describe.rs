@@ -162,7 +162,7 @@ fn options_choose_subjects_in_all_formats() {
 fn sums_and_absences_say_what_they_cover() {
     for (options, name, expected) in [
         (["--group", "ride-board"], "earlier-session", "ridetimes: fetches unknown"),
-        (["--topic", "alerts"], "unread-partition", "alerts[1]: records were written, but no consumer in this capture"),
+        (["--topic", "alerts"], "unread-partition", "alerts[1]: records were sent, but no consumer in this capture"),
         (
             ["--group", "books"],
             "move-saturates",

@@ -264,3 +264,43 @@ fn check_gives_no_all_clear() {
     assert!(report.lines().last().unwrap().contains("list --fold"), "{report}");
     assert!(!report.contains("harm"), "{report}");
 }
+
+#[test]
+fn records_with_a_reused_sequence_number_are_lost_and_not_written_or_resent() {
+    let description = json("reused-sequence");
+    let bookings = find(&description["partitions"], "topic", "bookings");
+    assert_eq!(["acknowledged", "dropped", "resent", "lost"].map(|key| bookings[key].clone()), [65, 6, 0, 0]);
+    assert_eq!(find(&description["flows"]["topics"], "topic", "bookings")["totals"]["written"]["offsets"], 59);
+
+    let text = text("reused-sequence");
+    assert!(text.contains("65 acknowledged (6 of them lost") && text.contains("so its records are lost"), "{text}");
+    assert!(!text.contains("resent-batches"), "{text}");
+    assert!(table("exchanges", "reused-sequence").iter().all(|exchange| exchange["resends"].is_null()));
+}
+
+#[test]
+fn not_all_is_acknowledged_if_unreadable_requests_get_no_response() {
+    let text = text("oversized-request");
+    assert!(text.contains("records 39 acknowledged requests 51 Produce, 12 without a response"), "{text}");
+    assert_eq!(text.matches("all acknowledged").count(), 1, "only payment-gateway: {text}");
+}
+
+#[test]
+fn members_have_their_refused_commits_and_all_records_in_common() {
+    let text = text("fencing-replicas");
+    for expected in [
+        "163 fetched, 145 of them also fetched by another",
+        "145 fetched, 145 of them also fetched by another",
+        "commits 3 commits refused, none accepted",
+        "commits 1 commit accepted and 3 refused",
+    ] {
+        assert!(text.contains(expected), "{expected}: {text}");
+    }
+}
+
+/// `kafka-consumer-groups` has these ends and lags in `tests/data/consumers/consumer-lag.txt`.
+#[test]
+fn partitions_have_the_end_from_which_their_lag_counts() {
+    let first = &statistics("partition", "consumer-lag")[0];
+    assert_eq!(["high_watermark", "log_end", "group_lag"].map(|key| first[key].clone()), [100, 120, 95]);
+}

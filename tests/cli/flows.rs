@@ -56,10 +56,7 @@ fn rates_and_sizes_equal_a_count_of_the_exported_requests() {
 #[test]
 fn the_first_screen_shows_where_records_stop() {
     for (name, expected) in [
-        (
-            "unread-partition",
-            "alerts monitor 2 seen 147 ! alerts monitor 1 of 2 seen 79 pager 79 0 partition 1 not fetched",
-        ),
+        ("unread-partition", "alerts 2 seen 147 ! alerts 1 of 2 seen 79 pager 79 0 partition 1 not fetched"),
         (
             "earlier-session",
             "! rideTimes ride-job 1 seen 145 none captured ! ridetimes 1 seen group ride-board gets no records",

@@ -102,7 +102,10 @@ fn a_filter_selects_both_requests_and_responses() {
 #[test]
 fn causes_are_on_the_first_screen() {
     let cases = [
-        ("small-fetch", "32.0 KiB, last batch incomplete, lag up to 19,984 offsets (16,780 after the last fetch)"),
+        (
+            "small-fetch",
+            "32.0 KiB, last batch incomplete, fetch lag up to 19,984 offsets per partition (16,780 after the last fetch)",
+        ),
         ("one-lb", "broker 1 at 10.82.0.50:9092, broker 2 at 10.82.0.50:9092"),
         ("ibp", "the broker closed the connection after 0.6 to 6.1 ms; request version 17"),
         ("ghost-member", "latency up to 41.7 s"),
@@ -449,7 +452,8 @@ fn a_fetch_in_flight_is_not_counted_with_results() {
     client.fetch(10);
     let lines = client.lines();
     // The consumer is at 1 after its first fetch, and at 10 after the last one.
-    let answered = "offset 0 rising to 9 → 1 record, 34 B, lag up to 24 offsets (15 after the last fetch)";
+    let answered =
+        "offset 0 rising to 9 → 1 record, 34 B, fetch lag up to 24 offsets per partition (15 after the last fetch)";
     assert!(lines[1].starts_with("10× ") && lines[1].ends_with(answered), "{lines:#?}");
     assert!(lines[2].starts_with("1× ") && lines[2].ends_with(&format!("offset 10 {IN_FLIGHT}")), "{lines:#?}");
 }
@@ -461,7 +465,7 @@ fn padding_is_no_incomplete_batch() {
         client.fetch(0);
         client.deliver(0, 1, &[&next_offset.to_be_bytes()[..], &[0, 0, 0, 61], &[0; 22]].concat());
         let lines = client.lines();
-        assert!(lines[1].contains("1 record, 68 B") && lines[1].ends_with("no lag"), "{lines:#?}");
+        assert!(lines[1].contains("1 record, 68 B") && lines[1].ends_with("no fetch lag"), "{lines:#?}");
         assert_eq!(lines[1].contains("last batch incomplete"), is_incomplete, "{lines:#?}");
     }
 }

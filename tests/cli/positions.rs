@@ -133,3 +133,40 @@ fn an_offset_out_of_range_is_no_position() {
     let [described, _] = consumer.lags();
     assert_eq!(described, Value::Null);
 }
+
+#[test]
+fn a_consumer_without_commits_only_has_a_fetch_lag() {
+    let mut consumer = Consumer::default();
+    consumer.fetch(0, &records(0, 40));
+    let description = consumer.report(&["describe", "--all"]);
+    assert!(description.contains("Fetch lag") && description.contains(" fetch lag 60 "), "{description}");
+    assert!(!description.contains(" Lag "), "{description}");
+    let partitions: Value =
+        serde_json::from_str(&consumer.report(&["stats", "--by=partition", "--format=json"])).unwrap();
+    assert_eq!([&partitions[0]["group_lag"], &partitions[0]["fetch_lag"]], [&Value::Null, &json!(60)]);
+}
+
+#[test]
+fn a_consumer_that_reads_ahead_and_keeps_going_back_is_where_it_returns_to() {
+    let mut consumer = Consumer::default();
+    for _ in 0..6 {
+        consumer.fetch(30, &records(30, 70));
+        consumer.fetch(70, &records(70, LOG_END));
+    }
+    assert_eq!(consumer.lags(), [70, 70]);
+    let folded = consumer.report(&["list", "--fold"]);
+    assert_eq!(folded.matches("(70 after the last fetch)").count(), 2, "{folded}");
+}
+
+#[test]
+fn the_fetch_lag_is_unknown_while_fetches_fail() {
+    let mut consumer = Consumer::default();
+    consumer.fetch(0, &records(0, 40));
+    consumer.ask(40);
+    let partition = json!({ "errorCode": "UNSUPPORTED_COMPRESSION_TYPE", "highWatermark": -1 });
+    consumer.add("response", &json!({ "responses": [{ "topic": "t", "partitions": [partition] }] }));
+    assert_eq!(consumer.lags(), [Value::Null, Value::Null]);
+
+    consumer.fetch(40, &records(40, 50));
+    assert_eq!(consumer.lags(), [50, 50]);
+}

@@ -9,6 +9,7 @@ mod batch;
 pub mod cell;
 pub mod codes;
 pub mod exchange;
+pub mod fetch_history;
 pub mod filter;
 pub mod history;
 pub mod log_messages;

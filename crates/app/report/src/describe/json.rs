@@ -54,6 +54,7 @@ fn partition(facts: &Facts<'_>, (topic, number): Place, account: &Account<'_>) -
         "lost": account.lost,
         "deleted_unread": account.deleted,
         "readers": facts.selection.readers(account).map(|chosen| reader(facts, chosen)).collect::<Value>(),
+        "dropped": sent.dropped,
     });
     with_known_counts(&facts.models.coverage, object)
 }

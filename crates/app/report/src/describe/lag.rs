@@ -1,8 +1,8 @@
-//! The lag of a reader in words. Tables and sections take it from the same [`Progress`], so they agree.
+//! The lag and the fetch lag of a reader in words. Tables and sections take it from the same [`Progress`], so they agree.
 
 use kafkascope_base::units::amount;
 use kafkascope_models::observation::{Instance, Place};
-use kafkascope_models::scene::{Count, Flow, NOTABLE, Outflow, Progress, Stage, Trend};
+use kafkascope_models::scene::{Flow, NOTABLE, Outflow, Progress, Stage, TotalLag, Trend, needs_fetch_lag};
 use kafkascope_protocol::protocol::ApiKey;
 use serde_json::{Value, json};
 
@@ -16,16 +16,21 @@ const MIN_CHANGE: u64 = 10;
 const SPARSE_ONE_IN: u64 = 10;
 const MAX_NUMBERS: usize = 4;
 
-/// `3`, `at least 3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any.
-pub(super) fn text(partitions: &[&Progress<'_>]) -> Option<String> {
-    text_of_part(partitions, true)
+/// `lag 3`, `fetch lag 0`, or both.
+pub(super) fn clauses(partitions: &[&Progress<'_>]) -> Vec<String> {
+    let clause = |stage: Stage| Some(format!("{} {}", stage.lag_name(), text(partitions, stage, true)?));
+    [Stage::Committed, Stage::Fetched].into_iter().filter_map(clause).collect()
 }
 
-/// Like [`text`]. Unless the partitions `are_all` of a reader's, the lag may be unknown in more.
-pub(super) fn text_of_part(partitions: &[&Progress<'_>], are_all: bool) -> Option<String> {
-    let known: Vec<_> = partitions.iter().filter(|progress| progress.lag.is_some()).collect();
-    let sum = known.iter().filter_map(|progress| progress.lag).reduce(u64::saturating_add)?;
-    let figure = match Count::sum(known.iter().map(|progress| progress.total_lag())) {
+/// `3`, `at least 3`, or `3 in 1 partition and unknown in 2`. `None` if it isn't known in any, or adds nothing. Unless the
+/// partitions `are_all` of a reader's, it may be unknown in more.
+pub(super) fn text(partitions: &[&Progress<'_>], stage: Stage, are_all: bool) -> Option<String> {
+    if stage == Stage::Fetched && !needs_fetch_lag(partitions) {
+        return None;
+    }
+    let known: Vec<_> = partitions.iter().copied().filter(|progress| progress.lag_at(stage).is_some()).collect();
+    let sum = known.iter().filter_map(|progress| progress.lag_at(stage)).reduce(u64::saturating_add)?;
+    let figure = match TotalLag::of(&known, |_| stage).offsets {
         Some(total) if total.is_exact() => number(sum),
         Some(_) => format!("at least {}", number(sum)),
         None => "0 when last seen".to_owned(),
@@ -138,16 +143,17 @@ fn stall(partitions: &[&Progress<'_>], stage: Stage) -> Option<String> {
 fn change(facts: &Facts<'_>, partitions: &[&Progress<'_>]) -> Option<String> {
     let (stage, trend) = trend(partitions)?;
     let verb = if trend.growth() > 0 { "grew" } else { "shrank" };
+    let lag = stage.lag_name();
     // The figures of a trend are of a period that only the trend defines.
     if facts.is_brief() {
-        return Some(format!("lag {verb}"));
+        return Some(format!("{lag} {verb}"));
     }
     let followed =
         partitions.iter().filter(|progress| progress.points(stage).iter().any(|point| point.lag().is_some()));
     // The lag beside it may be that of more partitions.
     Some(match followed.count() {
-        count if count < partitions.len() => format!("lag {verb} in {}", amount(count as u64, "partition")),
-        _ => format!("lag {verb} by {} in {}", number(trend.growth().unsigned_abs()), trend.duration),
+        count if count < partitions.len() => format!("{lag} {verb} in {}", amount(count as u64, "partition")),
+        _ => format!("{lag} {verb} by {} in {}", number(trend.growth().unsigned_abs()), trend.duration),
     })
 }
 

@@ -16,6 +16,10 @@ pub(super) struct Sent {
     pub duplicates: u64,
     pub possible_duplicates: u64,
     pub reordered: u64,
+    /// Acknowledged records that the broker took for duplicates of other ones.
+    pub dropped: u64,
+    /// Some attempt got no response, even if a later one did.
+    pub has_unanswered: bool,
     pub last_error: Option<i64>,
 }
 
@@ -30,16 +34,18 @@ impl Sent {
             let Some(mishaps) = written.mishaps() else { continue };
             sent.resent += mishaps.resent;
             sent.reordered += mishaps.reordered;
+            sent.dropped += mishaps.dropped;
+            sent.has_unanswered |= !mishaps.unanswered.is_empty();
             last_refusal = mishaps.last_refusal.max(last_refusal);
         }
         sent.last_error = last_refusal.map(|refusal| refusal.code);
         sent
     }
 
-    /// Whether every record was acknowledged at its first attempt.
+    /// Whether every record was acknowledged at its first attempt, and written once.
     pub(super) fn is_plain(&self) -> bool {
         self.fates.get(Fate::Acknowledged) == self.fates.total()
-            && self.resent + self.duplicates == 0
+            && self.resent + self.duplicates + self.dropped == 0
             && self.last_error.is_none()
     }
 
@@ -49,8 +55,10 @@ impl Sent {
             1.. if facts.is_brief() => Some(format!("some {what}")),
             _ => counted(count, what),
         };
+        let dropped = counted(self.dropped, "of them lost because of reused sequence numbers");
+        let dropped = dropped.map(|dropped| format!(" ({dropped})")).unwrap_or_default();
         joined([
-            Some(format!("{} acknowledged", number(self.fates.get(Fate::Acknowledged)))),
+            Some(format!("{} acknowledged{dropped}", number(self.fates.get(Fate::Acknowledged)))),
             counted(self.fates.get(Fate::Refused), "refused"),
             counted(self.fates.get(Fate::Unanswered), "without a response"),
             counted(self.fates.get(Fate::Unrequested), "unconfirmed (acks=0)"),
@@ -72,6 +80,8 @@ pub(super) struct Read {
     again: Again,
     /// It is the part of one client, for which the records that only others had fetched are new.
     is_share: bool,
+    /// The records of that client which another one of its group has fetched too.
+    also_of_others: u64,
     /// Records that came again on other connections with the same client id.
     overlap: u64,
     /// Offsets that were committed without a fetch.
@@ -104,6 +114,7 @@ impl Read {
             return self.add_partition(reader, reader.fetched, reader.aborted);
         };
         self.is_share = true;
+        self.also_of_others = self.also_of_others.saturating_add(share.also_of_others);
         self.add_partition(reader, Some(share.records.len()), share.aborted.len());
         self.add_detours(share);
     }
@@ -157,8 +168,10 @@ impl Read {
         };
         let counts = joined([
             Some(format!("{bound}{} fetched{extent}", number(self.fetched?))),
+            self.in_common(facts),
             Some(self.repeats(facts)),
-            (is_exact && !self.has_repeats() && !self.is_stuck).then(|| "none twice".to_owned()),
+            (is_exact && !self.has_repeats() && self.also_of_others == 0 && !self.is_stuck)
+                .then(|| "none twice".to_owned()),
             counted(self.aborted, "more in aborted transactions"),
             (self.jumped > 0).then(|| format!("{} jumped over", amount(self.jumped, "offset"))),
             skipped,
@@ -169,13 +182,20 @@ impl Read {
         })
     }
 
+    /// The records that another client has too, unless the causes of the repeats already count them all.
+    fn in_common(&self, facts: &Facts<'_>) -> Option<String> {
+        if !facts.is_brief() && self.also_of_others == self.again.of_others {
+            return None;
+        }
+        counted(self.also_of_others, "of them also fetched by another client of its group")
+    }
+
     /// The causes are inferred, so the first screen only has the sum.
     fn repeats(&self, facts: &Facts<'_>) -> String {
         let of_others = if self.is_share { self.again.of_others } else { 0 };
         let own = self.again.total().saturating_sub(of_others);
         if facts.is_brief() {
             return joined([
-                counted(of_others, "of them also fetched by another client of its group"),
                 counted(own, "fetched again"),
                 // These may be for another consumer or group with the same client id.
                 counted(self.overlap, "also on another connection"),
@@ -186,7 +206,7 @@ impl Read {
             counted(self.again.seek, "again after going back"),
             counted(self.again.rebalance, &format!("{again} after a rebalance or rejoin")),
             counted(self.again.restart, &format!("{again} on a new connection")),
-            counted(self.again.concurrent, "also by another client"),
+            counted(self.again.concurrent, &format!("{again} by concurrent clients")),
             counted(self.overlap, "again on other connections with the same client id"),
         ])
     }

@@ -59,9 +59,9 @@ pub(super) fn rounded(rate: f64) -> f64 {
 
 /// The keys of partitions, readers, producers and consumers whose values are counts of records, or of their bytes.
 #[rustfmt::skip]
-const RECORD_COUNTS: [&str; 15] = [
+const RECORD_COUNTS: [&str; 16] = [
     "sent", "acknowledged", "failed", "unconfirmed", "resent", "duplicates", "possible_duplicates", "reordered", "lost",
-    "deleted_unread", "fetched", "fetched_again", "fetched_again_by_cause", "records", "bytes",
+    "deleted_unread", "fetched", "fetched_again", "fetched_again_by_cause", "records", "bytes", "dropped",
 ];
 
 /// Makes the counts of records in an object null if a request log has left out records.

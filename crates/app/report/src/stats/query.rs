@@ -9,12 +9,14 @@ use kafkascope_protocol::protocol::Catalog;
 
 use super::view::{StatsTable, StatsView};
 
-static SHORT_NAMES: [Heading; 5] = [
+static SHORT_NAMES: [Heading; 7] = [
     Heading::new("records_produced", "produced", 0),
     Heading::new("records_fetched", "fetched", 0),
     Heading::new("batch_bytes", "per batch", 0),
     Heading::new("rebalance_max_ms", "longest", 0),
     Heading::new("partitions_without_lag", "lag unknown for", 0),
+    Heading::new("lag_group", "lag of", 0),
+    Heading::new("lag_client", "lag of client", 0),
 ];
 
 #[derive(Debug)]

@@ -55,6 +55,7 @@ fn rank(block: &Block, scope: &Scope) -> Rank {
 }
 
 fn row_with_highest_lag(table: &Table) -> usize {
-    let lag = |row| table.column("lag")?.cell(row).number();
+    let figure = |key, row| table.column(key)?.cell(row).number();
+    let lag = |row| figure("lag", row).or_else(|| figure("fetch_lag", row));
     (0..table.len()).fold(0, |highest, row| if lag(row) > lag(highest) { row } else { highest })
 }

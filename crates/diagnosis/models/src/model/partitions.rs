@@ -86,7 +86,10 @@ pub struct Partitions {
     pub commits: Commits,
     pub values: Values,
     share_fetches: Table<(Instance, Place), ()>,
-    closed_connections: Recent<u64, ()>,
+    /// The time of the last Fetch request of any client.
+    last_fetch: Time,
+    /// When each connection was closed.
+    closed_connections: Recent<u64, Time>,
     /// For each connection, when its broker last said that it isn't the coordinator, or closed it.
     resignations: Recent<u64, Time>,
     send_times: SendTimes,
@@ -154,7 +157,7 @@ impl Partitions {
             if by == Some(Side::Response) {
                 self.resignations.insert(connection.0, event.time);
             }
-            self.closed_connections.insert(connection.0, ());
+            self.closed_connections.insert(connection.0, event.time);
         }
     }
 
@@ -294,6 +297,7 @@ impl Partitions {
     }
 
     fn fetch_request(&mut self, request: &Observation<'_>) {
+        self.last_fetch = request.time;
         let role = Role::of_fetch(request.is_replication);
         for (row, place) in request.partitions() {
             self.count_records(request, row, place, role);
@@ -313,7 +317,12 @@ impl Partitions {
         for (row, place) in response.partitions() {
             self.count_records(response, row, place, role);
             let Some(partition) = self.partitions.entry(place) else { continue };
-            if let Some(error) = row.int(Field::Error) {
+            let error = row.int(Field::Error);
+            partition.has_failed_fetches |= error.is_some();
+            if partition.has_failed_fetches {
+                self.cursors.set_failing(response.connection, place, error.is_some());
+            }
+            if let Some(error) = error {
                 partition.note_refusal(response, error);
                 continue;
             }

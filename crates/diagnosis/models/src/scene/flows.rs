@@ -20,7 +20,7 @@ use foldhash::{HashMap, HashSet};
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 
-pub use self::balance::Balance;
+pub use self::balance::{Balance, TotalLag, needs_fetch_lag};
 pub use self::flow::Flow;
 pub use self::idle::IdleMember;
 pub use self::inflow::{Growth, Inflow};

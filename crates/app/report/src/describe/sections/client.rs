@@ -8,7 +8,7 @@ use kafkascope_base::units::amount;
 use kafkascope_document::Section;
 use kafkascope_models::model::{Admission, Lane, Subject, short_commits};
 use kafkascope_models::observation::{Place, Symbol};
-use kafkascope_models::scene::{Count, Profile, Progress, Records, Role};
+use kafkascope_models::scene::{Count, Profile, Progress, Records, Role, Stage};
 use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes;
 
@@ -82,7 +82,8 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
     }
     let accounts = producer.places.iter().filter_map(|place| facts.description.partitions.get(place));
     let sent = Sent::of(accounts.filter_map(|account| account.writer(client.instance)));
-    let is_exact = facts.has_all_of(client.instance);
+    let uncounted = uncounted_writes(client, &sent);
+    let is_exact = facts.has_all_of(client.instance) && uncounted.is_none();
     let records = Count::<Records>::new(sent.fates.total(), is_exact);
     let records = records.map_or_else(|| NOT_CAPTURED.to_owned(), |count| count.to_string());
     let volume = format!("{}: {records}{}", topics(facts, client, &producer.places), period(facts, producer));
@@ -90,14 +91,26 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
         section.add("writes", volume + ", all acknowledged");
     } else if sent.fates.total() == 0 {
         section.add("writes", volume);
+        section.add_all("requests", uncounted);
     } else {
         let error = sent.last_error.map(|code| format!("last error {}", codes::name(facts.scene.catalog, code)));
         section.add("writes", volume);
         section.add("records", joined([Some(sent.text(facts)), error]));
+        section.add_all("requests", uncounted);
     }
     if !facts.is_brief() {
         section.add_all("batches", batching(&producer.pace.data, "request"));
     }
+}
+
+/// Names the failed Produce requests that the counts of records don't show, because their batches couldn't be read.
+fn uncounted_writes(client: &Profile<'_>, sent: &Sent) -> Option<String> {
+    let requests = client.activity.calls(ApiKey::PRODUCE)?.requests;
+    let has_attempts_without_response = sent.fates.unconfirmed() > 0 || sent.has_unanswered || sent.resent > 0;
+    let unanswered = if has_attempts_without_response { 0 } else { client.unanswered_writes() };
+    let refused = if sent.last_error.is_some() { 0 } else { client.refusals(ApiKey::PRODUCE) };
+    let outcomes = joined([counted(unanswered, "without a response"), counted(refused, "with an error")]);
+    (!outcomes.is_empty()).then(|| format!("{} Produce, {outcomes}", number(requests)))
 }
 
 /// Whether a client takes part in a group without reading, as workers of Kafka Connect do.
@@ -145,7 +158,9 @@ fn add_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, secti
     read.partitions = places.len() as u64;
 
     section.add("reads", what_it_reads(facts, client, consumer, &places));
-    section.add_all("lag", lags(facts, client));
+    for stage in [Stage::Committed, Stage::Fetched] {
+        section.add_all(stage.lag_name(), lags(facts, client, stage));
+    }
     if !facts.is_brief() {
         section.add("began", read.beginning());
     }
@@ -178,8 +193,8 @@ fn what_it_reads(facts: &Facts<'_>, client: &Profile<'_>, consumer: &Role<'_>, p
     format!("{partitions}{groups}: {volume}")
 }
 
-/// A client's lag in each of its groups. The lag of a partition that it has handed over is its successor's.
-fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
+/// A client's lag or fetch lag in each of its groups. The lag of a partition that it has handed over is its successor's.
+fn lags(facts: &Facts<'_>, client: &Profile<'_>, stage: Stage) -> Vec<String> {
     let mut by_group = Ordered::<Option<Symbol>, Vec<&Progress<'_>>>::default();
     let held = facts.last_held_by(client.instance);
     let are_all = !held.iter().any(|progress| progress.may_be_fetched_by_id);
@@ -188,7 +203,7 @@ fn lags(facts: &Facts<'_>, client: &Profile<'_>) -> Vec<String> {
     }
     let mut lines = Vec::new();
     for (group, partitions) in &by_group {
-        let Some(lag) = lag::text_of_part(partitions, are_all) else { continue };
+        let Some(lag) = lag::text(partitions, stage, are_all) else { continue };
         lines.push(match group {
             Some(group) if by_group.len() > 1 => format!("{lag} for group {}", facts.names.quoted(*group)),
             _ => lag,

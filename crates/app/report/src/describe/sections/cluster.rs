@@ -210,7 +210,7 @@ fn troubles(follower: &Follower) -> String {
         (!follower.behind.is_empty()).then(|| "it fell behind".to_owned()),
         follower.is_saturated().then(|| "fetches of a backlog were slow".to_owned()),
         stall.map(|stall| format!("it stopped fetching after #{}", stall.after.message)),
-        is_starved.then(|| "it got no records of a partition that it lags in".to_owned()),
+        is_starved.then(|| "it got no records of a partition with a fetch lag".to_owned()),
     ])
 }
 
@@ -222,7 +222,7 @@ fn follower_line(facts: &Facts<'_>, follower: &Follower) -> String {
     let rate = size(follower.bytes_per_second());
     let mut parts = vec![format!("broker {} replicates from broker {leader}: {rate}/s", follower.id)];
     if let Some(lag) = follower.lag {
-        parts.push(format!("a total lag of {} in {}", number(lag), amount(follower.measured, "partition")));
+        parts.push(format!("a total fetch lag of {} in {}", number(lag), amount(follower.measured, "partition")));
     }
     if follower.is_saturated()
         && let Some(write) = follower.write_delay
@@ -235,7 +235,7 @@ fn follower_line(facts: &Facts<'_>, follower: &Follower) -> String {
         parts.push(format!("stopped fetching for {} after #{}", stall.duration, stall.after.message));
     }
     if follower.starved.duration() >= Follower::NOTABLE {
-        parts.push(format!("got no records of a partition that it lags in for {}", follower.starved.duration()));
+        parts.push(format!("got no records of a partition with a fetch lag for {}", follower.starved.duration()));
     }
     parts.join(", ")
 }

@@ -5,9 +5,10 @@ use kafkascope_base::units::amount;
 use kafkascope_document::Section;
 use kafkascope_models::model::{RecordAges, Times, Timestamp};
 use kafkascope_models::scene::{Profile, Role};
+use kafkascope_protocol::protocol::ApiKey;
 
 use crate::describe::facts::Facts;
-use crate::wording::{brief, joined, number};
+use crate::wording::{brief, counted, joined, number};
 
 /// The mean gap between commits may differ from their usual interval by one part in this many.
 const TOLERANCE_ONE_IN: i64 = 4;
@@ -105,23 +106,36 @@ pub(super) fn commits(client: &Profile<'_>, consumer: &Role<'_>) -> Option<Strin
     let fits =
         |interval: &Duration| mean_gap.is_some_and(|gap| (gap - *interval).abs() <= *interval / TOLERANCE_ONE_IN);
     let has_no_pause = |interval: &Duration| consumer.pace.commits.gaps.max < Some(*interval * MIN_PAUSE_INTERVALS);
-    let interval = client.commit_interval().filter(fits).filter(has_no_pause);
-    commit_line(client, consumer, "commit", interval)
+    let refused = client.refusals(ApiKey::OFFSET_COMMIT);
+    let interval = if refused == 0 { client.commit_interval().filter(fits).filter(has_no_pause) } else { None };
+    commit_line(client, consumer, "commit", refused, interval)
 }
 
 pub(super) fn transactions(client: &Profile<'_>, producer: &Role<'_>) -> Option<String> {
-    commit_line(client, producer, "transaction", None)
+    let refused = counted(client.refusals(ApiKey::END_TXN), "EndTxn refused");
+    let line = joined([commit_line(client, producer, "transaction", 0, None), refused]);
+    (!line.is_empty()).then_some(line)
 }
 
 /// `None` if no commit was answered.
-fn commit_line(client: &Profile<'_>, role: &Role<'_>, noun: &str, interval: Option<Duration>) -> Option<String> {
-    let latency = role.pace.commits.latencies.median()?;
+fn commit_line(
+    client: &Profile<'_>,
+    role: &Role<'_>,
+    noun: &str,
+    refused: u64,
+    interval: Option<Duration>,
+) -> Option<String> {
+    let Some(latency) = role.pace.commits.latencies.median() else {
+        return (refused > 0).then(|| format!("{} refused, none accepted", amount(refused, noun)));
+    };
     let count = role.pace.commits.requests.count;
     let outcomes = match role.pace.aborts {
+        0 if refused > 0 => format!("{} accepted and {} refused", amount(count, noun), number(refused)),
         0 => amount(count, noun),
         aborts => format!("{} committed and {} aborted", amount(count.saturating_sub(aborts), noun), number(aborts)),
     };
-    let is_stuck = role.pace.steps.max == Some(0) && client.advance == 0 && client.retreats == 0;
+    // The steps are those of the accepted commits.
+    let is_stuck = refused == 0 && role.pace.steps.max == Some(0) && client.advance == 0 && client.retreats == 0;
     Some(joined([
         Some(outcomes),
         is_stuck.then(|| "always of the same offsets".to_owned()),

@@ -43,8 +43,9 @@ impl<'a> Reading<'a> {
             None if self.may_be_fetched_by_id() => "committed by name, and perhaps fetched by id".to_owned(),
             None => format!("no fetch in {}", facts.filtering().extent()),
         });
-        let lag = lag::text(&self.partitions).map(|lag| format!("; lag {lag}")).unwrap_or_default();
-        format!("{name}: {records}{lag}")
+        let mut parts = vec![format!("{name}: {records}")];
+        parts.extend(lag::clauses(&self.partitions));
+        parts.join("; ")
     }
 }
 

@@ -43,7 +43,7 @@ fn section(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>) -> Section
 
     let subject = Subject::ALL.topic(topic);
     let mut section = facts.section(format!("topic {}", facts.names.text(topic)), subject);
-    section.add_all("written", written(facts, accounts));
+    section.add_all("sent", sent(facts, accounts));
     section.add("lost", lost(accounts));
     section.add_all("deleted", counted(deleted, &format!("without a fetch in {}", facts.filtering().extent())));
     section.add_all("read by", first_lines(facts, readers.iter().map(|(name, reading)| reading.line(facts, name))));
@@ -56,7 +56,7 @@ fn section(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>) -> Section
     section
 }
 
-fn written(facts: &Facts<'_>, accounts: &Accounts<'_>) -> Option<String> {
+fn sent(facts: &Facts<'_>, accounts: &Accounts<'_>) -> Option<String> {
     let writes = || accounts.values().flat_map(|account| &account.writers);
     let producers: OrderedSet<_> = writes().map(|written| written.instance.client()).collect();
     if producers.is_empty() {
@@ -94,7 +94,7 @@ fn unread(facts: &Facts<'_>, topic: Symbol, accounts: &Accounts<'_>, readers: &R
         }
         Some(_) => return None,
     };
-    Some(format!("{}: records were written, but {claim}", facts.names.places(places)))
+    Some(format!("{}: records were sent, but {claim}", facts.names.places(places)))
 }
 
 fn partition(facts: &Facts<'_>, place @ (_, number): Place, account: &Account<'_>) -> String {
@@ -130,12 +130,12 @@ fn replicas(facts: &Facts<'_>, place: Place) -> Option<String> {
 fn progress(facts: &Facts<'_>, place: Place, reader: &Reader<'_>) -> String {
     let is_exact = reader.gap.is_none();
     let fetched = reader.fetched.and_then(|records| Count::<Records>::new(records, is_exact));
-    let lag = facts.progress(place, reader).and_then(|progress| lag::text(&[progress]));
+    let lags = facts.progress(place, reader).map(|progress| lag::clauses(&[progress]).join(", "));
     joined([
         fetched.map(|records| format!("fetched {records}")),
         counted(reader.aborted, "more aborted"),
         reader.committed.map(|committed| format!("committed offset {}", committed.offset)),
-        lag.map(|lag| format!("lag {lag}")),
+        lags,
     ])
 }
 

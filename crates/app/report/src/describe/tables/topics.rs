@@ -4,7 +4,7 @@ use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::table::Align;
 use kafkascope_document::{Cell, Column, Columns, Phrase, Row, Style, Table};
 use kafkascope_models::model::Subject;
-use kafkascope_models::scene::{Balance, Count, Flow, Outflow, Unit};
+use kafkascope_models::scene::{Balance, Count, Flow, Outflow, TotalLag, Unit};
 use serde_json::{Value, json};
 
 use super::{cells, partitions};
@@ -66,8 +66,13 @@ fn total_columns<'a>(facts: &'a Facts<'a>) -> Columns<'a, TopicRow<'a>> {
     columns.add("consumers", "Consumers", |row| row.consumers(facts)).not_in_json();
     add_offsets(&mut columns, "fetched", "Fetched", |balance| balance.fetched);
     add_offsets(&mut columns, "committed", "Committed", |balance| balance.committed).priority(1);
-    columns.add("lag", "Lag", |row| cells::total(row.balance()?.lag)).in_json(|row| lag_json(row.balance()?));
+    columns
+        .add("lag", "Lag", |row| cells::total(row.balance()?.lag.offsets))
+        .in_json(|row| lag_json(row.balance()?.either_lag));
+    columns.add("fetch_lag", "Fetch lag", |row| cells::total(row.balance()?.notable_fetch_lag())).not_in_json();
     columns.add("remark", "Remark", |row| row.remark(facts).map(Phrase::words)).remark().not_in_json();
+    columns.add_json("group_lag", |row| lag_json(row.balance()?.lag));
+    columns.add_json("fetch_lag", |row| lag_json(row.balance()?.fetch_lag));
     columns
 }
 
@@ -88,10 +93,10 @@ fn offsets_json<U: Unit>(count: Count<U>) -> Value {
 }
 
 /// Unlike a cell, JSON also has a lower bound of 0, which tells a reader that had caught up from one without any known lag.
-fn lag_json(balance: &Balance) -> Option<Value> {
-    match balance.lag {
-        Some(lag) => Some(offsets_json(lag)),
-        None if balance.had_no_lag => Some(json!({ "offsets": 0, "is_exact": false })),
+fn lag_json(lag: TotalLag) -> Option<Value> {
+    match lag.offsets {
+        Some(offsets) => Some(offsets_json(offsets)),
+        None if lag.was_zero => Some(json!({ "offsets": 0, "is_exact": false })),
         None => None,
     }
 }
@@ -151,7 +156,14 @@ fn legend(table: &Table) -> String {
     let has_bounds = table.columns.iter().any(|column| column.is_numeric() && column.cells.iter().any(is_bound));
     let bounds = if has_bounds { "; ≥ means at least" } else { "" };
     let end = if table.filtering.by_range { "the selected range" } else { "the capture" };
-    format!("Figures count offsets, which include transaction markers; Lag is at the end of {end}{bounds}")
+    let has_values = |key| table.column(key).is_some_and(|column| column.cells.iter().any(|cell| !cell.is_empty()));
+    let lags = match (has_values("lag"), has_values("fetch_lag")) {
+        (true, true) => format!("; both lags are at the end of {end}"),
+        (true, false) => format!("; Lag is at the end of {end}"),
+        (false, true) => format!("; Fetch lag is at the end of {end}"),
+        (false, false) => String::new(),
+    };
+    format!("Figures count offsets, which include transaction markers{lags}{bounds}")
 }
 
 pub(in crate::describe) fn json<'a>(facts: &'a Facts<'a>) -> impl Iterator<Item = Value> {

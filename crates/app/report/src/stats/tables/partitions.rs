@@ -11,14 +11,19 @@ use super::topics::add_identity;
 use crate::stats::entry::OTHERS;
 use crate::stats::source::Source;
 
+const LAG_LEGEND: &str = "Lag counts from the slowest group's commit to Log end";
+const FETCH_LAG_LEGEND: &str =
+    "Fetch lag counts from the slowest consumer's position to Log end or, if it has left, to the end at that time";
+
 struct PartitionRow<'a> {
     /// `None` in the row of the others.
     place: Option<Place>,
     partition: &'a Partition,
     lag: Option<LargestLag>,
+    fetch_lag: Option<LargestLag>,
 }
 
-/// The lag of a group by its commits, or of a client by its fetches.
+/// The lag of a group, or the fetch lag of a client.
 #[derive(Clone, Copy)]
 struct LargestLag {
     offsets: i64,
@@ -53,18 +58,22 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
     columns.add("bytes", "Bytes", |row| Some(Cell::Size(row.partition.volume.known_total()?.bytes))).priority(7);
     columns
         .add("high_watermark", "Watermark", |row| Cell::id(row.partition.high_watermark.map(Offset::get)))
-        .priority(4)
+        .priority(8)
         .counts(Counted::AllMessages);
     columns
         .add("last_stable_offset", "Stable", |row| Cell::id(row.partition.last_stable_offset.map(Offset::get)))
         .priority(8)
         .counts(Counted::AllMessages);
-    columns.add("lag", "Lag", |row| Some(Cell::Int(row.lag?.offsets))).priority(1).counts(Counted::SelectedReaders);
+    // Only programs get this column, because it is one of two figures. People get both.
+    columns
+        .add("lag", "Lag or fetch lag", |row| Some(Cell::Int(row.slowest()?.offsets)))
+        .hidden_if_all(|_| true)
+        .counts(Counted::SelectedReaders);
     columns.add("end_to_end_p50_ms", "End-to-end p50", |row| end_to_end(row, 50)).priority(5);
     columns.add("end_to_end_p99_ms", "End-to-end p99", |row| end_to_end(row, 99)).priority(6);
     columns.add("share_percent", "Share %", |row| row.share_of_topic(models).map(Cell::Float)).priority(2);
     columns
-        .add("lag_group", "Lag of", |row| Some(source.name(row.lag?.group?)))
+        .add("lag_group", "Slowest group", |row| Some(source.name(row.slowest()?.group?)))
         .priority(10)
         .counts(Counted::SelectedReaders);
     columns
@@ -72,12 +81,27 @@ pub(in crate::stats) fn table(source: &Source<'_, '_>) -> Table {
         .priority(11)
         .counts(Counted::AllMessages);
     columns
-        .add("lag_client", "Lag of client", |row| Some(source.name(row.lag?.client_id?)))
+        .add("lag_client", "Slowest client", |row| Some(source.name(row.slowest()?.client_id?)))
         .priority(10)
         .counts(Counted::SelectedReaders);
     add_identity(source, &mut columns, PartitionRow::topic);
+    columns
+        .add("log_end", "Log end", |row| Cell::id(row.partition.available_end().map(Offset::get)))
+        .priority(2)
+        .counts(Counted::AllMessages);
+    columns.start_counting(Counted::SelectedReaders);
+    columns.add("group_lag", "Lag", |row| Some(Cell::Int(row.lag?.offsets))).priority(1);
+    columns.add("fetch_lag", "Fetch lag", |row| Some(Cell::Int(row.fetch_lag?.offsets))).priority(1);
+
+    let rows = rows(models);
     let mut table =
-        columns.table_with("Partitions", &rows(models), |row| Row { is_others: row.place.is_none(), ..Row::default() });
+        columns.table_with("Partitions", &rows, |row| Row { is_others: row.place.is_none(), ..Row::default() });
+    if rows.iter().any(|row| row.lag.is_some()) {
+        table.notes.push(LAG_LEGEND.to_owned());
+    }
+    if rows.iter().any(|row| row.fetch_lag.is_some()) {
+        table.notes.push(FETCH_LAG_LEGEND.to_owned());
+    }
     table.notes.extend(source.note_on_records.clone());
     table
 }
@@ -95,13 +119,19 @@ fn rows(models: &Models) -> Vec<PartitionRow<'_>> {
     let mut rows = Vec::new();
     for (place, partition) in used {
         let cursors = cursors.get(place).map(Vec::as_slice).unwrap_or_default();
-        let lag = largest_lag(models, partition, cursors, group_lags.get(place).copied());
-        rows.push(PartitionRow { place: Some(*place), partition, lag });
+        let lag = group_lags.get(place).copied();
+        let mut fetch_lag = largest_fetch_lag(models, partition, cursors, Consumers::Present);
+        // A consumer that has left is only of interest if nothing else is known.
+        if lag.is_none() && fetch_lag.is_none() {
+            fetch_lag = largest_fetch_lag(models, partition, cursors, Consumers::IncludingFormer);
+        }
+        rows.push(PartitionRow { place: Some(*place), partition, lag, fetch_lag });
     }
     rows.extend(all.others().filter(|partition| partition.is_used).map(|partition| PartitionRow {
         place: None,
         partition,
         lag: None,
+        fetch_lag: None,
     }));
     rows
 }
@@ -117,25 +147,25 @@ fn largest_group_lags(models: &Models) -> HashMap<Place, LargestLag> {
     largest
 }
 
-fn largest_lag(
+fn largest_fetch_lag(
     models: &Models,
     partition: &Partition,
     cursors: &[&Cursor],
-    of_group: Option<LargestLag>,
+    among: Consumers,
 ) -> Option<LargestLag> {
-    let slowest = |among| {
-        let (cursor, offsets) = models.partitions.slowest_reader(partition, cursors, among)?;
-        Some(LargestLag { offsets, group: None, client_id: cursor.instance.id })
-    };
-    match (of_group, slowest(Consumers::Present)) {
-        (Some(group), Some(client)) if client.offsets > group.offsets => Some(client),
-        (Some(lag), _) | (None, Some(lag)) => Some(lag),
-        // A consumer that has left is only of interest if nothing else is known.
-        (None, None) => slowest(Consumers::IncludingFormer),
-    }
+    let (cursor, offsets) = models.partitions.slowest_reader(partition, cursors, among)?;
+    Some(LargestLag { offsets, group: None, client_id: cursor.instance.id })
 }
 
 impl PartitionRow<'_> {
+    /// The larger of the lag and the fetch lag.
+    fn slowest(&self) -> Option<LargestLag> {
+        match (self.lag, self.fetch_lag) {
+            (Some(group), Some(client)) if client.offsets > group.offsets => Some(client),
+            (group, client) => group.or(client),
+        }
+    }
+
     fn topic(&self) -> Option<Symbol> {
         self.place.map(|(topic, _)| topic)
     }

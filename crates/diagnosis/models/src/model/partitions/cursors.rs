@@ -4,6 +4,7 @@ use foldhash::HashMap;
 use kafkascope_base::bounded::Table;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
+use kafkascope_query::fetch_history::{FetchHistory, FetchStep, Served};
 
 use super::partition::Partition;
 use crate::model::common::Offset;
@@ -21,6 +22,7 @@ pub struct Cursors {
 }
 
 #[derive(Debug, Clone, Copy)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Cursor {
     pub connection: u64,
     pub instance: Instance,
@@ -32,8 +34,7 @@ pub struct Cursor {
     pub(super) highest: Offset,
     /// The fetch offset in the last request that named the partition.
     asked: Option<Offset>,
-    /// The last batches that it got.
-    served: Option<Served>,
+    pub(super) history: FetchHistory,
     /// The numbers of the first and the last message that show a position.
     first_message: u64,
     last_message: u64,
@@ -44,14 +45,9 @@ pub struct Cursor {
     is_waiting: bool,
     /// It is somewhere past `position`, until its next request says where.
     has_moved_on: bool,
+    /// The last response had an error for the partition.
+    pub(super) is_failing: bool,
     is_selected: bool,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Served {
-    asked: Option<Offset>,
-    /// The start of the first batch. Without it, a response whose request is missing would seem to repeat the one before.
-    first: Offset,
 }
 
 impl Cursor {
@@ -61,11 +57,11 @@ impl Cursor {
         self.last_lag == Some(0) && (self.is_waiting || partition.reported - self.last_time > MAX_ABSENCE)
     }
 
-    /// Returns its position after batches from `first` to `end`. If it got them before, it probably doesn't get past them.
-    fn serve(&mut self, first: Offset, end: Offset) -> Offset {
-        let served = Served { asked: self.asked, first };
-        let is_repeated = self.served.replace(served) == Some(served);
-        if is_repeated { self.asked.unwrap_or(first) } else { end }
+    /// Returns its position after batches from `first` to `end`.
+    fn serve(&mut self, first: Offset, end: Offset, time: Time) -> Offset {
+        let start = self.asked.unwrap_or(first);
+        let step = self.history.add(Served { fetch_offset: start.get(), first_offset: first.get(), time });
+        if step == FetchStep::Repeat { start } else { end }
     }
 
     /// Whether a later cursor has taken over from this one. `cursors` are in the order in which they began.
@@ -123,6 +119,13 @@ impl Cursors {
         }
     }
 
+    /// Notes whether a response has an error for a partition.
+    pub(super) fn set_failing(&mut self, connection: u64, place: Place, is_failing: bool) {
+        if let Some(Some(cursor)) = self.by_connection.find(&(connection, place)) {
+            cursor.is_failing = is_failing;
+        }
+    }
+
     pub(super) fn has_overflowed(&self) -> bool {
         self.by_connection.has_overflowed()
     }
@@ -146,17 +149,18 @@ impl Cursors {
             first,
             highest: position,
             asked: None,
-            served: None,
+            history: FetchHistory::default(),
             first_message: message.index,
             last_message: message.index,
             last_time: message.time,
             last_lag: None,
             is_waiting: false,
             has_moved_on: false,
+            is_failing: false,
             is_selected: false,
         });
         cursor.highest = cursor.highest.max(position);
-        cursor.position = if message.is_request() { position } else { cursor.serve(first, position) };
+        cursor.position = if message.is_request() { position } else { cursor.serve(first, position, message.time) };
         cursor.last_message = message.index;
         cursor.last_time = message.time;
         cursor.last_lag = end.map(|end| (end - cursor.position).max(0));

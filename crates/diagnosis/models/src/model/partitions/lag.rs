@@ -7,6 +7,7 @@ use super::Partitions;
 use super::commits::Committed;
 use super::cursors::Cursor;
 use super::partition::Partition;
+use crate::model::common::Offset;
 use crate::model::coverage::Coverage;
 use crate::observation::{Place, Symbol};
 
@@ -83,13 +84,21 @@ impl Partitions {
     }
 
     fn fetch_lag(&self, partition: &Partition, cursor: &Cursor, consumers: Consumers) -> Option<i64> {
-        let has_left = self.closed_connections.get(&cursor.connection).is_some() || cursor.has_finished(partition);
-        if !has_left {
-            return partition.lag(cursor.position);
+        if cursor.is_failing {
+            return None;
         }
-        match consumers {
-            Consumers::Present => None,
-            Consumers::IncludingFormer => cursor.last_lag,
+        let closed = self.closed_connections.get(&cursor.connection).copied();
+        let circled = cursor.history.position_in_circle(closed.unwrap_or(self.last_fetch)).map(Offset::new);
+        let is_at_end = partition.lag(cursor.position) == Some(0);
+        let has_finished = circled.is_none() && !is_at_end && cursor.has_finished(partition);
+        let has_left = closed.is_some() || has_finished;
+        if has_left && consumers == Consumers::Present {
+            return None;
+        }
+        match circled {
+            Some(offset) => partition.lag(offset),
+            None if has_left => cursor.last_lag,
+            None => partition.lag(cursor.position),
         }
     }
 

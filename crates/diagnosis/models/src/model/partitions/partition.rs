@@ -22,6 +22,7 @@ pub(crate) const MAX_REPLICATION: Duration = Duration::SECOND;
 const MAX_WATERMARK_AGE: Duration = Duration::from_seconds(5);
 
 #[derive(Debug, Default)]
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub struct Partition {
     /// A selected message reads it, writes it or commits an offset.
     pub is_used: bool,
@@ -36,6 +37,8 @@ pub struct Partition {
     has_other_server: bool,
     /// The last answer refused a request for its older leader epoch. That doesn't say who leads in the newer one.
     is_fenced: bool,
+    /// A Fetch response has had an error for it. Only then can a response end the failure of a cursor.
+    pub(super) has_failed_fetches: bool,
     /// The addresses that last served clients and followers. One broker may have different listeners for them.
     client_listener: Option<SocketAddr>,
     follower_listener: Option<SocketAddr>,
@@ -211,6 +214,7 @@ impl Partition {
         self.is_used |= later.is_used;
         self.has_other_server |= later.has_other_server;
         self.is_fenced = later.is_fenced;
+        self.has_failed_fetches |= later.has_failed_fetches;
         self.leader = later.leader.or(self.leader);
         self.served.absorb(&later.served);
         self.markers.absorb(&later.markers);

@@ -3,17 +3,12 @@
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
+use kafkascope_query::fetch_history::{FetchHistory, FetchStep, Served};
 
 use super::wire::Boundary;
 use crate::model::common::{Offset, Tally};
 use crate::observation::{Fact, Field, Observation, Row, Symbol};
 
-/// A consumer circles after this many returns to one offset. Error handlers try a few times before they skip a record.
-const MIN_ROUNDS: u64 = 4;
-/// The next round may take this many times as long as the longest one so far, because a backoff can grow.
-const MAX_BACKOFF_GROWTH: i64 = 3;
-/// A margin for the next round after very short ones.
-const MIN_PATIENCE: Duration = Duration::from_seconds(2);
 /// One or two short commits may be of a record that is still being processed.
 const MIN_SHORT_COMMITS: u64 = 3;
 /// Records that arrived less than this before a commit are no backlog, even if the commit leaves them out.
@@ -29,10 +24,8 @@ pub struct Position {
     is_caught_up: bool,
     last_commit: Option<Offset>,
 
+    history: FetchHistory,
     refetches: Repeats,
-    /// The longest time between two refetches.
-    longest_round: Duration,
-    has_fetched_ahead: bool,
 
     recommits: Repeats,
     /// The commits of the last delivered record's own offset, instead of the next offset.
@@ -153,7 +146,7 @@ impl Position {
 
     /// Whether it has fetched from later offsets between its refetches.
     pub fn has_fetched_ahead(&self) -> bool {
-        self.has_fetched_ahead
+        self.history.has_fetched_ahead()
     }
 
     /// The commits of its last committed offset for which later records had been delivered, since it was last busy with
@@ -164,9 +157,7 @@ impl Position {
 
     /// Whether it was still going back to the offset of its refetches when it last fetched anything.
     pub fn is_circling(&self, last_fetch: Time) -> bool {
-        let rounds = &self.refetches.messages;
-        let patience = (self.longest_round * MAX_BACKOFF_GROWTH).max(MIN_PATIENCE);
-        rounds.count >= MIN_ROUNDS && rounds.last().is_some_and(|last| last_fetch - last <= patience)
+        self.history.is_circling(last_fetch)
     }
 
     /// Adds the partition of a Fetch response. `end` is the offset after its last record for the application.
@@ -184,38 +175,22 @@ impl Position {
         let delivery = Delivery { fetch_offset, end, time: response.time, connection: response.connection };
         let previous = self.last_delivery.replace(delivery);
         // Without a group, a new connection may be another run of a tool, which begins at the same offset.
-        let previous = previous.filter(|previous| previous.connection == response.connection || self.group.is_some());
-        match previous {
-            None => self.expect_return_to(fetch_offset),
-            Some(previous) if fetch_offset <= previous.fetch_offset => {
-                self.go_back(response, row, fetch_offset, previous);
-            }
-            // A reader without a group that gets to the end of the log may load the whole topic again on purpose.
-            Some(_) if self.is_caught_up && self.group.is_none() => self.expect_return_to(fetch_offset),
-            Some(_) => {}
+        if !previous.is_some_and(|previous| previous.connection == response.connection || self.group.is_some()) {
+            self.history.interrupt();
         }
-    }
-
-    fn go_back<'p>(&mut self, response: &Observation<'p>, row: Row<'_, 'p>, offset: Offset, previous: Delivery) {
-        let was_ahead = previous.fetch_offset > offset;
-        let is_expected = offset == self.refetches.offset;
-        self.expect_return_to(offset);
-        // The first seek to an offset repeats nothing yet.
-        if was_ahead && !is_expected {
-            return;
+        let served =
+            Served { fetch_offset: fetch_offset.get(), first_offset: first_returned.get(), time: response.time };
+        let step = self.history.add(served);
+        // A reader without a group that gets to the end of the log may load the whole topic again on purpose.
+        if step == FetchStep::Onward && self.is_caught_up && self.group.is_none() {
+            self.history.expect_return_to(fetch_offset.get());
         }
-        let round_start = self.refetches.messages.last().unwrap_or(previous.time);
-        self.longest_round = self.longest_round.max(response.time - round_start);
-        self.has_fetched_ahead |= was_ahead;
-        self.refetches.messages.add(response, row.get(Field::Records));
-    }
-
-    /// Counts refetches of this offset from now on, and forgets those of any other.
-    fn expect_return_to(&mut self, offset: Offset) {
-        if self.refetches.offset != offset {
-            self.refetches = Repeats::none_at(offset);
-            self.longest_round = Duration::ZERO;
-            self.has_fetched_ahead = false;
+        let return_offset = Offset::new(self.history.return_offset());
+        if self.refetches.offset != return_offset {
+            self.refetches = Repeats::none_at(return_offset);
+        }
+        if matches!(step, FetchStep::Repeat | FetchStep::Return) {
+            self.refetches.messages.add(response, row.get(Field::Records));
         }
     }
 

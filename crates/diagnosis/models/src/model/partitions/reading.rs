@@ -5,6 +5,7 @@ use std::ops::Range;
 use kafkascope_base::duration::Duration;
 use kafkascope_base::time::Time;
 use kafkascope_query::codes::OFFSET_OUT_OF_RANGE;
+use kafkascope_query::fetch_history::{self, FetchHistory, FetchStep};
 
 use super::aborted::AbortedTransactions;
 use super::landmarks::Landmarks;
@@ -41,9 +42,8 @@ pub struct Reading {
     pub deliveries: Option<(Time, Time)>,
     /// The offset after the last batch.
     position: Option<Offset>,
-    /// The fetch offset of the last response with batches.
-    last_start: Option<Offset>,
-    /// The offset that it has asked for since that response. If that response only repeated the one before, its fetch offset.
+    pub(crate) history: FetchHistory,
+    /// The offset that it has asked for since its last batches. If these only repeated the ones before, their fetch offset.
     wanted: Option<Offset>,
     /// The last offset that the broker has called out of range.
     refused: Option<Offset>,
@@ -59,6 +59,8 @@ pub struct Reading {
     pub(crate) lacks_records: bool,
     /// A response has sent it to another broker.
     pub(crate) was_sent_away: bool,
+    /// The last response had an error for the partition.
+    pub(crate) is_failing: bool,
     /// In the last response, an open transaction hid records from it.
     pub(crate) is_blocked: bool,
     /// When it looked up the committed offset at which it began.
@@ -195,16 +197,17 @@ impl Reading {
         self.read_log_state(fetch, data.row);
         self.refused = if data.row.int(Field::Error) == Some(OFFSET_OUT_OF_RANGE) { data.fetch_offset } else { None };
         let batches = data.row.batches();
-        let start = data.fetch_offset.unwrap_or(Offset::new(batches.first()?.offset));
+        let first_offset = batches.first()?.offset;
+        let start = data.fetch_offset.unwrap_or(Offset::new(first_offset));
         let end = Offset::new(batches.last()?.end());
         self.landmarks.add(response, batches, start);
         if end <= start {
             return None;
         }
 
-        // A consumer that got these batches before, and asked for them again, probably won't get past them now either.
-        let is_repeated = self.last_start.replace(start) == Some(start);
-        self.wanted = is_repeated.then_some(start);
+        let step =
+            self.history.add(fetch_history::Served { fetch_offset: start.get(), first_offset, time: response.time });
+        self.wanted = (step == FetchStep::Repeat).then_some(start);
         let news = self.group_news(fetch, data, start);
         let is_continued = self.position == Some(start);
         match self.position.replace(end) {
@@ -251,7 +254,9 @@ impl Reading {
     /// Reads what a response says about the partition even without records.
     fn read_log_state(&mut self, fetch: &FetchExchange<'_, '_>, row: Row<'_, '_>) {
         self.lacks_records |= fetch.response.lacks_records;
-        let is_refused = row.int(Field::Error).is_some_and(|code| code != OFFSET_OUT_OF_RANGE);
+        let error = row.int(Field::Error);
+        self.is_failing = error.is_some();
+        let is_refused = error.is_some_and(|code| code != OFFSET_OUT_OF_RANGE);
         self.was_sent_away |= is_refused || row.int(Field::PreferredReplica) >= Some(0);
         if self.log_start.is_none() {
             self.log_start = valid_offset(row, Field::LogStartOffset);

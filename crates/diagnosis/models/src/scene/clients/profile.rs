@@ -127,6 +127,18 @@ impl<'m> Profile<'m> {
         }
     }
 
+    /// The number of its Produce requests without a captured response. Their records may not have been readable.
+    pub fn unanswered_writes(&self) -> u64 {
+        let requests = self.activity.calls(ApiKey::PRODUCE).map_or(0, |calls| calls.requests);
+        let answered = self.producer.as_ref().map_or(0, |producer| producer.pace.write_latencies.count);
+        requests.saturating_sub(answered)
+    }
+
+    /// The number of responses of an API with an error that isn't routine.
+    pub fn refusals(&self, api: ApiKey) -> u64 {
+        self.activity.calls(api).map_or(0, |calls| calls.failures)
+    }
+
     /// The time of its first message.
     pub fn start(&self) -> Time {
         let (start, _) = self.period;

@@ -3,7 +3,8 @@
 use super::flow::Flow;
 use super::inflow::Inflow;
 use super::outflow::Outflow;
-use super::progress::Progress;
+use super::progress::{Progress, Stage};
+use crate::model::Offset;
 use crate::scene::{Behind, Count, Offsets};
 
 /// What was written, fetched and committed in the time of the capture, and the lag at its end. It can only be made from one
@@ -20,9 +21,44 @@ pub struct Balance {
     pub written: Option<Count<Offsets>>,
     pub fetched: Option<Count<Offsets>>,
     pub committed: Option<Count<Offsets>>,
-    pub lag: Option<Count<Behind>>,
-    /// The reader had no lag when it was last seen. `lag` is `None` if the log may have grown since.
-    pub had_no_lag: bool,
+    pub lag: TotalLag,
+    pub fetch_lag: TotalLag,
+    /// The sum of [`Progress::lag`], which is either of the two in each partition.
+    pub either_lag: TotalLag,
+    needs_fetch_lag: bool,
+}
+
+/// The sum of a lag in some partitions.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct TotalLag {
+    pub offsets: Option<Count<Behind>>,
+    /// It was 0 in each of them when that was last seen. `offsets` is `None` if the logs may have grown since.
+    pub was_zero: bool,
+}
+
+impl TotalLag {
+    pub fn of(partitions: &[&Progress<'_>], stage_of: impl Fn(&Progress<'_>) -> Stage) -> Self {
+        let each = || partitions.iter().map(|progress| (progress, stage_of(progress)));
+        // Nothing can be committed in an empty log, so it doesn't make the sum of the others a lower bound.
+        let counted = || {
+            each().filter(|(progress, stage)| progress.lag_at(*stage).is_some() || progress.end != Some(Offset::ZERO))
+        };
+        Self {
+            offsets: Count::sum(counted().map(|(progress, stage)| progress.total_lag(stage))),
+            was_zero: counted().next().is_some()
+                && counted().all(|(progress, stage)| progress.lag_at(stage) == Some(0)),
+        }
+    }
+}
+
+/// Whether the lag of a reader leaves open how far it has got: the capture has none of its commits, or only its fetches show
+/// that for a partition with records.
+pub fn needs_fetch_lag(partitions: &[&Progress<'_>]) -> bool {
+    let has_only_fetch_lag = |progress: &&Progress<'_>| {
+        progress.reader.lag.is_none() && progress.fetch_lag.is_some() && progress.end != Some(Offset::ZERO)
+    };
+    partitions.iter().all(|progress| progress.reader.committers().is_empty())
+        || partitions.iter().any(has_only_fetch_lag)
 }
 
 impl Balance {
@@ -36,8 +72,10 @@ impl Balance {
             written: Count::sum(known.iter().map(|inflow| inflow.total())),
             fetched: None,
             committed: None,
-            lag: None,
-            had_no_lag: false,
+            lag: TotalLag::default(),
+            fetch_lag: TotalLag::default(),
+            either_lag: TotalLag::default(),
+            needs_fetch_lag: false,
         }
     }
 
@@ -65,9 +103,16 @@ impl Balance {
             written: Count::sum(each().map(written)),
             fetched: if is_fetched_elsewhere { None } else { Count::sum(each().map(Progress::total_fetched)) },
             committed: Count::sum(each().filter(|progress| !is_idle(progress)).map(Progress::total_committed)),
-            lag: Count::sum(each().map(Progress::total_lag)),
-            had_no_lag: !partitions.is_empty() && each().all(|progress| progress.lag == Some(0)),
+            lag: TotalLag::of(partitions, |_| Stage::Committed),
+            fetch_lag: TotalLag::of(partitions, |_| Stage::Fetched),
+            either_lag: TotalLag::of(partitions, |progress| progress.lag_stage()),
+            needs_fetch_lag: needs_fetch_lag(partitions),
         }
+    }
+
+    /// The fetch lag, if it adds to the lag.
+    pub fn notable_fetch_lag(&self) -> Option<Count<Behind>> {
+        if self.needs_fetch_lag { self.fetch_lag.offsets } else { None }
     }
 
     /// Whether it has all partitions to which anything was written.

@@ -133,7 +133,7 @@ fn outflows<'a>(
             };
             let mut progress = Progress::new(description, inflow, reader);
             progress.stall = stalls.find(&progress, inflow);
-            progress.lag = progress.final_lag(inflow);
+            progress.add_lags(inflow);
             outflows.entry(key).or_default().add(progress);
         }
     }

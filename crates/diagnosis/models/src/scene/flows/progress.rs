@@ -26,8 +26,10 @@ pub struct Progress<'a> {
     pub position: Option<Offset>,
     /// Offsets that it got, each once. `None` if no fetch is known to be its own.
     pub fetched: Option<u64>,
-    /// The lag at the end of the capture: after its committed offset or, without one, after its position.
+    /// The one of its two lags that [`Progress::lag_stage`] chooses. Text for people takes [`Progress::lag_at`].
     pub lag: Option<u64>,
+    /// The offsets from its position to the end of the log. `None` if its fetches fail.
+    pub fetch_lag: Option<u64>,
     pub stall: Option<Stall>,
     /// When the end of the log was last seen to move.
     pub grown: Option<Time>,
@@ -52,6 +54,16 @@ pub enum Stage {
     Committed,
 }
 
+impl Stage {
+    /// The word for the offsets from this stage to the end of the log.
+    pub fn lag_name(self) -> &'static str {
+        match self {
+            Self::Fetched => "fetch lag",
+            Self::Committed => "lag",
+        }
+    }
+}
+
 /// A stage stands still until the end of what the capture can show, although the stage before it has moved on.
 #[derive(Debug, Clone, Copy)]
 pub struct Stall {
@@ -71,7 +83,7 @@ impl Stall {
 }
 
 impl<'a> Progress<'a> {
-    /// Leaves out `stall` and `lag`, which are derived from the result.
+    /// Leaves out `stall` and the lags, which are derived from the result.
     pub(super) fn new(description: &Description<'_>, inflow: &Inflow<'a>, reader: &'a Reader<'a>) -> Self {
         let mut fetches: Vec<Point> = reader.fetches.readings().flat_map(|reading| reading.track.points()).collect();
         fetches.small_code_sort_by_key(|point| point.time);
@@ -84,6 +96,7 @@ impl<'a> Progress<'a> {
             position: reader.stuck_at.or(last_position),
             fetched: fetched_offsets(reader),
             lag: None,
+            fetch_lag: None,
             stall: None,
             grown: inflow.partition.and_then(|partition| partition.ends.moved),
             may_be_fetched_by_id: false,
@@ -95,25 +108,50 @@ impl<'a> Progress<'a> {
         }
     }
 
-    /// Computes [`Progress::lag`], once the stall is known.
-    pub(super) fn final_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
-        let only_fetches = self.reader.fetched.is_some() && self.reader.committers().is_empty();
-        let lag = if only_fetches {
-            self.stall.filter(|stall| stall.stage == Stage::Fetched).and_then(|stall| stall.offsets)
-        } else {
-            self.reader.lag
-        };
-        lag.or_else(|| self.fetch_lag(inflow))
+    /// Computes the lags at the end of the capture, once the stall is known.
+    pub(super) fn add_lags(&mut self, inflow: &Inflow<'_>) {
+        self.fetch_lag = self.final_fetch_lag(inflow);
+        self.lag = self.lag_at(self.lag_stage());
     }
 
-    fn fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
+    /// The offsets from its group's commit, or from its position, to the end of the log.
+    pub fn lag_at(&self, stage: Stage) -> Option<u64> {
+        match stage {
+            Stage::Fetched => self.fetch_lag,
+            Stage::Committed => self.reader.lag,
+        }
+    }
+
+    /// The stage that says most about how far it is: its commits or, if the capture has none, its fetches.
+    pub fn lag_stage(&self) -> Stage {
+        let only_fetches = self.reader.fetched.is_some() && self.reader.committers().is_empty();
+        if only_fetches || self.reader.lag.is_none() { Stage::Fetched } else { Stage::Committed }
+    }
+
+    /// Where the fetch lag counts from. A consumer that reads ahead and keeps going back is where it returns to.
+    fn lasting_position(&self) -> Option<Offset> {
+        let circled = self.latest().and_then(|session| session.reading.history.position_in_circle(session.polled));
+        let committed = self.reader.committed.map(|committed| committed.offset);
+        match circled.map(Offset::new) {
+            Some(offset) if committed <= Some(offset) => Some(offset),
+            _ => self.position,
+        }
+    }
+
+    fn final_fetch_lag(&self, inflow: &Inflow<'_>) -> Option<u64> {
+        if self.latest()?.reading.is_failing {
+            return None;
+        }
+        if let Some(Stall { stage: Stage::Fetched, offsets: Some(waiting), .. }) = self.stall {
+            return Some(waiting);
+        }
         if self.reader.fetches.readings().any(|reading| reading.lacks_records) {
             return None;
         }
         let Some(last_fetch) = self.fetches.last() else { return self.reader.backlog };
         // The consumer may have gone back since its last response, or not have got past it.
         let lag_then = match last_fetch.lag() {
-            Some(lag) => length(&(self.position?..last_fetch.offset + lag)),
+            Some(lag) => length(&(self.lasting_position()?..last_fetch.offset + lag)),
             None => self.reader.backlog?,
         };
         if self.grown.is_none_or(|grown| grown - last_fetch.time < OUTDATED) {
@@ -123,7 +161,7 @@ impl<'a> Progress<'a> {
         if lag_then == 0 {
             return None;
         }
-        inflow.partition?.lag(self.position?).map(i64::unsigned_abs)
+        inflow.partition?.lag(self.lasting_position()?).map(i64::unsigned_abs)
     }
 
     pub fn topic(&self) -> Symbol {
@@ -165,11 +203,11 @@ impl<'a> Progress<'a> {
         Count::new(self.reader.committed_offsets?, is_exact)
     }
 
-    pub fn total_lag(&self) -> Option<Count<Behind>> {
-        let lag = self.lag?;
-        // Without commits, the lag is that in its last response, and the log may have grown since.
+    pub fn total_lag(&self, stage: Stage) -> Option<Count<Behind>> {
+        let lag = self.lag_at(stage)?;
+        // The fetch lag is that in its last response, and the log may have grown since.
         let unfetched = self.position.zip(self.end).map_or(0, |(position, end)| length(&(position..end)));
-        let is_outdated = self.reader.committers().is_empty() && unfetched > lag;
+        let is_outdated = stage == Stage::Fetched && unfetched > lag;
         Count::new(lag, !self.may_have_later_end && !is_outdated)
     }
 

@@ -16,6 +16,8 @@ pub struct Share {
     pub again: Again,
     /// Records that another of its connections had fetched before. They may be for another consumer with its client id.
     pub overlap: u64,
+    /// Those of its records that another client of its group has fetched too, before or after it.
+    pub also_of_others: u64,
     /// The responses with which it went back.
     pub rewinds: Tally,
     /// The responses with which it jumped forward.
@@ -71,7 +73,25 @@ impl Shares {
             }
             previous = Some(session);
         }
+        if shares.by_client.len() > 1 && !may_be_several_groups {
+            shares.count_common_records();
+        }
         shares
+    }
+
+    fn count_common_records(&mut self) {
+        let everything = || Offset::ZERO..Offset::MAX;
+        let mut earlier = Ranges::default();
+        let mut common = Ranges::default();
+        for share in self.by_client.values() {
+            for range in share.records.within(everything()).flat_map(|range| earlier.within(range)) {
+                common.insert(range);
+            }
+            earlier.absorb(&share.records);
+        }
+        for share in self.by_client.values_mut() {
+            share.also_of_others = share.records.within(everything()).map(|range| common.count(range)).sum();
+        }
     }
 
     /// Counts the offsets that were jumped over. The capture must have all fetches of the reader.

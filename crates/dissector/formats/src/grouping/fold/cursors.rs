@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 
 use kafkascope_base::bounded::Recent;
+use kafkascope_base::time::Time;
+use kafkascope_query::fetch_history::{FetchHistory, FetchStep, Served};
 use kafkascope_query::summary::outline::{Outline, Phrase, PhraseBuilder, Place, Sense, Term, Watermark, hash_of};
 use kafkascope_traffic::stream::ConnectionId;
 
@@ -42,19 +44,11 @@ struct Cursor {
     request: u64,
     /// The offset after the records that it has got since.
     reached: Option<i64>,
-    /// The last batches that it got.
-    served: Option<Served>,
+    history: FetchHistory,
     /// How far it could have read when the partition was first in a response.
     first_limit: Option<i64>,
     /// Consecutive responses without records for it, although there were some.
     starved: u32,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Served {
-    asked: i64,
-    /// The start of the first batch. Without it, a response whose request is missing would seem to repeat the one before.
-    first: i64,
 }
 
 /// What a response means for one partition.
@@ -74,7 +68,8 @@ struct Delivery {
 impl Cursor {
     fn new(sample: &Sample) -> Self {
         let Sample { connection, broker, .. } = *sample;
-        Self { connection, broker, asked: None, request: 0, reached: None, served: None, first_limit: None, starved: 0 }
+        let history = FetchHistory::default();
+        Self { connection, broker, asked: None, request: 0, reached: None, history, first_limit: None, starved: 0 }
     }
 
     fn rewind_to(&self, offset: i64) -> Option<Rewind> {
@@ -84,28 +79,37 @@ impl Cursor {
         Some(if self.asked == Some(offset) { Rewind::SameOffset } else { Rewind::EarlierOffset })
     }
 
+    /// Adds the batches of a response. Returns their fetch offset if they only repeat those of the one before.
+    fn serve(&mut self, watermark: &Watermark, time: Time) -> Option<i64> {
+        let first_offset = watermark.first_offset?;
+        let fetch_offset = self.asked.unwrap_or(first_offset);
+        if watermark.next_offset? <= fetch_offset {
+            return None;
+        }
+        let step = self.history.add(Served { fetch_offset, first_offset, time });
+        (step == FetchStep::Repeat).then_some(fetch_offset)
+    }
+
     fn deliver(&mut self, watermark: &Watermark, sample: &Sample) -> Delivery {
         // Old brokers pad a converted response with a message that has no offset, so the next one may be lower.
         let position = watermark.next_offset.max(self.asked).or(self.reached);
         self.reached = self.reached.max(position);
-        let served = self.asked.zip(watermark.first_offset).map(|(asked, first)| Served { asked, first });
-        let is_repeated = served.is_some() && served == self.served && watermark.next_offset > self.asked;
-        // A consumer that asks for the same batches again doesn't get past them.
-        let position = if is_repeated { self.asked } else { position };
+        let repeated = self.serve(watermark, sample.at.time);
+        let is_repeated = repeated.is_some();
+        let circled = self.history.position_in_circle(sample.at.time);
         // Followers read beyond the watermark.
-        let lead = position.map(|position| watermark.high.saturating_sub(position).max(0));
+        let lead = repeated.or(circled).or(position).map(|position| watermark.high.saturating_sub(position).max(0));
         let stable = if sample.key.outcome.is_replication { None } else { watermark.last_stable };
         let limit = stable.map_or(watermark.high, |stable| stable.min(watermark.high));
         let first_limit = *self.first_limit.get_or_insert(limit);
         if watermark.next_offset.is_some() {
             self.starved = 0;
-            self.served = served;
             let implied_offset = if self.request == sample.at.number { None } else { self.asked };
             return Delivery { implied_offset, is_repeated, lead, ..Delivery::default() };
         }
         let is_starved = limit > position.unwrap_or(first_limit);
         self.starved = if is_starved { self.starved.saturating_add(1) } else { 0 };
-        let is_held = !is_starved && limit < watermark.high && lead != Some(0);
+        let is_held = !is_starved && limit < watermark.high && position < Some(watermark.high);
         Delivery { lead, starved: self.starved, held_at: is_held.then_some(limit), ..Delivery::default() }
     }
 }

@@ -128,7 +128,7 @@ impl fmt::Display for Reason {
             Self::Failed(failure) => formatter.write_str(failure.words()),
             Self::Throttled => formatter.write_str("throttled"),
             Self::Loops(words) => formatter.write_str(words),
-            Self::Behind => formatter.write_str("lags behind"),
+            Self::Behind => formatter.write_str("high fetch lag"),
             Self::Rewinds(Rewind::SameOffset) => formatter.write_str("fetches from the same offset again"),
             Self::Rewinds(Rewind::EarlierOffset) => formatter.write_str("goes back to earlier offsets"),
             Self::Changes => formatter.write_str("traffic changes over time"),

@@ -257,7 +257,7 @@ impl Tally {
             median_latency: self.median_latency(),
             max_latency: self.latencies.percentile(100),
             request: self.request_text(key.action),
-            response: self.response_text(key.action),
+            response: self.response_text(key),
             remarks: remarks.join(", "),
             has_failed: key.outcome.has_failed(),
             filter: None,
@@ -278,19 +278,25 @@ impl Tally {
         }
     }
 
-    fn response_text(&self, action: Action) -> String {
-        let text = self.responses.response_text(action, &self.requests);
-        match self.lag_text() {
+    fn response_text(&self, key: LineKey) -> String {
+        let text = self.responses.response_text(key.action, &self.requests);
+        match self.lag_text(key) {
             Some(lag) if text.is_empty() => lag,
             Some(lag) => format!("{text}, {lag}"),
             None => text,
         }
     }
 
-    fn lag_text(&self) -> Option<String> {
+    fn lag_text(&self, key: LineKey) -> Option<String> {
         let longest = self.longest_lead?;
+        // A partition with an error has no watermark, so its fetch lag is unknown.
+        let scope = if key.outcome.errors == 0 { "" } else { " without an error" };
         if longest == 0 {
-            return Some("no lag".to_owned());
+            return Some(if scope.is_empty() {
+                "no fetch lag".to_owned()
+            } else {
+                format!("no fetch lag in the partitions{scope}")
+            });
         }
         let offsets = units::amount(longest.unsigned_abs(), "offset");
         // The last fetch of one client from one broker says nothing about the others.
@@ -298,9 +304,9 @@ impl Tally {
         Some(match self.leads.values().next() {
             Some(last) if is_one_series && self.count > 1 => {
                 let last = units::text(units::grouped, last.offsets.unsigned_abs());
-                format!("lag up to {offsets} ({last} after the last fetch)")
+                format!("fetch lag up to {offsets} per partition{scope} ({last} after the last fetch)")
             }
-            _ => format!("lag up to {offsets}"),
+            _ => format!("fetch lag up to {offsets} per partition{scope}"),
         })
     }
 

@@ -3,6 +3,7 @@
 use kafkascope_findings::is_default;
 use kafkascope_models::model::{Fate, Times};
 use kafkascope_models::scene::{Profile, Role};
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes;
 use serde_json::{Value, json};
 
@@ -75,6 +76,7 @@ pub(super) fn consumer(client: &Profile<'_>) -> Option<Value> {
         "time_percent": time_percent(consumer),
         "round_trip_ms": milliseconds(consumer.time.handshake_round_trip),
         "limit": consumer.explain_limit(client),
+        "refused_commits": has_counts.then(|| client.refusals(ApiKey::OFFSET_COMMIT)),
     }))
 }
 

@@ -2,6 +2,7 @@
 
 use kafkascope_base::duration::Duration;
 use kafkascope_base::units::amount;
+use kafkascope_protocol::protocol::ApiKey;
 use kafkascope_query::codes;
 
 use super::{Motion, NOTABLE, Sign, Standstill};
@@ -13,7 +14,7 @@ impl Scene<'_> {
     pub fn motion_text(&self, client: &Profile<'_>) -> String {
         let pulse = self.flows.pulses.get(&client.instance);
         if let Some(standstill) = pulse.and_then(|pulse| pulse.standstill) {
-            return self.standstill_text(standstill);
+            return self.standstill_text(client, standstill);
         }
         let ending = client.ending();
         let (_, end) = self.flows.period;
@@ -48,7 +49,7 @@ impl Scene<'_> {
         }
     }
 
-    fn standstill_text(&self, Standstill { motion, place, sign }: Standstill) -> String {
+    fn standstill_text(&self, client: &Profile<'_>, Standstill { motion, place, sign }: Standstill) -> String {
         let partition = Subject::ALL.place(place).name(&self.connectivity.models.names);
         let stall = match sign {
             Sign::ReturnsTo(offset) => return format!("keeps fetching from offset {offset} of {partition}"),
@@ -56,8 +57,16 @@ impl Scene<'_> {
         };
         // A stall only counts from when work was waiting, and until the last sign that its end would have been captured.
         let time = stall.duration();
+        // A client whose commits are refused may well have sent later offsets.
+        let has_refused_commits = client.refusals(ApiKey::OFFSET_COMMIT) > 0;
         match (stall.stage, stall.offset) {
             (Stage::Fetched, _) => format!("fetched none of the waiting records of {partition} for at least {time}"),
+            (Stage::Committed, Some(offset)) if has_refused_commits => {
+                format!("has no accepted commit past offset {offset} of {partition} for at least {time}")
+            }
+            (Stage::Committed, None) if has_refused_commits => {
+                format!("fetched, but has no accepted commit in {partition} for at least {time}")
+            }
             (Stage::Committed, Some(offset)) if motion == Motion::Stuck => {
                 format!("hasn't committed past offset {offset} of {partition} for at least {time}")
             }
