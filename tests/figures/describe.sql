@@ -15,7 +15,10 @@ WITH stated_ids AS (
     FROM used_topics LEFT JOIN parts USING (cluster, topic) GROUP BY cluster, topic
 )
 SELECT until_end(0) AS duration,
-    (SELECT count(DISTINCT if(client_id = '', host, client_id)) FROM calls WHERE api IS NOT NULL) AS clients,
+    (SELECT count(DISTINCT if(client_id = '', host, client_id)) FROM calls
+        -- A response on a connection without any request doesn't show its client.
+        WHERE api IS NOT NULL AND (request IS NOT NULL OR host NOT IN (SELECT host FROM calls WHERE request IS NOT NULL))
+    ) AS clients,
     count(*) AS most_topics, most_topics - least(count(*) FILTER (lacks_name), count(*) FILTER (lacks_id)) AS topics,
     topics = most_topics AS topics_is_exact, (SELECT count(*) FROM named_groups) AS groups
 FROM known;
@@ -79,12 +82,14 @@ PIVOT signs ON kind IN ('shutdown', 'back', 'out', 'closed', 'unreachable', 'rea
 USING arg_min(second, (second < $printed, abs(second - $printed)));
 
 -- name: requests
--- "Failed requests", "sent 3 Metadata (1 failed)": the response has an error that isn't a routine step of the protocol,
+-- "Failed requests", "sent 3 Metadata (1 failed)", "3 commits refused", "51 Produce, 12 without a response". A request
+-- has failed if the response has an error that isn't a routine step of the protocol,
 -- or the connection was closed before the response. A client may abandon any request but Produce.
 SELECT count(request) AS count, count(*) FILTER (
     response IN (SELECT message FROM errors WHERE NOT is_routine)
     OR outcome = 'connection closed' AND (api = 'Produce' OR is_by_broker)
-) AS failed
+) AS failed, count(*) FILTER (response IN (SELECT message FROM errors WHERE NOT is_routine)) AS refused,
+    count(*) FILTER (response IS NULL) AS unanswered
 FROM calls LEFT JOIN closings USING (connection, client) WHERE client = $client AND api = coalesce($api, api);
 
 -- name: client_end
@@ -94,19 +99,31 @@ SELECT until_end((SELECT max(second) FROM closings WHERE client = $client)) AS d
 
 -- name: stall
 -- "keeps fetching from offset 28 of orders[1]", "hasn't committed past offset 216 of orders[0] for at least 27.7 s",
--- "nothing committed for at least 11.4 s": since the last commit or, without one, since the first record
+-- "nothing committed for at least 11.4 s": since its group's offset last moved or, without a commit, since the first record
 WITH repeats AS (
     SELECT fetch_offset FROM fetches
     WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition)
         AND next_offset IS NOT NULL
     GROUP BY partition, fetch_offset HAVING count(*) > 1
     ORDER BY count(*) >= 4 AND fetch_offset = $printed DESC, max(message) DESC
+), standing AS (
+    FROM commits
+    WHERE group_id IN (SELECT group_id FROM group_calls WHERE client IN $clients) AND topic = $topic
+        AND partition = coalesce($partition, partition)
+    QUALIFY "offset" = arg_max("offset", request) OVER (PARTITION BY partition)
 )
 SELECT (FROM repeats LIMIT 1) AS fetch_offset,
     max("offset") AS committed,
     (SELECT max(second) FROM segments) - coalesce(
-        max(sent), (SELECT min(answered) FROM deliveries WHERE client IN $clients AND topic = $topic)) AS period
-FROM commits WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition);
+        min(sent), (SELECT min(answered) FROM deliveries WHERE client IN $clients AND topic = $topic)) AS period
+FROM standing;
+
+-- name: fetch_stall
+-- "partition 0 not fetched for at least 21.7 s": since the log first had more than the consumer has got
+SELECT (SELECT max(second) FROM segments) - min(seconds(time)) AS period
+FROM positions JOIN log_ends USING (cluster, topic, partition) JOIN messages ON messages.message = log_ends.message
+WHERE client IN $clients AND topic = $topic AND partition = coalesce($partition, partition)
+    AND log_ends."offset" > positions."offset";
 
 -- name: lower_commits
 -- "6 commits, ..., 1 to a lower offset"
@@ -116,7 +133,7 @@ SELECT count(DISTINCT request) AS commits FROM (
 ) WHERE client = $client;
 
 -- name: writes
--- "writes orders: 44 records from 0.5 s to 34.3 s, all acknowledged", "Records acked", "written 82 records by ...",
+-- "writes orders: 44 records from 0.5 s to 34.3 s, all acknowledged", "Records acked", "sent 82 records by ...",
 -- "0 acknowledged, 1 refused, 2 with an unknown outcome, 3 unconfirmed (acks=0), 4 sent again in retries, 5 written
 -- twice". A copy that the log has without an acknowledgment leaves a hole between the acknowledged offsets.
 -- A record that was sent to another leader is refused, or has an unknown outcome if the capture may lack that leader.
@@ -135,7 +152,9 @@ SELECT count(*) FILTER (is_last) AS records, min(sent) AS first, max(sent) AS la
     count(*) FILTER (is_last AND fate = 'unknown') AS open, [open, open + redirected] AS unknown,
     count(*) FILTER (is_last AND fate = 'unconfirmed') AS unconfirmed,
     [unknown[1] + unconfirmed, unknown[2] + unconfirmed] AS unknown_or_unconfirmed,
-    records - acknowledged AS unacknowledged,
+    count(*) FILTER (position IN (SELECT position FROM dropped)) AS dropped,
+    records - acknowledged + (SELECT count(*) FROM calls WHERE client = $client AND api = 'Produce' AND response IS NULL)
+        AS unacknowledged,
     count(*) FILTER (is_retry) AS resent,
     count(DISTINCT (topic, partition, "offset")) FILTER (fate = 'acknowledged') - acknowledged AS acknowledged_twice,
     [acknowledged_twice, acknowledged_twice + least(resent - acknowledged_twice, (FROM holes))] AS duplicates
@@ -219,7 +238,7 @@ WHERE client IN $clients AND topic = coalesce($topic, topic) AND partition = coa
 -- name: refetches
 -- "68 fetched again", "none twice": records that the client, or another member of its group, has got before. A client
 -- with several groups gets each record once for each of them. In the paragraph of a client, "fetched again" are its
--- `own`, and the rest were "also fetched by another client of its group". With those "also on another connection", all
+-- `own`, and `shared` were "also fetched by another client of its group". With those "also on another connection", all
 -- `copies` count. Of two members that have taken turns, either may be said to have repeated the other.
 WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP BY ALL), copies AS (
     SELECT client, cluster, topic, partition, "offset",
@@ -234,7 +253,7 @@ WITH readers AS (SELECT client, min(group_id) AS group_id FROM group_calls GROUP
 )
 SELECT count(*) FILTER (is_own) AS own,
     [count(*) FILTER (is_own OR is_repeat AND NOT is_shared), count(*) FILTER (is_repeat OR is_shared)] AS records,
-    [records[1] - own, records[2] - own] AS of_others,
+    count(DISTINCT (cluster, topic, partition, "offset")) FILTER (is_shared) AS shared,
     count(*) - count(DISTINCT (cluster, topic, partition, "offset")) AS copies
 FROM copies WHERE client IN $clients;
 
@@ -269,7 +288,7 @@ SELECT coalesce(sum(greatest(least(resumed, "offset") - paused, 0)), 0) AS offse
 FROM gaps JOIN committed USING (topic, partition);
 
 -- name: client_lag
--- "lag 67", "lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client had
+-- "lag 67", "fetch lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client had
 -- last. A lag of at least 0 may be called unknown. A topic that is only committed by name may be one that is fetched by
 -- id.
 WITH fetched AS (
@@ -284,7 +303,7 @@ WITH fetched AS (
 SELECT [coalesce(sum(lag) FILTER (is_certain), 0), sum(most)] AS lag, bool_and(is_current) AS lag_is_exact,
     [count(*) FILTER (is_certain AND (is_current OR lag > 0)), count(lag)] AS known,
     [count(*) FILTER (NOT may_be_twice) - known[2], count(*) - known[1]] AS unknown
-FROM own LEFT JOIN lags($group, $clients) USING (cluster, topic, partition);
+FROM own LEFT JOIN lags($figure, $group, $clients) USING (cluster, topic, partition);
 
 -- name: commits
 -- "6 commits, every 6 s, answered in a median of 8.8 ms": those that the coordinator accepted. "Every" is the usual
@@ -325,7 +344,8 @@ WITH growths AS (
     SELECT partition, max("offset") - min("offset") AS growth FROM log_ends
     WHERE topic = $topic AND matches(cluster, $cluster) GROUP BY ALL
 ), writes AS (
-    SELECT partition, count("offset") - count(DISTINCT "offset") AS reused,
+    SELECT partition, count("offset") - count(DISTINCT "offset")
+            - count(*) FILTER (position IN (SELECT position FROM dropped)) AS reused,
         count(*) FILTER (fate = 'unconfirmed') AS sent
     FROM attempts WHERE topic = $topic AND matches(cluster, $cluster) AND is_last GROUP BY ALL
 )
@@ -343,7 +363,8 @@ WITH spans AS (
 )
 SELECT greatest(
     sum(stop - start) - (SELECT count(*) FROM markers),
-    (SELECT count(*) FROM attempts WHERE topic = $topic AND matches(cluster, $cluster) AND is_last)) AS records
+    (SELECT count(*) FROM attempts ANTI JOIN dropped USING (position)
+        WHERE topic = $topic AND matches(cluster, $cluster) AND is_last)) AS records
 FROM spans;
 
 -- name: row_fetched
@@ -384,9 +405,9 @@ SELECT [coalesce(sum(last - coalesce(looked_up, least(first, asked))), 0),
 FROM steps;
 
 -- name: row_lag
--- "Lag", in offsets, at the end of the capture. It is exact if the ends of the logs were known in the last 2 s.
+-- "Lag" and "Fetch lag", in offsets, at the end of the capture. It is exact if the ends of the logs were known in the last 2 s.
 SELECT [sum(lag), sum(most)] AS offsets, bool_and(is_current) AS offsets_is_exact, offsets AS known_offsets
-FROM lags($group, $clients) WHERE topic = $topic AND partition IN $partitions AND matches(cluster, $cluster);
+FROM lags($figure, $group, $clients) WHERE topic = $topic AND partition IN $partitions AND matches(cluster, $cluster);
 
 -- name: group_offset
 -- JSON `readers[].committed`: the last committed offset

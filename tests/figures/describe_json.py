@@ -29,6 +29,7 @@ CONSUMER = {
     "records": "client_records.records",
     "fetched_again": "refetches.records",
     "commits": "commits.count",
+    "refused_commits": "requests.refused",
     "end_to_end_ms_max": "age_when_fetched.most",
 }
 REQUESTS = {"count": "requests.count", "failed": "requests.failed"}
@@ -38,6 +39,7 @@ PARTITION = {
     "failed": "writes.refused",
     "unconfirmed": "writes.unknown_or_unconfirmed",
     "resent": "writes.resent",
+    "dropped": "writes.dropped",
 }
 READER = {
     "fetched": "reads.records",
@@ -45,7 +47,9 @@ READER = {
     "committed": "group_offset.committed",
     "lag": "row_lag.known_offsets",
 }
-TOTALS = {"written": "row_written", "fetched": "row_fetched", "committed": "row_committed", "lag": "row_lag"}
+TOTALS = {"written": "row_written", "fetched": "row_fetched", "committed": "row_committed"}
+# The figure that each key of the totals has.
+LAGS = {"lag": "either", "group_lag": "lag", "fetch_lag": "fetch lag"}
 ENCRYPTED_BROKER = {
     "connections": "encrypted.connections",
     "broker_bytes": "encrypted.sent",
@@ -113,7 +117,7 @@ def client_claims(client: Json) -> Iterator[Claim]:
     key = client_key(client["client_id"], client["host"])
     subject = {"client": key, "clients": [key]}
     yield from keys(client["producer"], PRODUCER, subject, "clients.producer")
-    yield from keys(client["consumer"], CONSUMER, subject, "clients.consumer")
+    yield from keys(client["consumer"], CONSUMER, subject | {"api": "OffsetCommit"}, "clients.consumer")
     if (median := (client["consumer"] or {}).get("end_to_end_ms_p50")) is not None:
         low, high = sorted(median / 1000 / (1 + sign * MEDIAN_AGE_ERROR) for sign in (-1, 1))
         source = f"JSON clients.consumer.end_to_end_ms_p50 = {median}"
@@ -127,7 +131,7 @@ def partition_claims(partition: Json) -> Iterator[Claim]:
     yield from keys(partition, PARTITION, subject, "partitions")
     for reader in partition["readers"]:
         readers = {"group": reader["group"], "clients": client_keys(reader["clients"])}
-        row = subject | readers | {"partitions": [partition["partition"]]}
+        row = subject | readers | {"partitions": [partition["partition"]], "figure": "lag"}
         yield from keys(reader, READER, row, "partitions.readers")
 
 
@@ -146,10 +150,11 @@ def topic_claims(topic: Json) -> Iterator[Claim]:
     yield from keys(topic, {"partition_count": "row_partitions.size"}, row_subject(topic, None), "flows.topics")
     for consumer in (None, *topic["consumers"]):
         totals = (consumer or topic)["totals"]
-        for key, query in TOTALS.items():
+        for key, query in (TOTALS | dict.fromkeys(LAGS, "row_lag")).items():
             if total := totals[key]:
                 printed = Printed.count(total["offsets"], is_exact=total["is_exact"])
-                yield Claim(query, "offsets", row_subject(topic, consumer), printed, f"JSON totals.{key} = {total}")
+                subject = row_subject(topic, consumer) | {"figure": LAGS.get(key)}
+                yield Claim(query, "offsets", subject, printed, f"JSON totals.{key} = {total}")
 
 
 def rate_claims(topic: Json, duration: float) -> Iterator[Claim]:

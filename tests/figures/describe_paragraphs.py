@@ -9,6 +9,7 @@ from line import PARTITION, Line, own_lines, unescape
 
 FATES = (
     "<acknowledged> acknowledged",
+    "<dropped> of them lost",
     "<refused> refused",
     "<duplicates> written twice",
     "<unconfirmed> unconfirmed",
@@ -16,7 +17,6 @@ FATES = (
 )
 PERIODS = ("records? from <first> to <last>", "records? at <first>", "records? at <last>")
 MEDIANS = (": median <median>, at most <most>", ": <median>$", ": <most>$")
-LAGS = ("(?:^lag:|; lag) <lag>", "in <known> partitions? and unknown in <unknown>")
 
 
 def title_line(title: str) -> Line:
@@ -62,9 +62,12 @@ def claim_client_line(line: Line, subject: Subject) -> None:
     elif label == "records":
         claim_fates(line, subject)
         claim_fetched(line, subject)
-    elif label == "lag":
+    elif label in ("lag", "fetch lag"):
         group = re.search(r'for group "([^"]*)"', line.text)
-        line.claim("client_lag", subject | ({"group": group[1]} if group else {}), *LAGS)
+        claim_lags(line, subject | ({"group": group[1]} if group else {}))
+    elif label == "requests":
+        patterns = ("<count> Produce", "<unanswered> without a response", "<refused> with an error")
+        line.claim("requests", subject | {"api": "Produce"}, *patterns)
     elif label == "latency":
         line.claim("produce_latency", subject, *("Produce responses" + pattern for pattern in MEDIANS))
         line.claim("age_when_sent", subject, *("when sent" + pattern for pattern in MEDIANS))
@@ -73,11 +76,14 @@ def claim_client_line(line: Line, subject: Subject) -> None:
         line.claim_range("age_when_fetched", "median", subject)
     elif label == "timestamps":
         line.claim("timestamps", subject, "<batches> of its batches", "older than <days> days")
-    elif label == "commits" and "transaction" in line.text:
+    elif label == "commits" and re.search("transaction|EndTxn", line.text):
+        line.claim("requests", subject | {"api": "EndTxn"}, "<refused> EndTxn refused")
         line.claim("transactions", subject, "<count> transactions?,", "median of <median>")
         line.claim("transactions", subject, "<committed> transactions? committed and <aborted> aborted")
     elif label == "commits":
-        line.claim("commits", subject, "<count> commits?", "every <every>", "median of <median>")
+        line.claim("commits", subject, r"<count> commits?\b(?! refused)", "every <every>", "median of <median>")
+        line.claim("commits", subject, "<count> accepted")
+        line.claim("requests", subject | {"api": "OffsetCommit"}, "<refused> (?:commits? )?refused")
         line.claim("lower_commits", subject, "<commits> to a lower offset")
     elif label == "sent":
         line.claim("requests", subject, r"<count> (?P<api>[A-Z]\w+)(?: \(<failed> failed\))?")
@@ -107,9 +113,15 @@ def claim_fetched(line: Line, subject: Subject) -> None:
         line.skip(pattern)
     else:
         line.claim("refetches", subject, "<own> fetched again" if "client" in subject else "<records> fetched again")
-    line.claim("refetches", subject, "<of_others> of them also fetched by another")
+    line.claim("refetches", subject, "<shared> of them also fetched by another")
     line.claim("skipped", subject, "<offsets> skipped", "<offsets> offsets? committed without a fetch")
-    line.claim("client_lag", subject, *LAGS)
+    claim_lags(line, subject)
+
+
+def claim_lags(line: Line, subject: Subject) -> None:
+    """Reads "lag 3 in 1 partition and unknown in 2; fetch lag 0"."""
+    partitions = "(?: in <known> partitions? and unknown in <unknown>)?"
+    line.claim("client_lag", subject, f"(?:^|; )(?P<figure>lag|fetch lag):? <lag>(?: when last seen)?{partitions}")
 
 
 def group_subject(group: str, topic: str, report: Json) -> Subject:
@@ -137,7 +149,7 @@ def name_and_cluster(title: str) -> tuple[str, str | None]:
 
 def claim_topic_line(line: Line, topic: str, cluster: str | None, report: Json) -> None:
     subject = {"topic": topic, "cluster": cluster}
-    if line.text.startswith("written"):
+    if line.text.startswith("sent"):
         line.claim("writes", subject, "<records> records? by")
         claim_fates(line, subject)
     elif group := re.match(r'read by: group "([^"]*)"', line.text):

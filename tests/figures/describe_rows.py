@@ -57,22 +57,28 @@ def claim_client_row(row: dict[str, str], cells: dict[str, Line], report: Json) 
     claim_cell(cells, "State", "client_end", subject, r"last (?P<api>\w+) <silence> before the end")
     claim_cell(cells, "State", "requests", subject, "no records in <count> (?P<api>Fetch) request")
     claim_cell(cells, "State", "stall", subject, f"keeps fetching from offset <fetch_offset> of {PARTITION}")
-    claim_cell(cells, "State", "stall", subject, f"committed past offset <committed> of {PARTITION} for <period>")
-    claim_cell(cells, "State", "stall", subject, f"committed nothing in {PARTITION} for <period>")
+    claim_cell(cells, "State", "stall", subject, f"(?:committed|commit) past offset <committed> of {PARTITION} for <period>")
+    claim_cell(cells, "State", "stall", subject, f"(?:committed nothing|accepted commit) in {PARTITION} for <period>")
+    claim_cell(cells, "State", "fetch_stall", subject, f"waiting records of {PARTITION} for <period>")
 
 
 def claim_topic_row(row: dict[str, str], cells: dict[str, Line], report: Json) -> None:
     subject = topic_row_subject(row, report)
     claim_cell(cells, "Partitions", "row_partitions", subject, "^<partitions> (?:seen|of <size>|of <seen> seen)$")
     claim_cell(cells, "Partitions", "row_partitions", subject, "^all <partitions>$", "^all <size>$", "^<seen> seen$")
-    for heading in ("Written", "Fetched", "Committed", "Lag"):
+    for heading in ("Written", "Fetched", "Committed"):
         claim_cell(cells, heading, f"row_{heading.lower()}", subject, "^<offsets>$")
+    for heading in ("Lag", "Fetch lag"):
+        claim_cell(cells, heading, "row_lag", subject | {"figure": heading.lower()}, "^<offsets>$")
     claim_cell(cells, "Remark", "reads", subject, "<aborted> records? in aborted", "only <records> fetched offsets? ha")
     claim_cell(cells, "Remark", "refetches", subject, "<records> records? (?:fetched again|repeated in the group)")
     claim_cell(cells, "Remark", "skipped", subject, "<offsets> offsets? committed without a fetch")
     claim_cell(cells, "Remark", "stall", subject, r"from offset <fetch_offset>(?: of partition (?P<partition>\d+))?")
     claim_cell(
         cells, "Remark", "stall", subject, r"(?:nothing|partition (?P<partition>\d+) not) committed for <period>"
+    )
+    claim_cell(
+        cells, "Remark", "fetch_stall", subject, r"(?:nothing|partition (?P<partition>\d+) not) fetched for <period>"
     )
     claim_cell(cells, "Remark", "deleted", subject, "its <offsets> offsets? (?:is|are) deleted")
 

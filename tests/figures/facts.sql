@@ -221,6 +221,18 @@ WITH sendings AS (
 SELECT *, NOT coalesce(lead(is_retry) OVER (PARTITION BY client, content, twin ORDER BY message), false) AS is_last
 FROM retries;
 
+-- The acknowledged records that the log lacks: an earlier batch with the same sequence number has their offsets.
+CREATE TABLE dropped AS
+WITH numbered AS (
+    SELECT attempts.*, batches.producer_id, batches.producer_epoch, batches.base_sequence
+    FROM attempts JOIN batches ON (batches.message, named_at(batches.topic, batches.message), batches.partition)
+        = (attempts.message, attempts.topic, attempts.partition)
+    WHERE fate = 'acknowledged' AND batches.producer_id >= 0
+)
+FROM numbered
+QUALIFY bytes <> first(bytes) OVER (
+    PARTITION BY cluster, topic, partition, "offset", producer_id, producer_epoch, base_sequence ORDER BY message);
+
 -- Each partition of a Fetch response. In a fetch session, the fetch offset is the last one that was named. A response
 -- that never ended shows where the logs end, but hasn't delivered its batches.
 CREATE TABLE fetches AS
@@ -317,8 +329,7 @@ FROM (SELECT request AS message, * EXCLUDE (request, sent) FROM commits UNION AL
 WHERE "offset" >= 0 GROUP BY ALL;
 
 -- The next offset that each consumer would fetch. It doesn't advance while the consumer gets the same batches again,
--- and it is unknown after a broker has sent the consumer elsewhere. `loop_start` is an offset that it keeps going back
--- to.
+-- and it is unknown after an error. `loop_start` is an offset that it keeps going back to.
 CREATE TABLE positions AS
 WITH served AS (
     SELECT *, lag(fetch_offset) OVER (PARTITION BY connection, topic, partition ORDER BY message) AS previous_offset,
@@ -330,8 +341,7 @@ WITH served AS (
         if(rounds >= 4, fetch_offset, NULL) AS loop_start, high_watermark
     FROM served
     UNION ALL BY NAME
-    SELECT message, client, cluster, topic, partition FROM fetches
-    WHERE error_name IN ('NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH')
+    SELECT message, client, cluster, topic, partition FROM fetches WHERE error_code <> 0
     UNION ALL BY NAME
     SELECT message, client, cluster, topic, partition, number(part, 'fetchOffset') AS "offset" FROM parts
     WHERE api = 'Fetch' AND is_request
@@ -371,21 +381,31 @@ LEFT JOIN (
     GROUP BY ALL
 ) USING (cluster, topic, partition);
 
--- The offsets after the last commit of a group or, without commits, after the position of the given clients. A consumer
--- in a loop has `most` at its start. One that the log has outgrown may have finished, so its lag isn't `is_certain`.
--- Nor is that after a commit beyond the last known end.
-CREATE MACRO lags(wanted_group, readers) AS TABLE
-WITH committed AS (FROM group_offsets WHERE group_id = wanted_group), fetched AS (
+-- The offsets up to the end of the log. The `figure` 'lag' counts from the last commit of a group, and 'fetch lag' from
+-- the position of the given clients. 'either' is the JSON key `lag`, which prefers a commit in the capture to a position,
+-- and that to an offset which was only looked up. A consumer in a loop has `most` at its start. One that the log has
+-- outgrown may have finished, so its figure isn't `is_certain`. Nor is that after a commit beyond the last known end.
+CREATE MACRO lags(figure, wanted_group, readers) AS TABLE
+WITH committed AS (
+    SELECT *, (cluster, topic, partition) IN (SELECT cluster, topic, partition FROM commits WHERE group_id = wanted_group)
+        AS is_captured
+    FROM group_offsets WHERE group_id = wanted_group AND figure <> 'fetch lag'
+), fetched AS (
     SELECT cluster, topic, partition, arg_max("offset", message) AS position, min(loop_start) AS loop_start,
         arg_max(last_watermark, message) AS last_watermark
     FROM positions
-    WHERE client IN readers OR client IN (SELECT client FROM group_calls WHERE group_id = wanted_group) GROUP BY ALL
+    WHERE (client IN readers OR client IN (SELECT client FROM group_calls WHERE group_id = wanted_group))
+        AND figure <> 'lag'
+    GROUP BY ALL
+), starts AS (
+    SELECT *, if(is_captured OR position IS NULL, "offset", NULL) AS commit
+    FROM committed FULL JOIN fetched USING (cluster, topic, partition)
 )
-SELECT cluster, topic, partition, greatest(available_end - coalesce("offset", position), 0) AS lag,
-    greatest(log_end - coalesce("offset", least(loop_start, position)), 0) AS most, is_current,
-    coalesce("offset" <= log_end, log_end = last_watermark OR position < last_watermark) AS is_certain
-FROM committed FULL JOIN fetched USING (cluster, topic, partition) JOIN final_ends USING (cluster, topic, partition)
-WHERE coalesce("offset", position) IS NOT NULL;
+SELECT cluster, topic, partition, greatest(available_end - coalesce(commit, position), 0) AS lag,
+    greatest(log_end - coalesce(commit, least(loop_start, position)), 0) AS most, is_current,
+    coalesce(commit <= log_end, log_end = last_watermark OR position < last_watermark) AS is_certain
+FROM starts JOIN final_ends USING (cluster, topic, partition)
+WHERE coalesce(commit, position) IS NOT NULL;
 
 -- Each partition that a coordinator has assigned to a client.
 CREATE TABLE assignments AS

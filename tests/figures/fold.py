@@ -49,11 +49,11 @@ PHRASES = [
     ("transfer", "transfer took {}"),
     ("unanswered for", "still no response after {}"),
     ("closed after", "(?:the connection|was closed) after {}"),
-    ("closed after", "sent {} after the broker had closed"),
+    ("sent after close", "sent {} after the broker had closed"),
     ("version", "request version {}"),
     ("record age", "first record {} old"),
     ("last lag", r"\({} after the last fetch\)"),
-    ("lag", "lag up to {} offsets?"),
+    ("lag", "fetch lag up to {} offsets? per partition"),
     ("leader changes", r"\({} leader changes?\)"),
     ("open for", "had been open for {}"),
     ("last exchange", "last exchange completed {} earlier"),
@@ -269,7 +269,7 @@ class Half:
         for words, query in (("unusually slow", "unusually slow"), ("still in flight", "in flight")):
             for match in self.take(words):
                 self.note(query, self.judge.values(query, self.line) == [True], match[0], False)
-        for match in self.take("no lag"):
+        for match in self.take("no fetch lag"):
             lags = self.judge.values("lag", self.line)
             self.note("lag", lags == [0], match[0], lags)
         for match in self.take(rf"pauses of up to ({AMOUNT})"):
@@ -419,7 +419,7 @@ def check_heading(judge: Judge, section: Section, record: dict[str, Any]) -> Non
     for api, printed in re.findall(rf"(?:silent|no (\w+)) for the last ({AMOUNT})", heading):
         found = silences.get(api or None)
         judge.note("silent", found is not None and is_between(printed, *found), heading, found, "heading")
-    for words in re.findall("error responses|malformed messages|missing responses|throttled|lags behind", heading):
+    for words in re.findall("error responses|malformed messages|missing responses|throttled|high fetch lag", heading):
         found = judge.rows("reasons", section.number)
         judge.note("reasons", (words,) in found, heading, found, "heading")
 

@@ -52,12 +52,37 @@ WITH answers AS (
     FROM answers ASOF LEFT JOIN (FROM parts WHERE api = 'Fetch' AND type = 'request') asks
         ON answers.connection = asks.connection AND answers.topic = asks.topic AND answers.partition = asks.partition
         AND answers.exchange >= asks.message
+), served AS (
+    SELECT connection, topic, partition, message, seconds(time) AS at_time, first_offset,
+        coalesce(asked, first_offset) AS start
+    FROM (SELECT *, coalesce(p->>'$.records[0].baseOffset', p->>'$.records[0].offset')::BIGINT AS first_offset FROM asked)
+    JOIN (SELECT message, time FROM messages) USING (message) WHERE next_offset > start
+), steps AS (
+    SELECT *, lag(at_time) OVER earlier AS previous_time, start < lag(start) OVER earlier AS is_back,
+        (start, first_offset) = (lag(start) OVER earlier, lag(first_offset) OVER earlier) AS is_repeated
+    FROM served WINDOW earlier AS (PARTITION BY connection, topic, partition ORDER BY message)
+), turns AS (
+    -- The first fetch, and those that don't go on. Consecutive ones from one offset are a circle.
+    SELECT *, count(*) FILTER (is_new) OVER (PARTITION BY connection, topic, partition ORDER BY message) AS circle
+    FROM (SELECT *, start IS DISTINCT FROM lag(start) OVER (PARTITION BY connection, topic, partition ORDER BY message)
+        AS is_new FROM steps WHERE previous_time IS NULL OR is_back OR is_repeated)
+), circles AS (
+    -- After four rounds with later fetches between them, a consumer keeps going back until its next round is overdue.
+    SELECT connection, topic, partition, message, start,
+        if(count(round) OVER same >= 4 AND bool_or(is_back AND NOT is_new) OVER same,
+            at_time + greatest(3 * max(round) OVER same, 2), NULL) AS until
+    FROM (SELECT *, if(is_round, at_time - coalesce(lag(if(is_round, at_time, NULL)) OVER same, previous_time), NULL) AS round
+        FROM (SELECT *, is_repeated OR NOT is_new AS is_round FROM turns)
+        WINDOW same AS (PARTITION BY connection, topic, partition, circle ORDER BY message))
+    WINDOW same AS (PARTITION BY connection, topic, partition, circle ORDER BY message)
 )
--- A consumer that gets the same batches again stays at its fetch offset.
-SELECT *, if(next_offset IS NOT NULL, concat(asked, ' ', p->>'$.records[0].baseOffset'), NULL) AS served,
-    coalesce(next_offset > asked AND served = lag(served IGNORE NULLS) OVER earlier, false) AS is_repeated,
-    if(is_repeated, asked, coalesce(greatest(next_offset, asked), max(next_offset) OVER earlier)) AS position
-FROM asked WHERE high >= 0 WINDOW earlier AS (PARTITION BY connection, topic, partition ORDER BY message);
+-- A consumer that gets the same batches again stays at its fetch offset, and one that keeps going back where it returns to.
+SELECT asked.*, coalesce(greatest(next_offset, asked), max(next_offset) OVER earlier) AS reached,
+    CASE WHEN steps.is_repeated THEN steps.start WHEN seconds(time) <= until THEN circles.start ELSE reached END AS position
+FROM asked JOIN (SELECT message, time FROM messages) USING (message)
+LEFT JOIN steps USING (connection, topic, partition, message)
+ASOF LEFT JOIN circles USING (connection, topic, partition, message)
+WHERE high >= 0 WINDOW earlier AS (PARTITION BY connection, topic, partition ORDER BY message);
 
 -- The partitions that messages are about, including those that a fetch session implies and that got records.
 CREATE TABLE places AS
@@ -229,9 +254,14 @@ SELECT line, request, least((SELECT max(at_time) FROM segments), closed_at) - at
 FROM folded JOIN streams ON message = request LEFT JOIN closings USING (stream) WHERE response IS NULL;
 
 -- name: closed after
--- "no response: the broker closed the connection after 1 ms", "sent 24 s after the broker had closed the connection"
-SELECT line, request, abs(closed_at - at_time)
-FROM folded JOIN streams ON message = request JOIN closings USING (stream) WHERE response IS NULL;
+-- "no response: the broker closed the connection after 1 ms"
+SELECT line, request, closed_at - at_time AS after
+FROM folded JOIN streams ON message = request JOIN closings USING (stream) WHERE response IS NULL AND after >= 0;
+
+-- name: sent after close
+-- "sent 24 s after the broker had closed the connection"
+SELECT line, request, at_time - closed_at AS after
+FROM folded JOIN streams ON message = request JOIN closings USING (stream) WHERE response IS NULL AND after >= 0;
 
 -- name: version
 -- "request version 17"
@@ -291,7 +321,7 @@ FROM steps GROUP BY line, type;
 WITH steps AS (
     SELECT *, stable - lag(stable) OVER (PARTITION BY line, client, topic, partition ORDER BY exchange) AS step
     FROM deliveries WHERE next_offset IS NULL AND stable BETWEEN 0 AND high - 1
-        AND coalesce(position, stable) BETWEEN stable AND high - 1
+        AND coalesce(reached, stable) BETWEEN stable AND high - 1
 )
 SELECT line, 'response', min(stable), max(stable), coalesce(min(step) >= 0 AND max(step) > 0, false),
     count(DISTINCT (client, topic, partition))
@@ -344,7 +374,7 @@ WHERE type = 'request' AND (p->>'$.records[0].magic') = '2' AND (p->>'$.records[
 GROUP BY line, message;
 
 -- name: lag
--- "no lag", "lag up to 25 offsets": from the consumer's position after a fetch to the high watermark.
+-- "no fetch lag", "fetch lag up to 25 offsets per partition": from the consumer's position after a fetch to the high watermark.
 SELECT line, NULL, max(greatest(high - position, 0)) FROM deliveries WHERE position IS NOT NULL GROUP BY line;
 
 -- name: last lag
@@ -582,7 +612,7 @@ SELECT section, api, until_end(max(seconds(coalesce(response_time, time))))
 FROM folded GROUP BY GROUPING SETS ((section), (section, api)) HAVING api IS NOT NULL OR grouping(api) = 1;
 
 -- name: reasons
--- "error responses", "malformed messages", "missing responses", "throttled", "lags behind": (section, words).
+-- "error responses", "malformed messages", "missing responses", "throttled", "high fetch lag": (section, words).
 SELECT DISTINCT section, unnest([
     if(response IN (SELECT message FROM errors), 'error responses', NULL),
     if(request_faults > 0 OR response_faults > 0, 'malformed messages', NULL),
@@ -590,7 +620,7 @@ SELECT DISTINCT section, unnest([
     if((try_cast(response_body AS JSON)->>'throttleTimeMs')::INT > 0, 'throttled', NULL)])
 FROM folded
 UNION
-SELECT section, 'lags behind' FROM deliveries JOIN lines USING (line) WHERE high - position >= 100;
+SELECT section, 'high fetch lag' FROM deliveries JOIN lines USING (line) WHERE high - position >= 100;
 
 -- name: hosts
 -- "All Kafka traffic is to or from 10.0.0.1": the two ends of each connection.
