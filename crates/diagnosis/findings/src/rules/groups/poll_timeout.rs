@@ -60,7 +60,7 @@ fn find_inferred(cx: &Context<'_>, cases: &mut Cases, client: GroupClient, histo
     let is_watched = cx.coverage.client(client.instance).is_some();
     let has_stopped_fetching = is_watched && departures.without_fetches == departures.requests.count;
     let min_returns = if has_stopped_fetching { 1 } else { MIN_RETURNS_WHILE_FETCHING };
-    if departures.returns < min_returns {
+    if departures.requests.count < min_returns {
         return;
     }
     if cx.may_have(&departures.requests, Some(client.group), "max.poll.interval.ms") {
@@ -71,19 +71,23 @@ fn find_inferred(cx: &Context<'_>, cases: &mut Cases, client: GroupClient, histo
     }
 }
 
-/// The departures without a reason that came a whole poll interval after joining.
+/// The departures without a reason that came a whole poll interval after joining, and after which the client came back on the
+/// same connection.
 fn unexplained_departures(history: &MemberHistory) -> Departures {
     let mut departures = Departures::default();
-    let mut left_on = None;
+    let mut last_departure = None;
     for event in history.events() {
         match event {
             MemberEvent::Left(departure)
                 if departure.reason.is_none() && spans_interval(departure.since_join, departure.poll_interval) =>
             {
-                departures.add(departure);
-                left_on = Some(departure.connection);
+                last_departure = Some(departure);
             }
-            MemberEvent::Returned { connection } if left_on == Some(*connection) => departures.returns += 1,
+            MemberEvent::Returned { connection } => {
+                if let Some(departure) = last_departure.take_if(|departure| departure.connection == *connection) {
+                    departures.add(departure);
+                }
+            }
             _ => {}
         }
     }
@@ -102,8 +106,6 @@ struct Departures {
     poll_interval: Option<Duration>,
     /// Number of departures that came a whole poll interval after the last Fetch request.
     without_fetches: u64,
-    /// How often the client joined again on the connection on which it had left.
-    returns: u64,
 }
 
 impl Departures {

@@ -148,7 +148,7 @@ pub struct MemberDeparture {
     pub reason: Option<Symbol>,
     /// The member's `max.poll.interval.ms`.
     pub poll_interval: Option<Duration>,
-    /// The time since the member last joined.
+    /// The time since the member last joined. `None` while it is joining again.
     pub since_join: Option<Duration>,
     /// The time since the last captured Fetch request of its client.
     pub since_fetch: Option<Duration>,
@@ -167,7 +167,7 @@ impl MemberDeparture {
             connection: request.connection,
             reason: reason.and_then(Fact::name),
             poll_interval: member.rebalance_timeout,
-            since_join: member.joined.map(|joined| request.time - joined),
+            since_join: if member.is_joining { None } else { member.joined.map(|joined| request.time - joined) },
             since_fetch: last_fetch.map(|fetched| request.time - fetched),
         }
     }
