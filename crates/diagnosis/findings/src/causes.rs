@@ -177,16 +177,30 @@ fn explain<'c>(case: &Case, link: Link, candidates: impl Iterator<Item = (usize,
     None
 }
 
-/// A violation that the other side has tolerated broke no connection and failed no request. It can only have passed on
-/// wrong values, which show in the same topic or API. Those of ApiVersions were good enough for the next request.
+/// Whether there is a way from a violation of the protocol to an effect. Other causes only need the link on the page.
+///
+/// One that ends its connection explains missing responses and new attempts in any API. But it passes on wrong values only
+/// within its topic or its kind of work, so a refusal must be about the same. That holds for all effects if the other side has
+/// tolerated it. The values of ApiVersions were then good enough for the next request.
 fn can_harm(cause: &Case, effect: &Case) -> bool {
-    if !cause.is_tolerated {
+    if cause.info.area != Area::Protocol {
         return true;
     }
     let is_affected = |topic: &Symbol| effect.topics.contains(topic) || effect.subject.topic == Some(*topic);
+    if cause.topics.iter().any(is_affected) {
+        return true;
+    }
     let api = cause.tally.citations.first().and_then(|citation| citation.key);
-    let is_cited = |api| effect.tally.citations.iter().any(|citation| citation.key == Some(api));
-    cause.topics.iter().any(is_affected) || api.is_some_and(|api| api != ApiKey::API_VERSIONS && is_cited(api))
+    let mut effect_apis = effect.tally.citations.iter().filter_map(|citation| citation.key);
+    if cause.is_tolerated {
+        return api.is_some_and(|api| api != ApiKey::API_VERSIONS && effect_apis.any(|own| own == api));
+    }
+    let is_refusal = REFUSALS.contains(&effect.info.name) || effect.info.name == "repeated-errors";
+    !is_refusal || api.is_some_and(|api| effect_apis.any(|own| is_same_work(own, api)))
+}
+
+fn is_same_work(one: ApiKey, other: ApiKey) -> bool {
+    one == other || Area::of(one).is_some_and(|area| Area::of(other) == Some(area))
 }
 
 /// The causes that a producer's or consumer's limit can follow from, of those on its page.
