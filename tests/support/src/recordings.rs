@@ -6,6 +6,7 @@ use crate::project_path;
 
 /// The folders in `tests/data` that have captures.
 const SUBJECTS: &[&str] = &[
+    "advice",
     "brokers",
     "capture-files",
     "clusters",

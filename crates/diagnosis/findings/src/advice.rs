@@ -1,14 +1,16 @@
-//! Fits advice to the client's library.
+//! Fits advice to the client's library, and to what the capture shows.
 //!
-//! A sentence is a template. `{linger.ms}` is a setting of the client by its name in Java; `settings.tsv` has the names in
+//! A step is a template. `{linger.ms}` is a setting of the client by its name in Java; `settings.tsv` has the names in
 //! the other libraries. If one setting of Java serves several purposes, a key names the one that is meant:
 //! `{auto.offset.reset:start}`. Without a row of its own, it has the names of the setting. Rows with `yes` are
 //! mechanisms that have no setting.
 //!
-//! A sentence is left out if the library has no such setting, or if it starts with a condition that isn't met:
-//! `[with linger.ms]`, `[without linger.ms]`, `[Java, kafka-python]` or `[not KafkaJS]`. It is followed by what
-//! `constraints.tsv` has for its keys: what else the library needs for the change to work.
+//! A step is left out if the library has no such setting, or if it starts with a [`Condition`] that isn't met. It is followed
+//! by what `constraints.tsv` has for its keys: what else the library needs for the change to work.
 
+use std::cmp::Reverse;
+
+use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_models::model::Library;
 
 /// Checked against kafka-clients 4.1, librdkafka 2.15, kafka-python 3.0, KafkaJS 2.2, Sarama 1.62 and franz-go 1.22.
@@ -48,9 +50,22 @@ fn settings(template: &str) -> impl Iterator<Item = &str> {
     template.split('{').skip(1).filter_map(|rest| Some(rest.split_once('}')?.0))
 }
 
-/// What to do, as templates of sentences.
+/// What to do, as templates of steps.
 #[derive(Debug, Clone, Default)]
 pub struct Advice(pub(crate) Vec<String>);
+
+/// What stands in brackets at the start of a step.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Condition<'t> {
+    /// `[if SITUATION]`: the step comes first if the situation holds, and is left out if it doesn't.
+    If(&'t str),
+    /// `[unless SITUATION]`: the step is left out if the situation holds.
+    Unless(&'t str),
+    /// `[despite a cause]`: the step also helps if the finding follows from another one. All others are then left out.
+    DespiteCause,
+    /// `[with linger.ms]`, `[without linger.ms]`, `[Java, kafka-python]` or `[not KafkaJS]`.
+    Library(&'t str),
+}
 
 impl Advice {
     /// The keys of its settings.
@@ -60,6 +75,36 @@ impl Advice {
 
     pub fn text(&self, library: Library) -> String {
         self.sentences(library).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The names of the situations that its steps depend on.
+    pub(crate) fn situations(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().flat_map(|template| conditions(template).0).filter_map(|condition| match condition {
+            Condition::If(name) | Condition::Unless(name) => Some(name),
+            Condition::DespiteCause | Condition::Library(_) => None,
+        })
+    }
+
+    /// The steps for one finding, in their order. `holds` has no answer for a situation that the capture doesn't decide.
+    pub(crate) fn fitted(&self, has_cause: bool, holds: &dyn Fn(&str) -> Option<bool>) -> Self {
+        let is_excluded = |condition: &Condition<'_>| match *condition {
+            Condition::If(name) => holds(name) == Some(false),
+            Condition::Unless(name) => holds(name) == Some(true),
+            Condition::DespiteCause | Condition::Library(_) => false,
+        };
+        let is_confirmed =
+            |condition: &Condition<'_>| matches!(*condition, Condition::If(name) if holds(name) == Some(true));
+
+        let mut steps = Vec::new();
+        for template in &self.0 {
+            let (conditions, _) = conditions(template);
+            let may_contradict_cause = has_cause && !conditions.contains(&Condition::DespiteCause);
+            if !may_contradict_cause && !conditions.iter().any(is_excluded) {
+                steps.push((template, conditions.iter().any(is_confirmed)));
+            }
+        }
+        steps.small_code_sort_by_key(|(_, is_confirmed)| Reverse(*is_confirmed));
+        Self(steps.into_iter().map(|(template, _)| template.clone()).collect())
     }
 
     /// For a broker that is the client of another one.
@@ -79,12 +124,27 @@ impl Advice {
     }
 }
 
+/// Splits a step into its conditions and its text.
+pub(crate) fn conditions(mut template: &str) -> (Vec<Condition<'_>>, &str) {
+    let mut conditions = Vec::new();
+    while let Some((condition, rest)) = template.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
+        conditions.push(match condition.split_once(' ') {
+            Some(("if", situation)) => Condition::If(situation),
+            Some(("unless", situation)) => Condition::Unless(situation),
+            Some(("despite", "a cause")) => Condition::DespiteCause,
+            _ => Condition::Library(condition),
+        });
+        template = rest;
+    }
+    (conditions, template)
+}
+
 /// The sentence with its constraints, as one text: short output has only the first item of the advice.
 fn sentence(template: &str, library: Library) -> Option<String> {
-    let template = match template.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
-        Some((condition, rest)) => is_met(condition, library).then_some(rest)?,
-        None => template,
-    };
+    let (conditions, template) = conditions(template);
+    if conditions.iter().any(|condition| matches!(condition, Condition::Library(text) if !is_met(text, library))) {
+        return None;
+    }
     let (mut text, mut constraints) = (template.to_owned(), Vec::new());
     for key in settings(template) {
         text = text.replace(&format!("{{{key}}}"), setting(key, library)?);
@@ -125,6 +185,18 @@ mod tests {
         assert_eq!(advice.text(Library::KafkaJs), "Raise maxWaitTimeInMs. Wait. Stop.");
     }
 
+    #[test]
+    fn steps_fit_the_situation() {
+        let templates = ["A.", "[unless full] B.", "[if full] [Java] C.", "[despite a cause] D."];
+        let advice = Advice(templates.map(str::to_owned).into());
+        let text = |has_cause, is_full| advice.fitted(has_cause, &|_| is_full).text(Library::Java);
+        assert_eq!(text(false, Some(true)), "C. A. D.");
+        assert_eq!(text(false, Some(false)), "A. B. D.");
+        assert_eq!(text(false, None), "A. B. C. D.");
+        assert_eq!(text(true, Some(true)), "D.");
+        assert_eq!(advice.fitted(false, &|_| Some(true)).text(Library::Sarama), "A. D.");
+    }
+
     /// The expected settings are those that the source of each library reads for the purpose.
     #[test]
     fn remedies_name_what_works_in_the_library() {
@@ -151,7 +223,7 @@ mod tests {
         let mut used = Vec::new();
         for (rule, (_, advice)) in infos().iter().flat_map(|info| info.advice.iter().map(|advice| (info.name, advice)))
         {
-            let conditions = advice.0.iter().filter_map(|it| it.strip_prefix("[with")?.split([' ', ']']).nth(1));
+            let conditions = advice.0.iter().filter_map(|it| it.split_once("[with")?.1.split([' ', ']']).nth(1));
             for name in advice.settings().chain(conditions) {
                 assert!(setting(name, Library::Java).is_some(), "{name} in {rule}");
                 let has_row = |table: &str| table.lines().any(|row| row.split('\t').next() == Some(name));

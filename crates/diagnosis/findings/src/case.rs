@@ -13,6 +13,7 @@ use kafkascope_protocol::dissect::ClusterKey;
 use kafkascope_protocol::protocol::Side;
 
 use crate::info::{Inference, Info, Severity};
+use crate::situations;
 
 /// The cases of one rule.
 #[derive(Debug)]
@@ -55,6 +56,8 @@ pub(crate) struct Case {
     pub figures: Filled,
     /// The name of its sections on the page, or empty for the general ones.
     pub variant: Cow<'static, str>,
+    /// What the capture shows about the situations that its page has advice for.
+    pub situations: Vec<(&'static str, bool)>,
     /// What its filter requires besides its subject.
     pub conditions: String,
     /// All conditions that the same problem can have, depending on which of its signs were captured.
@@ -116,6 +119,7 @@ impl Cases {
             count: tally.count,
             figures,
             variant: Cow::Borrowed(variant.unwrap_or_default()),
+            situations: Vec::new(),
             conditions: String::new(),
             signs: &[],
             listed: Listed::default(),
@@ -202,6 +206,14 @@ impl Case {
     /// Chooses the summary and the advice with this name, as far as the page has them.
     pub(crate) fn variant(&mut self, name: impl Into<Cow<'static, str>>) -> &mut Self {
         self.variant = name.into();
+        self
+    }
+
+    /// Says whether a situation holds that a step of advice on the page is for. `None` if the capture doesn't show it.
+    pub(crate) fn situation(&mut self, name: &'static str, holds: impl Into<Option<bool>>) -> &mut Self {
+        dev_assert!(self.info.situations().any(|own| own == name), "{} has no advice for {name:?}", self.info.name);
+        dev_assert!(!situations::is_common(name), "{name:?} is the same for all rules");
+        self.situations.extend(holds.into().map(|holds| (name, holds)));
         self
     }
 

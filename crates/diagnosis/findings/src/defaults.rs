@@ -5,6 +5,7 @@
 //! version on. Its row `major` has the latest major version that was checked. `-` stands for what isn't known:
 //! KafkaJS, for one, never states its version.
 
+use kafkascope_base::duration::Duration;
 use kafkascope_models::model::{Library, SettingValue};
 use kafkascope_models::observation::Symbols;
 use kafkascope_models::scene::{Profile, Setting};
@@ -95,6 +96,16 @@ impl Version {
     fn parse(text: &str) -> Option<Self> {
         let mut numbers = text.trim_start_matches('v').split(['.', '-']);
         Some(Self { major: numbers.next()?.parse().ok()?, minor: numbers.next()?.parse().ok()? })
+    }
+}
+
+/// Whether a client that gave up after this wait has a timeout below its default. That is 10 s in franz-go, and 30 s or more in
+/// the other libraries.
+pub(crate) fn is_below_timeout(wait: Duration) -> Option<bool> {
+    match wait.milliseconds() {
+        ..9_000 => Some(true),
+        29_000.. => Some(false),
+        _ => None,
     }
 }
 

@@ -33,7 +33,7 @@ pub struct Finding {
     pub side: Option<Side>,
     /// What is wrong with the bytes of the first message.
     pub misfit: Option<Misfit>,
-    /// What to do in this case, as sentences.
+    /// What to do in this case, as sentences. It can be empty, as for most consequences.
     pub advice: Vec<String>,
     /// The advice has Java's names of settings, because the client's library isn't known.
     pub assumes_java: bool,
@@ -149,7 +149,7 @@ impl Finding {
         for remark in folded.remarks(cx) {
             summary.extend([" (", &remark, ")"]);
         }
-        let advice = wording.advice();
+        let advice = wording.advice(others, caused_by.is_some());
         let client = if folded.has_one_client() { case.subject.client } else { None };
         Self {
             info: case.info,

@@ -211,7 +211,7 @@ impl Info {
         }
     }
 
-    /// What to do if nothing more is known.
+    /// What to do if nothing more is known. It is empty if only particular errors have advice.
     pub fn general_advice(&self) -> &Advice {
         self.advice("")
     }
@@ -219,6 +219,10 @@ impl Info {
     pub(crate) fn advice(&self, name: &str) -> &Advice {
         static NONE: Advice = Advice(Vec::new());
         variant(&self.advice, name).unwrap_or(&NONE)
+    }
+
+    pub(crate) fn situations(&self) -> impl Iterator<Item = &str> {
+        self.advice.iter().flat_map(|(_, advice)| advice.situations())
     }
 
     pub(crate) fn has_advice(&self, name: &str) -> bool {

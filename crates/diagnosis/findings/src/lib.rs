@@ -21,6 +21,7 @@ mod onset;
 mod page;
 mod prelude;
 mod rules;
+mod situations;
 mod stalls;
 mod template;
 #[cfg(test)]

@@ -14,6 +14,10 @@ pub(crate) use kafkascope_query::codes::*;
 pub(crate) use crate::case::{Case, Cases, Rank, numbers, unless_zero};
 pub(crate) use crate::context::Context;
 pub(crate) use crate::info::Severity;
+pub(crate) use crate::situations::{agreed, ruled_out, seen};
+
+/// The assignor of Kafka Streams in the classic protocol.
+pub(crate) const STREAMS_ASSIGNOR: &[u8] = b"stream";
 
 /// A map in the order of its first insertions, so that findings don't depend on hashes.
 pub(crate) type Ordered<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;

@@ -52,6 +52,12 @@ impl Stalled<'_> {
         only.stall?.offset
     }
 
+    /// Whether the client went on asking for all these partitions.
+    pub(crate) fn is_asking_in_vain(&self) -> bool {
+        let since = self.until - self.waited;
+        self.partitions.iter().all(|progress| progress.is_asked_for_in_vain(since, self.waited) == Some(true))
+    }
+
     /// Describes an unusual batch that the client hasn't committed, or that came with its last records.
     pub(crate) fn suspect_batch(&self, cx: &Context<'_>) -> Option<String> {
         self.partitions.iter().find_map(|progress| {

@@ -28,6 +28,7 @@ mod rounds;
 mod scenario;
 mod sessions;
 mod silences;
+mod situations;
 mod stale_connections;
 mod texts;
 mod timing;

@@ -9,7 +9,7 @@ use kafkascope_models::model::Library;
 use kafkascope_models::observation::Symbol;
 
 use crate::prelude::*;
-use crate::{advice, template};
+use crate::{advice, situations, template};
 
 figures! {
     /// What every template can name, unless its rule has a figure with the same name.
@@ -43,6 +43,7 @@ pub(crate) struct Wording<'a> {
 }
 
 /// What to do in one case.
+#[derive(Default)]
 pub(crate) struct Steps {
     pub sentences: Vec<String>,
     /// They have Java's names of settings, because the client's library isn't known.
@@ -67,22 +68,24 @@ impl<'a> Wording<'a> {
         format!("{observed}; {}, since {}", self.fill(&heading, &inference.claim), self.fill(&heading, &inference.from))
     }
 
-    pub(crate) fn advice(&self) -> Steps {
+    /// `others` are the further cases of the same finding.
+    pub(crate) fn advice(&self, others: &[&Case], has_cause: bool) -> Steps {
         let Case { info, inference, variant, follows_violation, .. } = self.case;
         if *follows_violation {
-            let sentence = "See whether this remains once the violation of the protocol is corrected.";
-            return Steps { sentences: vec![sentence.to_owned()], assume_java: false };
+            return Steps::default();
         }
         let advice = match inference {
             Some(inference) if info.has_advice(inference.name) => info.advice(inference.name),
             _ => info.advice(variant),
         };
+        let cases = || [self.case].into_iter().chain(others.iter().copied());
+        let advice = advice.fitted(has_cause, &|situation| situations::holds(self.cx, cases(), situation));
         let has_settings = advice.settings().next().is_some();
         if has_settings && self.is_client_a_broker() {
             return Steps { sentences: advice.for_brokers(), assume_java: false };
         }
         let mut sentences = Vec::new();
-        if self.case.figures.headings.contains(&"First step") {
+        if !has_cause && self.case.figures.headings.contains(&"First step") {
             // A step in brackets only applies to some cases.
             sentences.extend(Some(self.fill("First step", &info.first_step)).filter(|step| !step.is_empty()));
         }

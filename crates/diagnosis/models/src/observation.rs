@@ -91,6 +91,8 @@ pub struct Observation<'p> {
     /// Its request was sent before the capture began, or the capture or, for a response, the connection ended while
     /// it was sent. So what it lacks is no hole in the capture.
     pub is_at_edge: bool,
+    /// Its connection ended while it was sent.
+    pub(crate) is_unfinished: bool,
     /// Its client id is unknown, as opposed to null: the capture lacks its request, or its header can't be read.
     pub has_unknown_client: bool,
     /// See [`Message::is_replication`](kafkascope_traffic::conversation::Message::is_replication).

@@ -25,11 +25,12 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
         .infos()
         .iter()
         .map(|info| {
+            let advice = info.general_advice().text(Library::Java);
             json!({
                 "id": info.name,
                 "shortDescription": { "text": info.title },
                 "fullDescription": { "text": info.why },
-                "help": { "text": info.general_advice().text(Library::Java) },
+                "help": { "text": if advice.is_empty() { &info.why } else { &advice } },
                 "helpUri": info.source,
                 "defaultConfiguration": { "level": info.severity.name() },
             })
@@ -52,10 +53,11 @@ pub(super) fn sarif(results: &Results<'_, '_>, source: &Path) -> String {
         .iter()
         .map(|finding| {
             let kind = finding.kind.map(|kind| format!(" {kind}")).unwrap_or_default();
+            let text = format!("{}. {}", finding.summary, finding.remedy());
             json!({
                 "ruleId": finding.info.name,
                 "level": finding.severity.name(),
-                "message": { "text": escape::sarif_message(&format!("{}. {}", finding.summary, finding.remedy())) },
+                "message": { "text": escape::sarif_message(text.trim_end()) },
                 "locations": [finding.evidence.first().map_or_else(|| whole_file.clone(), location)],
                 "relatedLocations": finding.evidence.iter().skip(1).map(location).collect::<Vec<_>>(),
                 "partialFingerprints": { "filter/v1": format!("{}{kind}", finding.filter) },
@@ -151,7 +153,11 @@ fn list_item(finding: &Finding) -> ListItem {
     summary.extend([Literal(": "), Text(finding.summary.clone())]);
 
     let evidence = vec![Text(cited(finding)), Literal(", filter "), Code(finding.filter.clone())];
-    let mut details = vec![vec![Text(finding.remedy())], evidence];
+    let mut details = Vec::new();
+    if !finding.advice.is_empty() {
+        details.push(vec![Text(finding.remedy())]);
+    }
+    details.push(evidence);
     for event in &finding.precursors {
         details.push(vec![Literal("before it: "), Text(format!("{} ({})", event.summary, event.evidence))]);
     }

@@ -127,7 +127,7 @@ pub(super) enum Advice {
     Full,
 }
 
-/// A finding with its evidence and what to do. A consequence is indented, and only has its first step.
+/// A finding with its evidence and what to do. A consequence is indented, and has at most its first step.
 pub(super) fn paragraph(finding: &Finding, options: &FormatOptions<'_>, advice: Advice) -> Vec<String> {
     let colors = Colors { enabled: options.color };
     let width = options.width.unwrap_or(WIDTH).max(40);
@@ -209,8 +209,11 @@ pub fn explain(name: &str, thresholds: &Thresholds, width: usize) -> Option<Stri
     let mut lines = vec![format!("{} ({}): {}", info.name, info.severity.name(), info.title), String::new()];
     lines.extend(wrap(&info.why, width, 0));
     lines.push(String::new());
-    lines.extend(wrap(&info.general_advice().text(Library::Java), width, 0));
-    lines.push(String::new());
+    let advice = info.general_advice().text(Library::Java);
+    if !advice.is_empty() {
+        lines.extend(wrap(&advice, width, 0));
+        lines.push(String::new());
+    }
     let mut names: Vec<&str> = info.general_advice().settings().collect();
     names.sort_unstable();
     names.dedup();

@@ -87,6 +87,9 @@ pub(super) fn details(finding: &Finding, width: usize, theme: Theme) -> (String,
         (format!("Filter: {}", finding.filter), theme.faint()),
         (format!("See {}", finding.info.source), theme.faint()),
     ] {
+        if text.is_empty() {
+            continue;
+        }
         lines.extend(wrap(&text, width.saturating_sub(1).max(20), 1).into_iter().map(|line| vec![(line, style)]));
         lines.push(Line::new());
     }

@@ -332,7 +332,8 @@ fn commits_that_are_slower_than_writes_add_up_over_partitions() {
         }
     })
     .findings();
-    let expected = "billing-1 falls behind on topic orders: its lag after a commit in 2 partitions grew from 0 to 156 offsets in 39 s";
+    let expected =
+        "billing-1 falls behind on topic orders: its group's lag in 2 partitions grew from 0 to 156 offsets in 39 s";
     assert_eq!(
         (summaries(&findings, "growing-lag"), findings[0].severity),
         (vec![expected.to_owned()], Severity::Warning)

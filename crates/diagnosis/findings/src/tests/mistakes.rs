@@ -10,7 +10,7 @@ fn a_garbled_request_comes_before_the_silence_of_the_broker() {
     let [mistake, silence] = &check_file("missing-tags")[..] else { panic!() };
     assert!(mistake.summary.contains("topicData[0].partitionData[0] lacks the tagged-fields byte"), "{mistake:?}");
     assert_eq!((mistake.side, silence.caused_by), (Some(Side::Request), Some("malformed-request")));
-    assert_eq!(silence.advice, ["See whether this remains once the violation of the protocol is corrected."]);
+    assert_eq!(silence.remedy(), "");
 }
 
 #[test]

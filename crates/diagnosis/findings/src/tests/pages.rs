@@ -2,10 +2,11 @@
 
 use std::fs;
 
+use kafkascope_models::model::Library;
 use kafkascope_testing::project_path;
 
 use crate::rules::{SOURCES, Source};
-use crate::{Area, Info, infos, page};
+use crate::{Advice, Area, Info, infos, page, situations};
 
 const RULES: &str = "crates/diagnosis/findings/src/rules";
 
@@ -31,7 +32,10 @@ fn pages_are_complete() {
         let (info, ignored) = page::parse(text, *area);
         assert!(ignored.is_empty() && text.contains("- Severity: "), "{}: {ignored:?}", info.name);
         assert!(!info.why.is_empty() && info.source.starts_with("https://"), "{}", info.name);
-        assert_eq!((info.summaries[0].0, info.advice[0].0), ("", ""), "{}", info.name);
+        assert_eq!(info.summaries[0].0, "", "{}", info.name);
+        // The rules for any error code only have advice for particular ones.
+        let is_for_any_error = ["repeated-errors", "rejected-request"].contains(&info.name);
+        assert_eq!(info.general_advice().0.is_empty(), is_for_any_error, "{}", info.name);
         for threshold in &info.thresholds {
             assert!(!threshold.reason.is_empty(), "{}: the threshold {} has no reason", info.name, threshold.name);
         }
@@ -65,6 +69,39 @@ fn pages_are_complete() {
             );
         }
     }
+}
+
+fn all_rules() -> String {
+    let areas = fs::read_dir(project_path(RULES)).unwrap().flat_map(|area| fs::read_dir(area.unwrap().path()));
+    let files = areas.flatten().map(|file| file.unwrap().path()).filter(|file| file.extension() == Some("rs".as_ref()));
+    files.map(|file| fs::read_to_string(file).unwrap()).collect()
+}
+
+/// A misspelled situation would never be decided, so its step would always stay.
+#[test]
+fn each_situation_is_decided_somewhere() {
+    let rules = all_rules().replace(char::is_whitespace, "");
+    for info in infos() {
+        for name in info.situations().filter(|name| !situations::is_common(name)) {
+            let call = format!("situation(\"{name}\",").replace(' ', "");
+            assert!(rules.contains(&call), "{}: nothing says whether {name}", info.name);
+        }
+    }
+}
+
+#[test]
+fn advice_for_any_situation_has_at_most_three_sentences() {
+    let mut long = Vec::new();
+    for info in infos() {
+        for (variant, advice) in &info.advice {
+            let is_general = |step: &&String| !step.contains("[if ") && !step.contains("[unless ");
+            let text = Advice(advice.0.iter().filter(is_general).cloned().collect()).text(Library::Java);
+            if text.split(". ").count() > 3 {
+                long.push(format!("{} {variant}: {text}", info.name));
+            }
+        }
+    }
+    assert!(long.is_empty(), "{long:#?}");
 }
 
 #[test]

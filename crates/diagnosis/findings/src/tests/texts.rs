@@ -7,10 +7,11 @@ use kafkascope_models::figure::{Declaration, Kind, Layout};
 use kafkascope_models::model::{Library, violation_layouts};
 use kafkascope_testing::{difference_from_file, project_path};
 
+use crate::advice::Condition;
 use crate::prelude::*;
 use crate::rules::{Circumstances, SOURCES, Source};
 use crate::wording::{CommonFigures, heading};
-use crate::{Area, Info, advice, page, template};
+use crate::{Advice, Area, Info, advice, page, template};
 
 /// A page, and the structs of figures for it.
 struct Texts {
@@ -160,9 +161,18 @@ impl Texts {
             writeln!(out, "{}", heading("Advice", variants)).unwrap();
             let mut readers = Ordered::<String, Vec<&str>>::default();
             for library in Library::ALL {
-                advice
-                    .sentences(library)
-                    .for_each(|sentence| readers.entry(sentence).or_default().push(library.name()));
+                for step in &advice.0 {
+                    let situations = advice::conditions(step).0.into_iter().filter_map(|condition| match condition {
+                        Condition::If(name) => Some(format!("[if {name}] ")),
+                        Condition::Unless(name) => Some(format!("[unless {name}] ")),
+                        Condition::DespiteCause => Some("[despite a cause] ".to_owned()),
+                        Condition::Library(_) => None,
+                    });
+                    let situations: String = situations.collect();
+                    for sentence in Advice(vec![step.clone()]).sentences(library) {
+                        readers.entry(format!("{situations}{sentence}")).or_default().push(library.name());
+                    }
+                }
             }
             for (sentence, libraries) in readers {
                 let only = if libraries.len() < Library::ALL.len() {

@@ -241,6 +241,7 @@ impl<'p> ObservationReader<'p> {
             is_at_edge: message.answers_earlier_request()
                 || message.is_cut_by_end()
                 || message.side() == Side::Response && message.layout.marks.has(Marks::UNFINISHED),
+            is_unfinished: message.layout.marks.has(Marks::UNFINISHED),
             has_unknown_client: message.has_unknown_client()
                 || message.missing > 0 && message.key().is_none() && message.client_id().is_none(),
             is_replication: message.is_replication(),

@@ -59,6 +59,7 @@ fn check_cluster(cx: &Context<'_>, cluster: &Cluster, cases: &mut Cases) {
         let figures =
             IdleBroker { id, total, preferred: preferred.get(&id).copied(), replicas: unless_zero(broker.replicas) };
         let case = cases.add(Subject::ALL, &evidence, figures).filter("type=response");
+        case.situation("it is a preferred leader", preferred.contains_key(&id));
         case.node = Some((cluster.key, id));
     }
 }

@@ -16,6 +16,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
         let ids = if voter.expected.is_empty() { None } else { Some(numbers(&voter.expected)) };
         let figures = IntendedVoters { ids, are_many: voter.expected.len() > 1 };
-        cases.add(Subject::ALL.broker(address), &voter.refusals, figures).filter("error=INVALID_VOTER_KEY");
+        let case = cases.add(Subject::ALL.broker(address), &voter.refusals, figures);
+        case.filter("error=INVALID_VOTER_KEY").situation("voters share the address", seen(voter.expected.len() > 1));
     }
 }

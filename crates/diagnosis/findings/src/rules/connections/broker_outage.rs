@@ -98,6 +98,8 @@ fn report_gone(cx: &Context<'_>, outage: &Outage, cases: &mut Cases) {
         cases.add(subject, &evidence(outage), BrokerGone { course, may_be_controlled: !outage.is_abrupt() })
     };
     case.may_begin_at(outage.last_response);
+    let is_in_order = if outage.is_abrupt() { Some(false) } else { seen(outage.departure.is_controlled) };
+    case.situation("it stopped in order", is_in_order);
     case.needs_harm = may_be_harmless_restart(cx, outage);
     if outage.is_abrupt() {
         case.infer("crashed");

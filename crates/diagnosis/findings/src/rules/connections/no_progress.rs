@@ -27,7 +27,10 @@ figures! {
     struct OnlyLookups {}
 
     #[fills("Summary: closed")]
-    struct ClosedEarly {}
+    struct ClosedEarly { request: Option<FatalRequest> }
+
+    /// The request that was waiting whenever the broker closed a connection.
+    struct FatalRequest { api: ApiKey, version: i16 }
 }
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
@@ -61,11 +64,25 @@ fn find_endless_lookups(cx: &Context<'_>, cases: &mut Cases, min_count: u64) {
             continue;
         }
         let case = cases.add_absence(Subject::of(*client), lookups, watched, OnlyLookups {});
+        case.situation("its lookups fail", mostly_gets_errors);
+        state_connections(cx, case, *client, &troubled_hosts);
         let is_stuck = is_evidently_stuck || referral.is_some() || troubled_hosts.contains(&client.host);
         if !is_stuck {
             case.severity(Severity::Note);
         }
     }
+}
+
+fn state_connections(cx: &Context<'_>, case: &mut Case, client: Instance, troubled_hosts: &HashSet<IpAddr>) {
+    let Some(profile) = cx.description.clients.get(&client) else { return };
+    let connections = &profile.connections;
+    let is_closed_by_broker = connections.iter().any(|connection| connection.closed_by_broker().is_some());
+    case.situation("the broker closes its connections", is_closed_by_broker);
+
+    // A connection on which it looks nothing up isn't to its bootstrap address.
+    let has_followed = connections.iter().any(|connection| connection.progress == Progress::Greeted);
+    let is_cut_off = if troubled_hosts.contains(&client.host) { Some(true) } else { ruled_out(has_followed) };
+    case.situation("it reaches no named address", is_cut_off);
 }
 
 /// The hosts that can't reach a broker, or can't resolve its name.
@@ -110,6 +127,7 @@ fn find_early_closes(
     min_count: u64,
 ) {
     let mut closed = Tally::default();
+    let mut closed_connections = Vec::new();
     let mut proof = None;
     for (connection, transport) in with_transports(connections) {
         // Only closes by the broker count, because health checks close their connections themselves.
@@ -118,6 +136,7 @@ fn find_early_closes(
             && let Some(lifetime) = cx.coverage.lifetime(connection)
         {
             closed.add_packets(connection.peers(), transport.server.sent.closed);
+            closed_connections.push(connection);
             proof = Some(lifetime);
         }
     }
@@ -131,7 +150,22 @@ fn find_early_closes(
     let has_sent_data = with_transports(connections).any(|(_, transport)| transport.client.sent.segments > 0);
     let is_locked_out =
         closed.count == total && has_sent_data && cx.connectivity.progress(host, None) <= Progress::Greeted;
-    if are_many || is_locked_out {
-        cases.add_absence(Subject::path((host, broker)), &closed, watched, ClosedEarly {});
+    if !are_many && !is_locked_out {
+        return;
     }
+    let request = common_fatal_request(&closed_connections);
+    // A broker that turns away the connection itself finds ApiVersions waiting.
+    let is_telling = request.as_ref().is_some_and(|request| request.api != ApiKey::API_VERSIONS);
+    let has_answered = closed_connections.iter().all(|connection| connection.progress == Progress::Greeted);
+    let case = cases.add_absence(Subject::path((host, broker)), &closed, watched, ClosedEarly { request });
+    case.situation("it is always the same request", is_telling).situation("the broker has answered", has_answered);
+}
+
+fn common_fatal_request(connections: &[&Connection]) -> Option<FatalRequest> {
+    let mut requests = connections.iter().map(|connection| {
+        let fatal = connection.fatal_request()?;
+        Some((fatal.request.key?, fatal.version))
+    });
+    let (api, version) = requests.next()??;
+    requests.all(|request| request == Some((api, version))).then_some(FatalRequest { api, version })
 }

@@ -50,11 +50,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         match mismatch {
             Mismatch::Client(protocol) => report_client(cases, path, protocol, &evidence, &listeners),
             Mismatch::Server(protocol) => {
-                cases.add(
-                    Subject::path(path),
-                    &evidence.connections,
-                    OtherServer { protocol, is_tls: protocol == TLS },
-                );
+                let is_tls = protocol == TLS;
+                let case = cases.add(Subject::path(path), &evidence.connections, OtherServer { protocol, is_tls });
+                case.situation("one side uses TLS", is_tls);
             }
         }
     }
@@ -97,6 +95,7 @@ fn report_client(
     let is_plain = listeners.answers_without_tls(broker);
     let figures = OtherClient { protocol, is_tls, is_plain };
     let case = cases.add_absence(Subject::path((host, broker)), &evidence.connections, watched, figures);
+    case.situation("one side uses TLS", is_tls);
     if !is_tls {
         case.severity(Severity::Warning);
     } else if !is_plain {

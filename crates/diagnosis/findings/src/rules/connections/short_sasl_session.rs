@@ -2,6 +2,8 @@
 //!
 //! It is only a note unless the end of a session has made the client log in again.
 
+use kafkascope_models::model::SettingValue;
+
 use crate::prelude::*;
 
 figures! {
@@ -21,6 +23,11 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let figures = ShortSessions { lifetime: logins.longest_lifetime, renewals: unless_zero(logins.renewals()) };
         let case = cases.add(Subject::of(*client), &logins.responses, figures);
         case.filter("api=SaslAuthenticate type=response");
+        let mechanisms = activity.settings.values("sasl.mechanism").flat_map(SettingValue::names);
+        case.situation(
+            "it logs in with a token",
+            agreed(mechanisms.map(|name| Some(cx.bytes(*name) == b"OAUTHBEARER"))),
+        );
         // A single short session may have used the rest of a token, and each new connection needs a login anyway.
         if logins.renewals() == 0 {
             case.severity(Severity::Note);

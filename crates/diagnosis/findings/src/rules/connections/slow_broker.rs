@@ -146,7 +146,7 @@ fn report_silence<'c>(
     };
     let case = cases.add_absence(Subject::ALL.broker(silent.address), &evidence, longest.watched, figures);
     if pauses.iter().any(|pause| pause.is_general()) {
-        case.infer("paused");
+        case.infer("paused").situation("fetches waited too", true);
     }
     let severity = slow.map_or(silent.severity, |slow| slow.severity.max(silent.severity));
     case.severity(severity).extent(longest.duration()).filter(filter(cx))

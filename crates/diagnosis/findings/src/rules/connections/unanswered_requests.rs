@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use kafkascope_models::model::{Requests, Trouble};
 use kafkascope_protocol::protocol::Side;
 
+use crate::defaults::is_below_timeout;
 use crate::prelude::*;
 
 /// One request is enough if it has waited this long. It is a margin below the default timeouts of clients, such as 10 s
@@ -20,7 +21,7 @@ const MIN_WAIT: Duration = Duration::from_milliseconds(500);
 
 figures! {
     #[fills("Summary")]
-    struct NoResponse { longest: Option<Duration>, reasons: String }
+    struct NoResponse { longest: Option<Duration>, reasons: String, were_arriving: bool }
 }
 
 /// What has ended the wait for a response.
@@ -126,8 +127,11 @@ impl Wait {
         let (reason, end) = match connection.closed {
             None => (Reason::EndOfCapture, trouble.cut_off()?.end),
             Some((closed, Some(Side::Request))) => (Reason::ClosedByClient, closed),
-            // Requests that cross the broker's FIN were never processed.
-            Some((closed, Some(Side::Response))) if closed >= start => (Reason::ClosedByBroker, closed),
+            // Requests that cross the broker's FIN were never processed. But one that was still being sent may be the reason for
+            // it, although its last bytes came later.
+            Some((closed, Some(Side::Response))) if closed >= start || trouble.overdue().unfinished > 0 => {
+                (Reason::ClosedByBroker, closed.max(start))
+            }
             Some(_) => return None,
         };
         Some(Self { reason, end, watched: cx.coverage.sent_by(Side::Response, connection, (start, end))? })
@@ -211,15 +215,27 @@ fn report<'c>(
     watched: Watched,
 ) -> &'c mut Case {
     let reasons: Vec<_> = unanswered.reasons.iter().map(|reason| reason.text()).collect();
+    let is_closed_by_broker = unanswered.closed_by_broker > unanswered.not_closed_by_broker();
+    let were_arriving =
+        unanswered.not_closed_by_broker() == 0 && unanswered.requests.unfinished == unanswered.closed_by_broker;
     let figures = NoResponse {
         longest: unanswered.has_long_wait().then_some(unanswered.longest_wait),
         reasons: reasons.join(", or "),
+        were_arriving,
     };
     let case = cases.add_absence(Subject::of(client), &unanswered.requests.tally, watched, figures);
     case.filter_list(["type=request api in {", ", ", "}"], unanswered.requests.apis.iter().map(|api| cx.api(*api)));
-    if unanswered.closed_by_broker > unanswered.not_closed_by_broker() {
-        case.variant("closed");
+    if is_closed_by_broker {
+        // A write that fits into the socket's buffer is sent whole, even if it is too large.
+        let has_writes = unanswered.requests.apis.contains(&ApiKey::PRODUCE);
+        let are_too_large = if has_writes { seen(were_arriving) } else { Some(false) };
+        case.variant("closed").situation("the requests are too large", are_too_large);
     }
+    let has_given_up = unanswered.reasons.contains(&Reason::ClosedByClient);
+    case.situation(
+        "it gave up early",
+        if has_given_up { is_below_timeout(unanswered.longest_wait) } else { Some(false) },
+    );
     case
 }
 

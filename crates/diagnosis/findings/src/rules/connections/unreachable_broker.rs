@@ -194,7 +194,7 @@ fn grade(case: &mut Case, series: &Series<'_>, situation: Situation) {
             case.variant("blocked");
         }
         Situation::Bootstrap => {
-            case.variant("bootstrap");
+            case.variant("bootstrap").situation("the connection was refused", series.attempts.is_refused);
         }
         // `broker-outage` says whether the stop was a problem.
         Situation::Stopped => {

@@ -18,7 +18,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let responses = &failure.errors.responses;
         if AUTHORIZATION.contains(&failure.code) && responses.count >= cx.threshold("count") {
             let figures = Denied { error: ErrorCode(failure.code), apis: cx.apis(&failure.errors.apis) };
-            add_failure(cx, cases, failure, responses, figures);
+            let case = add_failure(cx, cases, failure, responses, figures);
+            case.situation("the resource is the cluster", failure.code == CLUSTER_AUTHORIZATION_FAILED);
         }
     }
 }

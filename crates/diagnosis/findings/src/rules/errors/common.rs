@@ -2,6 +2,7 @@
 
 use kafkascope_models::figure::Figures;
 use kafkascope_models::model::ErrorCount;
+use kafkascope_models::observation::Symbol;
 use kafkascope_models::scene::Failure;
 
 use crate::info::Area;
@@ -40,7 +41,7 @@ pub(super) fn is_final_for_application(failure: &Failure<'_>) -> bool {
 /// Whether any API that failed is one that producers or consumers need for their work.
 fn is_of_application(errors: &ErrorCount) -> bool {
     errors.apis.iter().any(|api| match *api {
-        ApiKey::METADATA | ApiKey::FIND_COORDINATOR => true,
+        ApiKey::API_VERSIONS | ApiKey::METADATA | ApiKey::FIND_COORDINATOR => true,
         ApiKey::LEAVE_GROUP => false,
         api => Area::of(api).is_some(),
     })
@@ -68,6 +69,21 @@ pub(super) fn add_failure<'c>(
         case.severity(Severity::Warning);
     }
     case
+}
+
+/// The broker's error message, unless it only restates the code, as `The coordinator is not available.` does.
+pub(super) fn broker_message(cx: &Context<'_>, failure: &Failure<'_>) -> Option<Symbol> {
+    /// Shorter words are mostly articles and the like.
+    const MIN_LETTERS: usize = 4;
+    /// One new word is usually a synonym.
+    const MIN_NEW_WORDS: usize = 2;
+
+    let message = failure.errors.message?;
+    let known = format!("{} {}", cx.error(failure.code), meaning(cx, failure.code)).to_lowercase();
+    let text = cx.names.text(message).to_lowercase();
+    let words = text.split(|character: char| !character.is_alphanumeric());
+    let telling = words.filter(|word| word.len() >= MIN_LETTERS || word.starts_with(char::is_numeric));
+    (telling.filter(|word| !known.contains(word)).count() >= MIN_NEW_WORDS).then_some(message)
 }
 
 /// What an error means, for the end of a sentence: `no coordinator available`.

@@ -2,7 +2,7 @@
 //!
 //! It is only a warning if each such batch had several records, and the producer's library divides them and tries again.
 
-use kafkascope_models::model::Oversized;
+use kafkascope_models::model::{Oversized, TopicWriter};
 
 use crate::prelude::*;
 
@@ -26,12 +26,18 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if oversized.exceeds_segment {
             case.variant("segment");
         } else if oversized.has_single_record {
-            case.variant("record");
+            case.variant("record").situation("it also reads the topic", reads_own_topic(cx, *writer));
         }
         if can_be_divided(oversized) && library_divides_batches(cx, oversized) {
             case.severity(Severity::Warning);
         }
     }
+}
+
+fn reads_own_topic(cx: &Context<'_>, writer: TopicWriter) -> bool {
+    let consumer = cx.description.clients.get(&writer.instance).and_then(|client| client.consumer.as_ref());
+    let topic = cx.names.united(writer.topic);
+    consumer.is_some_and(|consumer| consumer.places.iter().any(|(read, _)| cx.names.united(*read) == topic))
 }
 
 fn can_be_divided(oversized: &Oversized) -> bool {
@@ -102,10 +108,10 @@ mod tests {
     #[test]
     fn names_the_setting_that_limits_what_was_refused() {
         for (client, records, error, expected, wrong) in [
-            ("shop", 2, MESSAGE_TOO_LARGE, "set batch.size", "max.request.size"),
+            ("shop", 2, MESSAGE_TOO_LARGE, "Set batch.size", "max.request.size"),
             ("shop", 1, MESSAGE_TOO_LARGE, "make the records smaller", "batch.size"),
             ("shop", 2, RECORD_LIST_TOO_LARGE, "segment.bytes", "max.message.bytes"),
-            ("kafka-python-producer-1", 2, MESSAGE_TOO_LARGE, "set batch_size", "max_request_size"),
+            ("kafka-python-producer-1", 2, MESSAGE_TOO_LARGE, "Set batch_size", "max_request_size"),
             ("kafkajs", 2, MESSAGE_TOO_LARGE, "fewer messages", "batch.size"),
         ] {
             let remedy = send_as(client, records, error).remove(0).remedy();

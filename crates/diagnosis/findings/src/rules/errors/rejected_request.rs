@@ -2,7 +2,9 @@
 //!
 //! Errors that have a rule of their own are left out, and so are those that come often enough for `repeated-errors`.
 
-use super::common::{add_failure, is_final_for_application, is_general, meaning};
+use kafkascope_models::observation::Symbol;
+
+use super::common::{add_failure, broker_message, is_final_for_application, is_general, meaning};
 use crate::prelude::*;
 
 figures! {
@@ -11,6 +13,7 @@ figures! {
         error: ErrorCode,
         apis: String,
         meaning: String,
+        message: Option<Symbol>,
     }
 }
 
@@ -19,12 +22,15 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for failure in cx.failures {
         let is_repeated = failure.errors.bursts.longest().responses.count >= min_repeated;
         if is_general(failure.code) && is_final_for_application(failure) && !is_repeated {
+            let message = broker_message(cx, failure);
             let figures = Rejected {
                 error: ErrorCode(failure.code),
                 apis: cx.apis(&failure.errors.apis),
                 meaning: meaning(cx, failure.code),
+                message,
             };
-            add_failure(cx, cases, failure, &failure.errors.responses, figures);
+            let case = add_failure(cx, cases, failure, &failure.errors.responses, figures);
+            case.situation("the broker gave a reason", message.is_some());
         }
     }
 }

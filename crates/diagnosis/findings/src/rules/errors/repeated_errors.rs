@@ -4,7 +4,9 @@
 //! Errors that have a rule of their own are left out, and so are those that pass while a client starts. It is only a
 //! warning if a retry succeeds in the end, or if just administrative requests fail.
 
-use super::common::{add_failure, is_final_for_application, is_general, meaning, successful_retry};
+use kafkascope_models::observation::Symbol;
+
+use super::common::{add_failure, broker_message, is_final_for_application, is_general, meaning, successful_retry};
 use crate::prelude::*;
 
 figures! {
@@ -13,6 +15,7 @@ figures! {
         error: ErrorCode,
         apis: String,
         meaning: String,
+        message: Option<Symbol>,
         /// The number of the message in which a retry succeeded.
         resolution: Option<u64>,
     }
@@ -29,13 +32,16 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         if !is_repeated || !is_lasting {
             continue;
         }
+        let message = broker_message(cx, failure);
         let figures = Repeated {
             error: ErrorCode(failure.code),
             apis: cx.apis(&failure.errors.apis),
             meaning: meaning(cx, failure.code),
+            message,
             resolution: successful_retry(failure),
         };
         let case = add_failure(cx, cases, failure, &burst.responses, figures);
+        case.situation("the broker gave a reason", message.is_some());
         // An outage only explains errors that can end with it.
         if !failure.is_retried {
             case.can_follow = |cause| cause != "broker-outage";

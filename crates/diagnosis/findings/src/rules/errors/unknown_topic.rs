@@ -55,7 +55,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let case = add_failure(cx, cases, failure, responses, Deleted { error, apis, by });
             case.variant("deleted").severity(Severity::Error);
         } else if !was_transient(failure) {
-            add_failure(cx, cases, failure, responses, Missing { error, apis, resolution: successful_retry(failure) });
+            let resolution = successful_retry(failure);
+            let case = add_failure(cx, cases, failure, responses, Missing { error, apis, resolution });
+            case.situation("the topic existed later", resolution.is_some());
         }
     }
 }

@@ -99,6 +99,7 @@ fn report(cases: &mut Cases, reader: &BlockedReader<'_>, blocked: Duration, stan
     let case = cases.add(Subject::of(reader.instance).topic(topic), &block.responses, figures);
     case.filter("api=Fetch").also(Subject::ALL.place(reader.place));
     case.extent(blocked).rank(standing.rank(blocked));
+    case.situation("the transaction has ended", block.has_ended);
     standing.set_severity(case);
     if let Some(start) = block.responses.first() {
         case.tally.extend_to(start + blocked);

@@ -20,6 +20,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             let figures = Lost { error: ErrorCode(lost.first_error), percent };
             let case = cases.add(Subject::of(*client), &lost.responses, figures);
             case.filter(format!("api=Fetch error={}", cx.error(lost.first_error)));
+            case.situation("the session is unknown", lost.first_error == FETCH_SESSION_ID_NOT_FOUND);
         }
     }
 }

@@ -26,6 +26,8 @@ use crate::stalls::{self, Stalled};
 
 /// The number of groups of one topic that are examined, so that the work stays linear.
 const MAX_GROUPS: usize = 64;
+/// From this version of Fetch on, brokers return the first batch even if it exceeds the limits (KIP-74).
+const FIRST_WITH_OVERSIZED_BATCH: i16 = 3;
 
 figures! {
     #[fills("Summary")]
@@ -33,6 +35,8 @@ figures! {
         waited: Duration,
         offsets: Option<u64>,
         is_one: bool,
+        /// Its Fetch requests still have these partitions.
+        is_asking: bool,
         is_fetching: bool,
         /// What the client did last, if it no longer fetches at all.
         ending: Option<String>,
@@ -80,16 +84,21 @@ fn add_stalled(cx: &Context<'_>, cases: &mut Cases, stalled: &Stalled<'_>, min_d
     let ending = stalled.client.ending();
     // A request in the second half of the shortest possible stall shows that the client itself hasn't stopped.
     let is_fetching = ending.work.is_some_and(|work| stalled.until - work.last.time < min_duration / 2);
+    let is_asking = is_fetching && stalled.is_asking_in_vain();
     let offsets = stalled.waiting_offsets();
     let figures = Unfetched {
         waited: stalled.waited,
         offsets,
         is_one: offsets == Some(1),
+        is_asking,
         is_fetching,
         ending: if is_fetching { None } else { Some(ending.text(cx.catalog, stalled.until)) },
         batch: stalled.suspect_batch(cx),
     };
-    stalled.add(cx, cases, figures);
+    let version = stalled.client.activity.calls(ApiKey::FETCH).map(|fetches| fetches.version);
+    let case = stalled.add(cx, cases, figures);
+    case.situation("it keeps asking for them", is_asking);
+    case.situation("its Fetch version is below 3", version.map(|version| version < FIRST_WITH_OVERSIZED_BATCH));
 }
 
 fn add_silent(cx: &Context<'_>, cases: &mut Cases, member: &IdleMember) {
@@ -99,7 +108,7 @@ fn add_silent(cx: &Context<'_>, cases: &mut Cases, member: &IdleMember) {
         waited: member.until - member.since,
         ending: ending.work.is_some().then(|| ending.text(cx.catalog, cx.flows.end())),
     };
-    stalls::add_idle(cx, cases, member, figures);
+    stalls::add_idle(cx, cases, member, figures).situation("it keeps asking for them", false);
 }
 
 fn left_out_by_all(cx: &Context<'_>, cases: &mut Cases, flow: &Flow<'_>) {

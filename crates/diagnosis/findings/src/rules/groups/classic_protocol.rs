@@ -5,7 +5,6 @@
 
 use kafkascope_models::model::{Group, GroupProtocol};
 
-use super::common::STREAMS_ASSIGNOR;
 use crate::prelude::*;
 
 /// Kafka 3.7 had version 0 of `ConsumerGroupHeartbeat` as a preview that is switched off by default.

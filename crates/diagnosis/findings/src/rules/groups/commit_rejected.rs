@@ -30,6 +30,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let figures = Rejected { errors: errors.join(", "), is_stranger: rejected.lacks_member_id };
         let case = cases.add(client.subject(), &rejected.responses, figures);
         case.filter_list(["api in {OffsetCommit, TxnOffsetCommit} error in {", ", ", "}"], errors.into_iter());
+        case.situation("it is no member", rejected.lacks_member_id);
         if expected_rebalances.get(&client.group).is_some_and(|expected| were_overtaken(rejected, *expected)) {
             case.severity(Severity::Note);
         }

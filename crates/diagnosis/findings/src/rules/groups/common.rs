@@ -8,8 +8,6 @@ use kafkascope_models::observation::Symbol;
 
 use crate::prelude::*;
 
-/// The assignor of Kafka Streams in the classic protocol.
-pub(super) const STREAMS_ASSIGNOR: &[u8] = b"stream";
 /// A cooperative assignor revokes partitions in one rebalance, and hands them out in the next (KIP-429).
 const COOPERATIVE_REBALANCES_PER_CHANGE: u64 = 2;
 /// So many rebalances of unknown cause count as expected. It is a margin for a deployment outside the capture.

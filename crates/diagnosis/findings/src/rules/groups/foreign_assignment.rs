@@ -5,7 +5,6 @@
 use kafkascope_models::model::ForeignTopic;
 use kafkascope_models::observation::Symbol;
 
-use super::common::STREAMS_ASSIGNOR;
 use crate::prelude::*;
 
 figures! {

@@ -10,6 +10,7 @@
 use std::cmp::Reverse;
 
 use kafkascope_models::figure::Figures;
+use kafkascope_models::observation::Place;
 use kafkascope_models::scene::{Flow, Outflow, Progress, Stage, Trend, percent};
 
 use crate::prelude::*;
@@ -29,7 +30,17 @@ const ONSET_DIVISOR: i64 = 4;
 
 figures! {
     #[fills("Summary")]
-    struct FallingBehind { is_fetched: bool, partitions: usize, from: i64, to: i64, period: Duration, skew: Option<Skew> }
+    struct FallingBehind {
+        is_fetched: bool,
+        /// The partition, if it is a single one.
+        only: Option<Place>,
+        partitions: usize,
+        from: i64,
+        to: i64,
+        period: Duration,
+        gets_nothing: bool,
+        skew: Option<Skew>,
+    }
 
     /// The partitions that fall behind get `share` percent of the writes to the `known` partitions.
     struct Skew { share: u64, known: u64, is_one: bool }
@@ -63,7 +74,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
                 continue;
             };
             if let Some(severity) = severity(cx, lag, group_growth) {
-                add_growing(cases, subject, flow, lag).severity(severity);
+                let case = add_growing(cases, subject, flow, lag).severity(severity);
+                state_partitions(case, member);
             }
         }
     }
@@ -92,12 +104,17 @@ fn growing_lag<'a>(cx: &Context<'_>, partitions: &[&'a Progress<'a>]) -> Option<
     for stage in [Stage::Fetched, Stage::Committed] {
         let has_lags = |progress: &&Progress<'_>| progress.points(stage).iter().any(|point| point.lag().is_some());
         let falls_behind = |progress: &&'a Progress<'a>| GrowingLag::of(vec![progress], stage, min_duration).is_some();
-        candidates.extend(GrowingLag::of(partitions.iter().copied().filter(has_lags).collect(), stage, min_duration));
-        candidates.extend(GrowingLag::of(
-            partitions.iter().copied().filter(falls_behind).collect(),
-            stage,
-            min_duration,
-        ));
+        let of_all = GrowingLag::of(partitions.iter().copied().filter(has_lags).collect(), stage, min_duration);
+        let of_some = GrowingLag::of(partitions.iter().copied().filter(falls_behind).collect(), stage, min_duration);
+        // Partitions without a lag don't belong in the summary.
+        let is_all_in_some = of_all
+            .as_ref()
+            .zip(of_some.as_ref())
+            .is_some_and(|(all, some)| some.trend.to >= all.trend.to && some.growth() >= all.growth());
+        if !is_all_in_some {
+            candidates.extend(of_all);
+        }
+        candidates.extend(of_some);
     }
     let enough = cx.threshold("records");
     candidates.into_iter().min_by_key(|lag| Reverse(lag.growth().min(enough)))
@@ -119,17 +136,45 @@ fn severity(cx: &Context<'_>, lag: &GrowingLag<'_>, group_growth: u64) -> Option
 
 fn add_growing<'c>(cases: &'c mut Cases, subject: Subject, flow: &Flow<'_>, lag: &GrowingLag<'_>) -> &'c mut Case {
     let worst = lag.worst_partitions();
+    let Trend { start, duration, .. } = lag.trend;
+    let gets_nothing =
+        agreed(worst.iter().map(|progress| progress.is_asked_for_in_vain(start, duration))) == Some(true);
+    let skew = skew(flow, &worst);
+    let is_hot = skew.is_some();
     let figures = FallingBehind {
         is_fetched: lag.stage == Stage::Fetched,
+        only: if let [only] = lag.partitions[..] { Some(only.place) } else { None },
         partitions: lag.partitions.len(),
         from: lag.trend.from,
         to: lag.trend.to,
-        period: lag.trend.duration,
-        skew: skew(flow, &worst),
+        period: duration,
+        gets_nothing,
+        skew,
     };
     let case = add(cases, subject, lag.stage, &lag.partitions, figures);
     case.places = worst.iter().map(|progress| progress.place).collect();
-    case.may_begin_as_late_as(lag.trend.start + lag.trend.duration / ONSET_DIVISOR).extent(lag.growth())
+    case.situation("its fetches get nothing", gets_nothing).situation("its partitions are hot", is_hot);
+    case.situation("its fetches keep up", agreed(worst.iter().map(|progress| has_steady_fetches(progress, lag))));
+    // Refused commits don't keep a consumer from fetching.
+    if lag.stage == Stage::Fetched {
+        case.can_follow = |cause| cause != "commit-rejected";
+    }
+    case.may_begin_as_late_as(start + duration / ONSET_DIVISOR).extent(lag.growth())
+}
+
+/// Whether a partition's lag grows only after its records have been fetched.
+fn has_steady_fetches(progress: &Progress<'_>, lag: &GrowingLag<'_>) -> Option<bool> {
+    let fetch_lag = progress.points(Stage::Fetched).last()?.lag()?;
+    Some(lag.stage == Stage::Committed && fetch_lag <= 0)
+}
+
+/// Commits name all partitions of a member, whereas the capture may have the fetches of only some.
+fn state_partitions(case: &mut Case, member: &Member<'_>) {
+    if member.partitions.len() > 1 {
+        case.situation("it has several partitions", true);
+    } else if member.partitions.iter().any(|progress| progress.has_committed()) {
+        case.situation("it has one partition", true);
+    }
 }
 
 /// The share of these partitions in the writes to their topic, if they are hot.
@@ -158,6 +203,8 @@ fn far_behind(cx: &Context<'_>, cases: &mut Cases, subject: Subject, member: &Me
     let behind: Vec<_> = with_fetches().filter(|progress| progress.lag > Some(0)).collect();
     let case = add(cases, subject, Stage::Fetched, &behind, FarBehind { partitions: behind.len(), lag, fetched });
     case.places = behind.iter().map(|progress| progress.place).collect();
+    case.situation("its fetches get nothing", false).situation("its partitions are hot", false);
+    state_partitions(case, member);
     case.severity(Severity::Note).extent(lag);
 }
 
@@ -248,7 +295,7 @@ mod tests {
 
     #[test]
     fn reports_slow_consumers() {
-        let expected = "billing-1 falls behind on topic orders: its fetch lag in 1 partition grew from 99 to 2130 \
+        let expected = "billing-1 falls behind on topic orders: its fetch lag in orders[0] grew from 99 to 2130 \
                         offsets in 29 s";
         assert_eq!(consume(30, false), [expected]);
         assert!(consume(100, false).is_empty());

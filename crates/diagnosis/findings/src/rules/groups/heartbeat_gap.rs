@@ -38,7 +38,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let Some(watched) = cx.coverage.confirm(silence, &cx.connections) else { continue };
         let min_silence = gaps.session_timeout.unwrap_or_default() / 100 * cx.threshold("percent").cast_signed();
         if silence.duration() >= min_silence && !may_have_been_elsewhere(cx, client, &gaps, silence) {
-            report(cases, client, &gaps, watched);
+            report(cx, cases, client, &gaps, watched);
         }
     }
     sort_by_first_message(cases);
@@ -118,7 +118,7 @@ fn may_have_been_elsewhere(cx: &Context<'_>, client: GroupClient, gaps: &Gaps, s
     may_have_moved || has_outlasted_timeout || gaps.has_new_coordinator
 }
 
-fn report(cases: &mut Cases, client: GroupClient, gaps: &Gaps, silence: Watched) {
+fn report(cx: &Context<'_>, cases: &mut Cases, client: GroupClient, gaps: &Gaps, silence: Watched) {
     let longest = silence.duration();
     let case = if gaps.removals > 0 {
         report_removal(cases, client, gaps, silence)
@@ -126,9 +126,14 @@ fn report(cases: &mut Cases, client: GroupClient, gaps: &Gaps, silence: Watched)
         let Some(timeout) = gaps.session_timeout else { return };
         cases.add_absence(client.subject(), &gaps.messages, silence, Late { longest, timeout })
     };
-    case.extent(longest);
+    case.extent(longest).situation("heartbeats are rare", has_rare_heartbeats(cx, client, gaps));
     // The cited messages are at the ends of the silences.
     case.may_begin_at(gaps.messages.first().map(|end| end - longest));
+}
+
+fn has_rare_heartbeats(cx: &Context<'_>, client: GroupClient, gaps: &Gaps) -> Option<bool> {
+    let interval = cx.description.clients.get(&client.instance)?.number("heartbeat.interval.ms")?;
+    Some(Duration::from_milliseconds(interval) > gaps.session_timeout? / 2)
 }
 
 fn report_removal<'c>(cases: &'c mut Cases, client: GroupClient, gaps: &Gaps, silence: Watched) -> &'c mut Case {

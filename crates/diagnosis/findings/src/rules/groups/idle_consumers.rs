@@ -46,6 +46,24 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             report_assignments(cases, *group, unassigned);
         }
     }
+    state_assignors(cx, cases);
+}
+
+fn state_assignors(cx: &Context<'_>, cases: &mut Cases) {
+    let mut topic_counts = HashMap::<Symbol, u64>::default();
+    for group in cx.flows.readers().filter_map(|(_, reader)| reader.group) {
+        *topic_counts.entry(group).or_default() += 1;
+    }
+    for case in &mut cases.all {
+        let Some(group) = case.subject.group.or(case.also.group) else { continue };
+        let holds = match (cx.assignor(group), topic_counts.get(&group)) {
+            (_, Some(1)) => Some(false),
+            (b"range", Some(_)) => Some(true),
+            (b"range" | b"", _) => None,
+            _ => Some(false),
+        };
+        case.situation("range divides several topics", holds);
+    }
 }
 
 fn unassigned_by_group(cx: &Context<'_>, min_idle: Duration) -> Ordered<Symbol, Unassigned> {

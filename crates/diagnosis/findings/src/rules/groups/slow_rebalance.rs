@@ -31,7 +31,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         case.filter("api=JoinGroup latency>1s");
         if let Some(awaited) = wait.awaited {
             case.also(Subject { client: Some(awaited), ..Subject::ALL });
-            case.members.push(awaited);
+            case.situation("it waited for a running member", true).members.push(awaited);
             continue;
         }
         case.variant("absent");

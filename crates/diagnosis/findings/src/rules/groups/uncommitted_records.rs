@@ -21,6 +21,8 @@ figures! {
         waited: Duration,
         /// The client has sent no commit at all.
         has_none: bool,
+        /// Most of its commits have failed, and so has the last one.
+        is_refused: bool,
         /// The client still sent commits in the second half of the stall.
         is_committing: bool,
         offset: Option<Offset>,
@@ -39,15 +41,20 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
             continue;
         }
         let Some(records) = stalled.waiting_offsets() else { continue };
+        let is_refused =
+            commits.is_some_and(|commits| commits.error.is_some() && commits.failures * 2 > commits.requests);
+        let is_committing = commits.is_some_and(|commits| stalled.until - commits.last.time < stalled.waited / 2);
         let figures = Uncommitted {
             records,
             waited: stalled.waited,
             has_none: commits.is_none(),
-            is_committing: commits.is_some_and(|commits| stalled.until - commits.last.time < stalled.waited / 2),
+            is_refused,
+            is_committing,
             offset: stalled.offset(),
             batch: stalled.suspect_batch(cx),
         };
         let case = stalled.add(cx, cases, figures);
+        case.situation("its commits are refused", is_refused).situation("it goes on committing", is_committing);
         case.is_prominent = is_interval_known || stalled.waited >= LONGEST_COMMON_INTERVAL;
     }
 }

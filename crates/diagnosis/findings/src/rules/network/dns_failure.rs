@@ -47,7 +47,7 @@ fn report(cases: &mut Cases, failure: &Failure<'_>, lookups: &[&Lookup<'_>]) {
     let figures =
         Unresolved { reason: failure.reason, is_advertised: latest.is_advertised, name, waited, has_recovered };
     let case = cases.add(Subject::ALL.host(failure.host), &cite(failure.host, lookups), figures);
-    case.count(count);
+    case.count(count).situation("it was resolved later", has_recovered);
     if waited.is_some() {
         case.variant("unanswered");
     } else if !latest.is_advertised {

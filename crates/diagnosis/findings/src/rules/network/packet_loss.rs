@@ -24,6 +24,7 @@ struct Losses {
     segments: u64,
     from_client: u64,
     to_client: u64,
+    repeated_syns: u64,
     recovery: Duration,
     longest_stall: Duration,
 }
@@ -75,6 +76,7 @@ impl Losses {
         self.to_client = self.to_client.saturating_add(transport.server.sent.losses);
 
         let sides = [&transport.client.sent, &transport.server.sent];
+        self.repeated_syns += u64::from(transport.client.sent.syns.saturating_sub(1));
         self.connections.add_packets(connection.peers(), sides.iter().flat_map(|sent| &sent.first_losses).copied());
         self.connections.extend_to(transport.last);
         for sent in sides {
@@ -96,7 +98,7 @@ fn report(cx: &Context<'_>, cases: &mut Cases, host: IpAddr, losses: &Losses) {
         recovery: losses.recovery,
     };
     let case = cases.add(Subject::ALL.host(host), &losses.connections, figures);
-    case.count(losses.total());
+    case.count(losses.total()).situation("only SYNs were lost", losses.repeated_syns >= losses.total());
     case.also(Subject { broker: losses.connections.common(|peers| Some(peers.broker)), ..Subject::ALL });
     // The tally cites retransmissions. The segments were lost before.
     case.may_begin_at(losses.connections.first().map(|first| first - losses.longest_stall));

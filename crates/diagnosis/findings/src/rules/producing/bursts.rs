@@ -34,8 +34,10 @@ pub(super) fn report(
 ) {
     let case = cases.add(Subject::of(producer), &burst.requests, figures);
     case.filter("api=Produce type=request").rank(Rank::by(burst.requests.count));
+    let is_held_back = is_held_back(cx, producer);
+    case.situation("it waits for each record", seen(is_held_back));
     // Libraries send small batches as long as the brokers keep up, and larger ones when they don't.
-    if !is_held_back(cx, producer) {
+    if !is_held_back {
         case.severity(Severity::Note);
     }
 }

@@ -4,6 +4,9 @@
 
 use crate::prelude::*;
 
+/// A producer that was replaced only gets errors for the requests that were under way. Later ones follow a new start.
+const MIN_RIVALRY: Duration = Duration::from_seconds(5);
+
 figures! {
     #[fills("Summary")]
     struct FencedProducer {
@@ -21,6 +24,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let figures = FencedProducer { error: ErrorCode(fenced.code), successor, is_namesake };
         let case = cases.add(Subject::of(producer.instance).transaction(producer.id), &fenced.responses, figures);
         case.filter("error in {PRODUCER_FENCED, INVALID_PRODUCER_EPOCH}");
+        let is_repeated = fenced.responses.duration() >= MIN_RIVALRY;
+        case.situation("another has taken over", seen(successor.is_some()));
+        case.situation("they keep fencing each other", seen(successor.is_some() && is_repeated));
     }
 }
 

@@ -98,7 +98,8 @@ fn report(cases: &mut Cases, witness: &Witness<'_>, deleted: Option<u64>) {
         Timestamp::Unit(unit) => cases.add(subject, batches, WrongUnit { verb, unit, timestamp, date, deleted }),
         Timestamp::Future => {
             let figures = WrongTime { verb, is_future: true, date, deleted };
-            cases.add(subject, batches, figures).variant("future").severity(Severity::Note)
+            let case = cases.add(subject, batches, figures).variant("future");
+            case.situation("they are in the future", true).severity(Severity::Note)
         }
         Timestamp::Expired => {
             let figures = WrongTime { verb, is_future: false, date, deleted };

@@ -50,7 +50,7 @@ fn report(cases: &mut Cases, longest: &LongestTransaction<'_>) {
         cases.add(subject, &transaction.requests, figures)
     };
     Standing::of(longest).set_severity(case);
-    case.extent(open);
+    case.extent(open).situation("it was committed", transaction.outcome == Some(TransactionOutcome::Committed));
     // Its topics and its whole period link it to the consumers that it blocks.
     case.topics.extend(&transaction.topics);
     if let Some(start) = transaction.requests.first() {

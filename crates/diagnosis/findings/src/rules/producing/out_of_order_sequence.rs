@@ -23,7 +23,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         }
         if responses.count >= cx.threshold("count") {
             let case = cases.add(writer.subject(), responses, OutOfSequence { error: ErrorCode(code) });
-            case.filter(format!("error={}", cx.error(code)));
+            case.filter(format!("error={}", cx.error(code)))
+                .situation("the producer is unknown", code == UNKNOWN_PRODUCER_ID);
         }
     }
 }

@@ -6,6 +6,7 @@
 use kafkascope_models::model::{RepeatedRequests, TopicWriter, UnansweredWriter};
 use kafkascope_protocol::protocol::Side;
 
+use crate::defaults::is_below_timeout;
 use crate::prelude::*;
 
 figures! {
@@ -16,7 +17,8 @@ figures! {
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
     for (writer, RepeatedRequests { requests, longest_wait }) in timeouts_by_writer(cx) {
         if requests.count >= cx.threshold("count") {
-            cases.add(writer.subject(), &requests, Resent { longest: longest_wait }).filter("api=Produce type=request");
+            let case = cases.add(writer.subject(), &requests, Resent { longest: longest_wait });
+            case.filter("api=Produce type=request").situation("it gave up early", is_below_timeout(longest_wait));
         }
     }
 }

@@ -22,6 +22,7 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let Some([one, other]) = keys.example else { continue };
         let figures = Mismatch { one: one.client, first: one.partition, other: other.client, second: other.partition };
         let case = cases.add(Subject::ALL.topic(topic), &keys.requests, figures).filter("api=Produce type=request");
+        case.situation("partitions were added", grown.contains(&topic));
         // With more partitions, the same partitioner gives other results too.
         if !grown.contains(&topic) {
             case.infer("partitioners");

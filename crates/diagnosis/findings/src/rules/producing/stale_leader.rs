@@ -6,6 +6,7 @@
 use std::net::SocketAddr;
 
 use kafkascope_models::model::Misdirection;
+use kafkascope_models::observation::Place;
 
 use crate::prelude::*;
 
@@ -17,6 +18,8 @@ figures! {
     struct StaleLeader {
         error: ErrorCode,
         broker: SocketAddr,
+        /// Another leader that the client was told.
+        leader: Option<i64>,
         /// The number of the message in which a retry succeeded.
         resolution: Option<u64>,
     }
@@ -32,12 +35,35 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let (topic, _) = place;
         let subject = Subject::of(peers.instance).topic(topic);
         let resolution = resolutions.get(&(subject, code)).copied();
-        let case = cases.add(subject, errors, StaleLeader { error: ErrorCode(code), broker: peers.broker, resolution });
+        let has_refreshed = has_refreshed(cx, peers.instance, errors);
+        let told = if has_refreshed { told_leader(cx, peers.instance, place, errors) } else { None };
+        let is_told_another = told.zip(cx.nodes.id_at(peers.broker)).map(|(told, asked)| told != asked);
+        let leader = if is_told_another == Some(true) { told } else { None };
+        let figures = StaleLeader { error: ErrorCode(code), broker: peers.broker, leader, resolution };
+        let case = cases.add(subject, errors, figures);
+        // Without captured Metadata requests, the client may have sent them to another broker.
+        case.situation("it asks for no metadata", ruled_out(has_refreshed));
+        case.situation("it ignores its metadata", if has_refreshed { is_told_another } else { Some(false) });
+        case.situation("its metadata is outdated", is_told_another.map(|is_another| !is_another));
         case.filter(format!("error={}", cx.error(code))).also(Subject::ALL.place(place)).rank(Rank::by(errors.count));
         if resolution.is_some() {
             case.severity(Severity::Warning);
         }
     }
+}
+
+fn has_refreshed(cx: &Context<'_>, client: Instance, errors: &Tally) -> bool {
+    let lookups = cx.clients.instances.get(&client).and_then(|activity| activity.calls(ApiKey::METADATA));
+    lookups.is_some_and(|lookups| Some(lookups.last.time) > errors.first())
+}
+
+/// The leader that the client's source of metadata has named from the first error on. Another source may have named another.
+fn told_leader(cx: &Context<'_>, client: Instance, place: Place, errors: &Tally) -> Option<i64> {
+    let source = cx.clients.instances.get(&client)?.calls(ApiKey::METADATA)?.peers.broker;
+    let leadership = cx.nodes.leadership(place)?;
+    let since = leadership.since();
+    let is_from_source = since.key == Some(ApiKey::METADATA) && leadership.named_by() == source;
+    if is_from_source && since.time <= errors.first()? { leadership.last_leader() } else { None }
 }
 
 /// The number of the message that has resolved each failure, by its subject and error code.

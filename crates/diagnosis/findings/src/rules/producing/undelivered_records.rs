@@ -26,7 +26,8 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
         let Some(watched) = cx.watched_since(&requests, Aspect::Messages) else { continue };
         let records = refused + unanswered;
         let figures = Undelivered { records, refused: unless_zero(refused), unanswered: unless_zero(unanswered) };
-        cases.add_absence(writer.subject(), &requests, watched, figures).filter("api=Produce").extent(records);
+        let case = cases.add_absence(writer.subject(), &requests, watched, figures);
+        case.filter("api=Produce").extent(records).situation("all were refused", unanswered == 0);
     }
 }
 

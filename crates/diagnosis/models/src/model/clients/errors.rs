@@ -86,6 +86,7 @@ impl Errors {
 
             let (count_row, count) = self.counts.row((subject, error.int()));
             count.add(response, error);
+            count.message = count.message.or_else(|| row.name(Field::ErrorMessage));
             let unresolved = Unresolved {
                 count_row,
                 api: response.key,

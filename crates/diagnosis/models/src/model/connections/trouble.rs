@@ -51,6 +51,8 @@ pub struct CutOffWait {
 pub struct Requests {
     pub tally: Tally,
     pub apis: BTreeSet<ApiKey>,
+    /// How many of them were still being sent when their connection ended.
+    pub unfinished: u64,
 }
 
 /// The responses that refuse a login, with an error code or in a SASL token.
@@ -80,11 +82,13 @@ impl Requests {
     pub fn append(&mut self, later: &Self) {
         self.tally.append(&later.tally);
         self.apis.extend(&later.apis);
+        self.unfinished += later.unfinished;
     }
 
     fn add(&mut self, request: &Observation<'_>) {
         self.tally.add(request, None);
         self.apis.extend(request.key);
+        self.unfinished += u64::from(request.is_unfinished);
     }
 }
 

@@ -94,6 +94,11 @@ impl Leadership {
         self.since
     }
 
+    /// The server of the message [`Leadership::since`].
+    pub fn named_by(&self) -> SocketAddr {
+        self.named_by
+    }
+
     /// When a message last named the leader, within a few seconds.
     pub fn confirmed(&self) -> Time {
         self.in_sync_confirmed.max(self.since.time)

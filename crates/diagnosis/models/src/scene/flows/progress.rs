@@ -252,6 +252,16 @@ impl<'a> Progress<'a> {
         last_answered(self.reader)
     }
 
+    /// Whether it went on asking for the partition into the second half of a period, and got neither records nor an error.
+    pub fn is_asked_for_in_vain(&self, since: Time, duration: Duration) -> Option<bool> {
+        let SessionReading { reading, has_gap, polled, .. } = self.latest()?;
+        if *has_gap || reading.lacks_records {
+            return None;
+        }
+        let has_records = reading.last_response.is_some_and(|response| response.time > since);
+        Some(*polled >= since + duration / 2 && !has_records && !reading.is_blocked && !reading.was_sent_away)
+    }
+
     /// The first batch from an offset on that differs from those before it.
     pub fn landmark(&self, offset: Offset) -> Option<&'a Landmark> {
         self.landmarks().filter(|landmark| landmark.offsets.end > offset).min_by_key(|landmark| landmark.offsets.start)

@@ -6,7 +6,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::ApiKey;
 
 use crate::model::{Bursts, Tally};
-use crate::observation::{Fact, Observation, Reference};
+use crate::observation::{Fact, Observation, Reference, Symbol};
 
 /// Errors after a longer pause are taken to have nothing to do with the earlier ones.
 pub(super) const MAX_BURST_PAUSE: Duration = Duration::from_seconds(30);
@@ -19,6 +19,8 @@ pub struct ErrorCount {
     pub bursts: Bursts<ErrorBurst>,
     /// The first APIs that failed.
     pub apis: ArrayVec<ApiKey, MAX_APIS>,
+    /// The first error message that a broker has sent with it.
+    pub message: Option<Symbol>,
     /// The last response with this error.
     pub last: Reference,
     /// The last response that succeeded for a target that had failed.
