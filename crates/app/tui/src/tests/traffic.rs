@@ -24,25 +24,35 @@ fn is_bar(letter: char) -> bool {
     ('█'..='▏').contains(&letter)
 }
 
+#[derive(Default)]
+struct Interval {
+    requests: u64,
+    bytes: u64,
+    latency: Option<i64>,
+    delay: Option<i64>,
+    errors: u64,
+}
+
 /// The same from the decoded messages, for intervals of whole seconds.
 fn expected_rows(ui: &TestUi, seconds: i64) -> Vec<String> {
     let (index, mut buffer) = (ui.app.index(), MessageBuffer::default());
-    let (mut rows, mut intervals) =
-        (RowBuilder::new(index.catalog()), BTreeMap::<i64, (u64, u64, [Option<i64>; 2], u64)>::new());
+    let mut rows = RowBuilder::new(index.catalog());
+    let mut intervals = BTreeMap::<i64, Interval>::new();
     for number in (1..=index.len()).filter(|number| ui.app.list().messages().contains(*number)) {
         let message = index.message(number, &mut buffer).unwrap();
         let elapsed = message.time.since(index.status().first.unwrap()) / 1_000_000_000;
-        let (requests, bytes, [latency, delay], errors) = intervals.entry(elapsed / seconds * seconds).or_default();
+        let Interval { requests, bytes, latency, delay, errors } =
+            intervals.entry(elapsed / seconds * seconds).or_default();
         *requests += u64::from(message.side() == Side::Request);
         *bytes += message.wire_size();
         *latency = message.latency().max(*latency);
         *delay = message.request.and_then(|request| request.delay()).max(*delay);
         *errors += u64::from(!rows.row(&message).get(Cell::Errors).is_empty());
     }
-    let row = |(start, (requests, bytes, times, errors)): (i64, (u64, u64, [Option<i64>; 2], u64))| {
+    let row = |(start, Interval { requests, bytes, latency, delay, errors }): (i64, Interval)| {
         let mut text = format!("{start} s {requests} ");
         units::bytes(&mut text, bytes);
-        for time in times.into_iter().flatten() {
+        for time in [latency, delay].into_iter().flatten() {
             text.push(' ');
             units::latency(&mut text, time);
         }

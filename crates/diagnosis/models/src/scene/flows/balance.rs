@@ -37,7 +37,7 @@ pub struct TotalLag {
 }
 
 impl TotalLag {
-    pub fn of(partitions: &[&Progress<'_>], stage_of: impl Fn(&Progress<'_>) -> Stage) -> Self {
+    pub fn of<'a>(partitions: &[&Progress<'a>], stage_of: impl Fn(&Progress<'a>) -> Stage) -> Self {
         let each = || partitions.iter().map(|progress| (progress, stage_of(progress)));
         // Nothing can be committed in an empty log, so it doesn't make the sum of the others a lower bound.
         let counted = || {
@@ -105,7 +105,7 @@ impl Balance {
             committed: Count::sum(each().filter(|progress| !is_idle(progress)).map(Progress::total_committed)),
             lag: TotalLag::of(partitions, |_| Stage::Committed),
             fetch_lag: TotalLag::of(partitions, |_| Stage::Fetched),
-            either_lag: TotalLag::of(partitions, |progress| progress.lag_stage()),
+            either_lag: TotalLag::of(partitions, Progress::lag_stage),
             needs_fetch_lag: needs_fetch_lag(partitions),
         }
     }
