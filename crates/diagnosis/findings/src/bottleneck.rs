@@ -1,6 +1,7 @@
 //! What `limited-consumer` and `limited-producer` share. The scene has already found each client's bottleneck.
 
 use kafkascope_models::figure::Figures;
+use kafkascope_models::model::State;
 use kafkascope_models::scene::{Bottleneck, Limit, Profile, Role};
 
 use crate::causes;
@@ -27,6 +28,10 @@ pub(crate) fn add_bottleneck<'c>(
     case.can_follow = causes::of_limit(bottleneck.limit);
     // The tally also has the exchanges from before the client was held back.
     case.may_begin_as_late_as(exchanges.last());
+    // A client that backs off until its end has no exchanges from that time.
+    if bottleneck.limit == Limit::Other(State::Backoff) {
+        case.may_begin_as_late_as(client.activity.last_time());
+    }
     case.extent(bottleneck.percent())
 }
 

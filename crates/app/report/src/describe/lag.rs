@@ -36,10 +36,12 @@ pub(super) fn text(partitions: &[&Progress<'_>], stage: Stage, are_all: bool) ->
         None => "0 when last seen".to_owned(),
     };
     let bound = if are_all { "" } else { "at least " };
-    Some(match partitions.len() - known.len() {
+    let text = match partitions.len() - known.len() {
         0 => figure,
         unknown => format!("{figure} in {} and unknown in {bound}{unknown}", amount(known.len() as u64, "partition")),
-    })
+    };
+    let is_blocked = stage == Stage::Fetched && known.iter().any(|progress| progress.is_blocked());
+    Some(if is_blocked { format!("{text}, without the records behind an open transaction") } else { text })
 }
 
 /// The steady change of the lag in a reader's fetches or else, as with a consumer that prefetches, after its commits.

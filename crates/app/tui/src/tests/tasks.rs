@@ -26,7 +26,7 @@ fn what_failed_and_why() {
         ui.press("4");
         ui.assert_shown(&[
             r#""denied" got TOPIC_AUTHORIZATION_FAILED from Metadata for topic "secret""#,
-            "Check that the client logs in as the right user, then add the missing ACL if it should have access.",
+            "Check that the client logs in as the right user, then add the missing ACL if it should have access",
             "enter evidence",
         ]);
     });

@@ -84,7 +84,7 @@ fn summaries_have_the_figures_of_the_traffic() {
         ("wrong-voter", "requests for voters 1, 2 all go to 10.0.0.1:9092, which answered 12 times in 11 s"),
         (
             "stuck-follower",
-            "follower 2 of 10.0.0.1:9092 got no records of t[0] for 11 s, although its lag is at least 4",
+            "follower 2 of 10.0.0.1:9092 got no records of t[0] for 11 s, although its replica lag is at least 4",
         ),
         ("connection-leak", "and 59 of them were left open"),
         ("unlike-peers", "shop at 10.0.0.13 has session.timeout.ms 7000, but 2 others have 9000"),

@@ -34,7 +34,7 @@ fn summaries_have_what_decides_the_advice() {
         ("fencing-replicas", "uncommitted-records", "its commits were refused"),
         ("handshake-closed", "no-progress", "each time at SaslHandshake v1"),
         ("leader-ignored", "stale-leader", "Metadata had named broker 3"),
-        ("poll-timeouts-and-shutdown", "poll-timeout", "left group transcoders 4 times"),
+        ("poll-timeouts-and-shutdown", "poll-timeout", "left group transcoders at least 4 times"),
         ("oversized-request", "unanswered-requests", "no response to 12 requests"),
         ("heartbeat-refused.pcapng", "rejected-request", "TopicPartitions must be empty when (re-)joining"),
         ("apiversions-refused.pcapng", "rejected-request", "INVALID_REQUEST from ApiVersions"),

@@ -77,8 +77,13 @@ pub(super) fn broker_message(cx: &Context<'_>, failure: &Failure<'_>) -> Option<
     const MIN_LETTERS: usize = 4;
     /// One new word is usually a synonym.
     const MIN_NEW_WORDS: usize = 2;
+    /// Longer texts from the wire are cut, and Kafka's long messages have the reason at their end.
+    const MAX_LENGTH: usize = 128;
 
     let message = failure.errors.message?;
+    if cx.bytes(message).len() > MAX_LENGTH {
+        return None;
+    }
     let known = format!("{} {}", cx.error(failure.code), meaning(cx, failure.code)).to_lowercase();
     let text = cx.names.text(message).to_lowercase();
     let words = text.split(|character: char| !character.is_alphanumeric());

@@ -46,7 +46,7 @@ figures! {
     struct Skew { share: u64, known: u64, is_one: bool }
 
     #[fills("Summary: behind")]
-    struct FarBehind { partitions: usize, lag: u64, fetched: u64 }
+    struct FarBehind { is_fetched: bool, partitions: usize, lag: u64, fetched: u64 }
 }
 
 /// A client with the partitions of one topic that it had last.
@@ -162,19 +162,16 @@ fn add_growing<'c>(cases: &'c mut Cases, subject: Subject, flow: &Flow<'_>, lag:
     case.may_begin_as_late_as(start + duration / ONSET_DIVISOR).extent(lag.growth())
 }
 
-/// Whether a partition's lag grows only after its records have been fetched.
+/// Whether only the lag of a partition grows, although the capture would show it in the fetch lag too.
 fn has_steady_fetches(progress: &Progress<'_>, lag: &GrowingLag<'_>) -> Option<bool> {
-    let fetch_lag = progress.points(Stage::Fetched).last()?.lag()?;
-    Some(lag.stage == Stage::Committed && fetch_lag <= 0)
+    let has_fetches = !progress.points(Stage::Fetched).is_empty();
+    has_fetches.then_some(lag.stage == Stage::Committed)
 }
 
 /// Commits name all partitions of a member, whereas the capture may have the fetches of only some.
 fn state_partitions(case: &mut Case, member: &Member<'_>) {
-    if member.partitions.len() > 1 {
-        case.situation("it has several partitions", true);
-    } else if member.partitions.iter().any(|progress| progress.has_committed()) {
-        case.situation("it has one partition", true);
-    }
+    let has_one = matches!(member.partitions[..], [only] if only.has_committed());
+    case.situation("it has one partition", seen(has_one));
 }
 
 /// The share of these partitions in the writes to their topic, if they are hot.
@@ -191,7 +188,10 @@ fn skew(flow: &Flow<'_>, partitions: &[&Progress<'_>]) -> Option<Skew> {
 fn far_behind(cx: &Context<'_>, cases: &mut Cases, subject: Subject, member: &Member<'_>) {
     let with_fetches = || member.partitions.iter().copied().filter(|progress| progress.fetched.is_some());
     let fetched = with_fetches().filter_map(|progress| progress.fetched).fold(0, u64::saturating_add);
-    let lag = with_fetches().filter_map(|progress| progress.lag).fold(0, u64::saturating_add);
+    // A sum must not mix the two kinds of lag.
+    let is_fetched = with_fetches().any(|progress| progress.lag_stage() == Stage::Fetched);
+    let stage = if is_fetched { Stage::Fetched } else { Stage::Committed };
+    let lag = with_fetches().filter_map(|progress| progress.lag_at(stage)).fold(0, u64::saturating_add);
     if fetched == 0 || lag <= fetched.max(MIN_BACKLOG).max(cx.threshold("records")) {
         return;
     }
@@ -200,8 +200,9 @@ fn far_behind(cx: &Context<'_>, cases: &mut Cases, subject: Subject, member: &Me
     if !is_running || member.partitions.iter().any(|progress| progress.stall.is_some()) {
         return;
     }
-    let behind: Vec<_> = with_fetches().filter(|progress| progress.lag > Some(0)).collect();
-    let case = add(cases, subject, Stage::Fetched, &behind, FarBehind { partitions: behind.len(), lag, fetched });
+    let behind: Vec<_> = with_fetches().filter(|progress| progress.lag_at(stage) > Some(0)).collect();
+    let case =
+        add(cases, subject, Stage::Fetched, &behind, FarBehind { is_fetched, partitions: behind.len(), lag, fetched });
     case.places = behind.iter().map(|progress| progress.place).collect();
     case.situation("its fetches get nothing", false).situation("its partitions are hot", false);
     state_partitions(case, member);

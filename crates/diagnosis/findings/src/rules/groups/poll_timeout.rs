@@ -26,7 +26,7 @@ figures! {
     struct Stated { interval: Option<Duration> }
 
     #[fills("Summary: silent", "Inference: processing")]
-    struct Inferred { interval: Option<Duration>, has_stopped_fetching: bool }
+    struct Inferred { interval: Option<Duration>, has_stopped_fetching: bool, has_other_departures: bool }
 }
 
 pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
@@ -64,7 +64,11 @@ fn find_inferred(cx: &Context<'_>, cases: &mut Cases, client: GroupClient, histo
         return;
     }
     if cx.may_have(&departures.requests, Some(client.group), "max.poll.interval.ms") {
-        let figures = Inferred { interval: departures.poll_interval, has_stopped_fetching };
+        // A departure can't be judged if the member had joined before the capture began.
+        let leaves =
+            cx.clients.instances.get(&client.instance).and_then(|activity| activity.calls(ApiKey::LEAVE_GROUP));
+        let has_other_departures = leaves.is_some_and(|leaves| leaves.requests > departures.requests.count);
+        let figures = Inferred { interval: departures.poll_interval, has_stopped_fetching, has_other_departures };
         let case = cases.add(client.subject(), &departures.requests, figures).infer("processing");
         case.filter(INFERRED_FILTER).signs(&[STATED_FILTER, INFERRED_FILTER]);
         case.may_begin_at(departures.last_timely_poll());

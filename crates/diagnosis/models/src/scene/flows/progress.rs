@@ -252,6 +252,11 @@ impl<'a> Progress<'a> {
         last_answered(self.reader)
     }
 
+    /// Whether an open transaction hid records from it in its last response. Its fetch lag leaves those out.
+    pub fn is_blocked(&self) -> bool {
+        self.latest().is_some_and(|session| session.reading.is_blocked)
+    }
+
     /// Whether it went on asking for the partition into the second half of a period, and got neither records nor an error.
     pub fn is_asked_for_in_vain(&self, since: Time, duration: Duration) -> Option<bool> {
         let SessionReading { reading, has_gap, polled, .. } = self.latest()?;
