@@ -106,7 +106,7 @@ pub struct Counters {
     pub truncated: u64,
     /// Messages that were still being sent when a capture of running connections ended.
     pub cut_by_end: u64,
-    /// Those of the truncated messages whose connection was closed while they were being sent.
+    /// The number of truncated messages whose connection was closed while they were being sent.
     pub cut_by_close: u64,
     /// Messages from a request log, which has left out their records.
     pub records_not_logged: u64,

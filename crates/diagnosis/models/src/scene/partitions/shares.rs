@@ -16,7 +16,7 @@ pub struct Share {
     pub again: Again,
     /// Records that another of its connections had fetched before. They may be for another consumer with its client id.
     pub overlap: u64,
-    /// Those of its records that another client of its group has fetched too, before or after it.
+    /// The number of its records that another client of its group has fetched too, earlier or later.
     pub also_of_others: u64,
     /// The responses with which it went back.
     pub rewinds: Tally,
