@@ -159,7 +159,7 @@ pub struct Carried {
     pub selected: RecordsOverview,
     /// In a request, with [`Needs::resends`].
     pub identity: Option<BatchIdentity>,
-    /// That of the batch with this identity.
+    /// The checksum of the batch that has this identity.
     pub checksum: Option<u32>,
 }
 

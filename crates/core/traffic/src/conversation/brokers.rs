@@ -22,7 +22,7 @@ use super::clusters::Sighting;
 const MAX_AGE: i64 = 10 * Time::SECOND;
 /// After each new list of leaders, so many messages of a connection are compared with it.
 const TRIES: u8 = 16;
-/// Of a Fetch request, so many partitions are looked for in the response.
+/// The number of partitions of a Fetch request that are looked for in its response.
 const MAX_FETCHED: usize = 8;
 /// The limit of each table. A full one starts again, which only delays proof.
 const MAX_ENTRIES: usize = 1 << 17;

@@ -39,7 +39,7 @@ pub struct Mishaps {
     pub duplicates: u64,
     /// Acknowledged records that the log didn't gain, because their batch had the sequence number of an earlier one.
     pub deduplicated: u64,
-    /// Those of them that differ from the records of the earlier batch, and so are lost.
+    /// The number of those records that differ from the earlier batch, and so are lost.
     pub dropped: u64,
     /// Records that were written after younger ones.
     pub reordered: u64,
