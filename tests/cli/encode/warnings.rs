@@ -36,6 +36,8 @@ fn a_transactional_batch_needs_its_id() {
     let mut message = produce(&batch);
     assert!(warnings(&message).contains("the request has no TransactionalId"));
     message["body"]["transactionalId"] = "t".into();
+    assert!(warnings(&message).contains("partitionData[0].records[0].attributes: Attributes don't mark it"));
+    message["body"]["topicData"][0]["partitionData"][0]["records"] = batch;
     assert_eq!(warnings(&message), "");
 }
 

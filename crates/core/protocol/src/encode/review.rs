@@ -113,7 +113,7 @@ impl<'p> Visitor<'p> for Batches<'p> {
         let meaning = member.field().and_then(|field| field.meaning);
         match (value, &mut self.carrier) {
             (Value::Records(records), _) => self.check(member, records.unwrap_or_default()),
-            (Value::String(Some(_)), Carrier::Produce { is_transactional, .. }) => {
+            (Value::String(Some([_, ..])), Carrier::Produce { is_transactional, .. }) => {
                 *is_transactional |= meaning == Some(Meaning::Transaction);
             }
             _ => {}

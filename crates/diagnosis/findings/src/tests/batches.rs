@@ -334,6 +334,31 @@ fn finds_partitions_that_are_not_added() {
     }
 }
 
+/// Kafka appends such a batch outside of the transaction, so `read_committed` consumers get it after an abort.
+#[test]
+fn a_batch_of_a_transaction_needs_the_transactional_bit() {
+    let written = |is_added, id: Option<&str>| {
+        let mut scenario = Scenario::new();
+        init(&mut scenario, None, 0);
+        if is_added {
+            add(&mut scenario, 0);
+        }
+        let request = [
+            ("acks", int(-1)),
+            ("transactionalId", id.map_or(Datum::String(None), text)),
+            ("topicData[0].name", text("orders")),
+            ("topicData[0].partitionData[0].records", Datum::Records(Some(numbered(0, 0).encode()))),
+        ];
+        scenario.exchange(LINK, ApiKey::PRODUCE, 9, &request, &[("responses[0].name", text("orders"))]);
+        let findings = super::check(scenario.capture).into_iter().filter(|it| it.info.name == "invalid-batch");
+        findings.map(|finding| finding.severity).collect::<Vec<_>>()
+    };
+    for (is_added, id) in [(true, Some("pay")), (false, Some("pay")), (true, None)] {
+        assert_eq!(written(is_added, id), [Severity::Error], "{is_added} {id:?}");
+    }
+    assert_eq!([written(false, None), written(false, Some(""))], [[], []]);
+}
+
 #[test]
 fn finds_a_coordinator_that_does_not_fence() {
     let expected = "broker 10.0.0.1:9092 accepted EndTxn v3 from a fenced producer of transaction pay: ProducerEpoch 0 \

@@ -83,6 +83,8 @@ pub enum Remark {
     Incomplete,
     /// An LZ4 block has no data, which can look like the end of the stream to Kafka's consumer.
     Empty,
+    /// An LZ4 block ends with fewer literals than its format requires, but Kafka's library doesn't notice.
+    LateMatch,
 }
 
 impl ContainerField {
@@ -207,6 +209,10 @@ impl ContainerRow {
                 "the last frame is incomplete; Kafka doesn't notice that, but other clients may refuse it".to_owned()
             }
             Remark::Empty => "a block has no data; Kafka's brokers read it, but its consumer may stop there".to_owned(),
+            Remark::LateMatch => {
+                "a block ends with fewer than 5 literal bytes; Kafka reads this one, but other clients may refuse it"
+                    .to_owned()
+            }
         })
     }
 }

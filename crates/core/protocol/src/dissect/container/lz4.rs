@@ -75,7 +75,7 @@ static EMPTY_BLOCK: Rule = Rule {
 static LATE_MATCH: Rule = Rule {
     expected: "a block that ends with 5 literal bytes",
     found: "a match in its last 5 bytes",
-    cause: "the block format requires that, and Kafka's library relies on it",
+    cause: "the block format requires that, and Kafka's library refuses this block",
 };
 
 /// Ways to write a frame that other libraries read, and Kafka doesn't.
@@ -225,7 +225,12 @@ fn block(reader: &mut Reader<'_, '_>, header: &Header<'_>, frame_start: usize) -
     if reader.out.len() == start {
         reader.remark(data, Remark::Empty);
     } else if has_late_match(stored, reader.output_since(start)) {
-        reader.refuse(data, Problem::Breaks(&LATE_MATCH));
+        let room = (max as usize).saturating_sub(reader.out.len() - start);
+        if inflate::lz4::has_enough_after_matches(stored, room) {
+            reader.remark(data, Remark::LateMatch);
+        } else {
+            reader.refuse(data, Problem::Breaks(&LATE_MATCH));
+        }
     }
     if HAS_BLOCK_CHECKSUMS.is_set(header.flags) {
         let checksum = reader.parse(&BLOCK_CHECKSUM, le_u32)?;

@@ -58,6 +58,39 @@ fn sequences(block: &[u8], end: usize, dictionary: usize, limit: usize, out: &mu
     }
 }
 
+/// Whether liblz4, which Kafka uses, reads a block that is valid except that it ends with fewer than five literals. `room`
+/// is how many bytes its output is below the limit for blocks.
+///
+/// The library doesn't count those literals, but the bytes that remain at three places of each sequence with a match.
+pub(in crate::dissect) fn has_enough_after_matches(block: &[u8], room: usize) -> bool {
+    /// After the token of a short run of literals. With that many, the run is copied without a further check.
+    const AFTER_TOKEN: usize = 17;
+    /// After other literals: a distance, a token and the last literals.
+    const AFTER_LITERALS: usize = 8;
+    /// After a length of a match that needs further bytes.
+    const AFTER_LONG_MATCH: usize = 4;
+    /// In the output, after the last match.
+    const AFTER_OUTPUT: usize = 5;
+    let mut input = Input(block);
+    while let Ok([token]) = input.read_array() {
+        let is_unchecked = token >> 4 < 0xf && input.0.len() >= AFTER_TOKEN;
+        let Ok(literals) = input.length(token >> 4) else { break };
+        input.up_to(literals);
+        if input.0.is_empty() {
+            return literals + room >= AFTER_OUTPUT;
+        }
+        if !is_unchecked && input.0.len() < AFTER_LITERALS {
+            return false;
+        }
+        input.up_to(size_of::<u16>());
+        let is_long_match = token & 0xf == 0xf;
+        if input.length(token & 0xf).is_err() || is_long_match && input.0.len() < AFTER_LONG_MATCH {
+            return false;
+        }
+    }
+    false
+}
+
 /// Input that is consumed from the front.
 struct Input<'b>(&'b [u8]);
 

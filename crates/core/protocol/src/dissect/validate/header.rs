@@ -1,6 +1,6 @@
 //! The rules for the header of a batch. Sources: `ProduceRequest.validateRecords`, `UnifiedLog` and `LogValidator`.
 
-use super::Gravity::{Harmless, Invalid, Tolerable};
+use super::Gravity::{Invalid, Tolerable};
 use super::{Carrier, Check, MAGIC, Place, attributes};
 use crate::dissect::{BatchInfo, Codec};
 use crate::wire::batch::BatchHeader;
@@ -113,8 +113,11 @@ impl Check {
             let text = format_args!("Attributes mark it as transactional, but the request has no TransactionalId");
             self.add(Tolerable, "transactional", attributes(2), text);
         } else if has_transactional_id && !info.is_transactional() {
-            let text = format_args!("Attributes don't mark it as transactional, but the request has a TransactionalId");
-            self.add(Harmless, "transactional", attributes(2), text);
+            let text = format_args!(
+                "Attributes don't mark it as transactional, but the request has a TransactionalId; consumers get its \
+                 records even if the transaction is aborted"
+            );
+            self.add(Invalid, "not-transactional", attributes(2), text);
         }
     }
 }

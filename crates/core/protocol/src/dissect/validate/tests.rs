@@ -64,6 +64,36 @@ fn has(records: &[u8], carrier: Carrier, rule: &str, bytes: Range<usize>, text: 
     assert!(is_right, "{rule} {bytes:?} {text}: {flaws:#?}");
 }
 
+/// The expected numbers are what lz4-java 1.11.2 does with its native library, as in Kafka 4.4.0.
+#[test]
+fn lz4_blocks_with_few_last_literals_are_refused_only_if_kafka_refuses_them() {
+    let sequence = |literals: u8, matched: Option<u16>| {
+        let more =
+            |length: u16| length.checked_sub(15).map(|rest| [vec![255; rest as usize / 255], vec![(rest % 255) as u8]]);
+        let code = matched.map_or(0, |length| length - 4);
+        let mut bytes = vec![literals.min(15) << 4 | code.min(15) as u8];
+        bytes.extend(more(literals.into()).into_iter().flatten().flatten());
+        bytes.extend((0..literals).map(|index| b'A' + index));
+        if matched.is_some() {
+            bytes.extend([literals.min(9), 0]);
+            bytes.extend(more(code).into_iter().flatten().flatten());
+        }
+        bytes
+    };
+    let empty = lz4(b"", BlockMode::Independent);
+    let (header, end_mark) = empty.split_at(empty.len() - 4);
+    for (literals, matched, fewest) in [(8, 18, 5), (8, 19, 4), (8, 400, 3), (14, 18, 0), (14, 19, 3), (15, 18, 5)] {
+        for last in 0..=5 {
+            let block = [sequence(literals, Some(matched)), sequence(last, None)].concat();
+            let frame = [header, &(block.len() as u32).to_le_bytes(), &block, end_mark].concat();
+            let flaws = validate(&with_data(&batch(), 3, &frame), PRODUCE, usize::MAX).flaws;
+            let has = |rule: &str| flaws.iter().any(|flaw| flaw.rule == rule && flaw.text.contains("5 literal bytes"));
+            let expected = (last < fewest, (fewest..5).contains(&last));
+            assert_eq!((has("compression"), has("container")), expected, "{literals} {matched} {last}");
+        }
+    }
+}
+
 #[test]
 fn names_seeded_mistakes_and_accepts_valid_batches() {
     let mut rng = Rng::with_seed(4);
@@ -168,7 +198,7 @@ fn checks_headers() {
         (valid.repeat(2), FETCH, "order", size..size + 8),
         (valid.clone(), OLD_PRODUCE, "format", 16..17),
         (valid.clone(), Carrier::Fetch(3), "format", 16..17),
-        (valid.clone(), transaction, "transactional", 21..23),
+        (valid.clone(), transaction, "not-transactional", 21..23),
         (valid[..50].to_vec(), PRODUCE, "length", 8..12),
         (RecordBatch::default().encode(), PRODUCE, "empty", 57..61),
         (changed(|it| it.base_offset = 5), PRODUCE, "base-offset", 0..8),

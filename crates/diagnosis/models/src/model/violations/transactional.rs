@@ -7,12 +7,14 @@ use foldhash::HashMap;
 use foldhash::quality::FixedState;
 use kafkascope_base::bounded::SmallTable;
 use kafkascope_protocol::protocol::ApiKey;
-use kafkascope_protocol::wire::batch::RECORD_BATCH_OVERHEAD;
+use kafkascope_protocol::wire;
+use kafkascope_protocol::wire::batch::{RECORD_BATCH_OVERHEAD, batch_header};
 use kafkascope_query::codes::INVALID_TXN_STATE;
 
 use super::append::{Append, Known, RECENTLY};
 use super::figures::broken_transaction::{Bumped, NotAdded};
 use super::figures::inconsistent_log::FencedRequest;
+use super::figures::invalid_batch::FlawedBatch;
 use super::{Harm, Rule, Violations};
 use crate::model::{Aspect, Citation, Moment, ProducerEpoch};
 use crate::observation::{Field, Observation, Place, Symbol};
@@ -20,6 +22,7 @@ use crate::observation::{Field, Observation, Place, Symbol};
 const BUMPED: Rule = Rule { finding: "broken-transaction", variant: "", harm: Harm::Known };
 const NOT_ADDED: Rule = Rule { finding: "broken-transaction", variant: "not-added", harm: Harm::Known };
 const NEVER_ADDED: Rule = Rule { finding: "broken-transaction", variant: "never-added", harm: Harm::Known };
+const OUTSIDE: Rule = Rule { finding: "invalid-batch", variant: "not-transactional", harm: Harm::Known };
 const FENCED: Rule = Rule { finding: "inconsistent-log", variant: "fenced-request", harm: Harm::Known };
 
 /// From these versions on, Produce adds its partitions, and EndTxn has a new epoch and can be repeated (KIP-890).
@@ -36,6 +39,8 @@ const COMPARED: usize = 1024;
 pub(super) struct Transactional {
     /// The transaction of each transactional id, if it was captured from its start.
     open: SmallTable<Symbol, Option<Transaction>>,
+    /// The transactional id of each producer that has added a partition.
+    ids: SmallTable<i64, Option<Symbol>>,
     places: usize,
     is_limited: bool,
 }
@@ -97,11 +102,14 @@ fn hash_of_records(append: &Append<'_, '_>) -> Option<u64> {
 
 impl Transactional {
     pub(super) fn has_overflowed(&self) -> bool {
-        self.open.has_overflowed() || self.is_limited
+        self.open.has_overflowed() || self.ids.has_overflowed() || self.is_limited
     }
 
     pub(super) fn request(&mut self, request: &Observation<'_>) {
         if request.key == Some(ApiKey::ADD_PARTITIONS_TO_TXN) {
+            if let Some(id) = producer(request).and_then(|producer| self.ids.entry(producer.id)) {
+                *id = transactional_id(request);
+            }
             for place in request.places(Field::Topic, Field::AddedPartition) {
                 if let Some(written) = self.written(request, place) {
                     written.is_added = true;
@@ -112,7 +120,9 @@ impl Transactional {
 
     pub(super) fn append(&mut self, append: &Append<'_, '_>, known: &Known<'_>, violations: &mut Violations) {
         let Append { request, place, .. } = *append;
-        let Some((id, epoch)) = append.row.batches().first().and_then(|batch| batch.transaction) else { return };
+        let Some((id, epoch)) = append.row.batches().first().and_then(|batch| batch.transaction) else {
+            return self.check_is_outside(append, violations);
+        };
         let producer = ProducerEpoch { id, epoch: epoch.into() };
         let Some(open) = self.find(request).filter(|open| open.producer == Some(producer)) else { return };
         let Transaction { start, coordinator, .. } = *open;
@@ -182,6 +192,24 @@ impl Transactional {
             self.places += next.places.len();
         }
         *slot = Some(next);
+    }
+
+    /// Checks that a batch without the transactional bit isn't meant for an open transaction. If its request has a
+    /// transactional id, the rules for batches have reported it already.
+    fn check_is_outside(&self, append: &Append<'_, '_>, violations: &mut Violations) {
+        const PROBLEM: &str = "Attributes don't mark it as transactional, but its producer has added the partition to a \
+                               transaction; consumers get its records even if that is aborted";
+        if self.ids.rows().len() == 0 || append.request.has(Field::Transaction) {
+            return;
+        }
+        let Some(header) = append.bytes().and_then(|bytes| wire::read(bytes, batch_header)) else { return };
+        let sender = ProducerEpoch { id: header.producer_id, epoch: header.producer_epoch.into() };
+        let Some(Some(id)) = self.ids.get(&sender.id) else { return };
+        let Some(Some(open)) = self.open.get(id) else { return };
+        if open.producer == Some(sender) && open.places.get(&append.place).is_some_and(|written| written.is_added) {
+            let figures = FlawedBatch { place: append.place, problem: PROBLEM.to_owned(), is_produced: true };
+            append.blame_client(violations, OUTSIDE, ATTRIBUTES).describe(figures);
+        }
     }
 
     fn find(&mut self, request: &Observation<'_>) -> Option<&mut Transaction> {
