@@ -627,3 +627,27 @@ fn truncation_keeps_error_names_separate() {
         assert!(["\n", "…\n", ", ", ",\n", ",…\n"].iter().any(|start| after.starts_with(start)), "{width}: {text}");
     }
 }
+
+#[test]
+fn the_last_event_of_a_partition_has_its_present_leader() {
+    let exchange = |(id, leader): (i32, i32)| {
+        let brokers = [1, 2].map(|node| serde_json::json!({ "nodeId": node, "host": "b", "port": 9091 + node }));
+        let partition =
+            serde_json::json!({ "leaderId": leader, "leaderEpoch": id, "replicaNodes": [1, 2], "isrNodes": [1, 2] });
+        let body =
+            serde_json::json!({ "brokers": brokers, "topics": [{ "name": "rides", "partitions": [partition] }] });
+        [("request", serde_json::json!({})), ("response", body)].map(|(side, body)| {
+            serde_json::json!({ "api": "Metadata", "apiVersion": 7, "type": side, "correlationId": id, "body": body })
+        })
+    };
+    let messages = serde_json::json!([(1, 1), (2, 2), (3, 1), (4, 2)].map(exchange).concat());
+    let encoded =
+        crate::kafkascope(&["encode", "--format", "pcapng"]).write_stdin(messages.to_string()).assert().success();
+    let listed = crate::kafkascope(&["list", "--events", "-"])
+        .write_stdin(encoded.get_output().stdout.clone())
+        .assert()
+        .success();
+    let text = String::from_utf8_lossy(&listed.get_output().stdout).into_owned();
+    let changes: Vec<_> = text.lines().filter_map(|line| Some(line.split_once("rides[0], ")?.1)).collect();
+    assert_eq!(changes, ["leader 2 instead of 1 [#4]", "leader 1 instead of 2 [#6]", "leader 2 instead of 1 [#8]"]);
+}

@@ -51,17 +51,35 @@ impl<'e> Likeness<'e> {
 pub fn fold<'e>(events: impl IntoIterator<Item = &'e StoryEvent>) -> Vec<Folded<'e>> {
     let mut entries = Vec::<Folded<'e>>::new();
     let mut latest_positions = HashMap::<Likeness<'e>, usize>::default();
+    let mut latest_changes = HashMap::<_, usize>::default();
     for event in without_echoes(events) {
         let likeness = Likeness::of(event);
-        match latest_positions.get(&likeness).and_then(|position| entries.get_mut(*position)) {
-            Some(entry) if entry.is_continued_by(event) => entry.add(event),
+        let changed = changed_partition(event).map(|place| (event.cluster, event.kind, place));
+        // The changes of a partition stay in their order, so that the last one has its present state.
+        let earliest = changed.and_then(|changed| latest_changes.get(&changed)).copied().unwrap_or(0);
+        let alike = latest_positions.get(&likeness).copied().filter(|position| *position >= earliest);
+        let position = match alike.and_then(|position| Some((position, entries.get_mut(position)?))) {
+            Some((position, entry)) if entry.is_continued_by(event) => {
+                entry.add(event);
+                position
+            }
             _ => {
                 latest_positions.insert(likeness, entries.len());
                 entries.push(Folded::new(event));
+                entries.len() - 1
             }
-        }
+        };
+        latest_changes.extend(changed.map(|changed| (changed, position)));
     }
     entries
+}
+
+/// The partition of an event that isn't about a client.
+fn changed_partition(event: &StoryEvent) -> Option<Place> {
+    if event.subject.client.is_some() {
+        return None;
+    }
+    event.subject.topic.zip(event.subject.partition)
 }
 
 /// Leaves out the records of the metadata log that only repeat the request of an administrator.
@@ -96,9 +114,7 @@ impl<'e> Folded<'e> {
     fn add(&mut self, event: &StoryEvent) {
         self.last = event.time;
         self.count += 1;
-        if event.subject.client.is_none() {
-            self.places.extend(event.subject.topic.zip(event.subject.partition));
-        }
+        self.places.extend(changed_partition(event));
     }
 
     /// A sentence with its subject, escaped.
