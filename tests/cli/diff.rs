@@ -251,3 +251,16 @@ fn fields_that_were_not_captured_are_not_removed() {
     assert_eq!(diff["is_complete"], false);
     assert!(diff["fields"].as_array().unwrap().iter().all(|field| !field["after"].is_null()));
 }
+
+#[test]
+fn surplus_bytes_are_one_difference() {
+    let request = frame(&[&hex("0012 0000 00000001 0001 61")]);
+    let mut padded = frame(&[&request[4..], b"surplus"]);
+    padded[11] = 2;
+    let file = NamedTempFile::new().unwrap();
+    fs::write(&file, pcapng(&[(Side::Request, request), (Side::Request, padded)], &[])).unwrap();
+    let path = file.path().to_str().unwrap();
+    let fields = diff(&["-m", "1", "-m", "2", path, path])["fields"].clone();
+    let added = fields.as_array().unwrap().iter().filter(|field| field["before"].is_null());
+    assert_eq!(added.map(|field| &field["after"]["length"]).collect::<Vec<_>>(), [7]);
+}

@@ -490,6 +490,9 @@ fn compares_folders() {
     let text = stdout(&["schema", "diff", &older, &newer]);
     assert!(text.contains("  ~ Brokers.Fenced  renamed, was IsFenced\n"), "{text}");
     assert!(text.contains("same: 0, different: 1, new: 0, not there: 0\n"), "{text}");
+    // Beside a whole release, a draft says nothing about the other messages.
+    let text = stdout(&["schema", "diff", &newer]);
+    assert!(text.contains("DescribeClusterResponse") && text.ends_with("new: 0, not there: 0\n"), "{text}");
 }
 
 #[test]

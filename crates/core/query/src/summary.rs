@@ -23,7 +23,7 @@ use std::sync::LazyLock;
 use anomalies::Anomalies;
 use foldhash::HashMap;
 use interpreter::Interpreter;
-use kafkascope_base::units::{self, byte_count};
+use kafkascope_base::units::{self, byte_count, plural};
 use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Marks, Visitor, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::repair::Repairer;
@@ -315,9 +315,14 @@ fn describe(out: &mut String, fault: &Fault) {
         FaultKind::Surplus => write!(out, "{} B too many", fault.span.len),
         FaultKind::TagVersion { tag, nearest, .. } => write!(out, "tag {tag} needs version {nearest}"),
         FaultKind::Null => write!(out, "unexpected null"),
-        FaultKind::TooManyElements { count, available, .. } => write!(out, "{count} elements in {available} bytes"),
-        FaultKind::TooManyTags { count, available } => write!(out, "{count} tagged fields in {available} bytes"),
-        FaultKind::TagSize { size, used } => write!(out, "tagged field of {used} bytes in {size}"),
+        FaultKind::TooManyElements { count, available, .. } => {
+            let noun = if count == 1 { "element" } else { "elements" };
+            write!(out, "{count} {noun} in {}", byte_count(available))
+        }
+        FaultKind::TooManyTags { count, available } => {
+            write!(out, "{} in {}", plural(count.into(), "tagged field(s)"), byte_count(available))
+        }
+        FaultKind::TagSize { size, used } => write!(out, "tagged field of {} in {size}", byte_count(used)),
         FaultKind::FrameSize { size, available } => write!(out, "size {size}, but {available} bytes follow"),
         _ => write!(out, "{} expected, {} found", fault.expected(), fault.found()),
     };

@@ -45,7 +45,29 @@ pub(super) fn subjects(catalog: &Catalog, words: &[String]) -> anyhow::Result<(S
         left.label.clone_from(&left.word);
         right.label.clone_from(&right.word);
     }
+    match (left.is_release(), right.is_release()) {
+        (true, false) => left.keep_names_of(&right),
+        (false, true) => right.keep_names_of(&left),
+        _ => {}
+    }
     Ok((left, right))
+}
+
+impl Subject {
+    /// Whether it has all messages of a release. A folder with drafts has only those that change.
+    fn is_release(&self) -> bool {
+        const IN_EVERY_RELEASE: [&str; 3] = ["RequestHeader", "ProduceRequest", "ApiVersionsRequest"];
+        IN_EVERY_RELEASE.into_iter().all(|name| self.has(name))
+    }
+
+    fn has(&self, name: &str) -> bool {
+        self.messages.iter().any(|message| &*message.schema.name == name)
+    }
+
+    /// Leaves out the messages that a draft says nothing about.
+    fn keep_names_of(&mut self, draft: &Self) {
+        self.messages.retain(|message| draft.has(&message.schema.name));
+    }
 }
 
 fn sides(catalog: &Catalog, words: &[String]) -> anyhow::Result<(Subject, Subject)> {

@@ -5,6 +5,7 @@ use std::io;
 use kafkascope_base::units::{self, amount};
 use kafkascope_formats::document::json::Json;
 use kafkascope_formats::format::FormatOptions;
+use kafkascope_protocol::dissect::{FaultKind, NodeKind};
 use kafkascope_render::tree_text::write_span;
 use serde_json::{Value, json};
 
@@ -34,6 +35,7 @@ pub fn messages<'p>(
     let mut fields = different(&pairs, before, after);
     // A field that wasn't captured may be the same.
     fields.retain(|field| field.iter().zip(are_cut).all(|(side, is_cut)| side.is_some() || !is_cut));
+    fields.retain(|field| !field.iter().flatten().all(|(message, node)| is_fault_of_surplus(message, *node)));
     let is_cut = are_cut.contains(&true);
     let has_withheld = [before, after].iter().any(|message| message.tree.nodes().iter().any(|node| node.is_withheld));
     let has_all_fields = !is_cut && pairs.len() < MAX_PAIRS && !before.is_partial() && !after.is_partial();
@@ -95,6 +97,12 @@ fn different<'m>(pairs: &[Pair], before: &'m DecodedMessage<'m>, after: &'m Deco
         }
     }
     fields
+}
+
+/// The surplus bytes themselves are a difference already.
+fn is_fault_of_surplus(message: &DecodedMessage<'_>, node: u32) -> bool {
+    let Some(NodeKind::Fault(index)) = message.kind(node) else { return false };
+    message.tree.fault_at(index).is_some_and(|fault| fault.kind == FaultKind::Surplus)
 }
 
 fn row(field: &Field<'_>) -> Row {
