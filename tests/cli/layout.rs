@@ -452,3 +452,16 @@ fn descriptions_wrap_below_their_fields() {
     assert_eq!(words(&narrow), words(&whole));
     assert_eq!(tree(TreeOptions { verbose: true, width: Some(50) }), whole);
 }
+
+/// The values are those of `DescribeConfigsResponse.ConfigType` in Kafka.
+#[test]
+fn pages_list_named_values_and_the_versions_of_their_schema() {
+    let types = "0=UNKNOWN, 1=BOOLEAN, 2=STRING, 3=INT, 4=SHORT, 5=LONG, 6=DOUBLE, 7=LIST, 8=CLASS, 9=PASSWORD";
+    let page = |options: &[&str]| {
+        let text = crate::stdout(&[&["layout", "DescribeConfigs"], options].concat());
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    assert!(page(&[]).contains(&format!("ConfigType {types}")) && page(&["--format", "html"]).contains(types));
+    let oldest = page(&["--version", "0"]);
+    assert!(!oldest.contains(types) && oldest.contains("Request versions 0-4, of which Kafka now has 1-4"), "{oldest}");
+}

@@ -2,6 +2,7 @@
 //! dump, tree and schema, and the guides to what all messages have in common.
 
 mod batch;
+mod codes;
 pub mod guide;
 
 pub use batch::{BatchPage, write_batch_page};
@@ -17,6 +18,8 @@ use kafkascope_render::regions::{RegionRun, region_runs};
 use kafkascope_render::schema_text::write_annotated_schema;
 use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_render::tree_text::{TreeOptions, write_tree};
+
+pub(super) use self::codes::FieldCodes;
 
 /// The reference page of an API in one version.
 #[derive(Debug)]
@@ -63,6 +66,8 @@ pub struct MessageExample<'c> {
     pub tagged: Option<Box<Self>>,
     /// What each version of the message changed.
     pub(super) history: Vec<VersionNote>,
+    /// The values that have names.
+    pub(super) codes: Vec<FieldCodes>,
     /// Name and type of the tree's root.
     title: (String, String),
     header_version: i16,
@@ -97,7 +102,7 @@ impl<'c> ReferencePage<'c> {
             facts.push((RECORD_FACT, "none in an empty batch; kafkascope layout RecordBatch shows one".to_owned()));
         }
         for (name, example) in [("Request versions", &request), ("Response versions", &response)] {
-            let versions = example.as_ref().map(|example| catalog.current_versions(&example.name).to_string());
+            let versions = example.as_ref().map(|example| versions_fact(catalog, &example.name, version));
             facts.push((name, versions.unwrap_or_else(|| "not known".to_owned())));
         }
         for (name, example) in [("Request size", &request), ("Response size", &response)] {
@@ -142,6 +147,12 @@ pub fn default_version(catalog: &Catalog, api: &Api) -> i16 {
 fn of_both(catalog: &Catalog, api: &Api, versions: fn(&Catalog, &str) -> VersionRange) -> VersionRange {
     let names = [Side::Request, Side::Response].map(|side| catalog.api_schema_name(api.key, side));
     names.iter().flatten().fold(VersionRange::ALL, |both, name| both.intersect(versions(catalog, name)))
+}
+
+/// The versions of a message in the current release. The page of a removed version names all, as its schema does.
+fn versions_fact(catalog: &Catalog, message: &str, version: i16) -> String {
+    let (current, all) = (catalog.current_versions(message), catalog.versions(message));
+    if current.contains(version) { current.to_string() } else { format!("{all}, of which Kafka now has {current}") }
 }
 
 /// The name of the fact that refers to the page of record batches.
@@ -207,6 +218,7 @@ impl<'c> MessageExample<'c> {
         Some(Self {
             regions: region_runs(&tree),
             history: catalog.history(&name),
+            codes: FieldCodes::of(catalog, plan),
             schema: catalog.glossary().explain(schema),
             tagged: None,
             header_version: 0,
@@ -323,6 +335,12 @@ pub fn write_page<'c>(out: &mut String, catalog: &'c Catalog, page: &ReferencePa
             push_lines(out, wrap(&tagged.tagged_intro(), width, 0));
             out.push('\n');
             write_dissection(out, catalog, tagged, options);
+        }
+        if !example.codes.is_empty() {
+            let rows: Vec<_> =
+                example.codes.iter().map(|codes| vec![codes.field.clone(), codes.text.clone()]).collect();
+            push_lines(out, [String::new(), colors.heading("Named values")]);
+            push_lines(out, table_lines(&rows, width));
         }
         push_lines(out, [String::new(), colors.heading("Schema")]);
         write_annotated_schema(out, &example.schema, &example.history);

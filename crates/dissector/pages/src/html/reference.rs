@@ -12,7 +12,9 @@ use super::dissection::{self, Focus};
 use super::guide::guide_page;
 use super::page;
 use crate::reference_page::guide::{CATALOG, GUIDES, Guide, RECORD_BATCH, Section};
-use crate::reference_page::{MessageExample, RECORD_FACT, ReferencePage, SampleValues, default_version, versions};
+use crate::reference_page::{
+    FieldCodes, MessageExample, RECORD_FACT, ReferencePage, SampleValues, default_version, versions,
+};
 
 #[derive(Template)]
 #[template(path = "reference.html", whitespace = "minimize")]
@@ -42,6 +44,7 @@ struct Example<'a> {
     headline: &'a str,
     dissection: String,
     tagged: Option<TaggedExample<'a>>,
+    codes: &'a [FieldCodes],
     schema: String,
     /// What this version changed, in words and as lines.
     change: String,
@@ -196,6 +199,7 @@ impl<'a> Example<'a> {
                 intro: tagged.tagged_intro(),
                 dissection: dissection::render(&tagged.formatter(catalog), &format!("{anchor}-tagged"), Focus::WHOLE),
             }),
+            codes: &message.codes,
             schema,
             change: String::new(),
             differences: Vec::new(),
