@@ -8,7 +8,7 @@ use kafkascope_base::small_file;
 use kafkascope_base::suggest::did_you_mean;
 use kafkascope_findings::{Severity, infos};
 use kafkascope_pages::html::Contents;
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only, Reporter};
 
 use super::args::CheckArgs;
 use super::context::Context;
@@ -47,7 +47,7 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
         only: only(&arguments.only)?,
         scope: arguments.scope.scope(),
         all: arguments.all,
-        is_described: false,
+        reporter: Reporter::Check,
         height: context.output.style.device.height().unwrap_or(HEIGHT),
         source: context.input.files.first().cloned().unwrap_or_default(),
         subject: context.input.subject(),

@@ -31,6 +31,9 @@ pub(super) fn run(arguments: &ProxyArgs, context: &mut Context) -> anyhow::Resul
     let file = arguments.client_config.as_deref().map(SettingsFile::read).transpose().map_err(anyhow::Error::msg)?;
     let options = options(arguments)?;
     if arguments.command.is_empty() {
+        if arguments.all && !arguments.session.check {
+            bail!("--all is for findings, so it needs a command or --check");
+        }
         let (file, application) = (file.as_ref(), Application::around(file.as_ref()));
         let config = config(&Sources { file, application: Some(&application), options, ..Sources::default() })?;
         context.output.protect(config.files.iter().cloned())?;

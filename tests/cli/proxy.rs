@@ -2,7 +2,7 @@
 
 mod broker;
 #[cfg(unix)]
-mod command;
+pub(crate) mod command;
 mod readiness;
 #[cfg(unix)]
 mod settings;

@@ -69,6 +69,11 @@ pub(crate) struct ProxyArgs {
     #[arg(long, value_name = "LEVEL", hide_possible_values = true, value_parser = severity(), requires = "command",
           help_heading = COMMAND)]
     pub(crate) fail_on: Option<Severity>,
+    /// Print all findings, not just what fits on a screen
+    ///
+    /// Violations of the protocol are always printed. So is every finding of --check.
+    #[arg(short, long, help_heading = COMMAND)]
+    pub(crate) all: bool,
     /// Wait at most TIME for a broker before starting the command
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration, allow_negative_numbers = true,
           requires = "command", help_heading = COMMAND)]

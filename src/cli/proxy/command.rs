@@ -17,7 +17,7 @@ use kafkascope_proxy::client_config::{ClientConfig, Redirect};
 use kafkascope_proxy::command::{ClientCommand, Redirected};
 use kafkascope_proxy::tap::Feed;
 use kafkascope_report::describe::Scope;
-use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only};
+use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only, Reporter};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::stream::KeyLog;
 
@@ -131,6 +131,7 @@ struct Report {
     thresholds: Thresholds,
     baseline: Baseline,
     only: Only,
+    all: bool,
     keys: KeyLog,
 }
 
@@ -150,6 +151,7 @@ impl Report {
             thresholds: context.input.settings()?.thresholds,
             baseline,
             only: check::only(&arguments.session.only)?,
+            all: arguments.all,
             keys,
         })
     }
@@ -160,10 +162,10 @@ impl Report {
             format: CheckFormat::Text,
             thresholds: self.thresholds,
             baseline: self.baseline,
-            all: self.only.is_given(),
+            all: self.all || self.only.is_given(),
             only: self.only,
             scope: Scope::default(),
-            is_described: true,
+            reporter: Reporter::Proxy,
             height: check::HEIGHT,
             source: PathBuf::new(),
             subject: context.input.subject(),

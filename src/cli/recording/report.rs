@@ -117,7 +117,7 @@ impl<'r> Reporter<'r> {
             only: Only::default(),
             all: false,
             scope: Scope::default(),
-            is_described: true,
+            reporter: findings::Reporter::Recorder,
             height: HEIGHT,
             source: PathBuf::new(),
             subject: Subject::new(&kept.files, &[]),

@@ -387,6 +387,7 @@ fn of_session(option: &str) -> Option<Trial> {
             with("ssl.truststore.location=missing.jks -X security.protocol=SSL", IsRead("missing.jks")).beside(BRIEFLY)
         }
         "--fail-on" => with("error", Refused("cannot judge")).beside("--listen 127.0.0.1:0").of("-- true"),
+        "--all" => flag(SeenBy(crate::proxy::command::prints_all_findings)),
         "--wait" => flag(SeenBy(limits_the_wait_for_a_broker)),
         _ => return None,
     })

@@ -8,6 +8,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
+use kafkascope::encode_request;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use serde_json::json;
@@ -289,6 +290,7 @@ fn refuses_what_it_cannot_do_before_it_starts_the_command() {
         (&["--duration", "1s"], &echo, "cannot be used with"),
         (&["--list"], &echo, "cannot be used with"),
         (&["--fail-on", "note"], &[], "<COMMAND>"),
+        (&["--all"], &[], "needs a command or --check"),
         (&["-X", "sesame"], &echo, "-X needs KEY=VALUE"),
         (&["--client-config", "a.yml"], &echo, "a.yml: line 2: invalid YAML"),
         (&["-o", "a.conf"], &echo, "it is the input"),
@@ -325,4 +327,50 @@ fn is_a_gate_for_the_protocol() {
     // Nothing can be judged but the violation, and the proxy would rewrite this response if it could read it.
     let short = b"\0\0\0\x06\0\0\0\x01\0\x23";
     assert!(run(&request("Metadata", 12, 1, &json!({})), short, 1).contains("[malformed-response]"));
+}
+
+/// The report on connections with one request each. The broker answers it if there is a response, and then hangs up.
+fn report_on(options: &[&str], exchanges: &[(Vec<u8>, Option<Vec<u8>>)], folder: &Path) -> String {
+    let server = Broker::start(None);
+    let mut run = Run::start(folder, &[&[&format!("127.0.0.1:{}", server.port)], options, &CLIENT]);
+    answer_probe(&mut server.accept());
+    let port = run.line().strip_prefix("127.0.0.1:").unwrap().parse().unwrap();
+    for (asked, answer) in exchanges {
+        let (mut client, mut broker) = (connect(port), server.accept());
+        pass(&mut client, &mut broker, asked);
+        if let Some(answer) = answer {
+            pass(&mut broker, &mut client, answer);
+        }
+        drop(broker);
+        assert_closed(&mut client);
+    }
+    run.send("0").end(0).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The broker's port is a random one, and nothing but the proxy says that this is Kafka.
+#[test]
+fn reports_every_malformed_first_request() {
+    let apis = [("ListOffsets", 2, 9), ("DeleteTopics", 20, 6), ("AddPartitionsToTxn", 24, 5), ("ShareFetch", 78, 2)];
+    let malformed = |(_, key, version)| (crate::frame(&[&[0, key, 0, version], b"\0\0\0\x01\0\x04mini\0\x09"]), None);
+    let folder = tempfile::tempdir().unwrap();
+    let report = report_on(&["-w", "a.pcapng"], &apis.map(malformed), folder.path());
+    let repeated = crate::stdout(&["check", "--all", folder.path().join("a.pcapng").to_str().unwrap()]);
+    for (api, ..) in apis {
+        let finding = format!("malformed {api}");
+        assert!(report.contains(&finding) && repeated.contains(&finding), "{report}\n{repeated}");
+    }
+}
+
+/// Five clients are refused, each with another error.
+pub(crate) fn prints_all_findings(option: &str) {
+    let refused = |(client, error): (&str, i16)| {
+        let asked = json!({ "correlationId": 1, "clientId": client, "body": { "groupId": client } });
+        let answer = response("Heartbeat", 4, 1, &json!({ "errorCode": error }));
+        (encode_request("Heartbeat", 4, &asked).unwrap(), Some(answer))
+    };
+    let exchanges = [("a", 24), ("b", 26), ("c", 42), ("d", 43), ("e", 44)].map(refused);
+    let (abridged, whole) =
+        (report_on(&[], &exchanges, Path::new(".")), report_on(&[option], &exchanges, Path::new(".")));
+    assert!(abridged.contains("--all shows everything") && !whole.contains("--all shows everything"), "{abridged}");
+    assert!(whole.matches("(list -f ").count() > abridged.matches("(list -f ").count(), "{whole}");
 }

@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use clap::ValueEnum;
-use kafkascope_findings::{Checked, Thresholds, check_scene};
+use kafkascope_findings::{Area, Checked, Finding, Thresholds, check_scene};
 use kafkascope_formats::document::markdown;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_index::Replay;
@@ -47,6 +47,22 @@ pub enum CheckFormat {
     Html,
 }
 
+/// The command that writes a report. The texts of all but `check` start with the description, as `describe` prints it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reporter {
+    Check,
+    Proxy,
+    /// `--keep-on`, beside the packets that it has kept.
+    Recorder,
+}
+
+impl Reporter {
+    /// Whether a finding is shown however long the report gets. Without `-w`, the proxy's traffic can't be checked again.
+    fn always_shows(self, finding: &Finding) -> bool {
+        self == Self::Proxy && finding.info.area == Area::Protocol
+    }
+}
+
 /// What to check, and how to write it.
 #[derive(Debug)]
 pub struct CheckOptions {
@@ -57,8 +73,7 @@ pub struct CheckOptions {
     pub scope: Scope,
     /// Write all findings, instead of what fits on a screen.
     pub all: bool,
-    /// Text starts with the description, as `describe` prints it.
-    pub is_described: bool,
+    pub reporter: Reporter,
     /// Lines of the screen.
     pub height: usize,
     /// Name of the capture.
@@ -100,7 +115,7 @@ pub fn write<'p>(
         let results = facts.narrow(Results::new(&analysis, checked, &summary, &check.only).without(&check.baseline));
         check.verdict.set(Some(results.gate()));
         io::Result::Ok(match check.format {
-            CheckFormat::Text if check.is_described => {
+            CheckFormat::Text if check.reporter != Reporter::Check => {
                 format!("{}\n{}", describe::text(&facts, options), text::page(&results, &facts, check, options))
             }
             CheckFormat::Text => text::page(&results, &facts, check, options),

@@ -95,6 +95,7 @@ impl Masker {
                 let (requests, responses, closes) = Default::default();
                 connections.insert(number, Streams { connection, requests, responses, closes });
                 output.write(entry);
+                self.assembler.expect_broker(ends.broker);
                 self.assembler.open(&connection);
             }
             (Event::Data { side, .. }, Some(streams)) => {

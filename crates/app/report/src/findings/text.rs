@@ -10,8 +10,8 @@ use kafkascope_formats::colors::Colors;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_models::model::Library;
 
-use super::CheckOptions;
 use super::documents::numbered;
+use super::{CheckOptions, Reporter};
 use crate::describe::{self, Facts};
 use crate::verdict::{Results, kinds};
 
@@ -30,7 +30,7 @@ pub(super) fn page(
     options: &FormatOptions<'_>,
 ) -> String {
     let shows_notes = check.all || check.only.is_given() || facts.has_focus();
-    let is_shown = |finding: &&Finding| finding.is_marked() || shows_notes;
+    let is_shown = |finding: &&Finding| finding.is_marked() || shows_notes || check.reporter.always_shows(finding);
     let (shown, mut notes): (Vec<&Finding>, Vec<&Finding>) = results.findings.iter().partition(is_shown);
     let Screenful { mut paragraphs, left_out } = screenful(&shown, check, options);
     let has_abridged_findings = !left_out.is_empty() || !notes.is_empty();
@@ -56,9 +56,9 @@ pub(super) fn page(
         lines.push(format!("{}: {}", units::amount(notes.len() as u64, noun), kinds(&notes)));
     }
     if !results.findings.is_empty() {
-        // A report with the description comes from another command, which has neither option.
-        let command = if check.is_described { "check " } else { "" };
-        let all = if has_abridged_findings && !check.is_described { "--all shows everything; " } else { "" };
+        let command = if check.reporter == Reporter::Check { "" } else { "check " };
+        let has_option = check.reporter != Reporter::Recorder;
+        let all = if has_abridged_findings && has_option { "--all shows everything; " } else { "" };
         lines.push(format!("{all}{command}--explain NAME says more about a finding"));
     }
     lines.extend(results.closing());
@@ -108,7 +108,7 @@ fn screenful<'f>(findings: &[&'f Finding], check: &CheckOptions, options: &Forma
             previous_advice = Some(&finding.advice);
             let lines = paragraph(finding, options, advice);
             let fits = number < MAX_SAME && paragraphs.len() + lines.len() + CLOSING <= check.height;
-            if is_first || fits || check.all {
+            if is_first || fits || check.all || check.reporter.always_shows(finding) {
                 paragraphs.extend(lines);
             } else {
                 left_out.push(*finding);

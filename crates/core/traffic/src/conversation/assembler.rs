@@ -4,6 +4,7 @@ mod logging;
 mod waiting;
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 
 use foldhash::{HashMap, HashMapExt};
 use kafkascope_base::time::Time;
@@ -62,6 +63,11 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageAssembler<'p, S> {
     /// Attaches names of hosts and interfaces to the messages that follow.
     pub fn use_names(&mut self, names: Names) {
         self.shared.names = names;
+    }
+
+    /// Says that a broker is at this address, so that even a malformed first request is taken for Kafka.
+    pub fn expect_broker(&mut self, address: SocketAddr) {
+        self.shared.add_broker(address);
     }
 
     /// Sets the time of the current packet, for [`MessageSink::unanswered`].

@@ -9,7 +9,7 @@ use super::proxy::{ProxyCounters, ProxyHandshakes};
 use super::shared::{Counters, MessageSink, Options, Shared};
 use crate::capture::{
     Captures, LinkType, Load, Names, Notice, NoticeKind, Overlap, Packet, PacketCounters, PayloadCounters, Segments,
-    SkipReason, Spool, UdpPorts, quoted_segment,
+    SkipReason, Spool, TcpOutline, UdpPorts, quoted_segment,
 };
 use crate::decisions::DecisionLog;
 use crate::holds::earlier;
@@ -353,6 +353,11 @@ impl DynamicReader<'_, '_> {
             }
             if segment.syn || packet.may_name_process() {
                 self.streams.sink().sink().shared.names.processes().add(packet, segment);
+            }
+            // The proxy and `encode` only write connections to brokers, whatever their port and their first bytes are.
+            let is_opening = segment.syn && segment.acknowledgment.is_none();
+            if is_opening && TcpOutline::of(packet).is_some_and(|outline| outline.is_generated()) {
+                self.streams.sink_mut().sink_mut().expect_broker(segment.destination);
             }
             self.reassembler.push_captured(segment, Some(packet), &mut self.streams);
         } else if outcome == Err(SkipReason::NotTcp) {

@@ -117,6 +117,7 @@ impl<'m> Connectivity<'m> {
     /// Whether the server of a connection is a broker, whatever its client has sent.
     pub fn is_to_broker(&self, connection: &Connection) -> bool {
         connection.broker.port() == KAFKA_PORT
+            || connection.generator().is_some()
             || self.brokers.has(connection.broker)
             || !self.on_path(connection.path()).is_empty()
     }

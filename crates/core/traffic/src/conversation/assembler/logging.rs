@@ -23,7 +23,7 @@ impl<S: ?Sized> Shared<'_, S> {
         let how_known = match (reason.needs_known_broker(), broker.port()) {
             (false, _) => "",
             (true, KAFKA_PORT) => " (known by its port)",
-            (true, _) => " (known from another connection)",
+            (true, _) => " (known from another connection, or from the mark of generated packets)",
         };
         let decision = format_args!("Kafka with the broker {broker}{how_known}, because {reason}");
         self.log.write_at(undecided.place(), decision);
