@@ -12,7 +12,7 @@ use kafkascope_pages::reference_page::guide::{GUIDES, Guide, RECORD_BATCH, Secti
 use kafkascope_pages::reference_page::{
     BatchPage, MessageExample, PageOptions, ReferencePage, SampleValues, default_version, versions, write_page,
 };
-use kafkascope_pages::test_vectors::{TestVector, VectorValues};
+use kafkascope_pages::test_vectors::{TestVectors, UnencodableVector};
 use kafkascope_protocol::protocol::{Api, Catalog, Side};
 
 use super::args::{LayoutArgs, SideArg};
@@ -53,7 +53,6 @@ pub(super) fn run(layout: &LayoutArgs, context: &Context) -> anyhow::Result<End>
 /// Writes test vectors: of all versions with `--all`, otherwise of one.
 fn vectors(apis: &[&Api], side: Option<Side>, layout: &LayoutArgs, context: &Context) -> anyhow::Result<End> {
     let catalog = context.input.catalog;
-    let instances = if layout.example { &[VectorValues::Example][..] } else { &VectorValues::ALL };
     interruption::handle_signals(None)?;
     let mut output = context.output.open()?;
     for api in apis {
@@ -63,11 +62,12 @@ fn vectors(apis: &[&Api], side: Option<Side>, layout: &LayoutArgs, context: &Con
         for version in wanted {
             // An API of the user may have only one direction.
             for side in sides(side).into_iter().filter(|side| catalog.api_plan(api.key, *side, version).is_some()) {
-                for &values in instances {
-                    let Some(line) = (TestVector { api, version, side, values }).line(catalog) else {
-                        bail!("cannot encode the {} {} of {} v{version}", values.name(), side.as_str(), api.name);
-                    };
-                    output.write_all(&line)?;
+                let vectors = TestVectors { catalog, api, version, side };
+                match if layout.example { vectors.example() } else { vectors.all() } {
+                    Ok(lines) => output.write_all(&lines)?,
+                    Err(UnencodableVector { instance }) => {
+                        bail!("cannot encode the {instance} {} of {} v{version}", side.as_str(), api.name);
+                    }
                 }
             }
         }

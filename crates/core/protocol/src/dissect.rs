@@ -46,9 +46,9 @@ mod validate;
 mod verdict;
 mod walk;
 
-pub use container::{BitField, ContainerFault, ContainerField, ContainerRow, FieldShape, Remark};
+pub use container::{BitField, CodecFraming, ContainerFault, ContainerField, ContainerRow, FieldShape, Remark};
 pub use context::{DecodeContext, ShortName, short_name};
-pub use decode::{dissect, dissect_payload, dissect_records, dissect_value, leading_ints};
+pub use decode::{dissect, dissect_pasted_records, dissect_payload, dissect_records, dissect_value, leading_ints};
 pub use decoders::{DecoderError, Decoders};
 pub use error_token::has_error_token;
 pub use fault::{Excerpt, Fault, FaultKind, FaultSummary, ValueFault};
@@ -487,6 +487,12 @@ pub trait Visitor<'p> {
     #[inline]
     fn batch(&mut self, info: BatchInfo) {
         let _ = info;
+    }
+
+    /// The records of the current batch follow, compressed in this way.
+    #[inline]
+    fn codec_framing(&mut self, framing: CodecFraming) {
+        let _ = framing;
     }
 
     /// Absolute offset and timestamp (in milliseconds) of the record that was just entered.

@@ -12,8 +12,8 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 pub use kafkascope_protocol::datum::writer::{schema_text, schema_value};
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, SchemaValue, Scope, Span, Value,
-    Visitor, dissect_value,
+    BatchInfo, CodecFraming, DecodeOptions, Fault, Format, Member, Nesting, Part, PlainRecord, SchemaValue, Scope,
+    Span, Value, Visitor, dissect_value,
 };
 use kafkascope_protocol::encode::precision::{WITNESS, has_digits_of_double, is_large};
 pub use kafkascope_protocol::json_text::{
@@ -628,6 +628,13 @@ impl<'p> Visitor<'p> for JsonWriter<'_, 'p> {
             self.level.batch = Some(BatchLevel::Fields);
             self.batch_info = Some(info);
             self.timestamp_delta = 0;
+        }
+    }
+
+    fn codec_framing(&mut self, framing: CodecFraming) {
+        if matches!(self.level.batch, Some(BatchLevel::Fields)) {
+            member(self.out, b"\"_framing\":", framing.name());
+            self.out.push(b',');
         }
     }
 

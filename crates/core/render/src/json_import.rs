@@ -2,7 +2,7 @@
 
 use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, dissect, dissect_payload};
 use kafkascope_protocol::encode::{
-    EncodeError, EncodedMessage, Json, PlacedMessage, exported_message, exported_messages,
+    EncodeError, EncodedMessage, Json, MessageType, PlacedMessage, exported_message, exported_messages, typed_message,
 };
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 use serde_json::Value;
@@ -12,6 +12,15 @@ use crate::json::{JsonWriter, close_bracket};
 /// Encodes a message as `export` prints it. See [`exported_message`].
 pub fn message_from_json(catalog: &Catalog, json: &mut Value) -> Result<EncodedMessage, EncodeError> {
     exported_message(catalog, json, payload_json)
+}
+
+/// Encodes a message whose type the caller knows. See [`typed_message`].
+pub fn typed_message_from_json(
+    catalog: &Catalog,
+    of: MessageType,
+    json: &Value,
+) -> Result<EncodedMessage, EncodeError> {
+    typed_message(catalog, of, json, payload_json)
 }
 
 /// Encodes a message, or a request with its response. See [`exported_messages`].

@@ -33,6 +33,44 @@ pub(super) struct Compression {
     pub(super) records: Option<i32>,
 }
 
+/// A way to frame the data of a codec that is as common as the one which `encode` uses by default.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CodecFraming {
+    /// One block of snappy without the header of snappy-java, as librdkafka writes it.
+    RawSnappy,
+    /// A frame of zstd that doesn't state the size of its content, as Java's client writes it.
+    StreamedZstd,
+}
+
+impl CodecFraming {
+    /// The framing of compressed data, unless it is the default.
+    pub(super) fn of(codec: Codec, data: &[u8]) -> Option<Self> {
+        /// The flags for the size of the content and for a single segment, which implies a size (RFC 8878, 3.1.1.1.1).
+        const HAS_SIZE: u8 = 0xe0;
+        match (codec, data.strip_prefix(zstd::MAGIC_NUMBER)) {
+            (Codec::SNAPPY, _) if !data.is_empty() && other_format(data).is_none() => Some(Self::RawSnappy),
+            (Codec::ZSTD, Some([flags, ..])) if flags & HAS_SIZE == 0 => Some(Self::StreamedZstd),
+            _ => None,
+        }
+    }
+
+    /// The codec that it belongs to.
+    pub fn codec(self) -> Codec {
+        match self {
+            Self::RawSnappy => Codec::SNAPPY,
+            Self::StreamedZstd => Codec::ZSTD,
+        }
+    }
+
+    /// Its name in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::RawSnappy => "raw",
+            Self::StreamedZstd => "streamed",
+        }
+    }
+}
+
 /// A row and its place.
 #[derive(Debug, Clone)]
 pub(super) struct PlacedRow {

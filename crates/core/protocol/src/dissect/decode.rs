@@ -54,6 +54,22 @@ pub fn dissect_records<'p, V: Visitor<'p> + ?Sized>(records: &[u8], visitor: &mu
     walker.outcome
 }
 
+/// Like [`dissect_records`], but an incomplete last batch has the fields of its header, as far as they are there. In a
+/// response, such a batch is only filling, but someone who pastes one wants to see it.
+#[inline(never)]
+pub fn dissect_pasted_records<'p>(records: &[u8], visitor: &mut (dyn Visitor<'p> + '_)) -> DecodeOutcome {
+    let mut walker = Walker::new(visitor, 0, DecodeContext::default());
+    let mut input = Bytes::new(records);
+    walker.visitor.enter(Scope::Message, 0);
+    if let Some(options) = walker.visitor.options() {
+        walker.enter_unknown_topic(records, options);
+        walker.batches_and_last_header(&mut input, options);
+    }
+    walker.emit_rest(&mut input, Part::Undecoded);
+    walker.visitor.leave(Scope::Message, input.offset());
+    walker.outcome
+}
+
 /// Decodes the value of a record, or its key, with the decoders of the visitor's options. Without a topic, eight bytes
 /// that fit a schema aren't taken for a number.
 #[inline(never)]

@@ -17,15 +17,19 @@ pub struct Codec(pub u8);
 impl Codec {
     /// Not compressed.
     pub const NONE: Self = Self(0);
-    pub(super) const GZIP: Self = Self(1);
-    pub(super) const SNAPPY: Self = Self(2);
-    pub(super) const LZ4: Self = Self(3);
-    pub(super) const ZSTD: Self = Self(4);
+    /// gzip.
+    pub const GZIP: Self = Self(1);
+    /// Snappy.
+    pub const SNAPPY: Self = Self(2);
+    /// LZ4.
+    pub const LZ4: Self = Self(3);
+    /// Zstandard.
+    pub const ZSTD: Self = Self(4);
     /// Used by AWS Glue within values. No field of Kafka can have this number.
     pub(super) const ZLIB: Self = Self(0x85);
 
     /// Extracts the codec from the attributes of a batch or message.
-    pub(crate) fn from_attributes(attributes: i16) -> Self {
+    pub fn from_attributes(attributes: i16) -> Self {
         const CODEC_MASK: u16 = 0b111;
         Self((attributes.cast_unsigned() & CODEC_MASK) as u8)
     }

@@ -155,6 +155,36 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
     }
 
+    /// Like [`Self::batches`], but also decodes the header of an incomplete last batch.
+    pub(super) fn batches_and_last_header(&mut self, input: &mut Bytes<'_>, options: DecodeOptions<'p>) {
+        let (count, length) = BatchInfo::batches(input.as_slice())
+            .fold((0, 0), |(count, length), (_, batch)| (count + 1, length + batch.len()));
+        let (mut whole, mut last) = input.split(length);
+        let magic = last.as_slice().get(MAGIC_OFFSET).filter(|_| next_batch(last.as_slice()) == NextBatch::Partial);
+        let Some(layout) = magic.and_then(|magic| BatchLayout::for_magic(*magic, options)) else {
+            return self.batches(input, options);
+        };
+        self.batches(&mut whole, options);
+        self.emit_rest(&mut whole, Part::Undecoded);
+        let scope = Scope::Struct(Member::Element(layout.batch, count), layout.batch_struct);
+        self.visitor.enter(scope, last.offset());
+        for field in layout.fields() {
+            let size = match field.ty {
+                Type::Int8 => 1,
+                Type::Int16 => 2,
+                Type::Int32 | Type::Uint32 => 4,
+                Type::Int64 => 8,
+                _ => break,
+            };
+            if last.len() < size || self.member(&mut last, layout.plan, Member::Field(field), false).is_err() {
+                break;
+            }
+        }
+        self.emit_rest(&mut last, Part::Partial);
+        self.visitor.leave(scope, last.offset());
+        *input = last;
+    }
+
     /// Calls `read` within a batch whose bytes are all there, even if the end of the message is missing.
     #[inline]
     fn in_whole_batch(&mut self, member: Member<'p>, start: u32, read: impl FnOnce(&mut Self)) {

@@ -1,16 +1,20 @@
 //! Record batches of format 2 (KIP-98). Sources: `DefaultRecordBatch` and `DefaultRecord` in Apache Kafka.
 
-use super::compress::{compress, gzip};
+use super::compress::{compress, compress_framed, gzip};
 use super::error::EncodeError;
-use crate::dissect::Codec;
+use crate::dissect::{Codec, CodecFraming};
 use crate::wire::write::varlong;
 
 // The bits of the attributes. Legacy messages only have the first two parts.
 pub(super) const CODEC_BITS: i16 = 0x07;
-pub(super) const LOG_APPEND_TIME: i16 = 0x08;
-pub(super) const TRANSACTIONAL: i16 = 0x10;
-pub(super) const CONTROL: i16 = 0x20;
-pub(super) const DELETE_HORIZON: i16 = 0x40;
+/// The attribute of a batch whose records all have the broker's time.
+pub const LOG_APPEND_TIME: i16 = 0x08;
+/// The attribute of a batch in a transaction.
+pub const TRANSACTIONAL: i16 = 0x10;
+/// The attribute of a batch with a control record, such as the marker that ends a transaction.
+pub const CONTROL: i16 = 0x20;
+/// The attribute of a batch whose base timestamp is the time from which its tombstones may be deleted.
+pub const DELETE_HORIZON: i16 = 0x40;
 
 /// The codec in the attributes of batches and legacy messages.
 pub(super) const GZIP: u8 = 1;
@@ -100,9 +104,24 @@ impl RecordBatch {
         self.with_header(self.attributes | i16::from(GZIP), self.records.len(), &gzip(&self.encoded_records()))
     }
 
+    /// Encodes the batch with its records compressed by the codec that its attributes name. The framing of another
+    /// codec is ignored.
+    pub fn encode_compressed(&self, framing: Option<CodecFraming>) -> Result<Vec<u8>, EncodeError> {
+        self.encode_around(self.records.len(), self.encoded_records(), framing)
+    }
+
     /// Encodes the batch with `count` records that are already encoded, and with the codec that its attributes name.
-    pub(super) fn encode_around(&self, count: usize, records: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
-        let records = compress(Codec::from_attributes(self.attributes), 2, records)?;
+    pub(super) fn encode_around(
+        &self,
+        count: usize,
+        records: Vec<u8>,
+        framing: Option<CodecFraming>,
+    ) -> Result<Vec<u8>, EncodeError> {
+        let codec = Codec::from_attributes(self.attributes);
+        let records = match framing {
+            Some(framing) if framing.codec() == codec => compress_framed(framing, &records)?,
+            _ => compress(codec, 2, records)?,
+        };
         Ok(self.with_header(self.attributes, count, &records))
     }
 

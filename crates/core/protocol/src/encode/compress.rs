@@ -1,4 +1,4 @@
-//! Compression of records, framed as by Kafka's Java client. Source: `org.apache.kafka.common.compress`.
+//! Compression of records. Source: `org.apache.kafka.common.compress`.
 
 use std::io::Write;
 
@@ -8,7 +8,7 @@ use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
 use twox_hash::XxHash32;
 
 use super::error::{EncodeError, invalid};
-use crate::dissect::Codec;
+use crate::dissect::{Codec, CodecFraming};
 
 /// Compresses the records of a batch, or the inner messages of a legacy message. `magic` is their format.
 pub fn compress(codec: Codec, magic: u8, bytes: Vec<u8>) -> Result<Vec<u8>, EncodeError> {
@@ -22,6 +22,21 @@ pub fn compress(codec: Codec, magic: u8, bytes: Vec<u8>) -> Result<Vec<u8>, Enco
         unknown => return Err(invalid(format!("unknown codec {unknown}")).inside("attributes")),
     };
     compressed.ok_or_else(|| invalid(format!("cannot compress the records with {}", codec.name())))
+}
+
+/// Compresses the records of a batch with another framing than [`compress`] has.
+pub(super) fn compress_framed(framing: CodecFraming, bytes: &[u8]) -> Result<Vec<u8>, EncodeError> {
+    let compressed = match framing {
+        CodecFraming::RawSnappy => snap::raw::Encoder::new().compress_vec(bytes).ok(),
+        CodecFraming::StreamedZstd => zstd_without_size(bytes),
+    };
+    compressed.ok_or_else(|| invalid(format!("cannot compress the records with {}", framing.codec().name())))
+}
+
+fn zstd_without_size(bytes: &[u8]) -> Option<Vec<u8>> {
+    let mut compressor = zstd::bulk::Compressor::new(zstd::DEFAULT_COMPRESSION_LEVEL).ok()?;
+    compressor.include_contentsize(false).ok()?;
+    compressor.compress(bytes).ok()
 }
 
 pub(super) fn gzip(bytes: &[u8]) -> Vec<u8> {

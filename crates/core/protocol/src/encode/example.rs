@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::Instance;
 use super::json::with_all_tags;
-use super::minimal::predates_batches;
+use super::minimal::newest_magic;
 use super::write::{Header, frame, payload, prefix};
 use crate::protocol::{
     ApiKey, Catalog, Field, PayloadCondition, PayloadSchema, Plan, Schema, SchemaKind, Side, Struct, Type,
@@ -21,6 +21,34 @@ static EXAMPLES: LazyLock<Value> =
 /// Maximum nesting of payloads: an envelope contains a request, which could be an envelope.
 const MAX_DEPTH: u32 = 3;
 
+/// Which fields of an example have values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ExampleFields {
+    /// The fields that clients and brokers usually fill.
+    Usual,
+    /// The usual ones and all tagged fields, but no records.
+    Tagged,
+    /// All but the tagged fields: nothing is null, and no array is empty. Such values may contradict each other.
+    AllUntagged,
+    /// The same with the tagged fields.
+    All,
+}
+
+impl ExampleFields {
+    fn has_tags(self) -> bool {
+        matches!(self, Self::Tagged | Self::All)
+    }
+
+    fn is_filled(self) -> bool {
+        matches!(self, Self::AllUntagged | Self::All)
+    }
+}
+
+/// The body of an example. `None` if a value doesn't fit its field, which is only possible with the user's schemas.
+pub fn example(catalog: &Catalog, plan: &Plan, fields: ExampleFields) -> Option<Instance> {
+    Examples { fields, ..Examples::new(catalog, plan, 0)? }.body()
+}
+
 /// Encodes an example of a request or response. `None` if the version is unknown, or a value doesn't fit its field,
 /// which is only possible with the user's schemas.
 pub fn example_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
@@ -31,7 +59,7 @@ pub fn example_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -
 /// has no tagged fields.
 pub fn tagged_example_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
     let plan = catalog.api_plan(key, side, version).filter(|plan| has_tags(plan, plan.top()))?;
-    Examples { with_tags: true, ..Examples::new(catalog, plan, 0)? }.frame(key, side)
+    Examples { fields: ExampleFields::Tagged, ..Examples::new(catalog, plan, 0)? }.frame(key, side)
 }
 
 /// Whether a struct, or one in it, has tagged fields.
@@ -52,12 +80,13 @@ struct Examples<'c> {
     schema: &'c Schema,
     plan: &'c Plan,
     depth: u32,
-    with_tags: bool,
+    fields: ExampleFields,
 }
 
 impl<'c> Examples<'c> {
     fn new(catalog: &'c Catalog, plan: &'c Plan, depth: u32) -> Option<Self> {
-        Some(Self { catalog, schema: catalog.schema_for(&plan.name, plan.version)?, plan, depth, with_tags: false })
+        let schema = catalog.schema_for(&plan.name, plan.version)?;
+        Some(Self { catalog, schema, plan, depth, fields: ExampleFields::Usual })
     }
 
     fn frame(&self, key: ApiKey, side: Side) -> Option<Vec<u8>> {
@@ -70,19 +99,25 @@ impl<'c> Examples<'c> {
     }
 
     fn instance(&self, of: &Struct) -> Value {
-        let fields = self.plan.untagged(of).iter().chain(self.plan.tagged(of).iter().filter(|_| self.with_tags));
+        let tagged = if self.fields.has_tags() { self.plan.tagged(of) } else { &[] };
+        let fields = self.plan.untagged(of).iter().chain(tagged);
         Value::Object(fields.map(|field| (field.key().to_owned(), self.field(field))).collect::<Map<_, _>>())
     }
 
     fn field(&self, field: &Field) -> Value {
-        if let Type::Array(id) | Type::CompactArray(id) = field.ty {
-            let needs_element = self.with_tags && (field.tag.is_some() || contains_tags(self.plan, field.ty));
-            return match known_value(field, field.ty, false) {
-                Some(value @ Value::Array(_)) if !needs_element => value,
-                _ => json!([self.value(field, self.plan.element(id).ty, false)]),
-            };
+        let leads_to_tags = field.tag.is_some() || contains_tags(self.plan, field.ty);
+        let needs_contents = self.fields.is_filled() || self.fields.has_tags() && leads_to_tags;
+        let element = match field.ty {
+            Type::Array(id) | Type::CompactArray(id) => Some(self.plan.element(id).ty),
+            Type::Struct(_) => None,
+            _ => return self.value(field, field.ty, field.nullable && !self.fields.is_filled()),
+        };
+        match (known_value(field, field.ty, field.nullable), element) {
+            (Some(Value::Null), _) if field.nullable && !needs_contents => Value::Null,
+            (Some(array @ Value::Array(_)), Some(_)) if !needs_contents => array,
+            (_, Some(ty)) => json!([self.value(field, ty, false)]),
+            (_, None) => self.value(field, field.ty, false),
         }
-        self.value(field, field.ty, field.nullable)
     }
 
     /// An example for a field, or for the elements of an array, which are never null.
@@ -92,7 +127,7 @@ impl<'c> Examples<'c> {
             Type::Array(id) | Type::CompactArray(id) => {
                 return json!([self.value(field, self.plan.element(id).ty, false)]);
             }
-            Type::Records | Type::CompactRecords if self.with_tags || predates_batches(self.plan) => return json!(""),
+            Type::Records | Type::CompactRecords => return self.records(field),
             _ => {}
         }
         let from_table = |table: &str, name: &str| EXAMPLES.get(table)?.get(name).cloned();
@@ -107,6 +142,23 @@ impl<'c> Examples<'c> {
             [&|| known_value(field, ty, nullable), &|| self.payload(field), &default, &entity, &enumeration];
         let mut values = candidates.iter().filter_map(|candidate| candidate());
         values.find(|value| fits(value, ty, nullable)).unwrap_or_else(|| fallback(field, ty))
+    }
+
+    /// The batches of a records field, in the newest format that the version allows.
+    fn records(&self, field: &Field) -> Value {
+        let Some(Value::Array(mut batches)) = known_value(field, field.ty, false) else { return json!("") };
+        if self.fields == ExampleFields::Tagged {
+            return json!("");
+        }
+        let magic = newest_magic(self.plan);
+        for batch in batches.iter_mut().filter_map(Value::as_object_mut) {
+            batch.insert("magic".to_owned(), magic.into());
+            if magic == 0 {
+                let records = batch.get_mut("records").and_then(Value::as_array_mut).into_iter().flatten();
+                records.filter_map(Value::as_object_mut).for_each(|record| drop(record.remove("timestamp")));
+            }
+        }
+        Value::Array(batches)
     }
 
     /// The contents of a bytes field with a separate schema, in base64.

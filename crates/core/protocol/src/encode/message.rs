@@ -66,6 +66,48 @@ pub fn exported_message(catalog: &Catalog, json: &mut Value, payload_json: Paylo
     Ok(encoded)
 }
 
+/// Which message some JSON stands for.
+#[derive(Debug, Clone, Copy)]
+pub struct MessageType {
+    /// API key.
+    pub key: ApiKey,
+    /// API version.
+    pub version: i16,
+    /// Request or response.
+    pub side: Side,
+}
+
+/// Like [`exported_message`], for a program that names the type of the message itself, and whose numbers are exact.
+///
+/// The JSON may state another version, so that a message can be converted, but no other API or side.
+pub fn typed_message(
+    catalog: &Catalog,
+    MessageType { key, version, side }: MessageType,
+    json: &Value,
+    payload_json: PayloadJson,
+) -> Converted<EncodedMessage> {
+    let mut message = match Json::from(json) {
+        Json::Object(message) => message,
+        Json::Null => Object::default(),
+        _ => return Err(invalid("expected a message as an object")),
+    };
+    MESSAGE.respell(&mut message)?;
+    message.insert_if_missing("api", Json::integer(key.0));
+    message.insert_if_missing("type", Json::text(side.as_str()));
+    message.insert("apiVersion", Json::integer(version));
+    let stated = identify(catalog, &mut message)?;
+    if (stated.api.key, stated.side) != (key, side) {
+        return Err(invalid(format!(
+            "api and type say that this is a {} of {}",
+            stated.side.as_str(),
+            stated.api.name
+        )));
+    }
+    let mut reconciler = Reconciler::new(catalog, payload_json, &message);
+    reconciler.is_precise = true;
+    encode_reviewed(reconciler, &mut message)
+}
+
 /// Encodes a message that isn't inside another one, and gives it all warnings.
 pub(super) fn encode_reviewed(mut reconciler: Reconciler<'_>, message: &mut Object) -> Converted<EncodedMessage> {
     let mut encoded = encode_message(&mut reconciler, message).map_err(|error| with_found_value(error, message))?;

@@ -51,7 +51,7 @@ pub(super) fn predates_batches(plan: &Plan) -> bool {
 }
 
 /// The newest record format that a message can carry.
-pub(super) fn newest_magic(plan: &Plan) -> u8 {
+pub fn newest_magic(plan: &Plan) -> u8 {
     if !matches!(plan.kind, SchemaKind::Request | SchemaKind::Response) {
         return 2;
     }

@@ -51,8 +51,8 @@ pub type PayloadJson = fn(&Catalog, &Plan, Option<Side>, &[u8]) -> Vec<u8>;
 pub(super) struct Reconciler<'c> {
     pub(super) catalog: &'c Catalog,
     payload_json: PayloadJson,
-    /// The message shows that its numbers weren't rounded.
-    is_precise: bool,
+    /// The numbers of the message weren't rounded.
+    pub(super) is_precise: bool,
     /// The current values only explain the bytes of a payload, so they may be rounded or incomplete.
     is_explanation: bool,
     /// Number of payloads around the current values.

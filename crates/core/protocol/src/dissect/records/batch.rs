@@ -11,7 +11,7 @@ use crate::dissect::state::{Alignment, SecretPolicy, ValueSchema};
 use crate::dissect::topic_schemas::schema_headers;
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{
-    Codec, DecodeOptions, FaultKind, Member, Nesting, Part, SchemaValue, Scope, Span, Value, Visitor,
+    Codec, CodecFraming, DecodeOptions, FaultKind, Member, Nesting, Part, SchemaValue, Scope, Span, Value, Visitor,
 };
 use crate::protocol::{Field, Plan};
 use crate::values::framing::RecordPart;
@@ -77,6 +77,9 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let list = RecordList { layout: layout.plan, record, info, count, last_offset_delta, header, options };
         if info.codec() == Codec::NONE {
             return self.record_list(input, list);
+        }
+        if let Some(framing) = CodecFraming::of(info.codec(), input.as_slice()) {
+            self.visitor.codec_framing(framing);
         }
         let compression = Compression { records: Some(count), ..info.compression() };
         self.decompress(input, compression, options, |walker, inside| {

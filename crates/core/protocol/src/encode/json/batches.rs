@@ -2,6 +2,7 @@
 
 use super::legacy;
 use super::members::{Converted, base64, bytes, content, number, objects, wrong};
+use crate::dissect::CodecFraming;
 use crate::encode::batch::{CODEC_BITS, LOG_APPEND_TIME};
 use crate::encode::error::mismatch;
 use crate::encode::value::{Json, Object};
@@ -69,7 +70,16 @@ fn batch(object: &Object, attributes: i16) -> Converted<Vec<u8>> {
         Ok(())
     })?;
     batch.last_offset_delta = number(object, "lastOffsetDelta")?.or(last_delta).unwrap_or(0);
-    batch.encode_around(timestamps.len(), records)
+    batch.encode_around(timestamps.len(), records, framing(object)?)
+}
+
+fn framing(batch: &Object) -> Converted<Option<CodecFraming>> {
+    let Some(stated) = batch.get("_framing") else { return Ok(None) };
+    let mut all = [CodecFraming::RawSnappy, CodecFraming::StreamedZstd].into_iter();
+    match all.find(|framing| stated.as_str() == Some(framing.name())) {
+        None => wrong("_framing", "raw (for snappy) or streamed (for zstd)"),
+        found => Ok(found),
+    }
 }
 
 fn record(object: &Object, batch: &RecordBatch, previous_delta: Option<i32>) -> Converted<Record> {

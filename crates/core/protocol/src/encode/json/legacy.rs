@@ -3,7 +3,7 @@
 use super::members::{Converted, content, number, objects, wrong};
 use crate::dissect::Codec;
 use crate::encode::LegacyMessage;
-use crate::encode::batch::CODEC_BITS;
+use crate::encode::batch::{CODEC_BITS, LOG_APPEND_TIME};
 use crate::encode::compress::compress;
 use crate::encode::error::{EncodeError, invalid};
 use crate::encode::value::Object;
@@ -48,10 +48,18 @@ pub(super) fn messages(batch: &Object, magic: u8, attributes: i16) -> Converted<
             message.offset = message.offset.wrapping_sub(first_offset);
         }
     }
+    let timestamp = messages.iter().filter_map(|message| message.timestamp).max();
+    // A broker only writes its time into the wrapper. What the producer has put inside isn't in the JSON.
+    if magic == 1 && attributes & LOG_APPEND_TIME != 0 {
+        for message in &mut messages {
+            message.attributes = 0;
+            message.timestamp = Some(-1);
+        }
+    }
     let wrapper = LegacyMessage {
         offset,
         attributes: flags | codec.0,
-        timestamp: messages.iter().filter_map(|message| message.timestamp).max(),
+        timestamp,
         key: None,
         value: Some(compress(codec, magic, encode_all(&messages))?),
     };

@@ -18,7 +18,7 @@ const BATCH: Keys = Keys {
     known: &[
         "baseOffset", "batchLength", "partitionLeaderEpoch", "magic", "crc", "_crcValid", "attributes", "_compression",
         "_timestampType", "_isTransactional", "_isControlBatch", "_deleteHorizonMs", "lastOffsetDelta", "baseTimestamp",
-        "maxTimestamp", "producerId", "producerEpoch", "baseSequence", "recordsCount", "records",
+        "maxTimestamp", "producerId", "producerEpoch", "baseSequence", "recordsCount", "_framing", "records",
     ],
     aliases: &[
         ("compressionType", "_compression"), ("transactional", "_isTransactional"), ("isControl", "_isControlBatch"),

@@ -3,23 +3,24 @@
 //! Their encoding is valid and canonical, but their values make no sense to a broker.
 
 use kafkascope_base::sort::SmallCodeSort;
-
-use super::minimal::newest_magic;
-use super::write::{Header, frame};
-use super::{Datum, Instance, LegacyMessage, Record, RecordBatch, Tagged};
-use crate::protocol::{ApiKey, Catalog, Field, PayloadCondition, PayloadSchema, Plan, Side, Struct, Type};
+use kafkascope_protocol::encode::{
+    Datum, Header, Instance, LegacyMessage, Record, RecordBatch, Tagged, frame, newest_magic,
+};
+use kafkascope_protocol::protocol::{
+    ApiKey, Catalog, Field, PayloadCondition, PayloadSchema, Plan, Side, Struct, Type,
+};
 
 /// The shortest length whose compact form, which adds one, takes two bytes.
-const LONG_COMPACT: usize = 127;
+pub(super) const LONG_COMPACT: usize = 127;
 /// The shortest length of a fixed size in which two bytes count.
-const LONG_FIXED: usize = 256;
+pub(super) const LONG_FIXED: usize = 256;
 /// A tag that takes two bytes, and that Kafka is far from using.
-const UNKNOWN_TAG: u32 = 300;
+pub(super) const UNKNOWN_TAG: u32 = 300;
 /// Its halves differ, are negative as numbers, and have both characters in base64url that base64 lacks.
 const UUID: u128 = 0xfbff_bf03_0405_0607_8809_0a0b_0c0d_0e0f;
 
 /// Encodes a request or response with edge cases. `None` if the version is unknown.
-pub fn edges_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
+pub(super) fn edges_frame(catalog: &Catalog, key: ApiKey, side: Side, version: i16) -> Option<Vec<u8>> {
     let plan = catalog.api_plan(key, side, version)?;
     let tagged = if catalog.header_for(plan, side)?.flexible { vec![unknown_tag()] } else { Vec::new() };
     let header = Header { correlation_id: i32::MAX, client_id: None, tagged };
@@ -74,8 +75,7 @@ impl Edges<'_> {
     /// A value of a field, or of an element if `ty` isn't the type of the field.
     fn datum(&self, field: &Field, ty: Type, filling: Filling, is_highest: bool) -> Datum {
         let is_null = field.nullable && ty == field.ty && filling != Filling::Full;
-        let is_compact =
-            matches!(ty, Type::CompactString | Type::CompactBytes | Type::CompactRecords | Type::CompactArray(_));
+        let is_compact = is_compact(ty);
         let length = match filling {
             Filling::Sparse => 0,
             _ if is_compact => LONG_COMPACT,
@@ -87,7 +87,7 @@ impl Edges<'_> {
             Type::Uuid => Datum::Uuid(if filling == Filling::Sparse { [0; 16] } else { UUID.to_be_bytes() }),
             Type::String | Type::CompactString => Datum::String((!is_null).then(|| text(field.key(), length))),
             Type::Bytes | Type::CompactBytes => {
-                let length = if self.has_own_format(field) { 0 } else { length };
+                let length = if has_own_format(self.catalog, field) { 0 } else { length };
                 Datum::Bytes((!is_null).then(|| binary(length)))
             }
             Type::Records | Type::CompactRecords => Datum::Records((!is_null).then(|| self.records(filling))),
@@ -110,12 +110,6 @@ impl Edges<'_> {
             elements.extend((0..).map(Datum::Int).take(LONG_COMPACT - elements.len()));
         }
         elements
-    }
-
-    /// Whether arbitrary bytes in this field would make the message malformed, as in an envelope.
-    fn has_own_format(&self, field: &Field) -> bool {
-        let mut payloads = self.catalog.payloads(&field.path).iter();
-        payloads.any(|payload| payload.condition == PayloadCondition::Always && payload.schema != PayloadSchema::TOKEN)
     }
 
     /// A record with a null key and a long value, and one with an empty key and a null value.
@@ -146,8 +140,18 @@ impl Edges<'_> {
     }
 }
 
-fn unknown_tag() -> Tagged {
+pub(super) fn unknown_tag() -> Tagged {
     Tagged::Unknown(UNKNOWN_TAG, binary(3))
+}
+
+/// Whether arbitrary bytes in this field would make the message malformed, as in an envelope.
+pub(super) fn has_own_format(catalog: &Catalog, field: &Field) -> bool {
+    let mut payloads = catalog.payloads(&field.path).iter();
+    payloads.any(|payload| payload.condition == PayloadCondition::Always && payload.schema != PayloadSchema::TOKEN)
+}
+
+pub(super) fn is_compact(ty: Type) -> bool {
+    matches!(ty, Type::CompactString | Type::CompactBytes | Type::CompactRecords | Type::CompactArray(_))
 }
 
 fn is_default(field: &Field, datum: &Datum) -> bool {
@@ -160,7 +164,7 @@ fn is_default(field: &Field, datum: &Datum) -> bool {
 }
 
 /// The highest or lowest number of a type.
-fn extreme(ty: Type, is_highest: bool) -> i64 {
+pub(super) fn extreme(ty: Type, is_highest: bool) -> i64 {
     let (lowest, highest) = match ty {
         Type::Int8 => (i8::MIN.into(), i8::MAX.into()),
         Type::Int16 => (i16::MIN.into(), i16::MAX.into()),
@@ -182,6 +186,6 @@ fn text(name: &str, length: usize) -> Vec<u8> {
 }
 
 /// Bytes that count down from 255, so they aren't UTF-8.
-fn binary(length: usize) -> Vec<u8> {
+pub(super) fn binary(length: usize) -> Vec<u8> {
     (0..=u8::MAX).rev().cycle().take(length).collect()
 }
