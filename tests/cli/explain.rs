@@ -496,9 +496,10 @@ fn batches_without_a_frame() {
     let hex = format_bytes(&chain, |text, _, byte| write!(text, "{byte:02x} "));
     let shown = run(&["--as", "record-batch", &hex]);
     assert!(shown.out.starts_with(&format!("Records records [0x0000, {}B]\n+-- RecordBatch[0] ", chain.len())));
-    let partial = "+-- partial_batch bytes = 40 bytes ";
+    assert!(shown.out.contains(&format!("\n+-- RecordBatch[{count}] RecordBatch = struct [0x{complete:04x}, 40B]\n")));
+    // The last field that is whole is the base timestamp, which ends at byte 35.
     let line = shown.out.lines().last().unwrap();
-    assert!(line.starts_with(partial) && line.contains(&format!("[0x{complete:04x}, 40B]")), "{line}");
+    assert!(line.contains("partial_batch") && line.contains(&format!("[0x{:04x}, 5B]", complete + 35)), "{line}");
 
     // Without the option, they are recognized.
     let found = run(&[&hex[..3 * 78]]);

@@ -36,6 +36,17 @@ fn sample(name: &str) -> String {
     std::fs::read_to_string(project_path(&format!("tests/data/dumps/{name}.txt"))).unwrap()
 }
 
+#[test]
+fn lines_of_hex_are_packets_and_no_byte_is_dropped_silently() {
+    const REQUEST: &str = "02000a09000102000a09003208004500004900034000400626680a0900320a090001a02a23840263404b07558c5b\
+                           5018ffff04b000000000001d0003000100000001000777656273686f70000000010006636c69636b73";
+    const RESPONSE: &str = "02000a09003202000a09000108004500003c00054000400626770a0900010a0900322384a02a07558c5b026340\
+                            6c5018ffff000000000000001000000001000000000000000100000000";
+    assert_eq!(messages(format!("{REQUEST}\n{RESPONSE}\n"), &["type"]), [json!(["request"]), json!(["response"])]);
+    let (_, err, _) = explain(&[], format!("{REQUEST}\n0102030405060708\n"));
+    assert!(err.contains("skipped 8 bytes after the end of a packet"), "{err}");
+}
+
 /// Prints a capture like `tcpdump -xx`.
 fn dump(capture: &str) -> String {
     let file = std::fs::File::open(project_path(&format!("captures/{capture}.pcap"))).unwrap();

@@ -35,6 +35,7 @@ mod encode;
 mod escapes;
 mod exchanges;
 mod explain;
+mod explain_alone;
 mod explain_damaged;
 mod explain_dumps;
 mod explain_partial;

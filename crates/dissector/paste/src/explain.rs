@@ -1,24 +1,22 @@
 //! Identifies pasted bytes, with or without a hint from the user.
 //!
-//! `readings` lists what the bytes may be, `score` decodes them once for each reading and weighs what it finds, and
-//! the best reading wins. If others are close, or if nothing but the structure supports it, the answer is a guess.
-//! A sound `header` comes before all guesses, and `bodies` without one compete with them.
+//! `readings` lists what the bytes may be, `score` decodes them once for each reading, and `ranking` has the order in which
+//! evidence counts. If others are close to the best reading, or if nothing but the structure supports it, the answer is a
+//! guess. A sound `header` limits the readings to its request, and `bodies` without one compete with the guesses. Only then
+//! is the policy for `secrets` applied.
 
 mod batch_start;
 mod bodies;
 mod frames;
 mod header;
 mod payload_hint;
+mod ranking;
 mod readings;
 mod reason;
 mod remarks;
 mod score;
 mod secrets;
 
-use std::cmp::Reverse;
-use std::collections::HashSet;
-
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::dissect::{
     DecodeOptions, LayoutMatch, MIN_RESPONSE_WITH_SECRET, MessageLayout, PayloadVersion, RequestHead, ResponseLayouts,
     payload_version,
@@ -31,12 +29,14 @@ pub use self::batch_start::CompletedBatch;
 use self::frames::request_head;
 pub use self::frames::{CutFrame, Frames};
 use self::payload_hint::hinted_plan;
+use self::ranking::{Ranked, plausible, prefer_asked_version, rank};
 use self::readings::{
     Form, Framing, Reading, framings, is_anonymous, is_named, older_payloads, payloads, payloads_as, requests,
     responses, responses_of,
 };
 pub use self::remarks::Candidate;
-use self::score::{Score, score};
+use self::score::score;
+use self::secrets::Policy;
 use crate::notation::frame_length;
 
 /// The user's hint about the bytes.
@@ -174,7 +174,7 @@ pub fn explain<'p, 'b>(catalog: &'p Catalog, bytes: &'b [u8], hint: &'b Hint) ->
                 }
                 plan => {
                     let mut ranked = rank(catalog, bytes, payloads_as(catalog, bytes, plan));
-                    prefer_asked_version(catalog, bytes, hint, &mut ranked);
+                    prefer_asked_version(catalog, hint, &mut ranked);
                     conclude(catalog, bytes, hint, &ranked)
                 }
             },
@@ -307,13 +307,8 @@ impl<'p> Messages<'p, '_> {
     }
 }
 
-/// A reading with its score.
-type Ranked<'p> = (Reading<'p>, Score);
-
 /// At most this many readings are listed.
 const MAX_CANDIDATES: usize = 5;
-/// Readings whose evidence differs by less than this many bits are equally plausible.
-const CLOSE: i32 = 12;
 /// Another version with about as much evidence makes the version in the header or hint doubtful.
 const CONTEST: i32 = 4;
 /// Evidence that is never accidental, such as several names and matching counts.
@@ -323,47 +318,7 @@ const MIN_EVIDENCE: i32 = 14;
 /// This many known codes are as good as a name. An ApiVersions response has nothing else.
 const MIN_CODES: u32 = 6;
 
-/// Scores all readings and sorts them, the best one first. Of readings with the same values, only the first is kept.
-fn rank<'p>(catalog: &'p Catalog, bytes: &[u8], readings: impl IntoIterator<Item = Reading<'p>>) -> Vec<Ranked<'p>> {
-    let scored = readings.into_iter().map(|reading| (reading, score(catalog, &reading, bytes)));
-    let mut ranked: Vec<_> = scored.collect();
-    // To say that the sender is wrong, a reading must explain every byte.
-    ranked.retain(|(reading, score)| {
-        let blames_sender = reading.overrules_version(catalog) || reading.has_wrong_header(catalog);
-        !blames_sender || score.is_exact && !score.has_unknown_tags
-    });
-    ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
-    let mut seen = HashSet::new();
-    ranked.retain(|(_, score)| seen.insert(score.fields));
-    ranked
-}
-
-/// Lets the version that the user has asked for win if it fits exactly, however unusual its values are.
-fn prefer_asked_version(catalog: &Catalog, bytes: &[u8], hint: &Hint, ranked: &mut Vec<Ranked<'_>>) {
-    let (Hint::ResponseOf(_, Some(_)) | Hint::Payload(_, Some(_)), Some((best, best_score))) = (hint, ranked.first())
-    else {
-        return;
-    };
-    // A version mustn't fit only because it takes a size or a header for its first fields.
-    let is_start_known = best_score.is_exact
-        || best.form == Form::Complete
-        || best_score.is_sound && remarks::other_version(hint, best).is_none();
-    let asked = ranked.iter().position(|(reading, score)| {
-        let has_same_start = reading.form == best.form && (reading.has_header() || !best.has_header());
-        let is_whole = reading.form == Form::Unsized || reading.form == Form::Complete && reading.has_header();
-        let is_as_asked = remarks::other_version(hint, reading).is_none() && !reading.has_wrong_header(catalog);
-        is_as_asked
-            && is_whole
-            && (has_same_start || !is_start_known)
-            && score.is_exact
-            && remarks::takes_all_bytes(reading, bytes)
-    });
-    if let Some(position @ 1..) = asked {
-        ranked.swap(0, position);
-        ranked.truncate(1);
-    }
-}
-
+/// Chooses the best reading, and then applies the policy for secrets to it.
 fn identify<'p>(
     layouts: &ResponseLayouts<'p>,
     bytes: &[u8],
@@ -374,19 +329,8 @@ fn identify<'p>(
     if let Some(explained) = secrets::explain_masked_response(layouts.catalog(), bytes, hint) {
         return explained;
     }
-    let is_token = |explained: &Explained<'_>| matches!(explained.finding, Finding::Payload(_));
-    let request = secrets::explain_secret(layouts.catalog(), bytes, hint, framings);
-    if let Some(explained) = request.filter(|explained| !show_secrets || is_token(explained)) {
-        return explained;
-    }
-    if let Some(explained) = secrets::explain_response_with_secret(layouts, bytes, hint, framings) {
-        return explained;
-    }
-    let explained = identify_among(layouts, bytes, hint, framings);
-    if show_secrets {
-        return explained;
-    }
-    secrets::withhold_misread_response(layouts, bytes, hint, framings, &explained).unwrap_or(explained)
+    let chosen = identify_among(layouts, bytes, hint, framings);
+    Policy { layouts, bytes, hint, framings, show_secrets }.apply(chosen)
 }
 
 /// The ways to read bytes as a request.
@@ -426,7 +370,7 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
     if ranked.iter().any(|(reading, _)| reading.form == Form::Complete) {
         ranked.retain(|(reading, score)| reading.form != Form::Unsized || score.is_sound);
     }
-    prefer_asked_version(catalog, bytes, hint, &mut ranked);
+    prefer_asked_version(catalog, hint, &mut ranked);
     let stated = stated(catalog, bytes, hint, &known, &ranked);
     let diagnosis = stated.and_then(|(reading, layout)| {
         Repairer::default().diagnose(DecodeOptions::new(catalog), &layout, bytes.get(reading.start..)?)
@@ -547,14 +491,11 @@ fn search<'p>(
         let cut = ranked.iter().filter(|(_, score)| !score.is_exact && score.names > 0);
         let mistakes = rank(catalog, bytes, headers.chain(cut.flat_map(|(cut, _)| older_payloads(catalog, cut))));
         ranked.extend(mistakes.into_iter().filter(|(_, score)| score.is_exact && !score.is_odd));
-        ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
+        ranking::sort(&mut ranked);
     }
     ranked.retain(|best| has_evidence(bytes, best));
     prefer_response_to_empty_produce(&mut ranked);
-    if ranked.iter().any(is_whole) {
-        // The size and the end of a message match, so nothing is missing.
-        ranked.retain(|(reading, score)| score.is_exact || !reading.has_schema());
-    } else if ranked.iter().any(is_cut_request) {
+    if ranked.iter().any(is_cut_request) {
         // A part of the bytes fits many schemas, but only a request says what it is.
         ranked.retain(|(reading, score)| score.is_exact || reading.is_request());
     }
@@ -566,11 +507,12 @@ fn prefer_response_to_empty_produce(ranked: &mut [Ranked<'_>]) {
     let is_response = |(reading, score): &Ranked<'_>| {
         reading.has_header() && !reading.is_request() && score.is_exact && !score.is_odd
     };
-    let Some(response) = ranked.iter().find(|ranked| is_response(ranked)).map(|(_, score)| score.bits) else { return };
+    let Some(&(_, response)) = ranked.iter().find(|ranked| is_response(ranked)) else { return };
     for (_, score) in ranked.iter_mut().filter(|ranked| is_empty_produce(ranked)) {
-        score.bits = score.bits.min(response - 1);
+        score.kind = score.kind.min(response.kind);
+        score.bits = score.bits.min(response.bits - 1);
     }
-    ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
+    ranking::sort(ranked);
 }
 
 /// Whether a reading is a Produce request without a batch, and with at most one name. Many responses fit that exactly,
@@ -585,7 +527,7 @@ fn has_evidence(bytes: &[u8], best @ (reading, score): &Ranked<'_>) -> bool {
     let has_size = matches!(reading.form, Form::Complete | Form::DoubledSize | Form::Misread(_));
     let has_names = (score.names > 0 || score.codes >= MIN_CODES) && (score.is_exact || !score.is_odd);
     let is_evident = match reading.finding {
-        _ if is_cut_request(best) => return true,
+        _ if is_cut_request(best) || score.has_checksum && score.is_sound => return true,
         _ if reading.is_request() => score.is_exact || score.names > 0 || reading.form == Form::Complete,
         Finding::Payload(plan) => {
             // The zeros before the id of a schema are no version.
@@ -680,7 +622,7 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     let Some(best @ (reading, score)) = ranked.first() else {
         return Explained::whole(bytes, Finding::Unknown, remarks::unknown(bytes).into_iter().collect());
     };
-    let close = ranked.iter().take_while(|(_, other)| other.bits > score.bits - CLOSE).count();
+    let plausible = plausible(ranked);
     // Only requests state what they are.
     let is_inferred = *hint == Hint::None && !reading.is_request();
     // Without the end, nothing proves whether the first four bytes are a size.
@@ -701,11 +643,13 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
     // Without the header or hint, another version would be preferred.
     let is_contested = ranked.iter().any(|(other, others)| {
         others.is_exact
+            && others.has_checksum == score.has_checksum
             && other.form == reading.form
             && others.bits - other.prior + CONTEST > score.bits - reading.prior
             && others.fields != score.fields
     });
-    let guessed = is_inferred || is_doubtful || close > 1 || is_contested || !is_supported(catalog, hint, best);
+    let guessed =
+        is_inferred || is_doubtful || plausible.len() > 1 || is_contested || !is_supported(catalog, hint, best);
     let mut finding = reading.finding;
     if let Finding::Message { fit, .. } = &mut finding
         && guessed
@@ -715,12 +659,12 @@ fn conclude<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, ranked: &[Ranke
         let is_cleared = !reading.is_request() && (score.is_exact || bytes.len() < MIN_RESPONSE_WITH_SECRET);
         fit.layout.context.may_hold_secrets |=
             !is_cleared && ranked.iter().any(|(reading, _)| reading.may_hold_secrets());
-        if is_inferred && close > MAX_CANDIDATES {
+        if is_inferred && plausible.len() > MAX_CANDIDATES {
             let header = catalog.header(Side::Response, 0);
             finding = Finding::Response(MessageLayout { header, body: None, ..fit.layout });
         }
     }
-    let likely = ranked.get(..close).filter(|_| guessed).unwrap_or_default();
+    let likely = if guessed { plausible } else { Vec::new() };
     let mut candidates: Vec<Candidate> = Vec::new();
     for (reading, _) in likely {
         let candidate = Candidate::new(catalog, reading);

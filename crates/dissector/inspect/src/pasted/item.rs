@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use kafkascope_paste::explain::{Explained, Finding};
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Excerpt, LayoutMatch, MessageLayout, Node, NodeKind, Part, TopicNames, Tree, dissect,
-    dissect_payload, dissect_records,
+    DecodeOptions, Excerpt, LayoutMatch, MessageLayout, Node, NodeKind, Part, Scope, TopicNames, Tree, dissect,
+    dissect_pasted_records, dissect_payload,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog};
 use kafkascope_protocol::repair::Diagnosis;
@@ -95,10 +95,11 @@ impl<'p> Item<'p> {
         }
         let mut tree = Tree::with_options(decoding.impatient());
         self.dissect(&mut tree);
+        let has_whole_batch = tree.nodes().iter().any(|node| matches!(node.kind, NodeKind::Scope(Scope::Batch(..))));
         let is_left_over = |node: &Node<'_>| match node.kind {
             NodeKind::Part(Part::Trailing(_) | Part::Undecoded(_)) => true,
             // The last batch may be incomplete, but not the only one.
-            NodeKind::Part(Part::Partial(_)) => node.span.start == 0,
+            NodeKind::Part(Part::Partial(_)) => !has_whole_batch && self.layout().is_none(),
             _ => false,
         };
         tree.faults().iter().all(|fault| fault.kind.is_limit()) && !tree.nodes().iter().any(is_left_over)
@@ -170,7 +171,7 @@ impl<'p> Item<'p> {
             (Content::Identified(Explained { finding: Finding::Payload(plan), .. }), _) => {
                 dissect_payload(plan, &self.bytes, tree);
             }
-            _ => _ = dissect_records(&self.bytes, tree),
+            _ => _ = dissect_pasted_records(&self.bytes, tree),
         }
         if let Some(excerpt) = self.excerpt {
             tree.excuse_faults(excerpt);

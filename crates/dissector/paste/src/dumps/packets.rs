@@ -31,7 +31,8 @@ pub(super) fn read<'p>(
     let mut capture = CaptureReader::new(file.as_slice()).ok()?;
     let blank = capture.next().ok()??;
     let is_tcp = |packet: &Packet<'_>, link| segment(&Packet { link, ..packet.clone() }).is_ok();
-    let packets = (1..).zip(dumps).map(|(number, data)| Packet {
+    let Split { packets: dumps, skipped } = Split::of(dumps, &blank);
+    let packets = (1..).zip(&dumps).map(|(number, data)| Packet {
         number,
         data,
         original_length: data.len() as u32,
@@ -46,6 +47,9 @@ pub(super) fn read<'p>(
 
     log.write(format_args!("the input is read as a dump of packets, because it has the headers of IP and TCP"));
     let mut notes = vec![format!("read as a dump of {}", plural(dumps.len() as u64, "packet(s)"))];
+    if skipped > 0 {
+        notes.push(format!("skipped {} after the end of a packet", plural(skipped as u64, "byte(s)")));
+    }
     if wants_data {
         return Some(Conversations { notes, pieces: pieces(packets), ..Conversations::default() });
     }
@@ -67,6 +71,43 @@ pub(super) fn read<'p>(
     }
     let pieces = if collector.messages.is_empty() && encrypted == 0 { pieces(packets) } else { Vec::new() };
     Some(Conversations { notes, messages: collector.messages, topics: reader.topics().clone(), pieces })
+}
+
+/// The packets in dumps. Lines of plain hex have no offsets that start again, so a dump can have several.
+struct Split<'d> {
+    packets: Vec<&'d [u8]>,
+    /// The number of bytes that follow a TCP packet, and are neither another one nor the padding of a short frame.
+    skipped: usize,
+}
+
+impl<'d> Split<'d> {
+    fn of(dumps: &'d [Vec<u8>], blank: &Packet<'_>) -> Self {
+        /// Ethernet pads shorter frames.
+        const MIN_FRAME: usize = 60;
+        let mut split = Self { packets: Vec::new(), skipped: 0 };
+        for dump in dumps {
+            let mut rest = dump.as_slice();
+            let link = LINKS.into_iter().find(|link| tcp_length(rest, *link, blank).is_some());
+            let length_at = |bytes: &[u8], start: usize| tcp_length(bytes.get(start..)?, link?, blank);
+            while !rest.is_empty() {
+                let length = length_at(rest, 0).unwrap_or(rest.len());
+                let next = (length..rest.len()).find(|start| length_at(rest, *start).is_some()).unwrap_or(rest.len());
+                let (packet, after) = rest.split_at(next);
+                split.packets.push(packet);
+                split.skipped += next.saturating_sub(length.max(MIN_FRAME));
+                rest = after;
+            }
+        }
+        split
+    }
+}
+
+/// The length of the TCP packet that the bytes start with, according to its headers.
+fn tcp_length(data: &[u8], link: LinkType, blank: &Packet<'_>) -> Option<usize> {
+    let packet = Packet { link, data, original_length: data.len() as u32, ..blank.clone() };
+    let payload = segment(&packet).ok()?.payload;
+    let end = payload.as_ptr_range().end.addr().checked_sub(data.as_ptr().addr())?;
+    (1..=data.len()).contains(&end).then_some(end)
 }
 
 /// A capture with an empty packet, which provides everything that dumps don't say about theirs.

@@ -3,24 +3,22 @@
 //! Nothing in a body says what it is, and any bytes are valid numbers. So it is only named if it fits one message exactly,
 //! and its texts or a checksum prove that.
 
-use std::cmp::Reverse;
 use std::collections::HashSet;
 
-use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_protocol::dissect::{DecodeBudget, DecodeOutcome, MessageLayout};
 use kafkascope_protocol::protocol::{Catalog, Plan, Side};
 
+use super::ranking::CLOSE;
 use super::readings::{Form, Reading};
 use super::score::Score;
 use super::{
-    CLOSE, CONVINCING, Candidate, Explained, Finding, Hint, MAX_CANDIDATES, MIN_CODES, MIN_EVIDENCE, Ranked, conclude,
+    CONVINCING, Candidate, Explained, Finding, Hint, MAX_CANDIDATES, MIN_CODES, MIN_EVIDENCE, Ranked, conclude,
     is_empty_produce, rank, remarks,
 };
+use crate::notation::frame_length;
 
 /// People paste whole messages and payloads more often than bodies.
 const BODY: i32 = -8;
-/// The bits of a checksum.
-const CHECKSUM: i32 = 32;
 /// Further bytes add nothing to the budget. Most of a large body is records, which count as one value.
 const MAX_EARNING: usize = 16 << 10;
 
@@ -31,11 +29,18 @@ pub(super) fn explain<'p>(catalog: &'p Catalog, bytes: &[u8], guesses: &[Ranked<
     }
     let bodies = rank_bodies(catalog, bytes);
     let best @ (reading, score) = bodies.first()?;
-    let rival = guesses.iter().find(|guess| !is_empty_produce(guess));
-    if !guesses.is_empty() && !is_proved(score) || rival.is_some_and(|(_, rival)| rival.bits >= score.bits + CLOSE) {
+    // Every frame fits a body that is only bytes with their length.
+    if !is_proved(score) && frame_length(bytes) == Some(bytes.len()) {
         return None;
     }
-    if rival.is_some_and(|(_, rival)| rival.bits + CLOSE > score.bits) {
+    let rival = guesses.iter().find(|guess| !is_empty_produce(guess));
+    // Nothing confirms the start of a body, so without a checksum it is no surer than the start of a message.
+    let rival = rival.map(|(_, rival)| rival).filter(|rival| rival.has_checksum || !score.has_checksum);
+    let is_outdone = |rival: &Score| rival.kind > score.kind || rival.bits >= score.bits + CLOSE;
+    if !guesses.is_empty() && !is_proved(score) || rival.is_some_and(is_outdone) {
+        return None;
+    }
+    if rival.is_some_and(|rival| rival.bits + CLOSE > score.bits) {
         let mut ranked = guesses.to_vec();
         ranked.insert(1, *best);
         return Some(conclude(catalog, bytes, &Hint::None, &ranked));
@@ -85,7 +90,8 @@ fn rank_bodies<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Vec<Ranked<'p>> {
         budget.earn(1);
         let layout = MessageLayout { body: Some(body), has_size: false, ..MessageLayout::unknown(side) };
         if budget.check(&layout, bytes).is_some_and(DecodeOutcome::is_exact) {
-            readings.push(Reading { start: 0, form: Form::Unsized, finding: Finding::Payload(body), prior: BODY });
+            let finding = Finding::Payload(body);
+            readings.push(Reading { start: 0, form: Form::Unsized, finding, prior: BODY, contradicts_hint: false });
         }
     }
     // A layout that wasn't tried may fit as well.
@@ -93,13 +99,12 @@ fn rank_bodies<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Vec<Ranked<'p>> {
         return Vec::new();
     }
     let mut ranked = rank(catalog, bytes, readings);
-    for (_, score) in ranked.iter_mut().filter(|(_, score)| score.has_checksum) {
-        score.bits += CHECKSUM;
-    }
     ranked.retain(|(_, score)| {
-        score.bits >= MIN_EVIDENCE && !score.is_odd && !score.has_binary_text && !score.has_unknown_tags
+        (score.has_checksum || score.bits >= MIN_EVIDENCE)
+            && !score.is_odd
+            && !score.has_binary_text
+            && !score.has_unknown_tags
     });
-    ranked.small_code_sort_by_key(|(_, score)| Reverse(score.bits));
     ranked
 }
 

@@ -9,7 +9,7 @@ use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::api_and_version;
 
 use super::readings::{Form, MAX_SIZE, framings, responses, responses_of};
-use super::remarks::{other_version, takes_all_bytes};
+use super::remarks::other_version;
 use super::{Hint, MIN_CODES, Ranked, rank};
 use crate::notation::frame_length;
 
@@ -123,7 +123,7 @@ impl<'p> Judge<'_, 'p> {
         let contradicts_hint = *self.hint != Hint::None && !self.is_response(first);
         self.exact_responses(bytes, Form::Unsized).iter().any(|(reading, score)| {
             let is_evident = contradicts_hint || score.names > names_in_first.unwrap_or(0);
-            is_evident && other_version(self.hint, reading).is_none() && takes_all_bytes(reading, bytes)
+            is_evident && other_version(self.hint, reading).is_none()
         })
     }
 

@@ -12,6 +12,8 @@ use crate::notation::frame_length;
 
 /// The bytes of API key, version, correlation id, and the length of the client id.
 const FIXED_HEADER: usize = 10;
+/// The first version of Produce that has ids of topics instead of names.
+const TOPIC_IDS_SINCE: i16 = 13;
 
 /// The request that the bytes start with, if its size and header are plausible and more speaks for them. The bytes may end
 /// before or after the place that the size names.
@@ -28,7 +30,9 @@ pub(super) fn sound_request<'p>(catalog: &'p Catalog, bytes: &[u8], framings: &[
     let is_sound = if key == ApiKey::PRODUCE {
         // A response with a small correlation id starts like a Produce request, with its topic in place of the client id.
         let score = score(catalog, &reading, bytes);
-        has_name && score.names > 1 || score.has_checksum
+        // But from version 13 on, that is the only name, and few responses start with one.
+        let needs_topic = version < TOPIC_IDS_SINCE || reading.form != Form::Complete;
+        has_name && (score.names > 1 || !needs_topic) || score.has_checksum
     } else {
         // A byte may have been lost anywhere, also in the client id.
         has_name || reading.form == Form::Truncated(1) || fits(catalog, (key, version), frame).is_some()
@@ -52,7 +56,7 @@ pub(super) fn with_lost_byte<'p>(catalog: &'p Catalog, bytes: &[u8]) -> Option<R
         client_id.filter(|id| !id.is_empty())?;
         Some(Finding::Message { key, version, fit: fits(catalog, (key, version), &frame)? })
     })?;
-    Some(Reading { start: 0, form: Form::Truncated(1), finding, prior: 0 })
+    Some(Reading { start: 0, form: Form::Truncated(1), finding, prior: 0, contradicts_hint: false })
 }
 
 /// The layout of a request, if the frame fits it exactly.

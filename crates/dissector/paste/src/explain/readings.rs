@@ -25,6 +25,8 @@ pub(super) struct Reading<'p> {
     pub(super) finding: Finding<'p>,
     /// Evidence from outside the message, in bits: its size and the user's hint.
     pub(super) prior: i32,
+    /// The user or a request has named another version for this response.
+    pub(super) contradicts_hint: bool,
 }
 
 impl<'p> Reading<'p> {
@@ -54,6 +56,23 @@ impl<'p> Reading<'p> {
     pub(super) fn overrules_version(&self, catalog: &Catalog) -> bool {
         let Finding::Message { key, version, fit } = self.finding else { return false };
         fit.assumed_version.is_some() && catalog.api_plan(key, fit.layout.side, version).is_some()
+    }
+
+    /// Whether it only fits if the sender has made a mistake in the size, the header or the version.
+    pub(super) fn assumes_mistake(&self, catalog: &Catalog, bytes: &[u8]) -> bool {
+        let has_wrong_size = matches!(self.form, Form::WrongSize | Form::DoubledSize | Form::Misread(_));
+        let Finding::Message { fit: LayoutMatch { layout, .. }, .. } = self.finding else {
+            return matches!(self.finding, Finding::Payload(plan) if states_other_version(plan, bytes));
+        };
+        let lacks_header = layout.has_size && layout.header.is_none();
+        let has_wrong_version = self.is_request() && self.overrules_version(catalog);
+        has_wrong_size || lacks_header || has_wrong_version || self.has_wrong_header(catalog)
+    }
+
+    /// Offset of the header or the body.
+    pub(super) fn start_after_size(&self) -> usize {
+        let has_size = matches!(self.finding, Finding::Message { fit, .. } if fit.layout.has_size);
+        self.start + if has_size { 4 } else { 0 }
     }
 
     pub(super) fn has_header(&self) -> bool {
@@ -121,6 +140,10 @@ impl Framing {
         self.has_size && self.start == 0
     }
 
+    pub(super) fn is_at(self, start: usize, has_size: bool) -> bool {
+        (self.start, self.has_size) == (start, has_size)
+    }
+
     /// Returns the bytes from the start of the message, with its size if it has one.
     fn frame(self, bytes: &[u8]) -> &[u8] {
         bytes.get(self.start..).unwrap_or_default()
@@ -131,7 +154,7 @@ impl Framing {
         bytes.get(self.start + if self.has_size { 4 } else { 0 }..).unwrap_or_default()
     }
 
-    fn reading(self, finding: Finding<'_>, prior: i32) -> Reading<'_> {
+    pub(super) fn reading(self, finding: Finding<'_>, prior: i32) -> Reading<'_> {
         let framing = match self.form {
             Form::Complete => 40,
             Form::DoubledSize => 48,
@@ -141,7 +164,7 @@ impl Framing {
             Form::Unsized => 0,
             Form::WrongSize => -12,
         };
-        Reading { start: self.start, form: self.form, finding, prior: framing + prior }
+        Reading { start: self.start, form: self.form, finding, prior: framing + prior, contradicts_hint: false }
     }
 }
 
@@ -267,7 +290,9 @@ pub(super) fn responses_of<'p>(
         let mut fit = fit_response(catalog, key, version, framing.frame(bytes), framing.has_size, 0);
         fit.layout.flag_possible_secrets(catalog, Some(key));
         let prior = if Some(version) == hinted && fit.layout.body.is_some() { HINTED } else { 0 };
-        let reading = |fit, prior| framing.reading(Finding::Message { key, version, fit }, prior);
+        let contradicts_hint = hinted.is_some_and(|hinted| hinted != version);
+        let reading =
+            |fit, prior| Reading { contradicts_hint, ..framing.reading(Finding::Message { key, version, fit }, prior) };
         readings.push(reading(fit, prior));
         if fit.layout.body.is_some() && (hinted.is_none() || Some(version) == hinted) {
             readings.push(reading(fit, prior).with_other_header(catalog));
@@ -337,6 +362,10 @@ pub(super) fn older_payloads<'p>(catalog: &'p Catalog, stated: &Reading<'p>) -> 
     older.map(|plan| Reading { finding: Finding::Payload(plan), prior: stated.prior + OLDER, ..*stated }).collect()
 }
 
+fn states_other_version(plan: &Plan, bytes: &[u8]) -> bool {
+    matches!(payload_version(plan, bytes), PayloadVersion::Version(stated) if stated != i64::from(plan.version))
+}
+
 /// Reads the bytes as a payload of a known schema, with its other versions as alternatives.
 pub(super) fn payloads_as<'p>(catalog: &'p Catalog, bytes: &[u8], hinted: &'p Plan) -> Vec<Reading<'p>> {
     const HINTED: i32 = 20;
@@ -346,8 +375,7 @@ pub(super) fn payloads_as<'p>(catalog: &'p Catalog, bytes: &[u8], hinted: &'p Pl
     let others = (versions.first..=versions.last).rev().filter(|version| *version != hinted.version);
     let others = others.filter_map(|version| catalog.plan(&hinted.name, version));
     let reading = |plan: &'p Plan| {
-        let stated = payload_version(plan, bytes);
-        let is_other = matches!(stated, PayloadVersion::Version(stated) if stated != i64::from(plan.version));
+        let is_other = states_other_version(plan, bytes);
         let prior = if plan.version == hinted.version { HINTED } else { 0 } + if is_other { OTHER_VERSION } else { 0 };
         Framing::new(0, false, Form::Unsized).reading(Finding::Payload(plan), prior)
     };

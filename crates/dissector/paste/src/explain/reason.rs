@@ -18,13 +18,14 @@ pub(super) fn of_winner(catalog: &Catalog, hint: &Hint, ranked: &[Ranked<'_>]) -
     let [(winner, score), others @ ..] = ranked else { return without_ranking(&Finding::Unknown) };
     let source = match hint {
         _ if winner.is_request() => "its header names that API",
-        Hint::None => "of all schemas it has the most evidence in sizes, counts, names and known codes",
+        Hint::None => "of all schemas it has the strongest evidence",
         _ => "an option or the request before it names that",
     };
     // How well other layouts fit would tell something about a secret.
     if winner.may_hold_secrets() {
         return source.to_owned();
     }
+    let checksum = if score.has_checksum { ", with a valid checksum" } else { "" };
     let fit = match (score.is_exact, score.is_sound) {
         (true, _) => "and it fits every byte",
         (false, true) => "and it fits as far as the bytes go",
@@ -33,8 +34,8 @@ pub(super) fn of_winner(catalog: &Catalog, hint: &Hint, ranked: &[Ranked<'_>]) -
     // One schema may have been tried with several framings.
     let name_of = |reading| Candidate::new(catalog, reading).name;
     let Some((second, second_score)) = others.iter().find(|(other, _)| name_of(other) != name_of(winner)) else {
-        return format!("{source}, {fit}");
+        return format!("{source}, {fit}{checksum}");
     };
     let second_fit = if second_score.is_exact { "fits too" } else { "doesn't fit exactly" };
-    format!("{source}, {fit}; the next best is {}, which {second_fit}", name_of(second))
+    format!("{source}, {fit}{checksum}; the next best is {}, which {second_fit}", name_of(second))
 }

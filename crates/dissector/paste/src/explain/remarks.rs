@@ -1,8 +1,6 @@
 //! Explains how the bytes were read, in complete sentences.
 
-use kafkascope_protocol::dissect::{
-    LayoutMatch, Marks, MessageLayout, NullVisitor, PayloadVersion, Visitor, dissect, dissect_payload, payload_version,
-};
+use kafkascope_protocol::dissect::{LayoutMatch, Marks, PayloadVersion, payload_version};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire;
 use kafkascope_traffic::other_protocols;
@@ -84,7 +82,7 @@ pub(super) fn remarks(catalog: &Catalog, bytes: &[u8], hint: &Hint, (reading, sc
         }
         Form::Complete | Form::WrongSize | Form::Unsized => None,
     };
-    let is_exact = score.is_exact && takes_all_bytes(reading, bytes);
+    let is_exact = score.is_exact;
     let other = other_version(hint, reading)
         .map(|(version, hinted)| format!("{} as version {version}, not as version {hinted}", how_it_fits(is_exact)));
     let Finding::Message { key, version, fit } = reading.finding else {
@@ -112,19 +110,6 @@ fn stated_version(reading: &Reading<'_>, bytes: &[u8]) -> Option<String> {
     let PayloadVersion::Version(stated) = payload_version(plan, bytes) else { return None };
     (stated != i64::from(plan.version))
         .then(|| format!("the data says version {stated}, but is decoded as version {}", plan.version))
-}
-
-/// A score only examines the first values of a large message.
-pub(super) fn takes_all_bytes(reading: &Reading<'_>, bytes: &[u8]) -> bool {
-    let outcome = match reading.finding {
-        Finding::Message { fit, .. } => {
-            let message = bytes.get(reading.start + if fit.layout.has_size { 4 } else { 0 }..).unwrap_or_default();
-            dissect::<dyn Visitor>(&MessageLayout { has_size: false, ..fit.layout }, message, &mut NullVisitor)
-        }
-        Finding::Payload(plan) => dissect_payload::<dyn Visitor>(plan, bytes, &mut NullVisitor),
-        _ => return false,
-    };
-    outcome.is_exact()
 }
 
 fn how_it_fits(is_exact: bool) -> &'static str {

@@ -1,4 +1,4 @@
-//! Scores a reading by how much of the bytes it explains.
+//! Finds the evidence for a reading: whether it fits, and how plausible its elements are.
 
 #![allow(clippy::cast_possible_wrap, reason = "lengths are limited before they are weighed")]
 
@@ -7,25 +7,29 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Range;
 
 use kafkascope_protocol::dissect::{
-    BatchInfo, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, Part, Scope, SecretAccess, Span, Value, Visitor,
-    dissect, dissect_payload, is_convincing,
+    BatchInfo, DecodeOutcome, Fault, FaultKind, Member, MessageLayout, NullVisitor, Part, Scope, SecretAccess, Span,
+    Value, Visitor, dissect, dissect_payload, is_convincing,
 };
 use kafkascope_protocol::protocol::{Catalog, Enumeration, Side};
 use kafkascope_protocol::wire::WireErrorKind;
 
 use super::Finding;
-use super::readings::Reading;
+use super::ranking::Kind;
+use super::readings::{Form, Reading};
 
 /// How well a reading explains the bytes.
 #[derive(Debug, Clone, Copy)]
 #[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 pub(super) struct Score {
-    /// Evidence in bits: roughly, how rarely random bytes would look this much like the message.
+    pub(super) kind: Kind,
+    /// The weight of its plausible elements: roughly, how rarely random bytes would look this much like the message.
     pub(super) bits: i32,
     /// Nothing contradicts the layout, except that the end may be missing.
     pub(super) is_sound: bool,
     /// All bytes match the layout.
     pub(super) is_exact: bool,
+    /// Only the first values were decoded. They fit, but it is open whether the others do.
+    pub(super) is_sample: bool,
     /// Number of strings that are text of the stated length. Other data hardly ever has one in the right place.
     pub(super) names: u32,
     /// Number of known codes other than 0 and -1, such as API keys.
@@ -36,25 +40,33 @@ pub(super) struct Score {
     pub(super) has_unknown_tags: bool,
     /// A string has control characters or isn't UTF-8, as when it has taken in other fields.
     pub(super) has_binary_text: bool,
-    /// The first records start with a batch whose checksum is right.
+    /// Some records start with a batch whose checksum is right.
     pub(super) has_checksum: bool,
     /// Hash of the names and positions of all values. Equal for versions that differ only in absent parts.
     pub(super) fields: u64,
 }
 
-/// Later values of a message don't change the ranking.
+/// Later values of a message aren't weighed.
 const MAX_VALUES: u32 = 2000;
 /// Added if the message ends where the bytes do.
 const EXACT_END: i32 = 30;
 /// Subtracted for bytes that contradict the layout.
 const CONTRADICTION: i32 = 30;
 
-/// Decodes the bytes once and weighs what is found.
+/// Decodes all bytes and weighs what is found.
 pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8]) -> Score {
+    let mut score = sample(catalog, reading, bytes);
+    if score.is_sample {
+        score.complete(catalog, reading, bytes);
+    }
+    score
+}
+
+/// Like [`score`], but stops after the first values of a large message.
+pub(super) fn sample<'p>(catalog: &'p Catalog, reading: &Reading<'p>, input: &[u8]) -> Score {
     // The size is part of the prior.
-    let has_size = matches!(reading.finding, Finding::Message { fit, .. } if fit.layout.has_size);
-    let start = reading.start + if has_size { 4 } else { 0 };
-    let bytes = bytes.get(start..).unwrap_or_default();
+    let start = reading.start_after_size();
+    let bytes = input.get(start..).unwrap_or_default();
     let mut evidence = Evidence {
         catalog,
         bytes,
@@ -68,7 +80,7 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
         is_cut: false,
         has_unknown_tags: false,
         has_binary_text: false,
-        has_checksum: None,
+        has_checksum: false,
         fields: DefaultHasher::new(),
     };
     start.hash(&mut evidence.fields);
@@ -92,29 +104,63 @@ pub(super) fn score<'p>(catalog: &'p Catalog, reading: &Reading<'p>, bytes: &[u8
     let is_full = evidence.is_full();
     let trailing = (outcome.trailing - spare).min(32) as i32;
     let is_sound = evidence.faulty_fields.is_empty() && trailing == 0;
-    let is_exact = is_sound && !evidence.is_cut && (is_full || outcome.undecoded == 0);
+    let is_exact = is_sound && !evidence.is_cut && !is_full && outcome.undecoded == 0;
     let ending = match (is_exact, trailing) {
-        // More should follow according to the size.
-        (true, _) if !is_full && reading.missing().is_some_and(|missing| missing > 0) => -CONTRADICTION,
-        // A few bytes end in the right place by chance.
-        (true, _) => EXACT_END.min(3 * bytes.len().min(32) as i32),
+        (true, _) => exact_ending(reading, bytes),
         (false, 0) => 0,
         (false, _) => -CONTRADICTION / 2 - trailing,
     };
-    let bits = evidence.bits - evidence.doubts + ending;
-    let is_odd = evidence.doubts >= CONTRADICTION;
-    Score {
-        bits,
+    let mut score = Score {
+        kind: Kind::Flawed,
+        bits: evidence.bits - evidence.doubts + ending,
         is_sound,
         is_exact,
+        is_sample: is_full && is_sound && !evidence.is_cut,
         names: evidence.names,
         codes: evidence.codes,
-        is_odd,
+        is_odd: evidence.doubts >= CONTRADICTION,
         has_unknown_tags: evidence.has_unknown_tags,
         has_binary_text: evidence.has_binary_text,
-        has_checksum: evidence.has_checksum == Some(true),
+        has_checksum: evidence.has_checksum,
         fields: evidence.fields.finish(),
+    };
+    score.kind = Kind::of(catalog, reading, &score, input);
+    score
+}
+
+impl Score {
+    /// Decodes a sampled message to its end, to find out whether it fits.
+    pub(super) fn complete(&mut self, catalog: &Catalog, reading: &Reading<'_>, input: &[u8]) {
+        let bytes = input.get(reading.start_after_size()..).unwrap_or_default();
+        let outcome = match reading.finding {
+            Finding::Message { fit, .. } => {
+                dissect::<dyn Visitor>(&MessageLayout { has_size: false, ..fit.layout }, bytes, &mut NullVisitor)
+            }
+            Finding::Payload(plan) => dissect_payload::<dyn Visitor>(plan, bytes, &mut NullVisitor),
+            Finding::Response(_) | Finding::Records | Finding::Unknown => return,
+        };
+        self.is_sample = false;
+        self.is_exact = outcome.is_exact();
+        if self.is_exact {
+            self.bits += exact_ending(reading, bytes);
+        } else if outcome.trailing > 0 || reading.missing() == Some(0) {
+            self.is_sound = false;
+            self.bits -= CONTRADICTION;
+        }
+        // Versions that start alike may end differently.
+        self.fields ^= u64::from(self.is_exact);
+        self.kind = Kind::of(catalog, reading, self, input);
     }
+}
+
+/// The weight of a message that ends where the bytes do.
+fn exact_ending(reading: &Reading<'_>, bytes: &[u8]) -> i32 {
+    // More should follow according to the size.
+    if matches!(reading.form, Form::Truncated(_)) {
+        return -CONTRADICTION;
+    }
+    // A few bytes end in the right place by chance.
+    EXACT_END.min(3 * bytes.len().min(32) as i32)
 }
 
 /// Whether a number without a label is valid: it is a code like 0 for no error, or only special numbers have names, as -1
@@ -149,8 +195,7 @@ struct Evidence<'b, 'p> {
     is_cut: bool,
     has_unknown_tags: bool,
     has_binary_text: bool,
-    /// `None` until there are records.
-    has_checksum: Option<bool>,
+    has_checksum: bool,
     fields: DefaultHasher,
 }
 
@@ -235,7 +280,7 @@ impl<'p> Visitor<'p> for Evidence<'_, 'p> {
             Value::String(_) => 2,
             Value::Bytes(Some(bytes)) if !bytes.is_empty() => 4,
             Value::Records(Some(records @ [_, ..])) => {
-                self.has_checksum.get_or_insert_with(|| starts_with_sound_batch(records));
+                self.has_checksum = self.has_checksum || starts_with_sound_batch(records);
                 0
             }
             _ => 0,

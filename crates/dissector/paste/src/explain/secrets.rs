@@ -1,5 +1,7 @@
-//! Recognizes pasted bytes that may have a secret in an unknown place. They aren't compared with other layouts, because
-//! the guesses would depend on the secret.
+//! Applies the policy for secrets to the chosen reading of pasted bytes.
+//!
+//! If there is evidence of a secret that this reading would show as other fields, the bytes are withheld. They are then
+//! described only by what they or the user state, because a comparison of layouts would depend on the secret.
 
 use kafkascope_protocol::dissect::{
     Circumstances, MessageLayout, RequestHead, ResponseLayouts, SecretEvidence, find_broker_token, fits_exactly,
@@ -10,17 +12,56 @@ use kafkascope_protocol::wire::frame::{SIZE_LENGTH, frame_size};
 use kafkascope_protocol::wire::kerberos;
 use kafkascope_traffic::other_protocols::{OtherProtocol, identify_protocol};
 
+use super::ranking::Kind;
 use super::readings::{Form, Framing, Reading, requests, responses, responses_of};
 use super::score::score;
 use super::{Explained, Finding, Hint, conclude, rank};
 
+/// The bytes of one message, and what is known about them.
+pub(super) struct Policy<'a, 'p> {
+    pub(super) layouts: &'a ResponseLayouts<'p>,
+    pub(super) bytes: &'a [u8],
+    pub(super) hint: &'a Hint,
+    pub(super) framings: &'a [Framing],
+    pub(super) show_secrets: bool,
+}
+
+impl<'p> Policy<'_, 'p> {
+    /// Returns the chosen reading, unless it would show a secret.
+    pub(super) fn apply(&self, chosen: Explained<'p>) -> Explained<'p> {
+        let Self { layouts, bytes, hint, framings, show_secrets } = *self;
+        let catalog = layouts.catalog();
+        // A checksum proves where the fields are, so what else the bytes resemble is no evidence.
+        if self.kind_of(&chosen) == Kind::FlawlessWithChecksum {
+            return chosen;
+        }
+        if let Some(explained) = explain_secret(catalog, bytes, hint, framings)
+            && (!show_secrets || matches!(explained.finding, Finding::Payload(_)))
+        {
+            return explained;
+        }
+        // Within a kind, the form of a token or a password says more than counts do.
+        if let Some(explained) = explain_response_with_secret(layouts, bytes, hint, framings) {
+            return explained;
+        }
+        if show_secrets {
+            return chosen;
+        }
+        withhold_misread_response(layouts, bytes, hint, framings, &chosen).unwrap_or(chosen)
+    }
+
+    fn kind_of(&self, explained: &Explained<'p>) -> Kind {
+        let Finding::Message { fit, .. } = explained.finding else { return Kind::Flawed };
+        let mut framings = self.framings.iter();
+        let Some(framing) = framings.find(|framing| framing.is_at(explained.start, fit.layout.has_size)) else {
+            return Kind::Flawed;
+        };
+        score(self.layouts.catalog(), &framing.reading(explained.finding, 0), self.bytes).kind
+    }
+}
+
 /// Explains a SASL token, or a request that has to be sealed. `None` for all other bytes.
-pub(super) fn explain_secret<'p>(
-    catalog: &'p Catalog,
-    bytes: &[u8],
-    hint: &Hint,
-    framings: &[Framing],
-) -> Option<Explained<'p>> {
+fn explain_secret<'p>(catalog: &'p Catalog, bytes: &[u8], hint: &Hint, framings: &[Framing]) -> Option<Explained<'p>> {
     if matches!(hint, Hint::ResponseOf(..)) {
         return None;
     }
@@ -39,7 +80,7 @@ pub(super) fn explain_secret<'p>(
 }
 
 /// Explains bytes that are exactly a response with a secret. Other layouts may fit as well, but would show it.
-pub(super) fn explain_response_with_secret<'p>(
+fn explain_response_with_secret<'p>(
     layouts: &ResponseLayouts<'p>,
     bytes: &[u8],
     hint: &Hint,
@@ -55,15 +96,13 @@ pub(super) fn explain_response_with_secret<'p>(
         };
         is_response_with_secret(catalog, &fit.layout, frame)
     };
-    // A size that matches is no correlation id.
-    let framings = framings.iter().filter(|framing| framing.form != Form::Unsized || !starts_with_size(bytes));
-    let readings = framings.flat_map(|framing| responses(layouts, bytes, *framing));
+    let readings = possible_framings(bytes, framings).flat_map(|framing| responses(layouts, bytes, *framing));
     let ranked = rank(catalog, bytes, readings.filter(has_secret));
     (!ranked.is_empty()).then(|| conclude(catalog, bytes, hint, &ranked))
 }
 
 /// Replaces an explanation that would show the secret of a response as other fields. `None` if it may stay.
-pub(super) fn withhold_misread_response<'p>(
+fn withhold_misread_response<'p>(
     layouts: &ResponseLayouts<'p>,
     bytes: &[u8],
     hint: &Hint,
@@ -109,7 +148,15 @@ fn seal_other_response<'p>(
         }
         _ => None,
     };
-    framings.iter().find_map(|framing| {
+    // If it fits as stated, other starts don't matter.
+    let fitting_start = match explained.finding {
+        Finding::Message { fit, .. } if best.is_some() && (version.is_none() || version == best) => {
+            fit.layout.header.map(|_| (explained.start, fit.layout.has_size))
+        }
+        _ => None,
+    };
+    let is_relevant = |framing: &&Framing| fitting_start.is_none_or(|(start, has_size)| framing.is_at(start, has_size));
+    possible_framings(bytes, framings).filter(is_relevant).find_map(|framing| {
         let mut reading = responses_of(catalog, bytes, *framing, key, version.or(best)).into_iter().next()?;
         let frame = bytes.get(reading.start..)?;
         let Finding::Message { fit, .. } = &mut reading.finding else { return None };
@@ -127,7 +174,8 @@ fn may_show_secret(catalog: &Catalog, bytes: &[u8], framings: &[Framing], guess:
     if stated_request(catalog, bytes, framings).is_some_and(|reading| !is_produce(&reading) || !guess.guessed) {
         return false;
     }
-    let reading = Reading { start: guess.start, form: Form::Unsized, finding: guess.finding, prior: 0 };
+    let reading =
+        Reading { start: guess.start, form: Form::Unsized, finding: guess.finding, prior: 0, contradicts_hint: false };
     let has_token = find_broker_token(bytes).is_some();
     match guess.finding {
         Finding::Message { fit, .. } => {
@@ -179,6 +227,12 @@ fn stated_request<'p>(catalog: &'p Catalog, bytes: &[u8], framings: &[Framing]) 
 /// A response with a small correlation id starts like a Produce request, and its first name may pass for a client id.
 fn is_produce(reading: &Reading<'_>) -> bool {
     matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. })
+}
+
+/// A size that matches is no correlation id.
+fn possible_framings<'f>(bytes: &[u8], framings: &'f [Framing]) -> impl Iterator<Item = &'f Framing> + use<'f> {
+    let has_size = starts_with_size(bytes) && framings.iter().any(|framing| framing.form == Form::Complete);
+    framings.iter().filter(move |framing| !has_size || framing.form != Form::Unsized)
 }
 
 fn starts_with_size(bytes: &[u8]) -> bool {

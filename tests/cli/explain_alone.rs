@@ -1,0 +1,96 @@
+//! `explain` with a valid response of real traffic, and nothing else. The capture that it is from says what it is.
+
+use std::collections::BTreeMap;
+
+use kafkascope::explain::{Explained, Finding, Hint, explain};
+use kafkascope::protocol::ApiKey;
+use kafkascope::{Capture, Message, encode_response};
+use kafkascope_testing::{capture_path, catalog};
+use serde_json::{Value, json};
+
+use crate::kafkascope;
+
+/// One valid response for each API, version and power of four in size.
+fn responses() -> Vec<Message> {
+    let mut by_kind = BTreeMap::new();
+    for name in ["consumer-lag", "production", "44-java-txn"] {
+        for captured in Capture::open(capture_path(name)).unwrap().flatten() {
+            let message = captured.decoded;
+            let size = message.frame().len();
+            if captured.request.is_some() && captured.missing == 0 && (41..200_000).contains(&size) {
+                by_kind.entry((message.api_key(), message.version(), size.ilog2() / 2)).or_insert(message);
+            }
+        }
+    }
+    by_kind.into_values().filter(|message| message.faults().is_empty()).collect()
+}
+
+fn first<'p>(bytes: &[u8], hint: &Hint) -> Explained<'p> {
+    explain(catalog(), bytes, hint).unwrap().next().unwrap()
+}
+
+#[test]
+fn valid_responses_are_recognized_alone() {
+    let responses = responses();
+    assert!(responses.len() > 20, "{}", responses.len());
+    for response in responses {
+        let (key, name) = (ApiKey(response.api_key().unwrap()), format!("{}Response ", response.api().unwrap()));
+        for hint in [Hint::None, Hint::ResponseOf(key, response.version())] {
+            let answer = first(response.frame(), &hint);
+            let is_named = matches!(answer.finding, Finding::Message { key: found, .. } if found == key);
+            let is_listed = answer.candidates.iter().any(|candidate| candidate.name.starts_with(&name));
+            assert!(is_named || is_listed && hint == Hint::None, "{response:?} {hint:?}: {:?}", answer.remarks);
+            if let Finding::Message { fit, .. } = answer.finding {
+                assert!(fit.layout.has_size && answer.stated.is_none(), "{response:?} {hint:?}: {:?}", answer.remarks);
+            }
+        }
+    }
+}
+
+fn explained(arguments: &[&str], frame: &[u8]) -> Value {
+    let mut command = kafkascope(&["explain", "--format", "json"]);
+    serde_json::from_slice(&command.args(arguments).write_stdin(frame).assert().success().get_output().stdout).unwrap()
+}
+
+fn fetch_response(correlation: i32, value: &str) -> Vec<u8> {
+    let body = json!({ "responses": [{ "topic": "t", "partitions": [{ "records": [{ "value": value }] }] }] });
+    encode_response("Fetch", 11, &json!({ "correlationId": correlation, "body": body })).unwrap()
+}
+
+/// Without its size, this is an `ApiVersions` response whose first 700 elements fit.
+#[test]
+fn a_checksum_beats_any_number_of_plausible_elements() {
+    for value in ["\0\x03".repeat(3000), "r=nonce,s=c2FsdA==,i=4096".to_owned()] {
+        let frame = fetch_response(720, &value);
+        for bytes in [&frame[..], &frame[4..]] {
+            for arguments in [&[][..], &["--show-secrets"], &["--response-of", "Fetch:11"]] {
+                let answer = explained(arguments, bytes);
+                assert_eq!((&answer["api"], &answer["header"]["correlationId"]), (&json!("Fetch"), &json!(720)));
+                assert_eq!(answer["body"]["responses"][0]["partitions"][0]["records"][0]["records"][0]["value"], value);
+                assert_eq!(answer["faults"], json!([]));
+            }
+        }
+    }
+}
+
+/// Its size, taken for a correlation id, would make it a whole response of version 4.
+#[test]
+fn the_start_of_the_named_version_beats_a_whole_other_one() {
+    let answer = explained(&["--response-of", "Heartbeat:1"], b"0000000a 00000019 00000000");
+    assert_eq!((&answer["apiVersion"], &answer["header"]["correlationId"]), (&json!(1), &json!(25)));
+}
+
+#[test]
+fn the_start_of_a_batch_shows_its_header() {
+    let frame = fetch_response(7, &"x".repeat(200));
+    let batch = &frame[frame.len() - 270..];
+    for (length, last_field) in [(100, "records_count int32 = 1"), (30, "last_offset_delta int32 = 0")] {
+        let mut command = kafkascope(&["explain", "--as", "record-batch"]);
+        let output = command.write_stdin([batch, &batch[..length]].concat()).assert().success();
+        let tree = String::from_utf8_lossy(&output.get_output().stdout).into_owned();
+        let (_, second) = tree.split_once("RecordBatch[1]").unwrap();
+        let rows: Vec<&str> = second.lines().collect();
+        assert!(rows[2].contains("batch_length int32 = 258"), "{tree}");
+        assert!(rows[rows.len() - 2].contains(last_field) && rows[rows.len() - 1].contains("partial_batch"), "{tree}");
+    }
+}
