@@ -1,6 +1,7 @@
 //! The messages of capture files.
 
 use std::collections::VecDeque;
+use std::fmt;
 use std::io::Read;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -10,6 +11,7 @@ use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{MessageLayout, TopicNames};
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{self, MessageKind, MessageReader, MessageSink, Options};
+use kafkascope_traffic::losses::{Loss, Totals};
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources;
@@ -30,6 +32,7 @@ use super::{Error, Message, RecordSchemas, SCHEMAS};
 /// ```
 ///
 /// Each damaged part of the file is reported once as [`Error::Damaged`]. Ignore the error to continue after it.
+/// Traffic that can't be read, such as TLS without its keys, is no error: [`Capture::missing`] names it.
 pub struct Capture {
     pub(super) reading: Reading<'static, Queue>,
     /// TLS secrets, until they are passed on before the first packet.
@@ -37,6 +40,8 @@ pub struct Capture {
     pub(super) schemas: Option<RecordSchemas>,
     pub(super) has_started: bool,
     is_finished: bool,
+    /// The number of damaged parts so far.
+    input_errors: u64,
     #[cfg(feature = "analysis")]
     pub(super) filter: Option<kafkascope_query::filter::Filter>,
     /// With a filter, this has taken over the packets of `reading`.
@@ -118,6 +123,7 @@ impl Capture {
             schemas: None,
             has_started: false,
             is_finished: false,
+            input_errors: 0,
             #[cfg(feature = "analysis")]
             filter: None,
             #[cfg(feature = "analysis")]
@@ -154,6 +160,36 @@ impl Capture {
         Self { schemas: Some(schemas.clone()), ..self }
     }
 
+    /// What was skipped or lost, such as `1 TLS connection not decrypted`, in the words of `kafkascope check`. It is empty
+    /// if no message can be missing. It is `None` until the capture has been read, so iterate over `&mut capture`.
+    ///
+    /// ```
+    /// let mut capture = kafkascope::Capture::open("captures/44-kafkajs-tls13-chacha.pcap")?;
+    /// assert_eq!(capture.by_ref().count(), 0);
+    /// assert!(capture.missing().unwrap()[0].ends_with("not decrypted"));
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    pub fn missing(&self) -> Option<Vec<String>> {
+        Some(self.totals()?.losses().filter_map(Loss::note).collect())
+    }
+
+    fn totals(&self) -> Option<Totals> {
+        #[cfg(feature = "analysis")]
+        if let Some(matches) = &self.matches {
+            return matches.summary.as_ref().map(kafkascope_pipeline::Summary::totals);
+        }
+        let Reading { captures, messages: reader, .. } = &self.reading;
+        self.is_finished.then(|| Totals {
+            packets: reader.packets(),
+            streams: *reader.streams(),
+            messages: reader.counters(),
+            tls: reader.tls(),
+            drops: captures.drops(),
+            input_errors: self.input_errors,
+            interrupted_pipes: captures.interrupted_pipes(),
+        })
+    }
+
     /// Processes the next packet, or the buffered data after the last one.
     fn advance(&mut self) -> Result<(), Error> {
         if let Some(keys) = self.keys.take() {
@@ -165,7 +201,10 @@ impl Capture {
         }
         match self.reading.step() {
             Step::Packet | Step::Waiting { .. } | Step::Quiet => {}
-            Step::Damage(damage) => return Err((*damage).into()),
+            Step::Damage(damage) => {
+                self.input_errors += 1;
+                return Err((*damage).into());
+            }
             Step::End => self.is_finished = true,
         }
         Ok(())
@@ -187,6 +226,17 @@ impl Capture {
                 return Some(Err(error));
             }
         }
+    }
+}
+
+/// Without the key log and the buffered bytes, which are secret or may be.
+impl fmt::Debug for Capture {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("Capture")
+            .field("has_started", &self.has_started)
+            .field("missing", &self.missing())
+            .finish_non_exhaustive()
     }
 }
 

@@ -1,15 +1,20 @@
 //! Encoding from JSON.
 
-use kafkascope_protocol::encode::{self, EncodeError, frame_from_json};
+use kafkascope_protocol::encode::{self, MessageType};
 use kafkascope_protocol::protocol::Side;
+use kafkascope_render::json_import::typed_message_from_json;
 use serde_json::Value;
 
 use super::{Api, Error, SCHEMAS};
 
 /// Encodes a request from JSON, ready to be sent to a broker.
 ///
-/// The shape is that of [`Message::to_json`](crate::Message::to_json) and `kafkascope export`. Missing fields get the
-/// defaults of Kafka's schemas. Records can be written as text; batches aren't compressed.
+/// It takes what `kafkascope encode` takes, and gives the same bytes: the JSON of
+/// [`Message::to_json`](crate::Message::to_json) and `kafkascope export`, or only some fields in `body`. Missing fields
+/// get the defaults of Kafka's schemas. Codes can be written as names, and records as `[{"key": "k", "value": "v"}]`.
+///
+/// `version` replaces one that the JSON states. Like the program, it also encodes messages that a broker would refuse,
+/// but without the program's warnings.
 ///
 /// ```
 /// let frame = kafkascope::encode_request("Metadata", 12, &serde_json::json!({
@@ -22,7 +27,7 @@ use super::{Api, Error, SCHEMAS};
 /// ```
 ///
 /// # Errors
-/// If the API or version is unknown, or a value doesn't match the schema.
+/// If the API or version is unknown, a key is unknown, a value doesn't match the schema, or two keys contradict each other.
 pub fn encode_request<'a>(api: impl Into<Api<'a>>, version: i16, message: &Value) -> Result<Vec<u8>, Error> {
     encode(api.into(), Side::Request, version, message)
 }
@@ -65,8 +70,8 @@ fn minimal(api: Api<'_>, side: Side, version: i16) -> Result<Vec<u8>, Error> {
 
 fn encode(api: Api<'_>, side: Side, version: i16, message: &Value) -> Result<Vec<u8>, Error> {
     let api = api.find()?;
-    frame_from_json(&SCHEMAS, api.key, side, version, message).map_err(|error| match error {
-        EncodeError::UnknownMessage { .. } => Error::UnknownVersion { api: &api.name, version },
-        other => other.into(),
-    })
+    if SCHEMAS.api_plan(api.key, side, version).is_none() {
+        return Err(Error::UnknownVersion { api: &api.name, version });
+    }
+    Ok(typed_message_from_json(&SCHEMAS, MessageType { key: api.key, version, side }, message)?.frame)
 }

@@ -26,7 +26,7 @@ pub struct Field {
     /// Position in the [frame](Message::frame), including any length field.
     pub range: Range<usize>,
     /// 0 if `range` refers to the frame. Compressed records are counted from 1, and `range` refers to the decompressed
-    /// bytes.
+    /// bytes. [`Fields::buffer`] returns them.
     pub buffer: usize,
 }
 
@@ -66,6 +66,11 @@ impl Value {
             Self::Bytes(bytes) => str::from_utf8(bytes).ok(),
             _ => None,
         }
+    }
+
+    /// The value of a boolean.
+    pub fn as_bool(&self) -> Option<bool> {
+        if let Self::Bool(flag) = self { Some(*flag) } else { None }
     }
 
     /// The value of an integer.
@@ -176,6 +181,25 @@ pub struct Fields<'m> {
 impl<'m> Fields<'m> {
     pub(super) fn new(message: &'m Message) -> Self {
         Self { message, tree: message.tree(), next: 0, path: String::new(), parents: Vec::new() }
+    }
+
+    /// The bytes that ranges with this [`Field::buffer`] refer to: the frame for 0, otherwise decompressed records.
+    /// Like [`Message::frame`], they include any secrets. `None` if the message has no such buffer.
+    ///
+    /// ```
+    /// # let frame = kafkascope::encode_request("Produce", 9, &serde_json::json!({ "body": { "topicData": [{
+    /// #     "partitionData": [{ "records": { "compression": "gzip", "records": [{ "value": "hi" }] } }] }] } }))?;
+    /// let request = kafkascope::decode_request(&frame)?;
+    /// let mut fields = request.fields();
+    /// let value = fields.find(|field| field.path.ends_with("records[0].value")).unwrap();
+    /// assert_eq!(&fields.buffer(value.buffer).unwrap()[value.range], b"hi");
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    pub fn buffer(&self, buffer: usize) -> Option<&[u8]> {
+        match buffer.checked_sub(1) {
+            None => Some(&self.message.frame),
+            Some(index) => self.tree.buffers().get(index).map(Vec::as_slice),
+        }
     }
 
     /// Sets the path to that of a node, which is the next one.

@@ -18,7 +18,7 @@ use super::{Api, Error, Fault, Field, Fields, RecordSchemas, SCHEMAS};
 /// A request or response.
 ///
 /// [`Display`](fmt::Display) prints it as an annotated tree, with the offset and length of each value.
-/// [`Message::fields`] walks the same tree.
+/// [`Message::fields`] walks its fields, without the rows for the size, array lengths and counts of tagged fields.
 ///
 /// Passwords, tokens and other secrets are withheld unless [`Message::show_secrets`] is called.
 #[derive(Clone)]
@@ -211,6 +211,7 @@ impl Message {
     }
 
     /// Walks all fields of header and body in wire order, including those of records, also if they are compressed.
+    /// The size, array lengths and counts of tagged fields are no fields, so the ranges don't cover every byte.
     ///
     /// ```
     /// # let frame = kafkascope::minimal_request("Metadata", 12)?;
@@ -224,12 +225,21 @@ impl Message {
         Fields::new(self)
     }
 
+    /// The decompressed records that a [`Field::buffer`] or [`Fault::buffer`] refers to, or the frame for 0. Each call
+    /// decodes the message; while you walk the fields, use [`Fields::buffer`].
+    pub fn buffer(&self, buffer: usize) -> Option<Vec<u8>> {
+        self.fields().buffer(buffer).map(<[u8]>::to_vec)
+    }
+
     /// Finds a field by its [path](Field::path).
     pub fn field(&self, path: &str) -> Option<Field> {
         self.fields().find(|field| field.path == path)
     }
 
     /// Places where the bytes don't match the schema. Empty for valid messages.
+    ///
+    /// A fault is where decoding failed, which is often after the mistake: a wrong length shifts all that follows it.
+    /// With the feature `analysis`, `analysis::check_exchange` searches for the wrong byte and names its right value.
     pub fn faults(&self) -> Vec<Fault> {
         self.tree().faults().iter().map(Fault::new).collect()
     }

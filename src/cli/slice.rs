@@ -61,7 +61,7 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     for note in tls_notes(&status.tls, has_keys) {
         context.terminal.note(&note);
     }
-    if let Some(loss) = status.summary().interruption() {
+    if let Some(loss) = status.summary().totals().interruption() {
         context.terminal.note(&plural(loss.count, loss.text));
     }
 

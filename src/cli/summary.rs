@@ -61,7 +61,7 @@ fn all_notes(summary: &Summary, has_keys: bool, faults: Vec<String>) -> Vec<Stri
     }
     notes.extend(connections);
     notes.extend(capture_notes::busiest_udp_port(summary));
-    notes.extend(summary.truncated().note());
+    notes.extend(summary.totals().truncated().note());
     notes.extend(capture_notes::cut_packets(summary));
     notes.extend(faults);
     notes.extend(counted(&undecoded(summary)));
@@ -98,7 +98,8 @@ fn faults(summary: &Summary) -> [Count<'static>; 2] {
 
 /// What was captured or sent to a pipe, but not decoded.
 fn undecoded(summary: &Summary) -> Vec<Count<'static>> {
-    let losses = summary.rare_losses().chain([summary.skipped()]);
+    let totals = summary.totals();
+    let losses = totals.rare_losses().chain([totals.skipped()]);
     losses.map(|loss| (loss.key, loss.count, loss.text)).collect()
 }
 

@@ -2,6 +2,7 @@
 
 mod captures;
 mod exchanges;
+mod library;
 mod logs;
 mod payloads;
 mod properties;

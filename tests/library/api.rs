@@ -94,6 +94,33 @@ fn records_are_decoded_and_encoded() {
 }
 
 #[test]
+fn ranges_refer_to_buffers_that_can_be_read() {
+    let messages = captured("44-franz-zstd.pcap");
+    let message = &messages.iter().find(|message| message.decoded.api() == Some("Produce")).unwrap().decoded;
+    let value = message.fields().find(|field| field.path.ends_with("records[0].records[0].value")).unwrap();
+    assert_eq!(message.buffer(value.buffer).unwrap()[value.range], *b"go value 0 ");
+    assert_eq!((message.buffer(0).as_deref(), message.buffer(99)), (Some(message.frame()), None));
+
+    let metadata = encode_request("Metadata", 9, &json!({ "body": { "allowAutoTopicCreation": false } })).unwrap();
+    let flag = |path| decode_request(&metadata).unwrap().field(path).unwrap().value.as_bool();
+    assert_eq!((flag("allowAutoTopicCreation"), flag("header.correlationId")), (Some(false), None));
+}
+
+#[test]
+fn captures_say_what_they_skip() {
+    let missing = |mut capture: Capture| {
+        assert_eq!(capture.missing(), None, "{capture:?}");
+        capture.by_ref().for_each(drop);
+        capture.missing().unwrap()
+    };
+    let encrypted = || Capture::open("captures/44-kafkajs-tls13-chacha.pcap").unwrap();
+    let skipped = missing(encrypted());
+    assert!(matches!(&skipped[..], [only] if only.ends_with("TLS connections not decrypted")), "{skipped:?}");
+    assert_eq!(missing(encrypted().with_filter("Produce").unwrap()), skipped);
+    assert_eq!(missing(encrypted().with_key_log("captures/44-kafkajs-tls13-chacha.keylog").unwrap()), [""; 0]);
+}
+
+#[test]
 fn captures_pair_requests_with_responses() {
     let messages = captured("44-java-none.pcap");
     let response = messages.iter().find(|message| message.latency.is_some()).unwrap();
@@ -137,9 +164,9 @@ fn error_messages() {
     assert_eq!(text(minimal_request("Metadate", 1).unwrap_err()), "unknown API Metadate");
     assert_eq!(text(minimal_request("Metadata", 99).unwrap_err()), "unknown version 99 of Metadata");
     let body = |body| text(encode_request("Metadata", 12, &json!({ "body": body })).unwrap_err());
-    assert_eq!(body(json!({ "topics": [{ "nmae": "a" }] })), "topics[0].nmae: expected a field of this version");
-    assert_eq!(body(json!({ "topics": [{ "name": 1 }] })), "topics[0].name: expected string");
-    assert_eq!(body(json!({ "topics": [{ "topicId": "x" }] })), "topics[0].topicId: expected uuid");
+    assert!(body(json!({ "topics": [{ "nmae": "a" }] })).starts_with("body.topics[0].nmae: "));
+    assert_eq!(body(json!({ "topics": [{ "name": 1 }] })), "body.topics[0].name: expected string, found a number");
+    assert!(body(json!({ "topics": [{ "topicId": "x" }] })).starts_with("body.topics[0].topicId: expected uuid; "));
     assert!(matches!(Capture::open("no such file"), Err(Error::Open(_))));
-    assert_eq!(text(Capture::open("Cargo.toml").err().unwrap()), "Cargo.toml: not a capture file: looks like text");
+    assert_eq!(text(Capture::open("Cargo.toml").unwrap_err()), "Cargo.toml: not a capture file: looks like text");
 }

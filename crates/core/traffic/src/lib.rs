@@ -89,6 +89,7 @@ pub mod capture;
 pub mod conversation;
 pub mod decisions;
 mod holds;
+pub mod losses;
 pub mod other_protocols;
 pub mod packet_tree;
 pub mod pcapng;

@@ -13,8 +13,8 @@ pub type Count<'t> = (&'static str, u64, &'t str);
 pub fn contents(summary: &Summary, has_keys: bool) -> Vec<String> {
     let mut notes = vec![plural(summary.packets.packets, "packet(s)")];
     notes.extend(connections(summary, has_keys));
-    notes.extend(summary.multipath().note());
-    notes.extend(summary.skipped().note());
+    notes.extend(summary.totals().multipath().note());
+    notes.extend(summary.totals().skipped().note());
     notes.extend(cut_packets(summary));
     notes.extend(unsupported_link(summary));
     notes.extend(counted(&unreadable_packets(summary)));

@@ -63,7 +63,7 @@ pub(super) fn json<'a>(source: &Source<'_, '_>, summary: &Summary) -> Json<'a> {
         ("connections", counted, Json::value(connections)),
         ("packets", Counted::AllPackets, Json::value(summary.packets.packets)),
     ];
-    members.extend(summary.losses().map(|loss| (loss.key, Counted::AllPackets, Json::value(loss.count))));
+    members.extend(summary.totals().losses().map(|loss| (loss.key, Counted::AllPackets, Json::value(loss.count))));
     Json::of_figures(Breaks::None, source.filtering(), members)
 }
 
