@@ -374,7 +374,7 @@ pub const TASKS: [(&str, &[(Action, &str)]); 20] = [
     ("See clients and topics", &[(Show(ViewKind::Overview), "overview"), (Action::Open, "describe one")]),
     ("Follow a rebalance", &[(Show(ViewKind::Ladder), "ladder"), (Move(Motion::Right), "next generation")]),
     ("Check TCP and TLS", &[(Show(ViewKind::Connections), "connections"), (Action::Packet, "packets of this one")]),
-    ("Compare two messages", &[(Action::SetMark, "mark one"), (Action::Compare, "compare with it")]),
+    ("Compare two messages", &[(Action::SetMark, "and a letter mark one"), (Action::Compare, "compare with it")]),
     ("Copy or save", &[(Action::Copy, "a field"), (Action::Save, "messages as a capture, JSON or table")]),
     (
         "Get more room",
@@ -405,11 +405,11 @@ pub const LIST_HINTS: Hints<13> = [
 ];
 pub const TREE_HINTS: Hints<16> = [
     (Action::Open, "unfold"),
-    (Action::Search, "search"),
+    (Action::Detail, "details"),
     (Action::NextPane, "bytes"),
     (Action::Escape, "list"),
+    (Action::Search, "search"),
     (Action::Page, "hide list"),
-    (Action::Detail, "details"),
     (Action::Copy, "copy"),
     (Action::Set, "try a value"),
     (Action::View, "view"),

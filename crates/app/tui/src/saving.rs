@@ -63,6 +63,16 @@ pub(crate) struct Progress {
     pub(crate) all: u64,
 }
 
+/// The part of the input that no file has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Unsaved {
+    All,
+    /// This many messages have arrived since the latest save.
+    Messages(u64),
+    /// This many packets have, but no message.
+    Packets(u64),
+}
+
 /// How a save has ended, in a sentence.
 pub(crate) enum Finished {
     Saved(String, Option<LeaveRequest>),
@@ -181,6 +191,21 @@ impl Saves {
         let is_all =
             |covered: Covered| messages <= covered.messages && covered.packets.is_none_or(|saved| packets <= saved);
         !input.has_evidence() || self.saved.iter().any(|(path, covers)| covers.is_some_and(is_all) && path.exists())
+    }
+
+    /// What would be lost without another save.
+    pub(crate) fn unsaved(&self, input: &InputProgress) -> Option<Unsaved> {
+        if self.has_all(input) {
+            return None;
+        }
+        let files = self.saved.iter().filter(|(path, _)| path.exists()).filter_map(|(_, covers)| *covers);
+        let Some(latest) = files.max_by_key(|covered| (covered.messages, covered.packets)) else {
+            return Some(Unsaved::All);
+        };
+        if let newer @ 1.. = input.index.len().saturating_sub(latest.messages) {
+            return Some(Unsaved::Messages(newer));
+        }
+        Some(Unsaved::Packets(input.index.packet_count().saturating_sub(latest.packets?)))
     }
 
     /// The file that is being written.

@@ -60,6 +60,7 @@ mod shell;
 mod simulation;
 mod sizes;
 mod state;
+mod surprises;
 mod tables;
 mod tasks;
 mod traffic;

@@ -157,6 +157,11 @@ impl Status {
         }
     }
 
+    /// Whether offsets in the input count decompressed bytes. Among complete files, only compressed ones have no total.
+    pub fn is_decompressed(&self) -> bool {
+        self.input.can_look_ahead() && self.total.is_none()
+    }
+
     pub(super) fn add(&mut self, problems: Problems) {
         self.faulty += problems.faulty;
         self.failed += problems.failed;

@@ -82,6 +82,14 @@ impl Line<'_, '_> {
         self.push(Piece::Value(text.to_owned()));
     }
 
+    /// Adds the value of a node. The name of a topic must not pass for text of a message that only has its id.
+    fn value_of(&mut self, node: u32, text: &str) {
+        if is_named_id(self.message, node) {
+            self.name("id of ");
+        }
+        self.value(text);
+    }
+
     /// Adds the elements of an array, each in short.
     fn elements(&mut self, array: u32) {
         let message = self.message;
@@ -98,7 +106,7 @@ impl Line<'_, '_> {
             match message.kind(child) {
                 Some(NodeKind::Value(_)) => {
                     if let Some(text) = short_value(message, child) {
-                        self.value(&text);
+                        self.value_of(child, &text);
                     }
                 }
                 Some(NodeKind::Scope(_)) => self.fields(child, true),
@@ -211,7 +219,7 @@ impl Line<'_, '_> {
         if !is_first || !is_clear && (self.names_numbers || !in_short) {
             self.name(&format!("{name}="));
         }
-        self.value(&text);
+        self.value_of(node, &text);
     }
 
     fn next_name(&self, node: u32) -> String {
@@ -263,6 +271,12 @@ impl Line<'_, '_> {
         }
         self.value(&texts.join(", "));
     }
+}
+
+/// Whether a node is the id of a topic whose name is known from elsewhere.
+pub fn is_named_id(message: &DecodedMessage<'_>, node: u32) -> bool {
+    matches!(message.value(node), Some(Value::Uuid(id)) if id != [0; 16])
+        && message.describer().label_of(node as usize).is_some()
 }
 
 /// `host:port`, if a node is a host that its port follows. A response with an error may have an empty one.

@@ -55,6 +55,8 @@ pub struct DecodedMessage<'p> {
     pub variant: Variant<'p>,
     /// It isn't from a capture, so it has no packets and no position in a stream.
     pub is_pasted: bool,
+    /// Its capture is a compressed file.
+    pub is_capture_compressed: bool,
     /// What its bytes are read as.
     pub(super) content: Content<'p>,
     topics: TopicNames,
@@ -106,6 +108,7 @@ impl<'p> DecodedMessage<'p> {
             repaired: repaired.collect(),
             diagnosis,
             captures: index.capture_names().len(),
+            is_capture_compressed: index.status().is_decompressed(),
             // A message can be read even if its comments can't.
             comments: index.comments_before(message.index).unwrap_or_default(),
             ..decoded
@@ -236,6 +239,7 @@ impl<'p> DecodedMessage<'p> {
             variant: Variant::Sent,
             content,
             is_pasted: true,
+            is_capture_compressed: false,
             topics: TopicNames::default(),
             catalog,
             has_secrets,

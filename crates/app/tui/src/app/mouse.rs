@@ -1,11 +1,12 @@
 //! Gives clicks, drags and the wheel to the component under the mouse.
 
 use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
-use kafkascope_config::action::{Action, Motion};
+use kafkascope_config::action::{Action, Motion, ViewKind};
 use ratatui::layout::Position;
 
 use super::App;
 use crate::components::mode::Mode;
+use crate::components::request::{InspectorRequest, ListRequest, Request, TablesRequest};
 use crate::draw::layout::{Border, Pane};
 use crate::panes::buttons::Clickable;
 
@@ -26,10 +27,8 @@ impl App {
         if !matches!(self.dialogs.mode(), Mode::Normal) {
             return self.mouse_in_dialog(event.kind, at);
         }
-        if is_click && let Some(Clickable::Key(action)) = self.screen().clickable_at(at) {
-            self.notice = None;
-            self.submit(action);
-            return;
+        if is_click && let Some(clickable) = self.screen().clickable_at(at) {
+            return self.click_button(clickable);
         }
         match event.kind {
             MouseEventKind::ScrollDown => self.wheel(at, true),
@@ -39,6 +38,19 @@ impl App {
             MouseEventKind::Drag(MouseButton::Left) => self.drag(at),
             MouseEventKind::Up(_) => self.release(at),
             _ => {}
+        }
+    }
+
+    fn click_button(&mut self, button: Clickable) {
+        self.notice = None;
+        match button {
+            Clickable::Key(action) => _ = self.submit(action),
+            Clickable::Filter(filter) => {
+                self.handle(InspectorRequest::CloseOverlay);
+                self.handle(TablesRequest::Show(ViewKind::Messages));
+                self.handle(Request::UndoableFilter(ListRequest::EnterFilter(filter.to_owned())));
+            }
+            Clickable::Entry(_) | Clickable::Dialog => {}
         }
     }
 
@@ -55,7 +67,7 @@ impl App {
                     self.handle(requests);
                 }
                 Some(Clickable::Dialog) => {}
-                Some(Clickable::Key(_)) | None => self.dialogs.close(),
+                Some(Clickable::Key(_) | Clickable::Filter(_)) | None => self.dialogs.close(),
             },
             _ => {}
         }

@@ -162,6 +162,7 @@ impl App {
             }
             Undo::Exchanges => return TablesRequest::Show(ViewKind::Messages).into(),
             Undo::Matches => self.list.end_search(),
+            Undo::Details => self.context.panes.layout.detail = false,
             Undo::Save => return self.input.cancel_save().unwrap_or_default(),
         }
         Requests::none()

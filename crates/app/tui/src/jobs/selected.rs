@@ -40,5 +40,6 @@ pub(crate) fn decode(
 }
 
 pub(crate) fn packet<'p>(index: &MessageIndex<'p>, decoding: DecodeOptions<'p>, number: u64) -> Result<Packet, String> {
-    index.packet(number, decoding.impatient()).map(Packet::new).map_err(|error| format!("packet {number}: {error}"))
+    let decoded = index.packet(number, decoding.impatient()).map_err(|error| format!("packet {number}: {error}"))?;
+    Ok(Packet::new(decoded, index.status().is_decompressed()))
 }

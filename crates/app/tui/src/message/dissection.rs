@@ -99,6 +99,16 @@ pub(crate) trait Dissection: FieldTree {
         false
     }
 
+    /// Whether a node is a record.
+    fn is_record(&self, _node: u32) -> bool {
+        false
+    }
+
+    /// Whether a node is an id for which the row above it shows a name.
+    fn is_named_id(&self, _node: u32) -> bool {
+        false
+    }
+
     /// The offset in its partition of the record at a node, if the message has it.
     fn record_offset(&self, _node: u32) -> Option<i64> {
         None

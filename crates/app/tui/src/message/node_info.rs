@@ -90,8 +90,14 @@ pub(crate) fn captured_at(message: &DecodedMessage<'_>, span: Span) -> String {
     let interface = message.names.interface(first.place.interface);
     let interface = interface.map(|interface| format!(" on {}", interface_label(&interface))).unwrap_or_default();
     let stream = message.stream_offset + u64::from(span.start);
-    let file = message.file_offset(span.start).map(|offset| format!(", file offset {offset}")).unwrap_or_default();
+    let file = in_file(message.file_offset(span.start), message.is_capture_compressed);
     format!("{packets}{interface}, stream offset {stream}{file}")
+}
+
+/// The end of a location: the offset in the capture file, if there is one.
+pub(crate) fn in_file(offset: Option<u64>, is_compressed: bool) -> String {
+    let remark = if is_compressed { " after decompression" } else { "" };
+    offset.map(|offset| format!(", file offset {offset}{remark}")).unwrap_or_default()
 }
 
 /// How the parts of a structure are encoded.

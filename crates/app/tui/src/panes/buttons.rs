@@ -24,6 +24,8 @@ pub(crate) struct Buttons {
 pub(crate) enum Clickable {
     /// The key of an action.
     Key(Action),
+    /// A counter of messages, with the filter that lists them.
+    Filter(&'static str),
     /// The entry at this position of a menu, or of the list above the `:` line.
     Entry(usize),
     /// Any other part of a dialog. A click beside it closes the dialog.

@@ -40,6 +40,12 @@ const MAX_WIDTH: usize = 200;
 /// Widths of the window from which on it has client ids, and also the addresses of clients and brokers.
 const WITH_IDS: usize = 72;
 const WITH_ADDRESSES: usize = 92;
+/// In a narrower window, the summary gets the room of sizes, microseconds and the ports of clients.
+const WITH_DETAILS: usize = 140;
+/// The share of such a window for which long names of APIs are shortened.
+const SUMMARY_PERCENT: usize = 45;
+/// The digits of a time after its milliseconds.
+pub(crate) const MICROSECONDS: usize = 3;
 /// Width of client ids without addresses.
 const ID_WIDTH: usize = 14;
 /// Width of a column that the window has no room for, but that the list is sorted by: an IPv4 address and its port.
@@ -50,16 +56,22 @@ impl Columns {
         Self { shown, chosen: Vec::new(), held: None }
     }
 
-    /// Lays out the columns in a window. Rows with two messages have fewer of them.
-    pub(crate) fn layout(&self, window: usize, widths: &Widths, are_pairs: bool, sorted_by: Option<SortBy>) -> Layout {
+    /// Lays out the columns in a window. Rows with two messages have fewer of them. `min_time` is the width that times
+    /// keep.
+    pub(crate) fn layout(
+        &self,
+        window: usize,
+        (widths, min_time): (&Widths, usize),
+        are_pairs: bool,
+        sorted_by: Option<SortBy>,
+    ) -> Layout {
         let is_shown = |column| {
             let min_window = match column {
                 Column::Time if are_pairs => 92,
                 Column::Time => 56,
                 Column::Client | Column::Broker => WITH_ADDRESSES,
                 Column::Latency => 96,
-                Column::Size => 116,
-                Column::Correlation => 140,
+                Column::Size | Column::Correlation => WITH_DETAILS,
                 _ => 0,
             };
             // Two summaries need more room.
@@ -73,6 +85,13 @@ impl Columns {
         let is_chosen = self.chosen.iter().any(|(column, _)| *column == Column::Client);
         if (WITH_IDS..WITH_ADDRESSES).contains(&window) && self.shown.contains(&Column::Client) && !is_chosen {
             layout.show_only_ids(widths.get(Column::Client).min(ID_WIDTH));
+        }
+        if window < WITH_DETAILS {
+            layout.set_width(Column::Time, layout.width(Column::Time).min(min_time));
+            if !is_chosen {
+                layout.leave_out_ports();
+            }
+            layout.widen_summary(window, window * SUMMARY_PERCENT / 100, window / 6);
         }
         // These matter even in a narrow window.
         let latency = Some(Column::Latency).filter(|column| are_pairs && self.shown.contains(column));

@@ -20,7 +20,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use regex::bytes::Regex;
 
-use super::columns::Columns;
+use super::columns::{Columns, MICROSECONDS};
 use super::field_columns::Fields;
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{FOCUS_MARK, Pen, mark_matches};
@@ -58,6 +58,10 @@ pub(crate) struct ListPane {
 
 /// Maximum number of cached rows.
 const MAX_ROWS: usize = 2048;
+const TOPICS_HINT: &str = "  --topics FILE names topic ids ";
+/// In a narrower window, these would take the place of the summary in the line below the panes.
+const MIN_WIDTH_FOR_TOPICS_HINT: u16 = 80;
+const MIN_WIDTH_FOR_ADDRESS: u16 = 92;
 
 impl ListPane {
     pub(crate) fn new(columns: Vec<Column>, time: TimeFormat, zone: Zone) -> Self {
@@ -225,7 +229,7 @@ impl ListPane {
     pub(crate) fn lay_out(&mut self, area: Rect, sorted_by: Option<SortBy>, has_marks: bool) {
         self.widths.grow(Column::Number, self.messages.total.to_string().len());
         let window = usize::from(area.width);
-        let layout = self.columns.layout(window, &self.widths, self.exchanges.is_some(), sorted_by);
+        let layout = self.columns.layout(window, (&self.widths, self.min_time()), self.exchanges.is_some(), sorted_by);
         let mark_width = if has_marks { 2 } else { 1 };
         let fields = self.fields.widths(window.saturating_sub(layout.total() + mark_width));
         self.header = Some((layout, mark_width));
@@ -234,6 +238,15 @@ impl ListPane {
         let visible: Vec<u64> = visible.map(|row| row.first).collect();
         self.names.learn(&layout, visible.iter().filter_map(|number| self.rows.get(number)));
         self.fields.learn(&fields, &visible);
+    }
+
+    /// The width of times without microseconds. The time between two messages keeps them, because it is often that short.
+    fn min_time(&self) -> usize {
+        let whole = self.widths.get(Column::Time);
+        if self.time == TimeFormat::Delta {
+            return whole;
+        }
+        whole.saturating_sub(MICROSECONDS).max(self.time_header().len())
     }
 
     /// Draws the header and the visible rows.
@@ -261,7 +274,10 @@ impl ListPane {
             let line = Rect { y, height: 1, width: area.width.saturating_sub(options.has_scrollbar.into()), ..area };
             let mut canvas = PenCanvas { pen: Pen::new(buffer, line), theme, base: Style::new() };
             if let Some(row) = self.rows.get(&number) {
-                let time = self.time_text(row, previous, options.start);
+                let mut time = self.time_text(row, previous, options.start);
+                if layout.width(Column::Time) < self.widths.get(Column::Time) && self.time != TimeFormat::Delta {
+                    time.truncate(time.len().saturating_sub(MICROSECONDS));
+                }
                 let mut marks = if row.get(Cell::Notes).is_empty() { " " } else { "!" }.to_owned();
                 if options.rows.contains(&number) {
                     marks.push('*');
@@ -331,13 +347,23 @@ impl ListPane {
         }
     }
 
-    /// Draws what the rows don't have room for: the client id, the whole summary, the comment, and the other half of the exchange.
+    /// Draws what the rows don't have room for: the client id, the whole summary, the comment, and the other half of the
+    /// exchange. For a topic without a name, it says how to get one.
     pub(crate) fn draw_status(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
         let Some(row) = self.selected().and_then(|number| self.rows.get(&number)) else { return };
         let mut pen = Pen::new(buffer, area);
         pen.skip(1);
-        if !row.get(Cell::ClientId).is_empty() {
-            pen.put(row.get(Cell::ClientId), theme.heading());
+        if !row.topic_ids.is_empty() && area.width >= MIN_WIDTH_FOR_TOPICS_HINT {
+            pen.reserve(TOPICS_HINT.len() as u16);
+            pen.put_right(TOPICS_HINT, theme.explanation());
+        }
+        if let (id, address) = row.client()
+            && !id.is_empty()
+        {
+            pen.put(id, theme.heading());
+            if area.width >= MIN_WIDTH_FOR_ADDRESS {
+                pen.put(&format!(" ({address})"), theme.faint());
+            }
             pen.put(": ", theme.faint());
         }
         self.draw_half(row, &mut pen, theme);
@@ -413,7 +439,22 @@ fn draw_exchange(
     let notes = if row.get(Cell::Notes).is_empty() { get(Cell::Notes) } else { row.get(Cell::Notes) };
     // `no_answer` already says so.
     let notes = notes.strip_prefix(NO_RESPONSE).map_or(notes, |rest| rest.trim_start_matches(", "));
-    describe_halves(canvas, "", asked, (errors, get(Cell::Summary)), notes);
+    describe_halves(canvas, "", asked, (errors, without_subject(get(Cell::Summary), asked)), notes);
+}
+
+/// Removes the topic that a response starts with if its request starts with it too. If both have only one partition, that
+/// goes as well: after `orders[0] from 53`, `orders[0]: 1 record` becomes `1 record`.
+fn without_subject<'a>(answer: &'a str, asked: &str) -> &'a str {
+    let Some((topic, asked_partitions)) = asked.split_once('[') else { return answer };
+    let Some(partitions) = answer.strip_prefix(topic).filter(|rest| rest.starts_with('[')) else { return answer };
+    if let Some((partition, asked_rest)) = asked_partitions.split_once(']')
+        && let Some(rest) = partitions.strip_prefix(&format!("[{partition}]: "))
+        && !asked_rest.contains('[')
+        && !rest.contains('[')
+    {
+        return rest;
+    }
+    partitions
 }
 
 /// What the list shows besides its rows.
@@ -469,5 +510,24 @@ impl Canvas for PenCanvas<'_> {
 
     fn reserve(&mut self, columns: usize) {
         self.pen.reserve(u16::try_from(columns).unwrap_or(u16::MAX));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_subject;
+
+    #[test]
+    fn a_response_leaves_out_only_what_its_request_has_named() {
+        for (asked, answer, expected) in [
+            ("orders[0] from 53", "orders[0]: 1 record", "1 record"),
+            ("orders[0] from 53, [1] from 7", "orders[0]: 1 record", "[0]: 1 record"),
+            ("orders[1]: 2 records", "orders[10]: offset 4", "[10]: offset 4"),
+            ("orders[0] from 53", "orders[0]: 1 record, [1]: 2 records", "[0]: 1 record, [1]: 2 records"),
+            ("orders[0] from 53", "orders-eu[0]: 1 record", "orders-eu[0]: 1 record"),
+            ("session 7 epoch 2", "orders[0]: 1 record", "orders[0]: 1 record"),
+        ] {
+            assert_eq!(without_subject(answer, asked), expected);
+        }
     }
 }

@@ -1,6 +1,7 @@
 //! The bottom line: a prompt, a question, the last notice, or the most important keys.
 
 use kafkascope_base::text::sanitize;
+use kafkascope_base::units::counted;
 use kafkascope_config::action::{Action, GENERAL_HINTS};
 use kafkascope_query::filter::find_field;
 use ratatui::buffer::Buffer;
@@ -15,6 +16,7 @@ use crate::draw::text::{Pen, keep_end};
 use crate::input::prompt::{Prompt, Question};
 use crate::panes::buttons::{Buttons, Clickable, Hint};
 use crate::panes::palette::{self, Palette};
+use crate::saving::Unsaved;
 
 /// Minimum width for typing. The question is hidden if it doesn't leave that much.
 const MIN_INPUT: usize = 20;
@@ -61,9 +63,11 @@ impl Screen<'_> {
             (Mode::Compare, _) => pen.put("compare with mark: press its letter", theme.heading()),
             (Mode::Leave(leave_request), _) => {
                 let quit = self.context.first_key(Action::Quit).unwrap_or_else(|| "ctrl-c".to_owned());
-                let wordings = self.questions_before(leave_request.verb(), &quit);
+                let unsaved = self.saves.unsaved(self.input).unwrap_or(Unsaved::All);
+                let wordings = self.questions_before(unsaved, leave_request.verb(), &quit);
+                let style = if unsaved == Unsaved::All { theme.warning() } else { theme.heading() };
                 let fitting = wordings.iter().find(|text| text.width() <= pen.room().into());
-                pen.put(fitting.or(wordings.last()).map_or("", String::as_str), theme.warning());
+                pen.put(fitting.or(wordings.last()).map_or("", String::as_str), style);
             }
             (Mode::Replace(target, _), _) => pen.put(&format!("{target} exists; replace it? y/n"), theme.warning()),
             (_, Some(notice)) => notice.draw(&mut pen, theme),
@@ -81,19 +85,25 @@ impl Screen<'_> {
     }
 
     /// The question whether to save before leaving, from the longest wording to the shortest.
-    fn questions_before(&self, verb: &str, quit_key: &str) -> Vec<String> {
+    fn questions_before(&self, unsaved: Unsaved, verb: &str, quit_key: &str) -> Vec<String> {
         let others = format!("{quit_key} {verb}, esc stay");
+        let newer = |count, one, many| {
+            let count = counted(count, one, many);
+            (format!("{count} arrived after your save"), format!("{count} since the save"))
+        };
+        let (long, short) = match unsaved {
+            Unsaved::All => ("the captured packets aren't saved".to_owned(), "not saved".to_owned()),
+            Unsaved::Messages(count) => newer(count, "message", "messages"),
+            Unsaved::Packets(count) => newer(count, "packet", "packets"),
+        };
         if self.input.is_decrypted() {
             return vec![
-                format!("not saved: s save the packets (they need the key log), d save decrypted messages, {others}"),
-                format!("not saved: s packets (need the key log), d decrypted, {others}"),
+                format!("{short}: s save the packets (they need the key log), d save decrypted messages, {others}"),
+                format!("{short}: s packets (need the key log), d decrypted, {others}"),
                 format!("s packets, d decrypted, {others}"),
             ];
         }
-        vec![
-            format!("the captured packets aren't saved: s save and {verb}, {others}"),
-            format!("not saved: s save, {others}"),
-        ]
+        vec![format!("{long}: s save and {verb}, {others}"), format!("{short}: s save, {others}")]
     }
 
     /// Why keys have no effect at the moment.

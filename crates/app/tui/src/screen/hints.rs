@@ -108,7 +108,7 @@ impl Screen<'_> {
             Pane::Tree => (
                 "tree",
                 "Each row is a field: its name, type and value, and [offset, length] of its bytes. \
-                A hollow ▹ hides the first fields of its row until you unfold it.",
+                A row with ▹ says how many fields it hides until you unfold it.",
             ),
             Pane::Hex => ("bytes", "The bytes, colored as in the legend. A line marks the first byte of each field."),
             Pane::List if self.tables.shown() == ViewKind::Messages => {

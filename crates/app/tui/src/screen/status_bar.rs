@@ -3,6 +3,7 @@
 use kafkascope_base::text::sanitize;
 use kafkascope_base::units::{byte_count, counted};
 use kafkascope_base::width::start;
+use kafkascope_config::action::Action;
 use kafkascope_document::{Counted, Filtering};
 use kafkascope_formats::capture_notes::snap_length;
 use kafkascope_live::RelayState;
@@ -13,7 +14,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::Screen;
 use crate::draw::text::{Pen, keep_end};
-use crate::panes::buttons::{Buttons, TABS_WIDTH};
+use crate::panes::buttons::{Buttons, Clickable, TABS_WIDTH};
 use crate::panes::live_line::{Display, LiveLine, Source};
 use crate::saving::Progress;
 use crate::views::ViewKind;
@@ -38,11 +39,11 @@ impl Screen<'_> {
         let line = Rect { height: area.height.min(1), ..area };
         if area.height > 1 {
             buttons.draw_tabs(self.tables.shown(), &self.context.keymap, line, buffer, self.context.theme);
-            return self.draw_status(Rect { y: line.y + 1, ..line }, buffer);
+            return self.draw_status(buttons, Rect { y: line.y + 1, ..line }, buffer);
         }
         // The width of the tabs doesn't depend on the view, so that the status stays in its place.
         let width = match area.width {
-            ..STATUS => return self.draw_status(line, buffer),
+            ..STATUS => return self.draw_status(buttons, line, buffer),
             window if window >= TABS_WIDTH + STATUS => TABS_WIDTH,
             _ => ONE_TAB,
         };
@@ -54,7 +55,7 @@ impl Screen<'_> {
             self.context.theme,
         );
         Pen::new(buffer, Rect { x: line.x + width, width: 1, ..line }).put("│", self.context.theme.faint());
-        self.draw_status(Rect { x: line.x + width + 1, width: line.width - width - 1, ..line }, buffer);
+        self.draw_status(buttons, Rect { x: line.x + width + 1, width: line.width - width - 1, ..line }, buffer);
     }
 
     /// The state of a live capture. `None` for a file.
@@ -78,7 +79,7 @@ impl Screen<'_> {
         Some(LiveLine { source, display })
     }
 
-    fn draw_status(&self, area: Rect, buffer: &mut Buffer) {
+    fn draw_status(&self, buttons: &mut Buttons, area: Rect, buffer: &mut Buffer) {
         let (position, reserved) = self.position(area.width.into());
         let room = usize::from(area.width).saturating_sub(reserved);
         let mut items = self.status_items();
@@ -107,7 +108,11 @@ impl Screen<'_> {
         pen.reserve(position.width() as u16);
         for item in name.into_iter().chain(items) {
             pen.skip(1);
+            let start = pen.area_ahead();
             pen.put(&item.text, item.style);
+            if let Some(clickable) = item.priority.leads_to() {
+                buttons.add(Rect { width: start.width - pen.room(), ..start }, clickable);
+            }
             pen.skip(1);
         }
         pen.put_right(&position, Style::new());
@@ -192,7 +197,7 @@ impl Screen<'_> {
             (Priority::LostTraffic, status.drops, "dropped", "dropped"),
             (Priority::LostTraffic, status.streams.given_up, "connection given up", "connections given up"),
             (Priority::LostTraffic, subflows, "Multipath TCP subflow given up", "Multipath TCP subflows given up"),
-            (Priority::FaultsOrForgotten, status.faulty, "fault", "faults"),
+            (Priority::Faults, status.faulty, "fault", "faults"),
             (Priority::Truncated, status.conversation.truncated, "truncated", "truncated"),
             (Priority::Gaps, status.streams.gaps, "gap", "gaps"),
             (Priority::Gaps, status.conversation.skipped_bytes, "byte skipped", "bytes skipped"),
@@ -213,7 +218,7 @@ impl Screen<'_> {
         }
         let undecrypted = status.tls.undecrypted();
         if undecrypted > 0 {
-            add(Priority::Unread, format!("{undecrypted} TLS not decrypted"), Style::new());
+            add(Priority::Undecrypted, format!("{undecrypted} TLS not decrypted"), Style::new());
         }
         items
     }
@@ -288,7 +293,7 @@ impl Screen<'_> {
             add(priority, format!("{} skipped while stopped", counted(discarded, "packet", "packets")), Style::new());
         }
         if let forgotten @ 1.. = self.list.messages().forgotten {
-            add(Priority::FaultsOrForgotten, format!("first {forgotten} forgotten"), Style::new());
+            add(Priority::Forgotten, format!("first {forgotten} forgotten"), Style::new());
         }
         // A few truncated messages don't need their cause beside them.
         let status = self.input.status();
@@ -321,8 +326,9 @@ struct StatusItem {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Priority {
     Connections,
-    /// Traffic that the user has left out, or has given no keys for.
+    /// Traffic that the user has left out.
     Unread,
+    Undecrypted,
     RecordingState,
     AlignedClocks,
     IgnoredPackets,
@@ -335,8 +341,9 @@ enum Priority {
     Rate,
     Findings,
     Damage,
-    /// Messages are malformed, or no longer kept.
-    FaultsOrForgotten,
+    Faults,
+    /// Messages are no longer kept.
+    Forgotten,
     /// Packets or connections are missing from the screen.
     LostTraffic,
     FailedRecording,
@@ -347,6 +354,23 @@ enum Priority {
     /// What is being read, searched or saved, or that reading has stopped.
     Progress,
     InternalError,
+}
+
+impl Priority {
+    /// What a click on such a part does: it shows what the part counts.
+    fn leads_to(self) -> Option<Clickable> {
+        let view = match self {
+            Self::Faults => return Some(Clickable::Filter("fault")),
+            Self::Gaps | Self::Truncated => return Some(Clickable::Filter("gap")),
+            Self::Guesses => return Some(Clickable::Filter("guessed")),
+            Self::Messages => ViewKind::Messages,
+            Self::Findings => ViewKind::Findings,
+            Self::Connections | Self::Undecrypted => ViewKind::Connections,
+            Self::Rate => ViewKind::Traffic,
+            _ => return None,
+        };
+        Some(Clickable::Key(Action::Show(view)))
+    }
 }
 
 /// A progress bar of constant width: `[#####-----]  50 %`.

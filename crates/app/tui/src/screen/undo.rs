@@ -19,6 +19,7 @@ pub(crate) enum Undo {
     Filter,
     Exchanges,
     Matches,
+    Details,
     Save,
 }
 
@@ -36,6 +37,7 @@ impl Undo {
             Self::Filter => "clear filter",
             Self::Exchanges => "messages",
             Self::Matches => "end search",
+            Self::Details => "hide details",
         }
     }
 }
@@ -60,6 +62,8 @@ impl Screen<'_> {
             (Undo::Focus, !is_in_list),
             (Undo::Exchanges, self.tables.shown() == ViewKind::Exchanges),
             (Undo::Matches, self.list.search().has_count()),
+            // The pane stays open for those who go back and forth between the list and the tree.
+            (Undo::Details, self.context.panes.layout.detail),
             // This comes last, because going back from a message must not cost a save in the background.
             (Undo::Save, self.saves.target().is_some()),
         ];

@@ -86,7 +86,7 @@ fn indentation_stays_while_scrolling_and_with_details() {
 
 #[test]
 fn first_screen_has_no_red_counters_and_no_stumps_of_comments() {
-    let stump = regex::Regex::new("# .{0,20}…").unwrap();
+    let stump = regex::Regex::new("# .{0,20}…|# comment|# *┃").unwrap();
     for size in SIZES {
         with_ui(&capture("tour.pcapng"), size, COLORS, |ui| {
             ui.assert_shown(&["3 findings", "1 fault", "# 1. Client startup: version negotiation"]);

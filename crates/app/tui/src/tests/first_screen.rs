@@ -30,7 +30,12 @@ fn large_message_opens_on_its_fault_its_error_or_its_first_record() {
                 let tree = ui.app.panes().areas.tree;
                 let rows: String = tree.positions().map(|position| ui.screen[position].symbol()).collect();
                 assert!(rows.contains(text), "{text} isn't shown:\n{}", ui.text());
-                assert!(!rows.contains("+1 "), "{}", ui.text());
+                let has_legend = ui.text().contains("+N: hidden fields");
+                let says_so = regex::Regex::new(if has_legend { r" hides \w| \+\d" } else { r" hides \w|\d hidden" });
+                let says_so = says_so.unwrap();
+                for row in ui.text().lines().filter(|row| row.contains('▹')) {
+                    assert!(says_so.is_match(row), "{}", ui.text());
+                }
             }
         });
     }
@@ -51,9 +56,22 @@ fn hidden_fields_are_counted_and_can_be_unfolded() {
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "280" enter enter / "RecordBatch[0]" enter"#);
         // The header of a batch has 13 fields.
-        ui.assert_shown(&["transactional  +13", "enter show hidden fields"]);
+        ui.assert_shown(&["transactional  +13 hidden", "enter show hidden fields"]);
         ui.press("enter");
         ui.assert_shown(&["base_offset int64 = 0", "enter fold"]);
+    });
+}
+
+/// Produce 13 has only the id of its topic, and Produce 7 has the name.
+#[test]
+fn a_name_that_was_looked_up_says_so_and_has_its_id_below_it() {
+    with_ui(&capture("44-java-none.pcap"), (120, 40), MONOCHROME, |ui| {
+        ui.enter(":13");
+        ui.assert_shown(&["TopicData[0] id of codec-none", "TopicId uuid = ", "[0] key-0 = "]);
+    });
+    with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
+        ui.enter(":83");
+        ui.assert_shown(&["TopicData[0] t-44-kafkajs-gzip"]);
     });
 }
 
@@ -61,7 +79,7 @@ fn hidden_fields_are_counted_and_can_be_unfolded() {
 fn folded_rows_say_what_they_contain() {
     with_ui(&capture("commit-each.pcap.gz"), (120, 35), MONOCHROME, |ui| {
         ui.enter(":22");
-        ui.assert_shown(&["records[0] offset 0 k0 = ", "records[1] offset 1 k1 = "]);
+        ui.assert_shown(&[" [0] offset 0 k0 = ", " [1] offset 1 k1 = "]);
     });
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "20" enter enter / "Brokers" enter h"#);
@@ -73,7 +91,7 @@ fn folded_rows_say_what_they_contain() {
 fn ancestors_stay_visible_and_can_be_clicked() {
     with_ui(&capture("tour.pcapng"), (80, 24), MONOCHROME, |ui| {
         ui.press(r#": "280" enter enter * G k k k k k"#);
-        ui.assert_shown(&["▾ TopicData[0] txn", "▾ PartitionData[0] Index=", "▾ records[3] ", "┃"]);
+        ui.assert_shown(&["▾ TopicData[0] id of txn", "▾ PartitionData[0] Index=", "▾ records[3] ", "┃"]);
         ui.click("PartitionData[0]");
         assert_eq!(ui.copied("c p"), "topicData[0].partitionData[0]");
     });

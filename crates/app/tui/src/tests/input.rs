@@ -48,7 +48,7 @@ fn pasted_text_runs_no_actions() {
 
 #[test]
 fn clicks_on_headers_sort() {
-    with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
+    with_ui(&capture("tour.pcapng"), (140, 40), MONOCHROME, |ui| {
         let sizes = |ui: &TestUi| -> Vec<u64> {
             let numbers = (0..ui.app.list().len()).map(|row| ui.app.list().messages().number(row).unwrap());
             numbers.map(|number| ui.app.index().entry(number).unwrap().size).collect()

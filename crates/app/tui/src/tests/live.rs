@@ -140,6 +140,18 @@ fn quitting_waits_for_saves_and_then_asks_about_the_rest() {
 }
 
 #[test]
+fn after_a_save_the_question_is_only_about_what_has_arrived_since() {
+    with_traffic(|ui, traffic, path| {
+        let before = traffic.messages_sent();
+        ui.press(&format!("s a p {}", name(path)));
+        traffic.send(40);
+        ui.settle();
+        ui.press("q");
+        ui.assert_shown(&[&format!("{} messages arrived after your save", traffic.messages_sent() - before)]);
+    });
+}
+
+#[test]
 fn keys_for_another_file_wait_for_the_answer() {
     with_traffic(|ui, traffic, path| {
         fs::create_dir(path).unwrap();
@@ -328,7 +340,7 @@ fn packets_that_follow_a_save_of_packets_are_asked_about() {
         assert_eq!(read(catalog(), path).packet_count(), 100);
         traffic.send(1);
         ui.press("q");
-        ui.assert_shown(&[QUESTION]);
+        ui.assert_shown(&["1 packet arrived after your save: s save and quit"]);
     });
 }
 

@@ -38,13 +38,14 @@ fn packet(number: u64) -> Packet {
         node(Kind::Group, kafka, ("Payload", "tcp.payload", "8 bytes"), 4..12, (0, 1, 1)),
         node(Kind::Message { number: 20, offset: 100 }, kafka, ("#20", "", "part 2 of 2"), 4..12, (7, 0, 2)),
     ];
-    Packet::new(DecodedPacket {
+    let decoded = DecodedPacket {
         row: PacketRow { number, ..PacketRow::default() },
         bytes: b"\0\x40\x50\x12user\0\0\0\0".to_vec(),
         withheld: std::iter::once(8..12).collect(),
         tree: PacketTree { nodes },
         file_offset: Some(0x1000),
-    })
+    };
+    Packet::new(decoded, false)
 }
 
 fn show_packet(ui: &mut TestUi, number: u64) {
@@ -148,7 +149,7 @@ fn attributes_unfold_into_bits() {
     with_tour((160, 50), |ui| {
         ui.press(r#": "219" enter : "0x54" enter shift-tab enter"#);
         ui.assert_shown(&[
-            "▾ attributes = 16 (none",
+            "▾ attributes int16 = 16 (none",
             ".... .... .... .000 = compression: none",
             ".... .... .... 0... = timestamp: CreateTime",
             ".... .... ...1 .... = transactional: true",

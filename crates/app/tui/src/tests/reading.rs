@@ -14,7 +14,7 @@ fn elements_show_what_they_contain() {
             (280, "records[2]", "key-38 = \"\""),
             (280, "records[3]", "value 39 u  lolr ii ammme  nnsseteuus diippcigg  itrr  e ddi"),
             (280, "headers[1]", "ümläut = <00 01 ff>"),
-            (280, "TopicData[0]", "txn PartitionData=1 element"),
+            (280, "TopicData[0]", "id of txn PartitionData=1 element"),
         ] {
             ui.jump(number);
             ui.settle();
@@ -68,7 +68,7 @@ fn requests_are_shown_next_to_their_responses() {
         let is_row = |left: &str, right: &str| {
             text.lines().any(|line| line.find(left).is_some_and(|at| line.rfind(right).is_some_and(|other| other > at)))
         };
-        assert!(is_row("Topics[0] kip848", "Responses[0] kip848"), "{text}");
+        assert!(is_row("Topics[0] id of kip848", "Responses[0] id of kip848"), "{text}");
         assert!(is_row("Partitions[3] Partition=3", "Partitions[3] PartitionIndex=3"), "{text}");
         // One key folds both.
         ui.press("j j space");

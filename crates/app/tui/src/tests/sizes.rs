@@ -50,9 +50,9 @@ fn every_row_has_its_offset_at_every_width() {
 fn explanations_give_way_first() {
     for (width, expected) in [
         (200, "   Maximum time for the operation, in ms [0x0023,   4B]"),
-        (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)       [0x001c,   5B]"),
+        (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)         [0x001c,   5B]"),
         (100, "TransactionalId string = \"tx-p\"           [0x001c,   5B]"),
-        (80, "TopicData = 1 element           [0x0027, 379B]"),
+        (80, "TopicData = 1 element +1 hidden [0x0027, 379B]"),
     ] {
         with_ui(&capture("tour.pcapng"), (width, 35), MONOCHROME, |ui| {
             ui.press(r#": "280" enter"#);
@@ -125,4 +125,21 @@ fn titles_side_by_side_have_whole_addresses_or_none() {
             ui.assert_shown(&[title]);
         });
     }
+}
+
+#[test]
+fn the_summary_has_the_room_of_microseconds_ports_and_sizes() {
+    with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
+        ui.enter(":77");
+        let text = ui.text();
+        let before_summary = text.lines().nth(2).unwrap().split_once("Summary").unwrap().0;
+        assert!(120 - before_summary.chars().count() >= 45, "{text}");
+        ui.assert_shown(&[" 2.897 p-none ", "codec-none[1]: 28 records, 5.9 KiB, [0]: 32 ", "p-none (:38088)"]);
+        ui.assert_shown(&["[0] key-0 = value 0 u mdolo r si"]);
+        ui.press("2");
+        ui.assert_shown(&["codec-none[1]: 28 rec", " → [1]: offset 0, [0]: ", "gzip[0]: 30 records, gzi… → offset 0 "]);
+        ui.resize(160, 40);
+        ui.press("1");
+        ui.assert_shown(&[" 2.897418 p-none ", ":38088 → ", " 11905 "]);
+    });
 }

@@ -282,6 +282,19 @@ impl Layout {
         self.set_width(Column::Client, width.max(self.widths.lone_address.min(IPV4_ENDPOINT)));
     }
 
+    /// Leaves out the ports that stand beside client ids without a host.
+    pub fn leave_out_ports(&mut self) {
+        let has_only_ports = self.widths.address <= PORT || !self.has_client_addresses();
+        if has_only_ports && !self.has_only_ids && self.width(Column::Client) > 0 {
+            self.show_only_ids(self.id_width().max("Client".len()));
+        }
+    }
+
+    /// Shortens the names of APIs, down to `min` columns, until the summary has this width.
+    pub fn widen_summary(&mut self, window: usize, summary: usize, min: usize) {
+        self.narrow(&[(Column::Api, min.max(MIN_API))], window.saturating_sub(summary));
+    }
+
     /// Whether clients with an id have their whole address beside it, and not just its port.
     fn has_client_addresses(&self) -> bool {
         self.width(Column::Client) >= self.with_address
@@ -576,20 +589,15 @@ pub fn draw_summary(canvas: &mut impl Canvas, row: &Row) {
     }
 }
 
-/// Draws a comment of the capture, or only that there is one if too little of it would fit.
+/// Draws as much of a comment of the capture as fits, unless that is too little.
 fn draw_comment(canvas: &mut impl Canvas, comment: &str, is_first: bool) {
     /// Less of a comment wouldn't say what it is about.
     const MIN_COMMENT: usize = 24;
-    let mark = if is_first { "#" } else { "  #" };
-    let Some(room) = canvas.room().checked_sub(mark.len()) else { return };
-    if room <= width(comment).min(MIN_COMMENT) {
-        const WORD: &str = " comment";
-        canvas.put(mark, Ink::Faint);
-        return canvas.put(if WORD.len() <= room { WORD } else { "" }, Ink::Faint);
+    let mark = if is_first { "# " } else { "  # " };
+    if canvas.room() >= mark.len() + width(comment).min(MIN_COMMENT) {
+        canvas.put(mark, Ink::Header);
+        canvas.put(comment, Ink::Header);
     }
-    canvas.put(mark, Ink::Header);
-    canvas.put(" ", Ink::Header);
-    canvas.put(comment, Ink::Header);
 }
 
 #[cfg(test)]

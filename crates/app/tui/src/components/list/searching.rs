@@ -74,12 +74,24 @@ impl List {
 
     fn announce_match(&mut self, has_wrapped: bool, context: &Context) -> Requests {
         self.search.count_matches(&self.pane.messages);
-        let mut requests = if has_wrapped { notify("search wrapped around") } else { Request::ClearNotice.into() };
+        let mut requests = match self.filter_for_searched_api(context) {
+            _ if has_wrapped => notify("search wrapped around"),
+            Some(hint) => notify(hint),
+            None => Request::ClearNotice.into(),
+        };
         // The focus stays unless the match would be invisible.
         if context.panes.areas.tree.is_empty() && context.panes.areas.hex.is_empty() {
             requests.push(Request::Focus(Pane::Tree));
         }
         requests
+    }
+
+    /// Whoever searches for the name of an API probably wants its messages, but other messages mention it too.
+    fn filter_for_searched_api(&self, context: &Context) -> Option<String> {
+        let (text, _) = self.search.pattern.as_ref()?;
+        let api = &context.decoding.catalog.api_by_name(text)?.name;
+        let key = context.keymap.way_to(Action::Filter)?;
+        Some(format!("the search finds any text; to list only {api} messages, type {key} {api}"))
     }
 
     fn not_found(&self, is_in_copy: bool, partial: u64, unreadable: u64) -> Requests {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kafkascope_base::text::one_line;
 use kafkascope_base::units::byte_count;
 use kafkascope_inspect::bits::{Bits, bits};
-use kafkascope_inspect::contents::{as_text, contents};
+use kafkascope_inspect::contents::{as_text, contents, is_named_id};
 use kafkascope_inspect::decoded::mistake::Mistake;
 use kafkascope_inspect::decoded::{DecodedMessage, Variant};
 use kafkascope_inspect::node_path;
@@ -158,6 +158,14 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         wraps && !self.is_element(node)
     }
 
+    fn is_record(&self, node: u32) -> bool {
+        self.tree.record_offset(node).is_some()
+    }
+
+    fn is_named_id(&self, node: u32) -> bool {
+        is_named_id(self, node)
+    }
+
     fn record_offset(&self, node: u32) -> Option<i64> {
         // The broker has yet to choose the offsets of produced records.
         if self.side == Side::Request { None } else { self.tree.record_offset(node) }
@@ -165,7 +173,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
 
     fn is_in_other_record(&self, node: u32) -> bool {
         let mut enclosing = successors(Some(node), |node| self.parent(*node));
-        let record = enclosing.find(|node| self.tree.record_offset(*node).is_some());
+        let record = enclosing.find(|node| self.is_record(*node));
         matches!(record.and_then(|record| self.kind(record)?.member()), Some(Member::Element(_, index)) if index % 2 == 1)
     }
 

@@ -12,7 +12,7 @@ use kafkascope_traffic::packet_tree::{Kind, Layer, Node};
 
 use super::{Dissection, Look};
 use crate::draw::text::fitting_title_parts;
-use crate::message::node_info::Info;
+use crate::message::node_info::{Info, in_file};
 
 /// A packet, and the mapping from its bytes to its nodes.
 #[derive(Debug)]
@@ -20,14 +20,15 @@ pub(crate) struct Packet {
     decoded: DecodedPacket,
     /// The nodes that have bytes of their own, in order.
     leaves: Vec<u32>,
+    is_capture_compressed: bool,
 }
 
 impl Packet {
-    pub(crate) fn new(decoded: DecodedPacket) -> Self {
+    pub(crate) fn new(decoded: DecodedPacket, is_capture_compressed: bool) -> Self {
         let is_leaf = |node: &Node| !matches!(node.kind, Kind::Group | Kind::Bits { .. } | Kind::Derived);
         let leaves = (0..).zip(&decoded.tree.nodes).filter(|(_, node)| is_leaf(node) && !node.bytes.is_empty());
         let leaves = leaves.map(|(number, _)| number).collect();
-        Self { decoded, leaves }
+        Self { decoded, leaves, is_capture_compressed }
     }
 
     /// The message that a byte belongs to and its offset there, or else the first byte of any message in the packet.
@@ -121,8 +122,7 @@ impl Dissection for Packet {
     }
 
     fn captured_at(&self, span: Span) -> String {
-        let file = self.file_offset(span.start).map(|offset| format!(", file offset {offset}"));
-        self.reference() + &file.unwrap_or_default()
+        self.reference() + &in_file(self.file_offset(span.start), self.is_capture_compressed)
     }
 
     fn node_at(&self, _: u32, offset: u32) -> Option<u32> {

@@ -13,6 +13,8 @@ use crate::panes::scene::Scene;
 
 /// In a narrower tree, the offsets would leave no room for names and values.
 const MIN_WIDTH_FOR_OFFSETS: u16 = 36;
+/// In a narrower tree, a deep row may only have the number of the fields that it hides, so the legend explains that.
+const MIN_WIDTH_FOR_WORDS: u16 = 72;
 
 impl TreePane {
     pub(crate) fn draw(
@@ -32,6 +34,11 @@ impl TreePane {
         let nodes: Vec<Option<u32>> = rows.iter().map(place_of).collect();
         let places = row::places(message, &nodes, scene.options.offsets, area.width);
         let guides = Guides::new(area.width);
+
+        let is_abridged = |row: &Row| row.bit.is_none() && self.rows.fold_of(message, row.node) == Fold::Abridged;
+        if area.width < MIN_WIDTH_FOR_WORDS && rows.iter().any(is_abridged) {
+            legend.add_mark("+N: hidden fields", theme.explanation());
+        }
 
         for (position, ((row, place), line)) in rows.iter().zip(&places).zip(area.rows()).enumerate() {
             legend.add(message.region(row.node));

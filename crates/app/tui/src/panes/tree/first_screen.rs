@@ -58,6 +58,12 @@ fn abridged(message: &dyn Dissection, main: u32, height: u32) -> Rows {
         steps.insert(0, last);
     }
     let fits = |rows: &Rows, added: u32| rows.position(main) + added + ROWS_AFTER < height;
+    // Until its id is shown, a topic has only a name that the message doesn't contain.
+    for [parent, _] in &steps {
+        if message.is_named_id(parent + 1) && fits(&rows, rows.hidden_children(*parent)) {
+            rows.unfold(message, *parent);
+        }
+    }
     let mut hiding_one = Vec::new();
     for [parent, _] in steps {
         match rows.hidden_children(parent) {
@@ -66,7 +72,7 @@ fn abridged(message: &dyn Dissection, main: u32, height: u32) -> Rows {
             _ => {}
         }
     }
-    // Lengths and names are in the rows above them too, so they come last, and all or none.
+    // The values of lengths and names are in the rows above them too, so they come last, and all or none.
     if fits(&rows, hiding_one.len() as u32) {
         for parent in hiding_one {
             rows.unfold(message, parent);

@@ -58,7 +58,7 @@ pub(crate) struct Guides {
 }
 
 /// In a narrower pane, all levels above a record would leave too little room for its key and value.
-const MIN_WIDTH_FOR_ALL_LEVELS: u16 = 72;
+const MIN_WIDTH_FOR_ALL_LEVELS: u16 = 96;
 /// Columns that the lines leave for the text and the offset of a row.
 const MIN_TEXT: u16 = 34;
 /// These levels reach the records of most messages.
@@ -135,7 +135,7 @@ mod tests {
             (".", Fold::Unfolded),
             (".+", Fold::Leaf),
         ];
-        assert_eq!(drawn(&rows, 80), ["▾ ", "├─▾ ", "│ └─▸ ", "└─▾ ", "  ├── "]);
+        assert_eq!(drawn(&rows, 100), ["▾ ", "├─▾ ", "│ └─▸ ", "└─▾ ", "  ├── "]);
         assert_eq!(drawn(&rows, 50), ["▾ ", "▾ ", "└─▸ ", "▾ ", "├── "]);
     }
 
@@ -143,7 +143,7 @@ mod tests {
     fn elements_stand_below_their_list_in_a_narrow_pane() {
         let rows = [(".+", Fold::Unfolded), (".+e", Fold::Leaf), (".+e", Fold::Unfolded), (".+e.", Fold::Leaf)];
         assert_eq!(drawn(&rows, 50), ["├─▾ ", "│   ", "│ ▾ ", "│ └── "]);
-        assert_eq!(drawn(&rows, 80), ["  ├─▾ ", "  │ ├── ", "  │ ├─▾ ", "  │ │ └── "]);
+        assert_eq!(drawn(&rows, 100), ["  ├─▾ ", "  │ ├── ", "  │ ├─▾ ", "  │ │ └── "]);
     }
 
     #[test]

@@ -32,10 +32,12 @@ const GAP: u16 = 2;
 const AFTER_MASK: usize = 24;
 /// From this width, a pane has a column to spare after the offsets.
 const ROOMY_PANE: u16 = 60;
-/// With fewer columns, the word `offset` would take the place of a record's key.
-const ROOMY_RECORD: u16 = 40;
+/// With fewer columns, the words `offset` and `hidden` would take the place of a key or a value.
+const ROOMY_ROW: u16 = 40;
 /// With fewer columns, a folded element only has its index as its name.
 const NARROW_ELEMENT: u16 = 22;
+/// The same for a record, whose value is what people read.
+const NARROW_RECORD: u16 = 64;
 /// Columns of a text's quote and ellipsis.
 const QUOTES: usize = 2;
 /// The row of a record's value has this many of its characters, however wide it is.
@@ -62,8 +64,8 @@ pub(crate) fn draw_place(place: &str, pen: &mut Pen<'_>, theme: Theme) {
     }
 }
 
-/// Draws the name of a node, then what it contains or its type and value, and then its explanation. An abridged row has
-/// the number of its `hidden` children instead.
+/// Draws the name of a node, then what it contains or its type and value, and then its explanation. An abridged row
+/// says instead that it has `hidden` children, even if its value is cut for that.
 pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden: u32, pen: &mut Pen<'_>, theme: Theme) {
     let line = NodeLine { name: message.name(node), ..message.line(node) };
     let name_style = theme.region(message.region(node));
@@ -71,6 +73,11 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden:
         let bits = Bits { mask, name: line.name, value: line.value, about: line.note };
         return draw_bits(&bits, name_style, pen, theme);
     }
+    let notes = hidden_notes(message, node, hidden);
+    let reserved = pen.reserved();
+    // Only a narrow row does without words.
+    let least = notes.iter().rev().nth(usize::from(pen.room() >= ROOMY_ROW));
+    pen.reserve(reserved + least.map_or(0, |note| 1 + note.width() as u16));
     match message.look(node, matches!(fold, Fold::Unfolded | Fold::Abridged)) {
         Look::Fault => return draw_fault(&line, pen, theme),
         Look::Wrong => {
@@ -80,30 +87,38 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden:
         look if message.is_doubtful(node) => draw_doubtful(&line, &look, pen, theme),
         Look::Contents(mut contents) => {
             if let Some(offset) = message.record_offset(node) {
-                let label = if pen.room() >= ROOMY_RECORD { "offset " } else { "@" };
+                let label = if pen.room() >= ROOMY_ROW { "offset " } else { "@" };
                 contents.insert(0, Piece::Name(format!("{label}{offset} ")));
             }
             // The row above has the name of the array.
-            let gives_way = fold == Fold::Folded && pen.room() < NARROW_ELEMENT && message.is_element(node);
+            let min_room = if message.is_record(node) { NARROW_RECORD } else { NARROW_ELEMENT };
+            let gives_way = fold == Fold::Folded && pen.room() < min_room && message.is_element(node);
             let name = if gives_way { line.name.trim_start_matches(|letter| letter != '[') } else { &line.name };
             draw_contents(name, name_style, &contents, pen, theme);
         }
         Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
         Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
     }
-    match hidden {
-        // A single hidden child is mostly a length or a name that the row has itself, so the fold mark is enough.
-        2.. => {
-            let count = format!("+{hidden} fields");
-            let has_room = count.width() + usize::from(GAP) <= pen.room().into();
-            draw_remark(if has_room { &count } else { count.trim_end_matches(" fields") }, pen, theme);
-        }
+    pen.reserve(reserved);
+    if let Some(note) = notes.iter().find(|note| note.width() < pen.room().into()) {
+        pen.skip(GAP.min(pen.room() - note.width() as u16));
+        pen.put(note, theme.explanation());
+    } else if line.value.is_empty() && fold != Fold::Folded && pen.width() < WIDE_ROW {
         // Without a value, the explanation is all that a row says.
-        _ if line.value.is_empty() && fold != Fold::Folded && pen.width() < WIDE_ROW => {
-            draw_remark(&line.note, pen, theme);
-        }
-        _ => draw_explanation(&line.note, pen, theme),
+        draw_remark(&line.note, pen, theme);
+    } else {
+        draw_explanation(&line.note, pen, theme);
     }
+}
+
+/// The ways to say that a node hides its first children, from the longest to the shortest.
+fn hidden_notes(message: &dyn Dissection, node: u32, hidden: u32) -> Vec<String> {
+    let what = match hidden {
+        0 => return Vec::new(),
+        1 => message.name(node + 1),
+        _ => format!("{hidden} fields"),
+    };
+    vec![format!("hides {what}"), format!("+{hidden} hidden"), format!("+{hidden}")]
 }
 
 /// Draws a field with the part of its text that has a match. Returns false, and draws nothing, if the ordinary row has
