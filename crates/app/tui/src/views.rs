@@ -215,6 +215,9 @@ impl Views {
         if !is_report || context.filter.text.is_some() {
             self.reports.check(context);
         }
+        if self.shown != ViewKind::Records {
+            self.records.update_hidden(context);
+        }
         let is_row_opened = self.opened.is_some();
         let Some(view) = self.view_mut() else { return };
         view.table_mut().is_row_opened = is_row_opened;

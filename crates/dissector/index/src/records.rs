@@ -1,5 +1,7 @@
 //! Finds the records of an index that match a filter. Only their positions are kept, not their contents.
 
+mod runs;
+
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
@@ -13,6 +15,7 @@ use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_traffic::capture::Flow;
 use kafkascope_traffic::conversation::Message;
 
+pub use self::runs::Runs;
 use super::matching::{Follower, matcher};
 use super::{MessageBuffer, MessageIndex};
 
@@ -41,10 +44,12 @@ pub enum Update {
     Limited,
 }
 
-/// Limits memory to a few hundred megabytes.
-pub const MAX_RUNS: usize = 1_000_000;
+/// Limits the memory of [`Runs`] to a few hundred megabytes.
+pub const MAX_RUNS: usize = 16_000_000;
 /// Messages between two progress reports.
 const CHUNK: u64 = 1 << 13;
+/// Messages that are read before the indexer can have the processor.
+const TURN: u64 = 64;
 
 /// Finds the records that `kafkascope records` prints for a filter, including those that arrive later. It ends when the
 /// index forgets messages.
@@ -58,7 +63,7 @@ pub fn follow<'p>(
 ) {
     let Follower { cancelled, wait } = follower;
     let filter = filter.map(|filter| matcher(index, decoding, filter, follower));
-    let mut report = Runs { decoding, listener, count: 0 };
+    let mut report = RunReport { decoding, listener, count: 0 };
     // Only writing could fail.
     let _ = run_fed(&mut report, (index.catalog(), index.jobs()), filter, Some(batch_outcomes), |feed| {
         let forgotten = index.forgotten();
@@ -75,6 +80,9 @@ pub fn follow<'p>(
             for number in before + 1..=done {
                 while let Some((_, event)) = events.next_if(|(next, _)| *next <= number) {
                     feed.event(event);
+                }
+                if number.is_multiple_of(TURN) {
+                    index.indexing.give_way();
                 }
                 let message = index.message(number, &mut buffer);
                 unreadable += u64::from(message.is_err());
@@ -103,13 +111,13 @@ pub fn follow<'p>(
     }
 }
 
-struct Runs<'l, 'p> {
+struct RunReport<'l, 'p> {
     decoding: DecodeOptions<'p>,
     listener: &'l dyn Fn(Update),
     count: usize,
 }
 
-impl<'p> Report<'p> for Runs<'_, 'p> {
+impl<'p> Report<'p> for RunReport<'_, 'p> {
     type Renderer = RunFinder<'p>;
 
     fn unit(&self) -> Unit {

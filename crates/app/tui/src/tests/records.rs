@@ -1,9 +1,12 @@
 //! The view of records, and values with a schema in the viewer.
 
+use kafkascope_base::time::Time;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::records::{self, RecordsFormat};
+use kafkascope_index::records::{Run, Runs};
 use kafkascope_pipeline::{CaptureInput, Input};
 use kafkascope_query::filter::{Filter, Matcher};
+use kafkascope_query::history::{BatchHistory, History, Role};
 use ratatui::buffer::Cell;
 use ratatui::style::Modifier;
 
@@ -108,6 +111,57 @@ fn follows_live_records() {
         ui.settle();
         assert_eq!(ui.place(), (all, all));
     });
+}
+
+#[test]
+fn a_second_visit_has_all_rows_without_another_search() {
+    // It has no ids of topics, whose names would start a new search.
+    let path = capture("39-kafkajs-none.pcap");
+    with_live_ui(&options(), (&path, 10), (WIDTH, 24), |ui, mut traffic| {
+        ui.settle();
+        ui.press("8 1");
+        traffic.send(usize::MAX);
+        ui.settle();
+        ui.press_with("8", TestUi::draw);
+        assert!(!ui.sabotage("finding records"));
+        assert_eq!(ui.place().1, printed(ui, &path, "").len() as u64);
+        assert!(ui.place().1 > 0);
+    });
+}
+
+/// The runs that the view keeps are compared with a plain list of their records.
+#[test]
+fn stored_runs_keep_their_places_and_histories() {
+    let mut random = fastrand::Rng::with_seed(123);
+    let (mut runs, mut records) = (Runs::default(), Vec::new());
+    for message in (3..3000).step_by(3) {
+        // Some pages have only replicated records.
+        let role = random.choice([Role::Produced, Role::Fetched, Role::Replicated]).unwrap();
+        let role = if (900..1500).contains(&message) { Role::Replicated } else { role };
+        let own = BatchHistory {
+            start: random.u32(..),
+            offset: random.choice([None, Some(0), Some(i64::MAX)]).unwrap(),
+            error: random.choice([None, Some(-1), Some(6)]).unwrap(),
+            produced: random.bool().then_some(Time::from_nanoseconds(1_795_977_585_574_000_001)),
+            is_aborted: random.choice([None, Some(false), Some(true)]).unwrap(),
+        };
+        let batches = if random.bool() { vec![own] } else { Vec::new() };
+        let history = Arc::new(History { role, resends: random.bool().then_some(message - 1), batches });
+        let first = random.u32(..200);
+        let run = Run { message, batch: own.start, positions: first..first + random.u32(1..4), history };
+        runs.push(&run);
+        records.extend(run.positions.clone().map(|at| Run { positions: at..at + 1, ..run.clone() }));
+    }
+    for has_replication in [true, false] {
+        records.retain(|record| has_replication || record.history.role != Role::Replicated);
+        assert_eq!(runs.rows(has_replication), records.len() as u64);
+        let rows: Vec<u64> = (0..=records.len() as u64).collect();
+        assert_eq!(format!("{:?}", runs.records(&rows, has_replication)), format!("{records:?}"));
+        for message in (0..3010).step_by(7) {
+            let expected = records.iter().position(|record| record.message >= message);
+            assert_eq!(runs.first_row_from(message, has_replication), expected.map(|row| row as u64));
+        }
+    }
 }
 
 /// The bytes that the viewer highlights for the first line with a text.

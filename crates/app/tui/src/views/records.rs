@@ -1,7 +1,10 @@
 //! The records that match the filter. Only their positions are kept; the table reads those that it needs.
+//!
+//! Once the view has been shown, its search goes on while it is hidden, so that no message is read twice.
 
 pub(crate) mod rows;
 
+use std::cell::Cell;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use kafkascope_base::units::{amount, counted};
@@ -9,28 +12,44 @@ use kafkascope_config::action::{Action, RECORDS_HINTS};
 use kafkascope_formats::time_format::TimeFormat;
 use kafkascope_index::Forgotten;
 use kafkascope_index::matching::Follower;
-use kafkascope_index::records::{self, MAX_RUNS, Update};
+use kafkascope_index::records::{self, MAX_RUNS, Runs, Update};
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Filter, Source};
 
-use self::rows::{RecordRows, Runs};
+use self::rows::RecordRows;
 use super::{Context, Readiness, View};
 use crate::components::request::{Requests, notify};
 use crate::jobs::worker::{Worker, Workers};
 use crate::table::Table;
 
 pub(crate) struct Records {
-    finder: Worker<Option<Filter>, Update>,
+    finder: Worker<(Option<Filter>, Arc<RwLock<Runs>>), Progress>,
     /// `None` until the search is started.
     search: Option<Search>,
     /// The message whose first record, or else the next one, is selected once it is found.
     wanted: Option<u64>,
+    /// Where the cursor waits for that record. If the user moves it, the record is no longer wanted.
+    waiting_at: Option<u64>,
     /// The user has unfolded the copies that followers fetch.
     shows_replication: bool,
     /// A filter for a partition, and what its reader needs next.
     pub(crate) remark: Option<(String, String)>,
     table: Table,
 }
+
+/// How far the finder has got. It adds the runs itself, so that they don't pile up as replies.
+#[derive(Debug, Clone, Copy, Default)]
+struct Progress {
+    /// Messages read so far.
+    done: u64,
+    unreadable: u64,
+    /// It has reached the newest message at least once.
+    was_current: bool,
+    is_limited: bool,
+}
+
+/// Reading this many messages takes seconds, which is too long for keys to wait.
+const MANY_MESSAGES: u64 = 20_000;
 
 #[derive(Default)]
 struct Search {
@@ -40,11 +59,8 @@ struct Search {
     /// What the filter means among records, if it may have been meant otherwise.
     note: Option<String>,
     runs: Arc<RwLock<Runs>>,
-    /// Messages read so far.
-    done: u64,
-    unreadable: u64,
-    is_limited: bool,
-    /// It has reached the newest message at least once.
+    progress: Progress,
+    /// It has reached the end of a file, or the newest message of a stream.
     has_caught_up: bool,
     /// The number of replicated records, and whether the table has them.
     replicated: u64,
@@ -53,19 +69,42 @@ struct Search {
     time: Option<TimeFormat>,
 }
 
+impl Progress {
+    fn after(self, update: Update, runs: &RwLock<Runs>) -> Self {
+        match update {
+            Update::Runs(found) => {
+                let mut runs = runs.write().unwrap_or_else(PoisonError::into_inner);
+                for run in &found {
+                    runs.push(run);
+                }
+                self
+            }
+            Update::Progress { done, unreadable, is_current } => {
+                Self { done, unreadable, was_current: self.was_current || is_current, ..self }
+            }
+            Update::Limited => Self { is_limited: true, ..self },
+        }
+    }
+}
+
 impl Records {
     pub(super) fn new(table: Table, decoding: DecodeOptions<'static>, workers: &Workers) -> Self {
-        let finder = workers.add("finding records", move |index, filter, context| {
+        let finder = workers.add("finding records", move |index, (filter, runs): (_, Arc<RwLock<Runs>>), context| {
+            let progress = Cell::new(Progress::default());
+            let report = |update| {
+                progress.set(progress.get().after(update, &runs));
+                context.reply_merged(progress.get(), |waiting, newer| *waiting = newer);
+            };
             records::follow(
                 index,
                 decoding,
                 filter,
                 kafkascope_models::batch_outcomes::new,
                 Follower { cancelled: &context.cancelled, wait: &|| context.wait_for_index() },
-                &|update| context.reply(update),
+                &report,
             );
         });
-        Self { finder, search: None, wanted: None, shows_replication: false, remark: None, table }
+        Self { finder, search: None, wanted: None, waiting_at: None, shows_replication: false, remark: None, table }
     }
 
     fn selected_message(&self) -> Option<u64> {
@@ -75,13 +114,29 @@ impl Records {
     /// Selects the first record of a message, or else the next one.
     pub(crate) fn select(&mut self, message: Option<u64>) {
         self.wanted = message.filter(|_| self.selected_message() != message);
+        self.waiting_at = None;
     }
 
-    /// Stops a search that would keep taking memory while the view is hidden.
-    pub(crate) fn hide(&mut self) {
-        if self.finder.is_busy() {
-            self.rename();
+    /// Lets the search go on while another view is shown, unless that has changed the filter.
+    pub(super) fn update_hidden(&mut self, context: &Context<'_, '_>) {
+        let is_outdated = self.search.as_ref().is_some_and(|search| search.filter != context.filter.text);
+        if is_outdated && self.finder.is_busy() {
+            self.start_again();
         }
+        self.take_progress(context);
+    }
+
+    fn take_progress(&mut self, context: &Context<'_, '_>) {
+        let Some(search) = &mut self.search else { return };
+        search.progress = self.finder.replies().pop().unwrap_or(search.progress);
+        let is_current = search.progress.was_current || context.list.messages.total == 0;
+        search.has_caught_up |= !self.finder.is_busy() || is_current && context.input.is_open_ended();
+    }
+
+    /// Drops the search, so that the next update starts a new one, which returns to the selected record.
+    fn start_again(&mut self) {
+        self.wanted = self.wanted.or(self.selected_message());
+        self.cancel();
     }
 
     fn start(&mut self, filter: Option<&Filter>) {
@@ -90,12 +145,13 @@ impl Records {
         let error = fields
             .find(|field| field.source() == Source::Exchange)
             .map(|field| format!("{field} is a property of exchanges, so it can't select records"));
+        let runs = Arc::default();
         if error.is_none() {
-            self.finder.start(filter.cloned());
+            self.finder.start((filter.cloned(), Arc::clone(&runs)));
         }
         let note = filter.and_then(|filter| filter.clone().for_records().note());
         let filter = filter.map(|filter| filter.text.to_string());
-        self.search = Some(Search { filter, error, note, ..Search::default() });
+        self.search = Some(Search { filter, error, note, runs, ..Search::default() });
     }
 }
 
@@ -112,46 +168,43 @@ impl View for Records {
         if self.search.as_ref().is_none_or(|search| search.filter != context.filter.text) {
             self.start(context.filter.parsed.as_ref());
         }
+        let is_frozen = context.input.is_paused() && self.search.as_ref().is_some_and(|search| search.has_caught_up);
+        self.take_progress(context);
         let selected = self.selected_message();
         let Some(search) = &mut self.search else { return };
-        let is_frozen = context.input.is_paused() && search.has_caught_up;
         let shared = Arc::clone(&search.runs);
-        let mut runs = shared.write().unwrap_or_else(PoisonError::into_inner);
-        for update in self.finder.replies() {
-            match update {
-                Update::Runs(found) => found.into_iter().for_each(|run| runs.push(run)),
-                Update::Progress { done, unreadable, is_current } => {
-                    (search.done, search.unreadable) = (done, unreadable);
-                    search.has_caught_up |= is_current && context.input.is_open_ended();
-                }
-                Update::Limited => search.is_limited = true,
-            }
-        }
-        search.has_caught_up |=
-            !self.finder.is_busy() || context.input.is_open_ended() && context.list.messages.total == 0;
+        let runs = shared.read().unwrap_or_else(PoisonError::into_inner);
         // Nothing is gained by folding all there is.
-        let has_replication = self.shows_replication || search.has_caught_up && runs.len(false) == 0;
+        let has_replication = self.shows_replication || search.has_caught_up && runs.rows(false) == 0;
         if std::mem::replace(&mut search.has_replication, has_replication) != has_replication {
             (self.wanted, search.time) = (self.wanted.or(selected), None);
+            self.waiting_at = None;
             self.table.clear();
         }
         if search.time.replace(context.list.time) != Some(context.list.time) {
             self.table.replace(RecordRows::sheet(Arc::clone(&shared), has_replication, context));
         }
         if !is_frozen || self.table.len() == 0 {
-            search.replicated = runs.len(true) - runs.len(false);
-            self.table.grow(runs.len(has_replication));
+            search.replicated = runs.rows(true) - runs.rows(false);
+            self.table.grow(runs.rows(has_replication));
         }
-        if let Some(wanted) = self.wanted.take().filter(|_| !context.is_following) {
-            let row = runs.first_row_from(wanted, has_replication);
-            self.table.select(row.unwrap_or(self.table.len().saturating_sub(1)));
-            self.wanted = Some(wanted).filter(|_| row.is_none() && !search.has_caught_up);
+        let has_moved = self.waiting_at.take().is_some_and(|row| self.table.selected_position() != Some(row));
+        let Some(wanted) = self.wanted.take().filter(|_| !context.is_following && !has_moved) else { return };
+        match runs.first_row_from(wanted, has_replication) {
+            Some(row) => self.table.select(row),
+            None if search.has_caught_up => self.table.select(self.table.len().saturating_sub(1)),
+            None => {
+                self.wanted = Some(wanted);
+                self.waiting_at = self.table.selected_position();
+            }
         }
     }
 
     fn readiness(&self) -> Readiness {
         match &self.search {
-            Some(search) if self.wanted.is_none() => Readiness::of(search.has_caught_up, &self.table),
+            Some(search) if self.wanted.is_none_or(|wanted| wanted > search.progress.done + MANY_MESSAGES) => {
+                Readiness::of(search.has_caught_up, &self.table)
+            }
             _ => Readiness::Nothing,
         }
     }
@@ -165,13 +218,14 @@ impl View for Records {
                 .filter(|(filter, _)| search.filter.as_ref() == Some(filter))
                 .map(|(_, text)| text.clone()),
             (!search.has_caught_up).then(|| {
-                let done = search.done.saturating_sub(context.forgotten.messages);
+                let done = search.progress.done.saturating_sub(context.forgotten.messages);
                 format!("{done} of {} messages examined", context.list.messages.kept())
             }),
             (search.replicated > 0 && !search.has_replication)
                 .then(|| format!("{} folded", amount(search.replicated, "replicated record"))),
-            search.is_limited.then(|| format!("only the first {MAX_RUNS} batches; filter to see the others")),
-            (search.unreadable > 0).then(|| counted(search.unreadable, "unreadable message", "unreadable messages")),
+            search.progress.is_limited.then(|| format!("only the first {MAX_RUNS} batches; filter to see the others")),
+            (search.progress.unreadable > 0)
+                .then(|| counted(search.progress.unreadable, "unreadable message", "unreadable messages")),
             // Without rows, the empty table has the note.
             if self.table.len() > 0 { search.note.clone() } else { None },
         ];
@@ -185,21 +239,26 @@ impl View for Records {
 
     fn cancel(&mut self) {
         self.finder.cancel();
-        let search = self.search.take();
+        self.search = None;
+        self.waiting_at = None;
         self.table.clear();
-        if let Some(search) = search {
-            // Freeing a million runs would delay the next key. Without a thread, they are freed here.
-            let _ = std::thread::Builder::new().spawn(move || drop(search));
-        }
     }
 
     fn rename(&mut self) {
-        self.wanted = self.wanted.or(self.selected_message());
-        self.cancel();
+        // Names decide what a filter selects. Otherwise, a new search could only find the age of a few more records.
+        match &self.search {
+            Some(search) if search.filter.is_none() && search.progress.done > MANY_MESSAGES => self.table.reload(),
+            _ => self.start_again(),
+        }
+    }
+
+    /// The rows would rush by faster than they can be read again.
+    fn is_chronological(&self) -> bool {
+        self.search.as_ref().is_some_and(|search| search.has_caught_up)
     }
 
     fn forget(&mut self, _: Forgotten) {
-        self.rename();
+        self.start_again();
     }
 
     fn act(&mut self, action: Action, _: &Context<'_, '_>) -> Option<Requests> {

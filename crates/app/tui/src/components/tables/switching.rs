@@ -53,9 +53,6 @@ impl Tables {
     /// Shows a view as it is, with some of the open descriptions.
     pub(super) fn switch_to(&mut self, view: ViewKind, descriptions: usize) -> Requests {
         self.cancel_scan();
-        if view != ViewKind::Records {
-            self.views.records.hide();
-        }
         self.views.reports.show(view, descriptions);
         self.views.shown = view;
         self.views.opened = None;

@@ -9,11 +9,12 @@ use kafkascope_base::time::Time;
 use kafkascope_base::units;
 use kafkascope_formats::records::RecordCells;
 use kafkascope_formats::time_format::TimeFormat;
-use kafkascope_index::records::Run;
+use kafkascope_index::records::{Run, Runs};
 use kafkascope_index::{MessageBuffer, MessageIndex};
 use kafkascope_models::model::Role;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::{Field, RowFilter};
+use kafkascope_query::history::History;
 use kafkascope_query::records::{self, Decoding, Found};
 use kafkascope_query::zone::Zone;
 use kafkascope_render::regions::Region;
@@ -25,56 +26,6 @@ use crate::views::Context;
 
 /// The number of the column with the offsets.
 pub(crate) const OFFSET: usize = 4;
-
-/// Runs of records in capture order.
-#[derive(Default)]
-pub(super) struct Runs {
-    runs: Vec<Run>,
-    /// The rows without and with replication.
-    rows: [Numbering; 2],
-}
-
-#[derive(Default)]
-struct Numbering {
-    /// The first row of each run, and its number.
-    starts: Vec<(u64, usize)>,
-    len: u64,
-}
-
-impl Runs {
-    pub(super) fn push(&mut self, run: Run) {
-        for rows in self.rows.iter_mut().skip(usize::from(run.history.role == Role::Replicated)) {
-            rows.starts.push((rows.len, self.runs.len()));
-            rows.len += run.positions.len() as u64;
-        }
-        self.runs.push(run);
-    }
-
-    fn numbering(&self, has_replication: bool) -> &Numbering {
-        let [without, with] = &self.rows;
-        if has_replication { with } else { without }
-    }
-
-    pub(super) fn len(&self, has_replication: bool) -> u64 {
-        self.numbering(has_replication).len
-    }
-
-    /// The first row of a message, or of the next one with records.
-    pub(super) fn first_row_from(&self, message: u64, has_replication: bool) -> Option<u64> {
-        let starts = &self.numbering(has_replication).starts;
-        let before = starts.partition_point(|(_, run)| self.runs.get(*run).is_some_and(|run| run.message < message));
-        starts.get(before).map(|(row, _)| *row)
-    }
-
-    /// The record in a row, as a run of one.
-    fn record(&self, row: u64, has_replication: bool) -> Option<Run> {
-        let starts = &self.numbering(has_replication).starts;
-        let (first, run) = starts.get(starts.partition_point(|(first, _)| *first <= row).checked_sub(1)?)?;
-        let run = self.runs.get(*run)?;
-        let position = run.positions.clone().nth(usize::try_from(row - first).ok()?)?;
-        Some(Run { positions: position..position + 1, ..run.clone() })
-    }
-}
 
 pub(super) struct RecordRows {
     runs: Arc<RwLock<Runs>>,
@@ -136,18 +87,19 @@ impl RecordRows {
 
 impl Source for RecordRows {
     fn read<'p>(&self, positions: &[u64], index: &MessageIndex<'p>, decoding: DecodeOptions<'p>) -> Vec<Row> {
-        let wanted: Vec<Run> = {
-            let runs = self.runs.read().unwrap_or_else(PoisonError::into_inner);
-            positions.iter().filter_map(|row| runs.record(*row, self.has_replication)).collect()
-        };
+        let wanted = self.runs.read().unwrap_or_else(PoisonError::into_inner).records(positions, self.has_replication);
         let (start, mut buffer, mut rows) =
             (index.status().first.unwrap_or_default(), MessageBuffer::sequential(), Vec::new());
         for runs in wanted.chunk_by(|run, next| run.message == next.message) {
             let Some(Run { message: number, history, .. }) = runs.first() else { continue };
+            // Each run has only the history of its own batch.
+            let mut batches: Vec<_> = runs.iter().flat_map(|run| &run.history.batches).copied().collect();
+            batches.dedup_by_key(|batch| batch.start);
+            let history = &History { batches, ..**history };
             let mut found: HashMap<_, _> =
                 runs.iter().map(|run| ((run.batch, run.positions.start), (run, None))).collect();
             let outcome = index.message(*number, &mut buffer).map(|message| {
-                let filter = (RowFilter::default(), Some(&**history));
+                let filter = (RowFilter::default(), Some(history));
                 records::read(&message, (decoding, Decoding::Wanted), filter, &mut |record| {
                     if let Found::Record(batch, record, _) = record
                         && let Some((run, row)) = found.get_mut(&(batch.start, batch.position()))
