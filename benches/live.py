@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Finds the highest rates at which `kafkascope live` and tcpdump, writing a file, lose nothing.
 
-With `--check` and in the terminal UI, every message must be decoded. With `-w`, every packet must be in the file, while
-the list of messages is printed too.
+With `--check`, and in the terminal UI once it has caught up, every message must be decoded. With `-w`, every packet must
+be in the file, while the list of messages is printed too.
 
 tcpreplay sends the capture in a loop through a veth pair, in a network namespace that ends with this script. The first
 trial runs at top speed, and the others bisect. The sender competes with the receiver for cores. Both programs write
@@ -63,6 +63,10 @@ def find(pattern: str, text: str) -> re.Match[str]:
 def count(status: str, what: str) -> int:
     found = re.search(rf"(\d+) {what}", status)
     return int(found[1]) if found else 0
+
+
+def header(tmux: list[str]) -> str:
+    return find(r"(?m)^ receive0 (.*)", run(*tmux, "capture-pane", "-p"))[1]
 
 
 def separate_hosts(capture: Path) -> bytearray:
@@ -143,13 +147,15 @@ class Bench:
         return sent, report
 
     def drawing(self, command: list[str], rate: float | None) -> tuple[tuple[int, int, float], str]:
-        """Returns what was sent, and the status line of the terminal UI."""
+        """Returns what was sent, and the status line of the terminal UI once it has caught up."""
         with tempfile.TemporaryDirectory() as folder:
             tmux = ["tmux", "-f", os.devnull, "-S", f"{folder}/socket"]
             run(*tmux, "new-session", "-d", "-x", "300", "-y", "50", *command)
             try:
                 sent = self.replay(rate, lambda: bool(run(*tmux, "list-sessions")))
-                return sent, find(r"(?m)^ receive0 (.*)", run(*tmux, "capture-pane", "-p"))[1]
+                while re.search(r"  [\d.]+ \w+ behind", status := header(tmux)):
+                    time.sleep(0.5)
+                return sent, status
             finally:
                 run(*tmux, "kill-server")
 
@@ -170,7 +176,8 @@ class Bench:
             given_up = 0
         elif name == UI:
             (packets, size, seconds), report = self.drawing(live, rate)
-            lost, given_up = count(report, "dropped"), count(report, "connections? given up")
+            lost = count(report, "dropped") + count(report, "packets? not shown")
+            given_up = count(report, "connections? given up")
             is_decoded = count(report, "messages") >= packets // self.loop["packets"] * self.loop["messages"]
         else:
             (packets, size, seconds), report = self.printing([*live, "--check", "--summary", "json"], rate)

@@ -6,6 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
+use kafkascope_base::units::plural;
 use kafkascope_index::MessageIndex;
 use kafkascope_inspect::pasted::{Hints, Origin};
 use kafkascope_pipeline::{Count, Summary};
@@ -199,6 +200,12 @@ fn end(exit: Exit, index: &MessageIndex<'_>, subject: &Subject, context: &Contex
     }
     if let Some(lost) = &exit.lost {
         log(lost);
+    }
+    if let evicted @ 1.. = index.status().streams.evicted {
+        context.terminal.note(&plural(evicted, "idle connection(s) dropped at the limit of open connections"));
+    }
+    for limit in &exit.limits {
+        context.terminal.note(limit);
     }
     if let Some(ProxyInfo { notes, .. }) = &subject.proxy {
         notes.take();

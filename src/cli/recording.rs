@@ -106,7 +106,7 @@ impl Recording {
 
     /// Adds the packets that only the viewer has missed to its summary, because its results lack them.
     pub(super) fn count_skipped(&self, summary: &mut Summary, context: &Context) {
-        let skipped = self.relay.skipped();
+        let skipped = self.relay.backlog().skipped;
         if skipped > 0 {
             summary.drops = summary.drops.saturating_add(skipped);
             let packets = counted(skipped, "packet counts", "packets count");

@@ -8,12 +8,13 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
+use kafkascope_base::units::{self, plural};
 use kafkascope_formats::format::Format;
 use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::tables::{Precedence, Table, TableFormat, TableLayout};
 use kafkascope_formats::{exchanges, list, ndjson};
-use kafkascope_live::{Clock, Relay, RelayState};
+use kafkascope_live::{Backlog, Clock, Relay, RelayOptions, RelayState};
 use kafkascope_pipeline::Summary;
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
@@ -35,6 +36,10 @@ use super::{check, export, filter, interruption, open};
 const TICK: Duration = Duration::from_millis(50);
 /// A source gets this long to start, even if `--duration` is shorter.
 const TIME_TO_START: Duration = Duration::from_secs(3);
+/// The terminal UI may fall this far behind before it misses packets. From half of it, it gives up busy connections.
+const MAX_BACKLOG: u64 = 4 << 30;
+/// Less than this is always on its way.
+const NOTABLE_BACKLOG: u64 = 1 << 20;
 
 /// A session whose options are valid.
 pub(super) struct Session<'a> {
@@ -103,7 +108,8 @@ impl Totals {
 /// A source in the terminal UI, and its recording.
 struct ShownSource<C> {
     control: C,
-    relay: Option<Relay>,
+    relay: Relay,
+    is_recorded: bool,
     closing: Once,
 }
 
@@ -113,10 +119,12 @@ impl<C: Control> InputControl for ShownSource<C> {
     }
 
     fn close(&self) {
-        self.closing.call_once(|| match &self.relay {
-            Some(relay) => complete(relay, &self.control),
-            None => self.control.stop(),
-        });
+        self.closing
+            .call_once(|| if self.is_recorded { complete(&self.relay, &self.control) } else { self.control.stop() });
+    }
+
+    fn backlog(&self) -> Backlog {
+        self.relay.backlog()
     }
 }
 
@@ -207,7 +215,7 @@ impl<'a> Session<'a> {
         let Self { arguments, context, .. } = *self;
         // Opening waits for the header, which may only come with the first packet.
         watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
-        let captures = self.open(&subject.name, feed, Reread::No).map_err(anyhow::Error::from);
+        let captures = self.open_for_printing(&subject.name, feed).map_err(anyhow::Error::from);
         let totals = Cell::new(None);
         let end = captures.and_then(|captures| self.print(captures, printing, subject, &totals));
         let end = match &self.recording {
@@ -236,7 +244,8 @@ impl<'a> Session<'a> {
     ) -> anyhow::Result<End> {
         let Self { arguments, context, .. } = *self;
         let name = subject.name.clone();
-        let relay = self.recording.as_ref().map(|recording| &recording.relay);
+        let relay = self.recording.as_ref().map(|recording| recording.relay.clone()).unwrap_or_default();
+        let is_recorded = self.recording.is_some();
         let switch = self.recording.as_ref().map(|recording| recording.switch.clone()).unwrap_or_default();
         switch.use_clock(self.clock);
         let started = OnceLock::new();
@@ -244,11 +253,11 @@ impl<'a> Session<'a> {
             let (feed, control) = start()?;
             started.get_or_init(|| control.clone());
             watch(control.clone(), arguments.duration, None);
-            let captures = self.open(&name, switch.control(feed), Reread::Yes);
-            let source = ShownSource { control, relay: relay.cloned(), closing: Once::new() };
+            let captures = self.open_for_ui(&name, switch.control(feed), &relay);
+            let source = ShownSource { control, relay: relay.clone(), is_recorded, closing: Once::new() };
             match captures {
                 // The recording doesn't need the temporary file.
-                Err(error) if !(is_read_error(&error) && relay.is_some_and(Relay::is_running)) => {
+                Err(error) if !(is_read_error(&error) && is_recorded && relay.is_running()) => {
                     source.close();
                     Err(error.into())
                 }
@@ -265,6 +274,9 @@ impl<'a> Session<'a> {
         };
         let report_totals = |summary: &Summary| {
             if let Some(control) = started.get() {
+                for note in backlog_notes(relay.backlog(), summary) {
+                    context.terminal.note(&note);
+                }
                 self.report_totals(control, Totals::of(summary));
             }
         };
@@ -272,26 +284,42 @@ impl<'a> Session<'a> {
     }
 
     /// Starts to read a source. With a recording, it is read to its end even if this fails.
-    fn open(&self, name: &str, feed: impl Read + Send + 'static, again: Reread) -> Result<Captures, OpenError> {
-        let mut captures = Captures::new();
-        if self.may_give_up {
-            captures.use_system_buffer(self.buffer as u64);
+    fn open_for_printing(&self, name: &str, feed: impl Read + Send + 'static) -> Result<Captures, OpenError> {
+        let mut captures = self.captures(self.buffer as u64);
+        if let Some(recording) = &self.recording {
+            let relayed = recording.relay.start(feed, self.buffer);
+            captures.add_live(name, Recording::report_first_skip(relayed, self.context), Reread::No)?;
+        } else {
+            captures.add_live(name, feed, Reread::No)?;
         }
-        let Some(recording) = &self.recording else {
-            captures.add_live(name, feed, again)?;
-            return Ok(captures);
-        };
-        captures.keep_hellos(recording.hellos.clone());
-        if let Some(bytes) = recording.copy_limit() {
+        Ok(captures)
+    }
+
+    /// Like [`Session::open_for_printing`], but packets that can't be decoded in time wait in a temporary file.
+    fn open_for_ui(&self, name: &str, feed: impl Read + Send + 'static, relay: &Relay) -> Result<Captures, OpenError> {
+        // Whoever asks for a ring wants to limit the use of the disk.
+        let copy_limit = self.recording.as_ref().and_then(Recording::copy_limit);
+        let total = copy_limit.unwrap_or(MAX_BACKLOG);
+        let options = RelayOptions { memory: self.buffer, total, ends_with_viewer: self.recording.is_none() };
+        let relayed = relay.start_with(feed, options);
+        let mut captures = self.captures(relay.backlog().limit);
+        if let Some(bytes) = copy_limit {
             captures.limit_spools(bytes);
         }
-        let mut relayed = recording.relay.start(feed, self.buffer);
-        // The terminal UI has the number in its status.
-        if again == Reread::No {
-            relayed = Recording::report_first_skip(relayed, self.context);
-        }
-        captures.add_live(name, relayed, again)?;
+        captures.add_live(name, relayed, Reread::Yes)?;
         Ok(captures)
+    }
+
+    /// Empty captures, for a source of which this many bytes can wait.
+    fn captures(&self, backlog: u64) -> Captures {
+        let mut captures = Captures::new();
+        if self.may_give_up {
+            captures.use_system_buffer(backlog);
+        }
+        if let Some(recording) = &self.recording {
+            captures.keep_hellos(recording.hellos.clone());
+        }
+        captures
     }
 
     /// Prints messages until the capture ends, and then sets `totals`.
@@ -336,6 +364,24 @@ impl<'a> Session<'a> {
         let traits = FormatTraits { patience: Patience::Brief, ..traits(arguments) };
         reading::write(captures, keys, traits, counting, context)
     }
+}
+
+/// Says what the terminal UI hasn't decoded because it was behind the traffic.
+fn backlog_notes(backlog: Backlog, summary: &Summary) -> Vec<String> {
+    let size = |bytes| units::text(units::bytes, bytes);
+    let mut notes = Vec::new();
+    for (count, what, limit) in [
+        (summary.streams.given_up, "busy connection(s) given up", backlog.limit / 2),
+        (backlog.skipped, "packet(s) not shown", backlog.limit),
+    ] {
+        if count > 0 {
+            notes.push(format!("{} at the limit of {} behind the traffic", plural(count, what), size(limit)));
+        }
+    }
+    if backlog.waiting >= NOTABLE_BACKLOG {
+        notes.push(format!("the last {} of packets weren't decoded", size(backlog.waiting)));
+    }
+    notes
 }
 
 /// Completes the recording of a session that prints, and returns how the session has ended.

@@ -70,7 +70,12 @@ impl Blocks {
 
     /// The next block, if it is complete. It has to be [consumed](Blocks::consume) before the next call.
     pub(super) fn next(&mut self) -> Option<(Kind, usize)> {
-        self.format.next(self.buffer.get(self.start..self.end)?)
+        self.next_after(0)
+    }
+
+    /// Like [`Blocks::next`], after complete blocks of this length that aren't consumed yet.
+    pub(super) fn next_after(&mut self, length: usize) -> Option<(Kind, usize)> {
+        self.format.next(self.buffer.get(self.start + length..self.end)?)
     }
 
     pub(super) fn unconsumed(&self) -> &[u8] {

@@ -40,7 +40,7 @@ pub use listening::Listening;
 pub use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
-pub use relay::{Relay, RelayState, Relayed};
+pub use relay::{Backlog, Relay, RelayOptions, RelayState, Relayed};
 pub use remote::Remote;
 pub use switch::{Switch, Switched};
 use tool::Tool;

@@ -1,30 +1,29 @@
-//! Keeps a recording independent of its viewer.
+//! Keeps a capture and its recording independent of their viewer.
 //!
 //! A source saves its packets while it is read. So a thread of its own reads it, and passes the packets on through a
-//! queue of limited size. That thread never waits for the viewer: if the queue is full, only the viewer misses packets.
-//! If the processors are too few for both, the viewer waits.
+//! queue of limited size, which may continue in a temporary file. That thread never waits for the viewer: if the queue is
+//! full, only the viewer misses packets. If the processors are too few for both, the viewer waits.
 //!
 //! Packets that the viewer misses can't trigger `--keep-on`, and their TLS handshakes aren't repeated in later files of
 //! a ring.
 
+mod filler;
 #[cfg(test)]
 mod tests;
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
 use kafkascope_base::cpu_priority::CpuPriority;
+use kafkascope_traffic::capture::Source;
 
-use super::blocks::{Blocks, Kind, READ_SIZE};
+use self::filler::Filler;
 use super::lock;
 
-/// A read of this size has found the pipe nearly full, so the capturing program has had to wait.
-const NEARLY_FULL: usize = READ_SIZE / 4 * 3;
-/// Further room in the queue for blocks without packets. They describe interfaces, and count what the system drops.
-const RESERVE: usize = 1 << 20;
 /// An empty queue gives back its memory beyond this.
 const IDLE_SIZE: usize = 2 << 20;
 
@@ -46,7 +45,32 @@ pub enum RelayState {
     Failed(String),
 }
 
-/// The capture as the viewer gets it: whole packets may be missing. Dropping it doesn't end the source.
+/// How many bytes of packets may wait for the viewer, and whether the source outlasts it.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct RelayOptions {
+    pub memory: usize,
+    /// If this is more, the rest waits in a temporary file. That takes at most a quarter of the free space.
+    pub total: u64,
+    /// Nothing is recorded, so the source ends when the viewer is dropped.
+    pub ends_with_viewer: bool,
+}
+
+/// How far the viewer of a [`Relay`] is behind its source.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Backlog {
+    /// The bytes that were queued so far.
+    pub arrived: u64,
+    /// How many of them the viewer hasn't read yet.
+    pub waiting: u64,
+    /// The number of waiting bytes from which on packets are skipped.
+    pub limit: u64,
+    /// The packets that the viewer has missed for that reason.
+    pub skipped: u64,
+    /// The size of the temporary file.
+    pub on_disk: u64,
+}
+
+/// The capture as the viewer gets it: whole packets may be missing.
 pub struct Relayed {
     relay: Relay,
     on_first_skip: Option<Box<dyn FnOnce() + Send>>,
@@ -62,11 +86,11 @@ struct Shared {
 #[derive(Debug, Default)]
 struct Queue {
     state: RelayState,
+    /// The oldest waiting bytes.
     bytes: VecDeque<u8>,
-    capacity: usize,
-    /// Packets are skipped until half of the queue is free. Many short gaps would leave few messages whole.
-    is_skipping: bool,
-    skipped: u64,
+    /// Those that follow them are in this part of a temporary file.
+    overflow: Option<(Source, Range<u64>)>,
+    backlog: Backlog,
     /// Nothing more is queued.
     is_closed: bool,
     /// What the viewer gets after the last bytes.
@@ -74,13 +98,18 @@ struct Queue {
 }
 
 impl Relay {
-    /// Starts to read a capture. Up to `capacity` bytes of packets wait for the viewer.
-    pub fn start(&self, source: impl Read + Send + 'static, capacity: usize) -> Relayed {
-        *self.queue() = Queue { state: RelayState::Running, capacity, ..Queue::default() };
-        let relay = self.clone();
+    /// Starts to read a capture that is recorded. Up to `memory` bytes of packets wait for the viewer.
+    pub fn start(&self, source: impl Read + Send + 'static, memory: usize) -> Relayed {
+        self.start_with(source, RelayOptions { memory, ..RelayOptions::default() })
+    }
+
+    /// Like [`Relay::start`], with all options.
+    pub fn start_with(&self, source: impl Read + Send + 'static, options: RelayOptions) -> Relayed {
+        *self.queue() = Queue { state: RelayState::Running, ..Queue::default() };
+        let (relay, filler) = (self.clone(), Filler::new(self.clone(), options));
         thread::spawn(move || {
             // Others wait for the end, so they must also learn of a panic.
-            let outcome = catch_unwind(AssertUnwindSafe(|| relay.pass_on(source)));
+            let outcome = catch_unwind(AssertUnwindSafe(|| filler.run(source)));
             relay.end(outcome.unwrap_or_else(|_| Err(io::Error::other("internal error while recording"))));
         });
         Relayed { relay: self.clone(), on_first_skip: None }
@@ -96,9 +125,8 @@ impl Relay {
         self.queue().state == RelayState::Running
     }
 
-    /// The number of packets that the viewer has missed because it was too slow.
-    pub fn skipped(&self) -> u64 {
-        self.queue().skipped
+    pub fn backlog(&self) -> Backlog {
+        self.queue().backlog
     }
 
     /// Why the source has failed, unless the viewer has got that as a read error.
@@ -111,24 +139,6 @@ impl Relay {
     /// Waits until the source has ended and was dropped.
     pub fn wait(&self) {
         drop(self.wait_while(|queue| queue.state == RelayState::Running));
-    }
-
-    fn pass_on(&self, mut source: impl Read) -> io::Result<()> {
-        let mut blocks = Blocks::new();
-        loop {
-            let count = match blocks.read_from(&mut source) {
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-                read => read?,
-            };
-            self.0.recording.update(count >= NEARLY_FULL);
-            if count == 0 {
-                // The viewer reports an incomplete last block.
-                self.queue().add(Kind::Other, blocks.unconsumed());
-                return Ok(());
-            }
-            self.queue().add_complete(&mut blocks);
-            self.0.changed.notify_all();
-        }
     }
 
     fn end(&self, outcome: io::Result<()>) {
@@ -154,39 +164,8 @@ impl Relay {
 }
 
 impl Queue {
-    fn add_complete(&mut self, blocks: &mut Blocks) {
-        while let Some((kind, length)) = blocks.next() {
-            self.add(kind, blocks.consume(length));
-        }
-    }
-
-    fn add(&mut self, kind: Kind, block: &[u8]) {
-        if self.is_closed {
-            return;
-        }
-        let needed = self.bytes.len() + block.len();
-        let limit = self.capacity.saturating_add(RESERVE);
-        if kind == Kind::Packet {
-            let room = if self.is_skipping { self.capacity / 2 } else { self.capacity };
-            self.is_skipping = needed > room && !self.bytes.is_empty();
-            if self.is_skipping {
-                self.skipped += 1;
-                return;
-            }
-        } else if needed > limit {
-            if matches!(kind, Kind::Section | Kind::Preamble) {
-                // Later packets would be read with the wrong interfaces.
-                self.error = Some(io::Error::other("too many interfaces to keep up with"));
-                self.is_closed = true;
-            }
-            return;
-        }
-        if needed > self.bytes.capacity() {
-            // Doubling alone could take twice the limit.
-            let size = needed.saturating_mul(2).min(limit).max(needed);
-            self.bytes.reserve_exact(size - self.bytes.len());
-        }
-        self.bytes.extend(block);
+    fn has_overflow(&self) -> bool {
+        self.overflow.as_ref().is_some_and(|(_, unread)| !unread.is_empty())
     }
 }
 
@@ -202,15 +181,30 @@ impl Relayed {
 impl Read for Relayed {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         // This may block, so the queue must not be locked.
-        if let Some(report) = self.on_first_skip.take_if(|_| self.relay.skipped() > 0) {
+        if let Some(report) = self.on_first_skip.take_if(|_| self.relay.backlog().skipped > 0) {
             report();
         }
         self.relay.0.recording.give_way();
-        let mut queue = self.relay.wait_while(|queue| queue.bytes.is_empty() && !queue.is_closed);
-        if queue.bytes.is_empty() {
+        let mut queue = self.relay.wait_while(|queue| queue.backlog.waiting == 0 && !queue.is_closed);
+        if queue.backlog.waiting == 0 {
             return queue.error.take().map_or(Ok(0), Err);
         }
-        let count = queue.bytes.read(buffer)?;
+        let count = match &queue.overflow {
+            Some((file, unread)) if queue.bytes.is_empty() => {
+                let (file, offset) = (file.clone(), unread.start);
+                let most = usize::try_from(unread.end - offset).unwrap_or(usize::MAX).min(buffer.len());
+                // Neither the recording nor the screen must wait for the disk.
+                drop(queue);
+                file.read_at(buffer.split_at_mut(most).0, offset)?;
+                queue = self.relay.queue();
+                if let Some((_, unread)) = &mut queue.overflow {
+                    unread.start += most as u64;
+                }
+                most
+            }
+            _ => queue.bytes.read(buffer)?,
+        };
+        queue.backlog.waiting -= count as u64;
         if queue.bytes.is_empty() {
             queue.bytes.shrink_to(IDLE_SIZE);
         }
@@ -223,5 +217,10 @@ impl Drop for Relayed {
         let mut queue = self.relay.queue();
         queue.is_closed = true;
         queue.bytes = VecDeque::new();
+        queue.backlog.on_disk = 0;
+        let overflow = queue.overflow.take();
+        // Removing a large file takes a while.
+        drop(queue);
+        drop(overflow);
     }
 }

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::Context;
-use kafkascope_index::{Indexer, MessageIndex};
+use kafkascope_index::{Indexer, MessageIndex, Queued};
 use kafkascope_inspect::pasted::{Hints, MAX_INPUT, may_be_input};
+use kafkascope_live::Backlog;
 use kafkascope_pipeline::Count;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::capture::{Captures, OpenError, OpenOptions, Opened, Reread, expand_folders, open_input};
@@ -41,6 +42,11 @@ pub trait InputControl: Send + Sync {
     fn close(&self) {
         self.drain();
     }
+
+    /// What waits between the source and the index.
+    fn backlog(&self) -> Backlog {
+        Backlog::default()
+    }
 }
 
 /// The flag of [`OpenOptions`] that ends pipes and followed files.
@@ -49,6 +55,9 @@ impl InputControl for AtomicBool {
         self.store(true, Ordering::Relaxed);
     }
 }
+
+/// Captures that aren't read yet, and what controls their source.
+pub(crate) type OpenInput = (Box<Captures>, Option<Arc<dyn InputControl>>);
 
 /// The input that a UI starts with.
 pub enum FirstInput {
@@ -78,13 +87,19 @@ pub struct InputOptions {
 
 impl InputOptions {
     /// Fills an index until the captures end or `stop` is set.
-    pub(crate) fn index(&self, index: &MessageIndex<'_>, captures: Captures, stop: &AtomicBool) {
+    pub(crate) fn index(&self, index: &MessageIndex<'_>, (captures, control): OpenInput, stop: &AtomicBool) {
         if self.has_host_names {
             captures.names().use_host_names();
         }
         let mut topics = topic_sources::stored(&captures);
         topic_sources::give(&mut topics, &self.topics);
-        Indexer::new(index, captures, self.conversation.clone())
+        let queued = move || {
+            let Backlog { arrived, waiting, .. } =
+                control.as_ref().map(|control| control.backlog()).unwrap_or_default();
+            Queued { arrived, waiting }
+        };
+        Indexer::new(index, *captures, self.conversation.clone())
+            .with_queue(queued)
             .with_keys(self.keys.clone())
             .with_topics(&topics)
             .with_count(self.count.clone())

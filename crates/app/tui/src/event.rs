@@ -54,6 +54,8 @@ pub struct Exit {
     pub saved: Option<String>,
     /// What a signal has cost.
     pub lost: Option<String>,
+    /// The limits that the analysis has reached.
+    pub limits: Vec<String>,
     /// The first panic of a worker.
     pub internal_error: Option<String>,
 }

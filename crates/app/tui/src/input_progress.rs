@@ -1,5 +1,6 @@
 //! The input of a document: it fills the index, and knows how far that has got.
 
+mod lag;
 mod rate;
 mod repaint;
 mod source_state;
@@ -8,14 +9,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kafkascope_index::{CatchUp, Status};
-use kafkascope_live::RelayState;
+use kafkascope_live::{Backlog, RelayState};
 use kafkascope_traffic::capture::{Captures, Flow, InputDescription, Notice, NoticeKind};
 
+use self::lag::Lag;
 use self::rate::Rate;
 use self::repaint::Repaint;
 use self::source_state::{Change, SourceState};
 use crate::clock::Clock;
-use crate::document::{InputControl, InputOptions};
+use crate::document::{InputControl, InputOptions, OpenInput};
 use crate::jobs::task::INDEXING;
 use crate::jobs::worker::{Worker, Workers};
 use crate::{Index, Subject};
@@ -24,7 +26,7 @@ pub(crate) struct InputProgress {
     pub(crate) index: Arc<Index>,
     subject: Subject,
     workers: Workers,
-    indexer: Worker<Box<Captures>, ()>,
+    indexer: Worker<OpenInput, ()>,
     watcher: Worker<(), Change>,
     control: Option<Arc<dyn InputControl>>,
     latest: Snapshot,
@@ -34,6 +36,7 @@ pub(crate) struct InputProgress {
     last_change: Option<Instant>,
     source: SourceState,
     rate: Option<Rate>,
+    lag: Lag,
     repaint: Repaint,
 }
 
@@ -62,7 +65,7 @@ pub(crate) struct CatchingUp {
     since: Instant,
 }
 
-/// An indexer that doesn't answer a [`CatchingUp`] in this time is blocked.
+/// An indexer that neither answers a [`CatchingUp`] nor reads on in this time is blocked.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 /// Minimum time between two snapshots while messages keep arriving.
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -71,8 +74,8 @@ const FIRST_INTERVAL: Duration = Duration::from_millis(10);
 
 impl InputProgress {
     pub(crate) fn new(index: Arc<Index>, subject: &Subject, options: InputOptions, workers: &Workers) -> Self {
-        let indexer = workers.add(INDEXING, move |index, captures: Box<Captures>, context| {
-            options.index(index, *captures, &context.cancelled);
+        let indexer = workers.add(INDEXING, move |index, input: OpenInput, context| {
+            options.index(index, input, &context.cancelled);
         });
         Self {
             index,
@@ -86,6 +89,7 @@ impl InputProgress {
             last_change: None,
             source: SourceState::read(subject, false),
             rate: None,
+            lag: Lag::default(),
             repaint: Repaint::default(),
         }
     }
@@ -96,7 +100,7 @@ impl InputProgress {
         match captures {
             Ok(captures) => {
                 self.latest.status.input = captures.description();
-                self.indexer.start(captures);
+                self.indexer.start((captures, self.control.clone()));
             }
             Err(error) => self.index.fail(error),
         }
@@ -137,6 +141,7 @@ impl InputProgress {
         // While a stream is paused, filters and views stand still with it.
         self.workers.announce(if self.is_stream() { self.shown().changes } else { self.latest.changes });
         self.update_rate(clock);
+        self.lag.update(self.backlog(), clock);
         news.needs_repaint = self.repaint.is_due(&self.latest.status, clock);
         news
     }
@@ -185,9 +190,9 @@ impl InputProgress {
         }
     }
 
-    /// Asks for the messages of a stream that wait for missing bytes. `None` if there are none.
+    /// Asks for the messages of a stream that are still queued, or wait for missing bytes. `None` if there are none.
     pub(crate) fn catch_up(&self, now: Instant) -> Option<CatchingUp> {
-        let request = if self.is_stream() { self.index.catch_up() } else { None };
+        let request = if self.is_stream() { self.index.catch_up(self.backlog().waiting > 0) } else { None };
         request.map(|request| CatchingUp { request, since: now })
     }
 
@@ -200,7 +205,22 @@ impl InputProgress {
     ) -> bool {
         let Some(CatchingUp { request, since }) = wait else { return true };
         let is_done = |messages| self.latest.messages >= messages && (self.is_paused() || is_listed(messages));
-        self.index.caught_up(request).is_some_and(is_done) || clock.has_reached(since + CATCH_UP_TIMEOUT)
+        match self.index.caught_up(request) {
+            Some(messages) => is_done(messages),
+            None if self.backlog().waiting > 0 => false,
+            None => clock.has_reached(self.last_change.map_or(since, |change| change.max(since)) + CATCH_UP_TIMEOUT),
+        }
+    }
+
+    /// What waits between a live source and the index. Nothing does after the end of the input.
+    pub(crate) fn backlog(&self) -> Backlog {
+        let backlog = self.control.as_ref().map(|control| control.backlog()).unwrap_or_default();
+        if self.has_ended() { Backlog { waiting: 0, ..backlog } } else { backlog }
+    }
+
+    /// Whether packets have to wait for the index long enough for the user to notice.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.lag.is_noticeable
     }
 
     /// Whether the input has messages, or packets that explain why it hasn't.

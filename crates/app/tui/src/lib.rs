@@ -84,7 +84,7 @@ pub struct Subject {
 pub struct RecordingInfo {
     /// Name of its file or ring.
     pub name: String,
-    /// Says whether it is running, and how many of its packets the UI has missed.
+    /// Says whether it is running.
     pub relay: Relay,
 }
 

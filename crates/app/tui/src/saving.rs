@@ -260,5 +260,5 @@ fn everything(format: SaveFormat, input: &InputProgress) -> Content {
 
 fn is_drained(input: &InputProgress, since: Instant, clock: &Clock) -> bool {
     let silent_since = input.last_change().map_or(since, |change| change.max(since));
-    input.has_ended() || clock.has_reached(silent_since + DRAIN_TIMEOUT)
+    input.has_ended() || input.backlog().waiting == 0 && clock.has_reached(silent_since + DRAIN_TIMEOUT)
 }

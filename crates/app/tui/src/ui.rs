@@ -142,11 +142,12 @@ impl Ui {
         }
         lost.extend(self.apps().filter_map(|app| app.loss()));
         let [saved, lost] = [saved, lost].map(|texts| (!texts.is_empty()).then(|| texts.join("; ")));
-        self.quit(Exit { signal: Some(signal), saved, lost, internal_error: None })
+        self.quit(Exit { signal: Some(signal), saved, lost, ..Exit::default() })
     }
 
     fn quit(&mut self, exit: Exit) -> Vec<Effect> {
-        let exit = Exit { internal_error: self.internal_error.clone(), ..exit };
+        let limits = self.covered.as_ref().unwrap_or(&self.app).screen().tables.views().reports.limits.clone();
+        let exit = Exit { internal_error: self.internal_error.clone(), limits, ..exit };
         self.apps().flat_map(App::close).chain([Effect::Quit(exit)]).collect()
     }
 

@@ -21,10 +21,11 @@ pub(super) struct CatchUps {
 impl MessageIndex<'_> {
     /// Asks the indexer to stop waiting, and to add all messages of the packets so far. Bytes that it has waited for
     /// are then a gap, even if they still arrive. Returns `None` if the index has all messages already.
-    pub fn catch_up(&self) -> Option<CatchUp> {
+    /// `are_bytes_queued` says that an idle indexer has yet to notice new packets.
+    pub fn catch_up(&self, are_bytes_queued: bool) -> Option<CatchUp> {
         let is_finished = self.state().status.finished;
         let mut requests = self.catch_ups();
-        if requests.is_idle || is_finished {
+        if requests.is_idle && !are_bytes_queued || is_finished {
             return None;
         }
         requests.asked.0 += 1;

@@ -35,9 +35,21 @@ pub struct Indexer<'i, 'p> {
     reading: Reading<'p, Writer<'i, 'p>>,
     /// Set if only the latest packets can be read again.
     schedule: Option<Schedule>,
-    /// It is served after the next read, which takes what has arrived before it.
-    catch_up: Option<CatchUp>,
+    /// A request, and the number of bytes that had arrived before it. It is served when those have been read.
+    catch_up: Option<(CatchUp, u64)>,
+    queued: Box<dyn Fn() -> Queued + Send + 'i>,
 }
+
+/// The bytes of a live capture that were queued for the indexer.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Queued {
+    pub arrived: u64,
+    /// How many of them it hasn't read yet.
+    pub waiting: u64,
+}
+
+/// With this many bytes waiting, other work gives way to the indexer.
+const PILE: u64 = 4 << 20;
 
 impl<'i, 'p> Indexer<'i, 'p> {
     /// Creates an indexer for an empty index. The captures must have been opened with
@@ -78,7 +90,14 @@ impl<'i, 'p> Indexer<'i, 'p> {
         drop(state);
         let stored = topic_sources::stored(&captures);
         let schedule = capacity.map(Schedule::new);
-        Self { reading: Reading::new(captures, session), schedule, catch_up: None }.with_topics(&stored)
+        let queued = Box::new(Queued::default);
+        Self { reading: Reading::new(captures, session), schedule, catch_up: None, queued }.with_topics(&stored)
+    }
+
+    /// Says how to find out what waits before the capture, so that catching up includes it.
+    #[must_use]
+    pub fn with_queue(self, queued: impl Fn() -> Queued + Send + 'i) -> Self {
+        Self { queued: Box::new(queued), ..self }
     }
 
     /// Decrypts TLS connections with secrets from a key log, which may still be growing.
@@ -158,21 +177,27 @@ impl<'i, 'p> Indexer<'i, 'p> {
 
     /// Shows readers all that there is. Returns whether nothing more can come of the packets so far.
     fn prepare_to_wait(&mut self, has_news: bool) -> bool {
-        let served = self.catch_up.take();
+        let waiting = (self.queued)().waiting;
+        let offset = self.reading.captures.offset();
+        let served = self.catch_up.take_if(|(_, end)| waiting == 0 || offset >= *end).map(|(request, _)| request);
         if served.is_some() {
             self.reading.stop_waiting();
         }
         if has_news || served.is_some() {
-            self.publish(true);
+            // While packets pile up, waiting for the other threads after each read would only add to the pile.
+            self.publish(waiting < PILE || served.is_some());
         }
-        let is_idle = self.reading.is_idle();
-        self.catch_up = self.reading.messages.sink().index.answer_catch_up(served, is_idle);
+        let is_idle = waiting == 0 && self.reading.is_idle();
+        let next = self.reading.messages.sink().index.answer_catch_up(served, is_idle);
+        if next != self.catch_up.map(|(request, _)| request) {
+            self.catch_up = next.map(|request| (request, (self.queued)().arrived));
+        }
         is_idle
     }
 
     /// See [`Writer::publish`].
     fn publish(&mut self, all: bool) {
-        let is_behind = self.reading.is_behind();
+        let is_behind = self.reading.is_behind() || (self.queued)().waiting >= PILE;
         self.reading.messages.sink().index.indexing.update(is_behind);
         self.reading.messages.sink().publish(all);
         self.update_status(false);

@@ -50,7 +50,7 @@ pub use entry::Entry;
 pub use error::IndexError;
 pub use find::Wanted;
 pub use forgetting::Forgotten;
-pub use indexer::Indexer;
+pub use indexer::{Indexer, Queued};
 pub use message_index::{MessageIndex, Status, Step};
 pub use notifier::Notifier;
 pub use read::MessageBuffer;

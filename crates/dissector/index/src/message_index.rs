@@ -268,6 +268,18 @@ impl<'p> MessageIndex<'p> {
         self.state().sources.iter().any(Source::is_out_of_space)
     }
 
+    /// The size of the temporary copy of an input that can be read only once.
+    pub fn copy_size(&self) -> u64 {
+        let state = self.state();
+        let capacity = state.sources.first().and_then(Source::capacity).unwrap_or(u64::MAX);
+        if state.status.input.can_be_read_again { 0 } else { state.status.bytes.min(capacity) }
+    }
+
+    /// Waits for a moment if the indexer has fallen behind live traffic. Long work on the messages calls this often.
+    pub fn give_way(&self) {
+        self.indexing.give_way();
+    }
+
     /// Returns true if there are no messages yet.
     pub fn is_empty(&self) -> bool {
         self.len() == 0

@@ -1,12 +1,12 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use std::io::{self, Cursor, Read};
+use std::io::{self, Cursor, Read, Write};
 
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::{CaptureReader, LinkType};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenPacket};
 
-use super::{Relay, RelayState};
+use super::{Relay, RelayOptions, RelayState};
 
 /// Packets of 1,000 bytes with their block. The last block says that the system has dropped 7 others.
 fn capture(packets: u8) -> Vec<u8> {
@@ -20,6 +20,10 @@ fn capture(packets: u8) -> Vec<u8> {
     let statistics = Statistics { dropped_by_system: 7, ..Statistics::default() };
     pcapng::statistics(&mut out, &statistics, Resolution::Microseconds);
     out
+}
+
+fn in_memory(memory: usize) -> RelayOptions {
+    RelayOptions { memory, ..RelayOptions::default() }
 }
 
 struct Broken;
@@ -37,7 +41,7 @@ fn viewer_gets_all_bytes_that_fit() {
     let (relay, mut received) = (Relay::default(), Vec::new());
     relay.start(Cursor::new(sent.clone()), 200_000).read_to_end(&mut received).unwrap();
     assert!(received == sent);
-    assert_eq!((relay.state(), relay.skipped()), (RelayState::Ended, 0));
+    assert_eq!((relay.state(), relay.backlog().skipped), (RelayState::Ended, 0));
 }
 
 #[test]
@@ -50,7 +54,7 @@ fn stalled_viewer_misses_whole_packets_but_no_statistics() {
         numbers.extend(packet.data.first().copied());
     }
     assert_eq!(numbers, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
-    assert_eq!((relay.skipped(), reader.drops()), (90, 7));
+    assert_eq!((relay.backlog().skipped, reader.drops()), (90, 7));
 }
 
 #[test]
@@ -77,5 +81,56 @@ fn viewer_gets_all_bytes_of_a_burst_that_fits() {
     let (relay, mut received) = (Relay::default(), Vec::new());
     relay.start(Cursor::new(sent.clone()), 8 << 20).read_to_end(&mut received).unwrap();
     assert!(received == sent);
-    assert_eq!((relay.state(), relay.skipped()), (RelayState::Ended, 0));
+    assert_eq!((relay.state(), relay.backlog().skipped), (RelayState::Ended, 0));
+}
+
+/// The viewer falls behind and catches up again and again, and the temporary file wraps around.
+#[test]
+fn bursts_wait_on_disk_and_keep_their_order() {
+    let mut random = fastrand::Rng::with_seed(123);
+    let sent = capture(250).repeat(80);
+    let (source, mut writer) = io::pipe().unwrap();
+    let relay = Relay::default();
+    let mut relayed = relay.start_with(source, RelayOptions { total: 2 << 20, ..in_memory(20_000) });
+    let (mut received, mut written, mut most_on_disk) = (Vec::new(), 0, 0);
+    while written < sent.len() {
+        let room = (2 << 20) - (written - received.len());
+        let end = sent.len().min(written + random.usize(..=room));
+        writer.write_all(&sent[written..end]).unwrap();
+        written = end;
+        // Only a part of the last block can be missing.
+        while relay.backlog().arrived as usize + 1000 < written {
+            std::thread::yield_now();
+        }
+        let backlog = relay.backlog();
+        assert_eq!(backlog.arrived - backlog.waiting, received.len() as u64);
+        most_on_disk = most_on_disk.max(backlog.on_disk);
+        let count = if random.u8(..8) == 0 { backlog.waiting } else { random.u64(..=backlog.waiting) };
+        relayed.by_ref().take(count).read_to_end(&mut received).unwrap();
+    }
+    drop(writer);
+    relayed.read_to_end(&mut received).unwrap();
+    assert!(received == sent);
+    assert_eq!((relay.backlog().skipped, most_on_disk), (0, 3 << 20));
+}
+
+#[test]
+fn packets_are_only_skipped_at_the_limit_of_the_disk() {
+    let relay = Relay::default();
+    let relayed = relay.start_with(Cursor::new(capture(100)), RelayOptions { total: 60_500, ..in_memory(10_500) });
+    relay.wait();
+    let (mut reader, mut numbers) = (CaptureReader::new(relayed).unwrap(), Vec::new());
+    while let Some(packet) = reader.next().unwrap() {
+        numbers.extend(packet.data.first().copied());
+    }
+    assert_eq!(numbers, Vec::from_iter(0..60));
+    assert_eq!((relay.backlog().limit, relay.backlog().skipped, reader.drops()), (60_500, 40, 7));
+}
+
+#[test]
+fn source_without_a_recording_ends_with_its_viewer() {
+    let relay = Relay::default();
+    drop(relay.start_with(io::repeat(0), RelayOptions { ends_with_viewer: true, ..in_memory(1000) }));
+    relay.wait();
+    assert_eq!(relay.state(), RelayState::Ended);
 }

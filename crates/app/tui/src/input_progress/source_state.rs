@@ -12,8 +12,6 @@ use crate::jobs::worker::{Worker, Workers};
 pub(crate) struct SourceState {
     pub(crate) recording: RelayState,
     pub(crate) has_recording_failed: bool,
-    /// Recorded packets that the UI was too slow for.
-    pub(crate) skipped: u64,
     /// Packets that have passed while the capture was stopped.
     pub(crate) discarded: u64,
     pub(crate) is_interface_down: bool,
@@ -39,7 +37,6 @@ impl SourceState {
         Self {
             has_recording_failed: has_proxy_failed || matches!(recording, RelayState::Failed(_)),
             recording,
-            skipped: relay.map_or(0, kafkascope_live::Relay::skipped),
             discarded: subject.switch.as_ref().map_or(0, Switch::discarded),
             is_interface_down,
         }

@@ -1,7 +1,7 @@
 //! The top of the window: the views, the name of the capture, totals and problems, and the position in the list.
 
 use kafkascope_base::text::sanitize;
-use kafkascope_base::units::{byte_count, counted};
+use kafkascope_base::units::{self, byte_count, counted};
 use kafkascope_base::width::start;
 use kafkascope_config::action::Action;
 use kafkascope_document::{Counted, Filtering};
@@ -27,6 +27,8 @@ const ONE_TAB: u16 = 23;
 const MIN_NAME: usize = 8;
 /// This much of the name is kept when it competes with minor problems.
 const SHORT_NAME: usize = 16;
+/// Temporary files of this size are worth a look.
+const MUCH_DISK: u64 = 100 << 20;
 
 /// Whether the status has a line of its own. That depends on the window alone, so that the panes don't move.
 pub(crate) fn needs_status_line(window: Rect) -> bool {
@@ -189,13 +191,14 @@ impl Screen<'_> {
             add(Priority::InternalError, "internal error".to_owned(), theme.error());
         }
         self.add_input_items(&mut add);
+        self.add_limits(&mut add);
         if let Some((text, style)) = self.findings() {
             add(Priority::Findings, text, style);
         }
         let subflows = status.streams.subflows;
         for (priority, count, one, many) in [
             (Priority::LostTraffic, status.drops, "dropped", "dropped"),
-            (Priority::LostTraffic, status.streams.given_up, "connection given up", "connections given up"),
+            (Priority::LostTraffic, status.streams.evicted, "idle connection dropped", "idle connections dropped"),
             (Priority::LostTraffic, subflows, "Multipath TCP subflow given up", "Multipath TCP subflows given up"),
             (Priority::Faults, status.faulty, "fault", "faults"),
             (Priority::Truncated, status.conversation.truncated, "truncated", "truncated"),
@@ -239,6 +242,7 @@ impl Screen<'_> {
         match status.total.filter(|total| *total > 0) {
             _ if status.finished => None,
             Some(total) => Some(progress(status.bytes, total)),
+            None if self.input.is_behind() => Some(format!("{} behind", size(self.input.backlog().waiting))),
             None if self.input.has_ended() || self.input.is_stopped() => None,
             None if self.input.is_stream() => Some("live".to_owned()),
             None if status.opened => Some(format!("reading, {} so far", byte_count(status.bytes))),
@@ -266,6 +270,26 @@ impl Screen<'_> {
         })
     }
 
+    /// Adds how much of the disk the packets take, and the limits that the backlog and the analysis have reached.
+    fn add_limits(&self, add: &mut impl FnMut(Priority, String, Style)) {
+        let style = self.context.theme.heading();
+        let backlog = self.input.backlog();
+        if let on_disk @ MUCH_DISK.. = self.context.index.copy_size() + backlog.on_disk {
+            add(Priority::Disk, format!("{} of packets in TMPDIR", size(on_disk)), Style::new());
+        }
+        if let given_up @ 1.. = self.input.status().streams.given_up {
+            let connections = counted(given_up, "connection", "connections");
+            add(Priority::LostTraffic, format!("{connections} given up at {} behind", size(backlog.limit / 2)), style);
+        }
+        if backlog.skipped > 0 {
+            let packets = counted(backlog.skipped, "packet", "packets");
+            add(Priority::LostTraffic, format!("{packets} not shown at {} behind", size(backlog.limit)), style);
+        }
+        for limit in &self.tables.views().reports.limits {
+            add(Priority::Findings, limit.clone(), style);
+        }
+    }
+
     /// Adds what has become of the recording, and of the UI's own copy of the input.
     fn add_input_items(&self, add: &mut impl FnMut(Priority, String, Style)) {
         let theme = self.context.theme;
@@ -284,9 +308,6 @@ impl Screen<'_> {
             }
             (_, RelayState::Ended) => add(Priority::RecordingState, "recording ended".to_owned(), Style::new()),
             _ => {}
-        }
-        if let skipped @ 1.. = self.input.source().skipped {
-            add(Priority::LostTraffic, format!("{} not shown", counted(skipped, "packet", "packets")), theme.heading());
         }
         if let discarded @ 1.. = self.input.source().discarded {
             let priority = if self.input.is_stopped() { Priority::LostTraffic } else { Priority::Unread };
@@ -339,6 +360,7 @@ enum Priority {
     /// All after this matter more than the name of the capture.
     Messages,
     Rate,
+    Disk,
     Findings,
     Damage,
     Faults,
@@ -371,6 +393,10 @@ impl Priority {
         };
         Some(Clickable::Key(Action::Show(view)))
     }
+}
+
+fn size(bytes: u64) -> String {
+    units::text(units::bytes, bytes)
 }
 
 /// A progress bar of constant width: `[#####-----]  50 %`.

@@ -1,6 +1,7 @@
 //! Live traffic holds still, and is only given up after a question.
 
-use kafkascope_live::{Listening, Switch};
+use kafkascope_base::units;
+use kafkascope_live::{Backlog, Listening, Switch};
 use kafkascope_query::filter::Filter;
 
 use super::*;
@@ -149,6 +150,50 @@ fn after_a_save_the_question_is_only_about_what_has_arrived_since() {
         ui.press("q");
         ui.assert_shown(&[&format!("{} messages arrived after your save", traffic.messages_sent() - before)]);
     });
+}
+
+#[test]
+fn a_burst_is_shown_as_a_backlog_while_keys_work_and_a_save_has_all_of_it() {
+    for keys in ["s a n", "s a p", "q s"] {
+        with_traffic(|ui, traffic, path| {
+            let before = traffic.feed.len();
+            traffic.feed.fall_behind();
+            traffic.send(150);
+            ui.wait(Duration::from_secs(2));
+            // The simulation decodes 1,000 bytes a second.
+            let waiting = (traffic.feed.len() - before - 2000) as u64;
+            assert!(waiting > 15_000, "the wait has to exceed the timeouts of saves");
+            ui.press_with("g g j", |ui| while ui.step() {});
+            ui.draw();
+            ui.assert_shown(&[&format!(" {} behind ", units::text(units::bytes, waiting)), " 2/"]);
+            ui.press_with(&format!("{keys} {}", name(path)), |ui| while ui.step() {});
+            ui.settle();
+            let saved = match keys {
+                "s a n" => fs::read_to_string(path).unwrap().lines().count() as u64,
+                _ => read(catalog(), path).len(),
+            };
+            assert_eq!(saved, traffic.messages_sent(), "{keys}");
+            assert!(!ui.text().contains(" behind "), "{}", ui.text());
+        });
+    }
+}
+
+#[test]
+fn the_header_names_the_disk_and_the_limit_of_the_backlog() {
+    struct Overrun;
+    impl InputControl for Overrun {
+        fn drain(&self) {}
+
+        fn backlog(&self) -> Backlog {
+            Backlog { limit: 4 << 30, skipped: 7, on_disk: 3 << 30, ..Backlog::default() }
+        }
+    }
+    let mut captures = Captures::new();
+    captures.add_live("test", fs::File::open(production()).unwrap(), Reread::Yes).unwrap();
+    let first = FirstInput::Open(Document::live("test", Ok(captures), Arc::new(Overrun)));
+    let mut ui = TestUi::start(&options(), first, (160, 35), MONOCHROME);
+    ui.settle();
+    ui.assert_shown(&["3.0 GiB of packets in TMPDIR", "7 packets not shown at 4.0 GiB behind"]);
 }
 
 #[test]

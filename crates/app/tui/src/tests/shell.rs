@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use kafkascope_config::keys::Key;
+use kafkascope_live::Backlog;
 use kafkascope_traffic::capture::{Captures, Reread};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -157,8 +158,9 @@ impl TestUi {
     pub(super) fn advance(&mut self, duration: Duration) {
         self.now += duration;
         for task in &mut self.tasks {
-            if let State::Paused(_, Pause::Input(_, Some(left))) = &mut task.state {
-                *left = left.saturating_sub(duration);
+            if let State::Paused(_, Pause::Input(feed, left)) = &mut task.state {
+                feed.pass_time(duration);
+                *left = left.map(|left| left.saturating_sub(duration));
             }
         }
         if self.timer.is_some_and(|timer| timer <= self.now) {
@@ -224,7 +226,9 @@ impl TestUi {
         if self.step() {
             return true;
         }
-        let Some(timer) = self.timer else { return false };
+        let is_behind = |task: &Scheduled| matches!(&task.state, State::Paused(_, Pause::Input(feed, _)) if feed.pass_time(Duration::ZERO) || feed.is_readable());
+        let next_read = self.tasks.iter().any(is_behind).then(|| self.now + Duration::from_millis(50));
+        let Some(timer) = self.timer.into_iter().chain(next_read).min() else { return false };
         self.advance_towards(timer);
         true
     }
@@ -380,9 +384,20 @@ pub(super) struct Feed(Arc<Mutex<Written>>);
 struct Written {
     bytes: Vec<u8>,
     read: usize,
+    /// Reading stops here until time passes, as if decoding were slower than the traffic.
+    decoded_until: Option<usize>,
     has_ended: bool,
     /// What reading ends with.
     error: Option<io::Error>,
+}
+
+/// How fast a feed that has fallen behind is read. A burst takes longer than any timeout of the UI.
+const BYTES_PER_MILLISECOND: usize = 1;
+
+impl Written {
+    fn readable(&self) -> usize {
+        self.decoded_until.unwrap_or(usize::MAX).min(self.bytes.len())
+    }
 }
 
 impl Feed {
@@ -391,6 +406,20 @@ impl Feed {
         if !written.has_ended {
             written.bytes.extend(bytes);
         }
+    }
+
+    /// Until it has caught up, reading only advances as time passes.
+    pub(super) fn fall_behind(&self) {
+        let mut written = self.0.lock().unwrap();
+        written.decoded_until = written.decoded_until.or(Some(written.read));
+    }
+
+    /// Returns whether reading is still behind.
+    fn pass_time(&self, duration: Duration) -> bool {
+        let mut written = self.0.lock().unwrap();
+        let until = written.decoded_until.map(|until| until + duration.as_millis() as usize * BYTES_PER_MILLISECOND);
+        written.decoded_until = until.filter(|until| *until < written.bytes.len());
+        written.decoded_until.is_some()
     }
 
     /// Ends it as a copy does for which the folder for temporary files has no more room.
@@ -428,13 +457,19 @@ impl Feed {
 
     fn is_readable(&self) -> bool {
         let written = self.0.lock().unwrap();
-        written.has_ended || written.read < written.bytes.len()
+        written.has_ended && written.decoded_until.is_none() || written.read < written.readable()
     }
 }
 
 impl InputControl for Feed {
     fn drain(&self) {
         self.0.lock().unwrap().has_ended = true;
+    }
+
+    fn backlog(&self) -> Backlog {
+        let written = self.0.lock().unwrap();
+        let (arrived, read) = (written.bytes.len() as u64, written.read as u64);
+        Backlog { arrived, waiting: arrived - read, ..Backlog::default() }
     }
 }
 
@@ -444,7 +479,7 @@ impl Read for Feed {
         let mut written = self.0.lock().unwrap();
         // Whatever the first read returns stays in a buffer that polling doesn't see, so that is only a part of the header.
         let most = if written.read == 0 { 4 } else { buffer.len() };
-        let count = (&written.bytes[written.read..]).read(&mut buffer[..most])?;
+        let count = (&written.bytes[written.read..written.readable()]).read(&mut buffer[..most])?;
         written.read += count;
         written.error.take_if(|_| count == 0).map_or(Ok(count), Err)
     }

@@ -1,6 +1,6 @@
 //! Random sessions with the real event loop. A seed decides the keys, clicks and sizes, the arriving and the lost
-//! packets, the clock, failing writes, a full folder for temporary files, signals, panics, and how the workers interleave.
-//! `KAFKASCOPE_SEED=N` repeats one session.
+//! packets, bursts above the rate of decoding, the clock, failing writes, a full folder for temporary files, signals,
+//! panics, and how the workers interleave. `KAFKASCOPE_SEED=N` repeats one session.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -172,7 +172,12 @@ impl<'l> Session<'l> {
     fn step(&mut self) {
         match self.random.u16(..1000) {
             0..250 => self.act(),
-            250..330 => self.traffic.send(self.random.usize(1..20)),
+            250..262 => {
+                self.log.push("a burst".to_owned());
+                self.traffic.feed.fall_behind();
+                self.traffic.send(self.random.usize(20..60));
+            }
+            262..330 => self.traffic.send(self.random.usize(1..20)),
             330..345 => {
                 self.log.push("a packet is lost".to_owned());
                 self.traffic.take(1);

@@ -34,6 +34,8 @@ pub(crate) struct Answer {
     pub(super) sheet: Option<Sheet>,
     /// For an analysis without a filter: see [`findings::totals`].
     pub(super) findings: Option<(u64, Option<Severity>)>,
+    /// What the analysis had too much of to keep track.
+    pub(super) limits: Vec<String>,
     pub(super) examined: u64,
     /// The capture has no messages, but connections to brokers.
     pub(super) has_only_connections: bool,
@@ -51,6 +53,7 @@ impl<'p> Examiner<'p> {
         let examination = kept.get_or_insert_with(|| Examination::new(&job.extent, self.decoding));
         let (lost, mut next) = (examination.extend(&job.extent, self.decoding), context.now());
         while !context.is_cancelled() {
+            self.index.give_way();
             let before = context.now();
             let is_whole = examination.advance(&self.index, &job.extent);
             examination.spent += context.now() - before;
@@ -75,7 +78,16 @@ impl<'p> Examiner<'p> {
                 let (examined, cost) = (examination.examined(), context.now() - start);
                 let has_only_connections =
                     self.index.is_empty() && !examination.analysis.models().selected_connections().is_empty();
-                context.reply(Answer { sheet, findings, examined, has_only_connections, is_whole, cost: cost + lost });
+                let limits = facts.summary.exceeded().collect();
+                context.reply(Answer {
+                    sheet,
+                    findings,
+                    limits,
+                    examined,
+                    has_only_connections,
+                    is_whole,
+                    cost: cost + lost,
+                });
                 next = context.now() + cost * READING_SHARE;
             }
             if is_whole {

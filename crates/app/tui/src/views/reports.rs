@@ -41,6 +41,8 @@ pub(crate) struct Reports {
     checked: VecDeque<(Instant, u64)>,
     /// The number of findings in the whole capture, and the highest severity among the marked ones.
     pub(crate) totals: Option<(u64, Option<Severity>)>,
+    /// The limits that the analysis behind the totals has reached.
+    pub(crate) limits: Vec<String>,
     pub(crate) has_only_connections: bool,
     /// The whole capture isn't checked unless a report is shown.
     pub(crate) is_check_cancelled: bool,
@@ -96,6 +98,7 @@ impl Reports {
             showings: 0,
             checked: VecDeque::new(),
             totals: None,
+            limits: Vec::new(),
             has_only_connections: false,
             is_check_cancelled: false,
             wanted_table: None,
@@ -168,7 +171,9 @@ impl Reports {
     /// Keeps the totals current while no report of the whole capture is shown. That waits until a file was read.
     pub(super) fn check(&mut self, context: &Context<'_, '_>) {
         self.take_answers(context, false, None);
-        if (context.status.finished || context.input.is_stream()) && !self.is_check_cancelled {
+        // An index that has fallen behind needs the processor more.
+        let is_due = context.status.finished || context.input.is_stream() && !context.input.is_behind();
+        if is_due && !self.is_check_cancelled {
             self.ask(context, false, None);
         }
     }
@@ -177,13 +182,16 @@ impl Reports {
     fn take_answers(&mut self, context: &Context<'_, '_>, is_filtered: bool, asked: Option<(u64, TimeFormat)>) {
         let analyst = if is_filtered { &mut self.filtered } else { &mut self.whole };
         let (answers, had_all, is_shown) = (analyst.worker.replies(), analyst.had_all, analyst.asked == asked);
-        let Some(Answer { sheet, findings, examined, has_only_connections, is_whole, cost }) =
+        let Some(Answer { sheet, findings, limits, examined, has_only_connections, is_whole, cost }) =
             answers.into_iter().next_back()
         else {
             return;
         };
         analyst.pace.rest(cost, context.clock);
         self.has_only_connections = has_only_connections;
+        if findings.is_some() {
+            self.limits = limits;
+        }
         self.totals = findings.filter(|_| had_all).or(self.totals);
         if let Some(sheet) = sheet.filter(|_| is_shown) {
             let report = self.report_mut();

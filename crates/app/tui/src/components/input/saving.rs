@@ -148,7 +148,7 @@ impl Input {
         list: &List,
     ) -> Requests {
         let filter = list.filter();
-        let is_listed = |messages| filter.parsed.is_none() || filter.progress >= messages;
+        let is_listed = |messages| !filter.worker.is_busy() || filter.progress >= messages;
         let obstacle = match self.saves.target() {
             Some(_) => Some("the previous save"),
             None => (!self.progress.has_caught_up(catching_up, &context.clock, is_listed)).then_some(LATEST_PACKETS),
