@@ -170,13 +170,28 @@ impl Writer {
             return Err(io::Error::other("the recording has failed"));
         }
         let mut pending = std::mem::take(&mut self.pending);
-        pending.extend_from_slice(bytes);
+        if pending.is_empty() {
+            // Most reads start with a block, and can be written without another copy.
+            let written = self.write_complete(bytes)?;
+            pending.extend_from_slice(bytes.get(written..).unwrap_or_default());
+        } else {
+            pending.extend_from_slice(bytes);
+            let written = self.write_complete(&pending)?;
+            pending.drain(..written);
+        }
+        self.pending = pending;
+        // Their reader lags behind, so some were in the previous file although they are only known now.
+        if self.is_sealed { Ok(()) } else { self.write_hellos() }
+    }
+
+    /// Writes the complete blocks at the start of some bytes, and returns their length.
+    fn write_complete(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let (mut from, mut to, mut ends) = (0, 0, Vec::new());
-        while let Some((kind, length)) = self.format.next(pending.get(to..).unwrap_or_default()) {
-            let block = pending.get(to..to + length).unwrap_or_default();
+        while let Some((kind, length)) = self.format.next(bytes.get(to..).unwrap_or_default()) {
+            let block = bytes.get(to..to + length).unwrap_or_default();
             if self.gate.discards(self.format, kind, block) {
                 if from < to {
-                    self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
+                    self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
                     ends.clear();
                 }
                 to += length;
@@ -184,7 +199,7 @@ impl Writer {
                 continue;
             }
             if self.is_sealed || self.is_full((to - from) as u64 + length as u64) && kind == Kind::Packet {
-                self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
+                self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
                 ends.clear();
                 from = to;
                 self.begin_next()?;
@@ -207,11 +222,8 @@ impl Writer {
             to += length;
             ends.push(to - from);
         }
-        self.write(pending.get(from..to).unwrap_or_default(), &ends)?;
-        pending.drain(..to);
-        self.pending = pending;
-        // Their reader lags behind, so some were in the previous file although they are only known now.
-        if self.is_sealed { Ok(()) } else { self.write_hellos() }
+        self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
+        Ok(to)
     }
 
     fn write_hellos(&mut self) -> io::Result<()> {
