@@ -36,7 +36,7 @@ use super::{check, export, filter, interruption, open};
 const TICK: Duration = Duration::from_millis(50);
 /// A source gets this long to start, even if `--duration` is shorter.
 const TIME_TO_START: Duration = Duration::from_secs(3);
-/// The terminal UI may fall this far behind before it misses packets. From half of it, it gives up busy connections.
+/// The terminal UI may fall this far behind before it misses packets.
 const MAX_BACKLOG: u64 = 4 << 30;
 /// Less than this is always on its way.
 const NOTABLE_BACKLOG: u64 = 1 << 20;
@@ -50,7 +50,8 @@ pub(super) struct Session<'a> {
     printing: Option<Printing>,
     /// Bytes of packets that can wait to be shown.
     pub(super) buffer: usize,
-    /// Whether the age of a packet shows how full that buffer is, so that busy connections can be given up in time.
+    /// Whether the age of a packet shows how full that buffer is, so that a command that prints can give up busy
+    /// connections in time.
     pub(super) may_give_up: bool,
     /// The clock that the packets have their times from.
     pub(super) clock: Clock,
@@ -274,7 +275,7 @@ impl<'a> Session<'a> {
         };
         let report_totals = |summary: &Summary| {
             if let Some(control) = started.get() {
-                for note in backlog_notes(relay.backlog(), summary) {
+                for note in backlog_notes(relay.backlog()) {
                     context.terminal.note(&note);
                 }
                 self.report_totals(control, Totals::of(summary));
@@ -285,7 +286,10 @@ impl<'a> Session<'a> {
 
     /// Starts to read a source. With a recording, it is read to its end even if this fails.
     fn open_for_printing(&self, name: &str, feed: impl Read + Send + 'static) -> Result<Captures, OpenError> {
-        let mut captures = self.captures(self.buffer as u64);
+        let mut captures = self.captures();
+        if self.may_give_up {
+            captures.use_system_buffer(self.buffer as u64);
+        }
         if let Some(recording) = &self.recording {
             let relayed = recording.relay.start(feed, self.buffer);
             captures.add_live(name, Recording::report_first_skip(relayed, self.context), Reread::No)?;
@@ -302,7 +306,7 @@ impl<'a> Session<'a> {
         let total = copy_limit.unwrap_or(MAX_BACKLOG);
         let options = RelayOptions { memory: self.buffer, total, ends_with_viewer: self.recording.is_none() };
         let relayed = relay.start_with(feed, options);
-        let mut captures = self.captures(relay.backlog().limit);
+        let mut captures = self.captures();
         if let Some(bytes) = copy_limit {
             captures.limit_spools(bytes);
         }
@@ -310,12 +314,8 @@ impl<'a> Session<'a> {
         Ok(captures)
     }
 
-    /// Empty captures, for a source of which this many bytes can wait.
-    fn captures(&self, backlog: u64) -> Captures {
+    fn captures(&self) -> Captures {
         let mut captures = Captures::new();
-        if self.may_give_up {
-            captures.use_system_buffer(backlog);
-        }
         if let Some(recording) = &self.recording {
             captures.keep_hellos(recording.hellos.clone());
         }
@@ -367,16 +367,12 @@ impl<'a> Session<'a> {
 }
 
 /// Says what the terminal UI hasn't decoded because it was behind the traffic.
-fn backlog_notes(backlog: Backlog, summary: &Summary) -> Vec<String> {
+fn backlog_notes(backlog: Backlog) -> Vec<String> {
     let size = |bytes| units::text(units::bytes, bytes);
     let mut notes = Vec::new();
-    for (count, what, limit) in [
-        (summary.streams.given_up, "busy connection(s) given up", backlog.limit / 2),
-        (backlog.skipped, "packet(s) not shown", backlog.limit),
-    ] {
-        if count > 0 {
-            notes.push(format!("{} at the limit of {} behind the traffic", plural(count, what), size(limit)));
-        }
+    if backlog.skipped > 0 {
+        let packets = plural(backlog.skipped, "packet(s)");
+        notes.push(format!("{packets} not shown at the limit of {} behind the traffic", size(backlog.limit)));
     }
     if backlog.waiting >= NOTABLE_BACKLOG {
         notes.push(format!("the last {} of packets weren't decoded", size(backlog.waiting)));
@@ -472,5 +468,23 @@ fn limit(duration: Option<Duration>, is_interrupted: Option<Arc<AtomicBool>>) ->
     move || {
         duration.is_some_and(|duration| start.elapsed() >= duration)
             || is_interrupted.as_ref().is_some_and(|signal| signal.load(Ordering::Relaxed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_closing_lines_name_the_limit_and_what_was_left() {
+        let backlog = Backlog { limit: 4 << 30, waiting: 1000, ..Backlog::default() };
+        assert!(backlog_notes(backlog).is_empty());
+        assert_eq!(
+            backlog_notes(Backlog { skipped: 7, waiting: 3 << 20, ..backlog }),
+            [
+                "7 packets not shown at the limit of 4.0 GiB behind the traffic",
+                "the last 3.0 MiB of packets weren't decoded"
+            ]
+        );
     }
 }

@@ -197,7 +197,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
 
     /// See [`Writer::publish`].
     fn publish(&mut self, all: bool) {
-        let is_behind = self.reading.is_behind() || (self.queued)().waiting >= PILE;
+        let is_behind = (self.queued)().waiting >= PILE;
         self.reading.messages.sink().index.indexing.update(is_behind);
         self.reading.messages.sink().publish(all);
         self.update_status(false);

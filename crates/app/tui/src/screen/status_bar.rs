@@ -277,10 +277,6 @@ impl Screen<'_> {
         if let on_disk @ MUCH_DISK.. = self.context.index.copy_size() + backlog.on_disk {
             add(Priority::Disk, format!("{} of packets in TMPDIR", size(on_disk)), Style::new());
         }
-        if let given_up @ 1.. = self.input.status().streams.given_up {
-            let connections = counted(given_up, "connection", "connections");
-            add(Priority::LostTraffic, format!("{connections} given up at {} behind", size(backlog.limit / 2)), style);
-        }
         if backlog.skipped > 0 {
             let packets = counted(backlog.skipped, "packet", "packets");
             add(Priority::LostTraffic, format!("{packets} not shown at {} behind", size(backlog.limit)), style);
