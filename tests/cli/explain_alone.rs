@@ -94,3 +94,18 @@ fn the_start_of_a_batch_shows_its_header() {
         assert!(rows[rows.len() - 2].contains(last_field) && rows[rows.len() - 1].contains("partial_batch"), "{tree}");
     }
 }
+
+/// With a small correlation id, this starts like a Produce request, and the last partition like another one within it.
+#[test]
+fn a_flawless_response_is_no_torn_request() {
+    let partition = |index| json!({ "partitionIndex": index, "leaderId": 1, "replicaNodes": [1], "isrNodes": [1] });
+    let body = json!({
+        "brokers": [{ "nodeId": 1, "host": "10.90.0.1", "port": 9092 }],
+        "controllerId": 1,
+        "topics": [{ "name": "orders", "partitions": [partition(0), partition(1), partition(2)] }],
+    });
+    let frame = encode_response("Metadata", 4, &json!({ "correlationId": 2, "body": body })).unwrap();
+    let answer = explained(&[], &frame);
+    assert_eq!((&answer["api"], &answer["faults"]), (&json!("Metadata"), &json!([])));
+    assert_eq!(answer["body"]["topics"][0]["partitions"][2]["partitionIndex"], 2);
+}

@@ -232,9 +232,7 @@ impl<'p> Iterator for Messages<'p, '_> {
                 ..Explained::whole(rest, Finding::Unknown, vec![remark])
             });
         }
-        let may_be_request = matches!(self.hint, Hint::None | Hint::Request);
-        let tear = if may_be_request { Tear::find(self.responses.catalog(), rest) } else { None };
-        let mut explained = match (tear, self.frames.cut) {
+        let mut explained = match (self.find_tear(rest), self.frames.cut) {
             (Some(tear), _) => self.identify_torn(rest, &tear),
             (None, Some(cut)) if start == self.frames.end => self.identify_cut(rest, cut),
             _ => {
@@ -269,6 +267,17 @@ impl<'p> Messages<'p, '_> {
         let frame = rest.get(..frame_length(rest)?)?;
         let has_content = frame.len() > 8 || request_head(self.responses.catalog(), rest).is_some();
         (self.at < self.frames.end && has_content).then_some(frame)
+    }
+
+    /// Finds where a request breaks off, unless the bytes are a response.
+    fn find_tear(&self, rest: &[u8]) -> Option<Tear> {
+        if !matches!(self.hint, Hint::None | Hint::Request) {
+            return None;
+        }
+        let tear = Tear::find(self.responses.catalog(), rest)?;
+        let frame = frame_length(rest).and_then(|length| rest.get(..length));
+        let is_response = frame.is_some_and(|frame| is_flawless_response(&self.responses, frame, self.hint));
+        (!is_response).then_some(tear)
     }
 
     /// Identifies the start of a request that breaks off, and finds the frames after it.
@@ -333,6 +342,16 @@ fn identify<'p>(
     Policy { layouts, bytes, hint, framings, show_secrets }.apply(chosen)
 }
 
+/// Whether a frame may be a response, and is one without a fault. That outranks a request that needs a repair.
+fn is_flawless_response(layouts: &ResponseLayouts<'_>, frame: &[u8], hint: &Hint) -> bool {
+    if *hint != Hint::None {
+        return false;
+    }
+    let with_size = framings(frame).into_iter().filter(|framing| framing.form == Form::Complete);
+    let ranked = rank(layouts.catalog(), frame, with_size.flat_map(|framing| responses(layouts, frame, framing)));
+    ranked.iter().any(|(_, score)| score.kind >= ranking::Kind::FlawlessWithSize && score.names > 0)
+}
+
 /// The ways to read bytes as a request.
 fn request_readings<'p>(catalog: &'p Catalog, bytes: &[u8], framings: &[Framing]) -> Vec<Reading<'p>> {
     let mut readings: Vec<_> = framings.iter().flat_map(|framing| requests(catalog, bytes, *framing)).collect();
@@ -358,7 +377,9 @@ fn identify_among<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], hint: &Hint, 
     let mut ranked = rank(catalog, bytes, known.iter().copied());
     let mut has_sound_header = false;
     if !matches!(hint, Hint::ResponseOf(..)) && !ranked.first().is_some_and(|best| is_certain(catalog, best)) {
-        if let Some(reading) = header::with_lost_byte(catalog, bytes) {
+        if let Some(reading) = header::with_lost_byte(catalog, bytes)
+            && !is_flawless_response(layouts, bytes, hint)
+        {
             return with_lost_byte(catalog, bytes, hint, reading);
         }
         if let Some(sound) = header::sound_request(catalog, bytes, framings) {
