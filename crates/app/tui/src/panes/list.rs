@@ -58,7 +58,7 @@ pub(crate) struct ListPane {
 
 /// Maximum number of cached rows.
 const MAX_ROWS: usize = 2048;
-const TOPICS_HINT: &str = "  --topics FILE names topic ids ";
+const TOPICS_HINT: &str = "  for names, add --topics FILE ";
 /// In a narrower window, these would take the place of the summary in the line below the panes.
 const MIN_WIDTH_FOR_TOPICS_HINT: u16 = 80;
 const MIN_WIDTH_FOR_ADDRESS: u16 = 92;

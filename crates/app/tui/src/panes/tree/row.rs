@@ -115,7 +115,8 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden:
 fn hidden_notes(message: &dyn Dissection, node: u32, hidden: u32) -> Vec<String> {
     let what = match hidden {
         0 => return Vec::new(),
-        1 => message.name(node + 1),
+        // The row may have that value itself, as in `Index=1`.
+        1 => format!("the row {}", message.name(node + 1)),
         _ => format!("{hidden} fields"),
     };
     vec![format!("hides {what}"), format!("+{hidden} hidden"), format!("+{hidden}")]
