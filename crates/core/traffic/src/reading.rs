@@ -182,11 +182,6 @@ impl<'p, S: PacketSink<'p>> Reading<'p, S> {
         self.state == State::Announced && !self.needs_clock()
     }
 
-    /// Whether live traffic arrives faster than it is read, so that packets pile up in the system's buffer.
-    pub fn is_behind(&self) -> bool {
-        self.backlog.as_ref().is_some_and(Backlog::is_piling_up)
-    }
-
     /// Ends the reading, also before the end of the captures, and passes on what is buffered.
     pub fn finish(&mut self) {
         if std::mem::replace(&mut self.state, State::Finished) != State::Finished {

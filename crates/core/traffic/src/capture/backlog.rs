@@ -54,11 +54,6 @@ impl Backlog {
         if self.marks.back().is_some_and(is_recent) { None } else { self.check(offset, time, now()) }
     }
 
-    /// Whether the latest check has found more in the buffer than the usual few packets.
-    pub(crate) fn is_piling_up(&self) -> bool {
-        self.marks.back().is_some_and(|(_, checked)| *checked != self.emptied)
-    }
-
     #[cold]
     fn check(&mut self, offset: u64, time: Time, now: Time) -> Option<Load> {
         // The clock can be set back.
@@ -108,23 +103,6 @@ mod tests {
         for cost in [11, 15, 25] {
             let (load, waiting) = simulate(250_000, |_| cost)[0];
             assert!(load == Load::TooHigh && (16_000..32_000).contains(&waiting), "{cost}: {waiting}");
-        }
-    }
-
-    #[test]
-    fn packets_pile_up_from_an_eighth_of_the_buffer_until_the_reader_has_caught_up() {
-        // As in `simulate`. Reading takes twice as long as arriving for 10,000 packets, and otherwise half as long.
-        let (mut backlog, mut now) = (Backlog::new(32_000_000), 0);
-        let time = |microseconds: i64| Time::from_nanoseconds(microseconds * 1000);
-        for packet in 0..60_000_i64 {
-            now = now.max(packet * 10) + if (20_000..30_000).contains(&packet) { 20 } else { 5 };
-            backlog.packet(packet.unsigned_abs() * 1000, time(packet * 10), || time(now));
-            // An eighth is 4,000 packets, and every 1,000th is checked.
-            match now / 10 - packet {
-                ..3000 => assert!(!backlog.is_piling_up(), "{packet}"),
-                6000.. => assert!(backlog.is_piling_up(), "{packet}"),
-                _ => {}
-            }
         }
     }
 
