@@ -178,7 +178,7 @@ fn keys_of_batches_and_records() {
             for batch in Field::new(found).batches {
                 let magic = batch.at("magic").int().unwrap() as usize;
                 found_formats[magic] = true;
-                let own = keys(batch).into_iter().filter(|key| *key != "_deleteHorizonMs");
+                let own = keys(batch).into_iter().filter(|key| !matches!(*key, "_deleteHorizonMs" | "_framing"));
                 assert_eq!(own.collect::<Vec<_>>(), BATCH_KEYS[magic], "{}", message.name);
                 for record in batch.at("records").elements() {
                     // Keys that start with `_` have decoded control records and records of internal topics.
