@@ -7,6 +7,7 @@ tests/other_tools/data_frames.py target/debug/kafkascope
 
 import json
 import re
+import runpy
 import subprocess
 import sys
 import tempfile
@@ -28,11 +29,12 @@ messages = [
 ]
 
 with tempfile.TemporaryDirectory() as folder, chdir(folder):
-    subprocess.run([program, "encode", "-q", "-o", "a.pcapng"], input=json.dumps(messages), text=True, check=True)
+    encode = [program, "encode", "-q", "--format", "pcapng", "-o", "a.pcapng"]
+    subprocess.run(encode, input=json.dumps(messages), text=True, check=True)
     for table in ["records.ndjson", "records.parquet"]:
         subprocess.run([program, "export", "-q", "--table", "records", "-o", table, "a.pcapng"], check=True)
-    names = {}
-    exec(recipe, names)
+    Path("recipe.py").write_text(recipe)
+    names = runpy.run_path("recipe.py")
 
 for name in ["with_polars", "with_pandas"]:
     offsets, keys = list(names[name]["offset"]), list(names[name]["key"])
