@@ -123,7 +123,7 @@ fn packets_are_only_skipped_at_the_limit_of_the_disk() {
     while let Some(packet) = reader.next().unwrap() {
         numbers.extend(packet.data.first().copied());
     }
-    assert_eq!(numbers, Vec::from_iter(0..60));
+    assert_eq!(numbers, (0..60).collect::<Vec<_>>());
     assert_eq!((relay.backlog().limit, relay.backlog().skipped, reader.drops()), (60_500, 40, 7));
 }
 

@@ -25,13 +25,13 @@ fn counters_in_the_header_lead_to_what_they_count() {
 
 #[test]
 fn only_a_topic_without_a_name_says_how_to_get_one() {
+    let has_id = regex::Regex::new(r"[ ,][\w-]{21}[AQgw]\[").unwrap();
     for size in [(80, 24), (120, 40)] {
         with_ui(&production(), size, MONOCHROME, |ui| {
             ui.enter("ffetch request");
             let mut seen = [false; 2];
             for _ in 0..60 {
                 ui.press("j");
-                let has_id = regex::Regex::new(r"[ ,][\w-]{21}[AQgw]\[").unwrap();
                 let text = ui.text();
                 let line = text.lines().nth(ui.app.panes().areas.detail.y.into()).unwrap();
                 let has_hint = line.contains("--topics FILE");

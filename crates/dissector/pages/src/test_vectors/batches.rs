@@ -51,7 +51,7 @@ pub(super) enum Batches {
     /// A tombstone, whose batch has the time of its removal as the base of timestamps.
     DeleteHorizon,
     /// Batches with different codecs.
-    SeveralBatches,
+    MixedCodecs,
     /// The last batch ends within its records, its header or its length.
     PartialBatch,
     PartialHeader,
@@ -85,7 +85,7 @@ impl Batches {
         Self::Compacted,
         Self::EmptyBatch,
         Self::DeleteHorizon,
-        Self::SeveralBatches,
+        Self::MixedCodecs,
         Self::PartialBatch,
         Self::PartialHeader,
         Self::PartialLength,
@@ -113,7 +113,7 @@ impl Batches {
             Self::Compacted => "compacted",
             Self::EmptyBatch => "empty_batch",
             Self::DeleteHorizon => "delete_horizon",
-            Self::SeveralBatches => "several_batches",
+            Self::MixedCodecs => "several_batches",
             Self::PartialBatch => "partial_batch",
             Self::PartialHeader => "partial_header",
             Self::PartialLength => "partial_length",
@@ -134,7 +134,7 @@ impl Batches {
             Self::LongBatch => plan.flexible,
             Self::Timestamps => magic >= 1,
             Self::Headers | Self::LongVarints | Self::LargeIds | Self::Transaction(_) => magic >= 2,
-            Self::Compacted | Self::SeveralBatches | Self::PartialBatch | Self::PartialHeader | Self::PartialLength => {
+            Self::Compacted | Self::MixedCodecs | Self::PartialBatch | Self::PartialHeader | Self::PartialLength => {
                 is_fetched
             }
             Self::LogAppendTime(_) => is_fetched && magic >= 1,
@@ -224,7 +224,7 @@ impl Batches {
                 followed_by(RecordBatch { records: Vec::new(), base_timestamp: -1, ..usual }, &[Codec::NONE])
             }
             Self::DeleteHorizon => vec![with_delete_horizon(usual)],
-            Self::SeveralBatches => followed_by(usual, &[Codec::GZIP, Codec::NONE, Codec::SNAPPY]),
+            Self::MixedCodecs => followed_by(usual, &[Codec::GZIP, Codec::NONE, Codec::SNAPPY]),
             Self::PartialBatch | Self::PartialHeader | Self::PartialLength => followed_by(usual, &[Codec::NONE]),
             Self::OldFormat(_) => followed_by(usual, &[Codec::GZIP, Codec::NONE]),
         }

@@ -178,6 +178,7 @@ fn starts_with_sound_batch(records: &[u8]) -> bool {
     first.is_some_and(|info| info.crc_valid)
 }
 
+#[allow(clippy::struct_excessive_bools, reason = "independent properties")]
 struct Evidence<'b, 'p> {
     catalog: &'p Catalog,
     bytes: &'b [u8],

@@ -71,11 +71,11 @@ impl Input {
             0 => counted(index.packet_count(), "captured packet", "captured packets"),
             messages => counted(messages, "captured message", "captured messages"),
         };
-        let is_unread = self.progress.is_only_copy() && self.progress.is_behind();
-        match self.would_lose_packets() {
-            true => Some(format!("no file has all of the {lost}")),
-            false => is_unread.then(|| "no file has the latest packets, which weren't decoded yet".to_owned()),
+        if self.would_lose_packets() {
+            return Some(format!("no file has all of the {lost}"));
         }
+        let is_unread = self.progress.is_only_copy() && self.progress.is_behind();
+        is_unread.then(|| "no file has the latest packets, which weren't decoded yet".to_owned())
     }
 
     /// Whether the input that the program was started with has turned out to be bytes without a capture.
