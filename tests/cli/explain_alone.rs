@@ -109,3 +109,13 @@ fn a_flawless_response_is_no_torn_request() {
     assert_eq!((&answer["api"], &answer["faults"]), (&json!("Metadata"), &json!([])));
     assert_eq!(answer["body"]["topics"][0]["partitions"][2]["partitionIndex"], 2);
 }
+
+/// Its correlation id reads as Produce v187, and its topic as a client id. That alone is no proof of a request.
+#[test]
+fn a_damaged_response_is_no_certain_request_of_an_unknown_version() {
+    let body = json!({ "responses": [{ "name": "faststream-out", "partitionResponses": [{ "baseOffset": 63 }] }] });
+    let frame = encode_response("Produce", 7, &json!({ "correlationId": 187, "body": body })).unwrap();
+    let content = &frame[4..frame.len() - 1];
+    let size = u32::try_from(content.len()).unwrap().to_be_bytes();
+    assert!(first(&[&size, content].concat(), &Hint::None).guessed);
+}

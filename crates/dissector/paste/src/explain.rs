@@ -539,8 +539,7 @@ fn prefer_response_to_empty_produce(ranked: &mut [Ranked<'_>]) {
 /// Whether a reading is a Produce request without a batch, and with at most one name. Many responses fit that exactly,
 /// because a small correlation id reads as API key 0 and a version.
 fn is_empty_produce((reading, score): &Ranked<'_>) -> bool {
-    let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
-    is_produce && !score.has_checksum && score.names <= 1
+    reading.is_produce_request() && !score.has_checksum && score.names <= 1
 }
 
 /// Whether something speaks for a reading. That nothing contradicts it isn't enough: any bytes are valid numbers.
@@ -584,9 +583,8 @@ fn is_cut_request(best @ (reading, score): &Ranked<'_>) -> bool {
 /// Whether a reading is a Produce request with too few names. A response with a small correlation id starts like one,
 /// with its topic in place of the client id.
 fn is_doubtful_produce((reading, score): &Ranked<'_>) -> bool {
-    let is_produce = reading.is_request() && matches!(reading.finding, Finding::Message { key: ApiKey::PRODUCE, .. });
     let is_whole = score.is_exact || reading.form == Form::Complete;
-    is_produce && score.names < if is_whole { 1 } else { 2 }
+    reading.is_produce_request() && score.names < if is_whole { 1 } else { 2 }
 }
 
 /// Whether a request identifies itself: its header is valid and its body matches all bytes.

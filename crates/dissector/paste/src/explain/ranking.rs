@@ -55,7 +55,9 @@ impl Kind {
 
 /// Whether a request of an unknown API or version has a size that matches and a client id. Its body can't have a fault.
 fn is_request_without_schema(reading: &Reading<'_>, score: &Score) -> bool {
-    reading.is_request() && !reading.has_schema() && reading.form == Form::Complete && score.names > 0
+    // Any correlation id of a response reads as an unknown version of Produce, and a topic may pass for the client id.
+    let is_request = reading.is_request() && !reading.is_produce_request();
+    is_request && !reading.has_schema() && reading.form == Form::Complete && score.names > 0
 }
 
 /// Whether a sound reading without its end has a request's header, and a size or a client id to confirm that.

@@ -34,6 +34,10 @@ impl<'p> Reading<'p> {
         matches!(self.finding, Finding::Message { fit, .. } if fit.layout.side == Side::Request)
     }
 
+    pub(super) fn is_produce_request(&self) -> bool {
+        self.is_request() && matches!(self.finding, Finding::Message { key: ApiKey::PRODUCE, .. })
+    }
+
     /// Reads a response with the other version of the header.
     pub(super) fn with_other_header(mut self, catalog: &'p Catalog) -> Self {
         const OTHER_HEADER: i32 = -12;
