@@ -88,7 +88,7 @@ struct Queue {
     state: RelayState,
     /// The oldest waiting bytes.
     bytes: VecDeque<u8>,
-    /// Those that follow them are in this part of a temporary file.
+    /// The part of a temporary file that holds the bytes which follow those in memory.
     overflow: Option<(Source, Range<u64>)>,
     backlog: Backlog,
     /// Nothing more is queued.

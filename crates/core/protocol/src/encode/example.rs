@@ -30,7 +30,7 @@ pub enum ExampleFields {
     Tagged,
     /// All but the tagged fields: nothing is null, and no array is empty. Such values may contradict each other.
     AllUntagged,
-    /// The same with the tagged fields.
+    /// All fields, including the tagged ones. Such values may contradict each other.
     All,
 }
 

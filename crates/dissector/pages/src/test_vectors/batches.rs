@@ -22,7 +22,7 @@ const PRODUCER_ID: i64 = 4000;
 pub(super) enum Batches {
     /// Several records with this codec, or without one.
     Compressed(Codec),
-    /// The same with the other usual framing of a codec.
+    /// A compressed batch with the other usual framing of its codec.
     Framed(CodecFraming),
     /// So many bytes that their compact length takes three bytes.
     LongBatch,

@@ -74,7 +74,7 @@ fn is_start_of_request(ranked @ (reading, score): &Ranked<'_>) -> bool {
 /// A reading with its score.
 pub(super) type Ranked<'p> = (Reading<'p>, Score);
 
-/// Of the readings whose samples fit, this many are decoded to their end. That keeps the work linear.
+/// At most this many readings whose samples fit are decoded to their end, which keeps the work linear.
 const MAX_COMPLETED: usize = 16;
 /// Readings of one kind whose evidence differs by less than this many bits are equally plausible.
 pub(super) const CLOSE: i32 = 12;

@@ -36,7 +36,7 @@ const ROOMY_PANE: u16 = 60;
 const ROOMY_ROW: u16 = 40;
 /// With fewer columns, a folded element only has its index as its name.
 const NARROW_ELEMENT: u16 = 22;
-/// The same for a record, whose value is what people read.
+/// With fewer columns, a folded record only has its index as its name, which leaves room for its value.
 const NARROW_RECORD: u16 = 64;
 /// Columns of a text's quote and ellipsis.
 const QUOTES: usize = 2;
