@@ -18,6 +18,7 @@ use kafkascope_os::signals;
 use kafkascope_pipeline::{Numbers, fill_in_order};
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Reread;
+use kafkascope_traffic::topic_sources::learning_brokers_on_demand;
 
 use super::args::{PacketsArgs, ShowArgs};
 use super::context::Context;
@@ -106,6 +107,7 @@ fn run(
     let captures = input.open(Reread::Yes, interruption::stop())?;
     let keys = input.keys()?;
     let topics = topics::known(input.given_topics(&keys)?, &captures);
+    let topics = learning_brokers_on_demand(&topics, &captures, input.catalog, &input.conversation, &keys);
     interruption::listen(captures.description(), input.follow)?;
     let mut output = context.output.open()?;
 

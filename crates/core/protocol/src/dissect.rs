@@ -59,6 +59,7 @@ pub use fit::{
 };
 pub use format::{Decoded, DecodedValue, Format};
 pub use framed::Framed;
+pub use inflate::room::with_inflate_room;
 pub use inflate::{Codec, InflateError, inflate};
 pub(crate) use json_text::minify;
 pub use marks::Marks;

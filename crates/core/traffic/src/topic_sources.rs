@@ -21,7 +21,7 @@ use kafkascope_protocol::protocol::Catalog;
 
 pub use self::comments::{comments, stored};
 pub use self::described::{described, description};
-pub use self::look_ahead::{MAX_AHEAD, MAX_AHEAD_ON_TERMINAL, looking_ahead};
+pub use self::look_ahead::{MAX_AHEAD, MAX_AHEAD_ON_TERMINAL, learning_brokers_on_demand, looking_ahead};
 use self::look_ahead::{NameReader, Settings};
 use crate::capture::{CaptureError, CaptureReader, Captures, OpenError, Reread, unpacked};
 use crate::conversation::Options;

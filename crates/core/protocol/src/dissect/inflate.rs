@@ -1,6 +1,7 @@
 //! Decompression of record batches, with a size limit. Output produced before an error is kept.
 
 pub(super) mod lz4;
+pub(super) mod room;
 pub(super) mod snappy;
 pub(super) mod zstd;
 
@@ -77,8 +78,9 @@ pub(super) fn copy(data: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), I
     truncate_to(limit, out)
 }
 
-/// Truncates the output to the limit.
+/// Truncates the output to the limit. Decoders call this after each piece that they append.
 fn truncate_to(limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
+    room::wait_for(out.len());
     if out.len() <= limit {
         return Ok(());
     }
@@ -102,6 +104,7 @@ fn repeat(distance: usize, length: usize, out: &mut Vec<u8>) {
 /// Appends zeros for a decoder to overwrite.
 fn grow(out: &mut Vec<u8>, length: usize) {
     work::add(length);
+    room::wait_for(out.len() + length);
     out.resize(out.len() + length, 0);
 }
 

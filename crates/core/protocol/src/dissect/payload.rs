@@ -295,7 +295,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         self.compressed_bytes = self.compressed_bytes.saturating_add(bytes.len() as u32);
         let limit = options.inflate_limit(self.compressed_bytes);
         let result = zlib(bytes, limit.saturating_sub(self.inflated_bytes), &mut buffer);
-        self.inflated_bytes += buffer.len() as u32;
+        self.count_inflated(&buffer);
         self.buffers += 1;
         (
             buffer,

@@ -18,6 +18,7 @@ pub use self::brokers::BrokerIdentity;
 pub use self::clusters::ClusterKey;
 pub use self::history::NameHistory;
 use self::table::Table;
+use super::inflate::room;
 
 /// Topic names by topic id, as learned from messages.
 ///
@@ -38,10 +39,14 @@ pub struct TopicNames {
 struct Shared {
     table: RwLock<Table>,
     lists: RwLock<Vec<List>>,
-    ahead: Option<Arc<Mutex<dyn LookAhead>>>,
+    ahead: Option<SharedLookAhead>,
+    /// See [`TopicNames::leaving_brokers_to`].
+    brokers_ahead: Option<SharedLookAhead>,
     /// Also shared with forks.
     report: Arc<Mutex<Report>>,
 }
+
+type SharedLookAhead = Arc<Mutex<dyn LookAhead>>;
 
 /// A topic whose name is known.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -174,7 +179,12 @@ impl TopicNames {
     }
 
     fn read_ahead(&self, is_found: &dyn Fn(&Self) -> bool) -> Option<Self> {
-        Some(self.shared.ahead.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).read_until(is_found))
+        Some(read_until(self.shared.ahead.as_ref()?, is_found))
+    }
+
+    /// Whether some thread is reading ahead right now. Other threads that need a name have to wait for it.
+    pub fn is_looking_ahead(&self) -> bool {
+        [&self.shared.ahead, &self.shared.brokers_ahead].into_iter().flatten().any(|ahead| ahead.try_lock().is_err())
     }
 
     /// Chooses the cluster for the methods that don't take one. It is [`ClusterKey::FIRST`] otherwise.
@@ -324,18 +334,18 @@ impl TopicNames {
     /// A table of its own with the same names, for reading a capture from its start. Reports stay shared.
     #[must_use]
     pub fn fork(&self) -> Self {
-        self.fork_with(self.shared.ahead.clone())
+        self.fork_with(self.shared.ahead.clone(), self.shared.brokers_ahead.clone())
     }
 
     /// A [fork](TopicNames::fork) that looks ahead for unknown ids.
     #[must_use]
     pub fn looking_ahead(&self, ahead: impl LookAhead + 'static) -> Self {
-        self.fork_with(Some(Arc::new(Mutex::new(ahead))))
+        self.fork_with(Some(Arc::new(Mutex::new(ahead))), self.shared.brokers_ahead.clone())
     }
 
-    fn fork_with(&self, ahead: Option<Arc<Mutex<dyn LookAhead>>>) -> Self {
+    fn fork_with(&self, ahead: Option<SharedLookAhead>, brokers_ahead: Option<SharedLookAhead>) -> Self {
         let (table, report) = (RwLock::new(self.table().clone()), Arc::clone(&self.shared.report));
-        Self { shared: Arc::new(Shared { table, lists: RwLock::default(), ahead, report }), ..*self }
+        Self { shared: Arc::new(Shared { table, lists: RwLock::default(), ahead, brokers_ahead, report }), ..*self }
     }
 
     /// Whether an id was looked up as that of a topic, and had no name then.
@@ -385,6 +395,11 @@ impl TopicNames {
     fn report(&self) -> MutexGuard<'_, Report> {
         self.shared.report.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn read_until(ahead: &SharedLookAhead, is_found: &dyn Fn(&TopicNames) -> bool) -> TopicNames {
+    let mut ahead = ahead.lock().unwrap_or_else(PoisonError::into_inner);
+    room::without_waiting(|| ahead.read_until(is_found))
 }
 
 fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {

@@ -145,8 +145,11 @@ impl<'p> Tree<'p> {
     /// Gives up the tree, and returns its memory. That of a huge tree is freed, or each thread would keep as much.
     pub fn into_memory(self) -> TreeMemory {
         const MAX_KEPT_NODES: usize = 1 << 20;
-        let Self { nodes, mut open_scopes, mut records, .. } = self;
-        if nodes.capacity() > MAX_KEPT_NODES {
+        /// Only a few threads get messages that are large on the wire, but any thread may get a compressed one.
+        const MAX_KEPT_INFLATED_NODES: usize = 1 << 17;
+        let Self { nodes, mut open_scopes, mut records, buffers, .. } = self;
+        let is_large_when_inflated = !buffers.is_empty() && nodes.len() > MAX_KEPT_INFLATED_NODES;
+        if nodes.capacity() > MAX_KEPT_NODES || is_large_when_inflated {
             return TreeMemory::default();
         }
         open_scopes.clear();

@@ -1,4 +1,4 @@
-//! Reads files a second time, only for the names of topics.
+//! Reads files a second time, only for the names of topics or for the brokers.
 //!
 //! That reader learns the same names in the same order as the main one will, so what it finds doesn't depend on when it
 //! is asked, or by which thread. It doesn't start before an id without a name is to be shown or compared. Once it
@@ -32,7 +32,9 @@ pub fn looking_ahead(
     keys: &KeyLog,
     limit: u64,
 ) -> TopicNames {
-    let Some(open) = captures.opener() else { return known.clone() };
+    if captures.opener().is_none() {
+        return known.clone();
+    }
     let settings = Settings { catalog, options: options.clone(), keys: keys.clone() };
     let mut known = known.fork();
     if known.version() > 0
@@ -44,9 +46,27 @@ pub fn looking_ahead(
             known.learn(id, name.as_bytes(), Evidence::Stored);
         }
     }
-    let names = known.fork();
-    let start = Box::new(move || Some(NameReader::new(open()?, settings, &names)));
-    known.looking_ahead(Ahead { state: State::Unopened(start), names: known.fork(), limit })
+    // The first line of a longer capture must not wait for its end, so there the main reader learns brokers.
+    if captures.length().is_some_and(|length| length <= limit) {
+        known = learning_brokers_on_demand(&known, captures, catalog, options, keys);
+    }
+    known.looking_ahead(Ahead::new(captures, &settings, &known, limit))
+}
+
+/// Returns names whose reader doesn't learn brokers, unless the captures are still arriving. The first question about a broker
+/// reads all of them once more.
+pub fn learning_brokers_on_demand(
+    known: &TopicNames,
+    captures: &Captures,
+    catalog: &'static Catalog,
+    options: &Options,
+    keys: &KeyLog,
+) -> TopicNames {
+    if captures.opener().is_none() {
+        return known.clone();
+    }
+    let settings = Settings { catalog, options: options.clone(), keys: keys.clone() };
+    known.leaving_brokers_to(Ahead::new(captures, &settings, known, u64::MAX))
 }
 
 struct Ahead {
@@ -61,6 +81,14 @@ enum State {
     AtLimit,
     /// The captures have ended, or can't be opened again.
     Ended(Option<NameHistory>),
+}
+
+impl Ahead {
+    fn new(captures: &Captures, settings: &Settings, known: &TopicNames, limit: u64) -> Self {
+        let (open, settings, names) = (captures.opener(), settings.clone(), known.fork());
+        let start = move || Some(NameReader::new(open?()?, settings, &names));
+        Self { state: State::Unopened(Box::new(start)), names: known.fork(), limit }
+    }
 }
 
 impl fmt::Debug for Ahead {

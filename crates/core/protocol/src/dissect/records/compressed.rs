@@ -5,6 +5,7 @@ use std::mem;
 use std::ops::Range;
 
 use crate::dissect::container::{self, Compression, Outcome, PlacedFault, PlacedRow, Rows};
+use crate::dissect::inflate::room;
 use crate::dissect::state::SecretPolicy;
 use crate::dissect::walk::{Halt, Walker};
 use crate::dissect::{DecodeOptions, FaultKind, InflateError, Inflated, Part, Scope, Span, Visitor};
@@ -36,7 +37,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         let rows = if wants_rows { Rows::Wanted } else { Rows::Unwanted };
         let outcome = container::read(compression, data, left, &mut buffer, rows);
         let inflated = buffer.len() as u32;
-        self.inflated_bytes += inflated;
+        self.count_inflated(&buffer);
         self.report_container(prefix, &outcome, is_shown);
         let error = match outcome.result {
             Err(InflateError::Limit(_)) => Some(InflateError::Limit(limit)),
@@ -64,6 +65,12 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         }
         return_buffer(buffer);
         if outcome.result == Err(InflateError::UnknownCodec) { Err(Halt) } else { Ok(()) }
+    }
+
+    /// Adds a buffer to those of the message, all of which a visitor may keep.
+    pub(in crate::dissect) fn count_inflated(&mut self, buffer: &[u8]) {
+        self.inflated_bytes += buffer.len() as u32;
+        room::wait_for(self.inflated_bytes as usize);
     }
 
     /// Reports the rows of a container, with its fault after the field that is wrong.
@@ -130,6 +137,11 @@ fn take_buffer() -> Vec<u8> {
 
 fn return_buffer(mut buffer: Vec<u8>) {
     const MAX_KEPT: usize = 2;
+    /// In time, each thread would keep a buffer for the largest batch.
+    const MAX_KEPT_SIZE: usize = 4 << 20;
+    if buffer.capacity() > MAX_KEPT_SIZE {
+        return;
+    }
     buffer.clear();
     BUFFERS.with_borrow_mut(|buffers| {
         if buffers.len() < MAX_KEPT {

@@ -1,11 +1,11 @@
 //! Which broker answers at each address. This is kept, versioned and looked ahead for together with the names of topics.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use foldhash::HashMap;
 
-use super::TopicNames;
+use super::{LookAhead, TopicNames, read_until};
 
 /// Further addresses stay unknown.
 const MAX_SERVERS: usize = 1 << 14;
@@ -36,10 +36,26 @@ impl BrokerIdentity {
 impl TopicNames {
     /// The broker at an address. It looks ahead to the end, because any later message may show a second broker there.
     pub fn broker(&self, server: SocketAddr) -> BrokerIdentity {
+        if let Some(ahead) = &self.shared.brokers_ahead {
+            return read_until(ahead, &|_| false).known_broker(server).unwrap_or_default();
+        }
         let ahead = self.read_ahead(&|_| false);
         // The messages may have overtaken a look-ahead that has stopped at its limit.
         let latest = ahead.as_ref().filter(|ahead| ahead.version >= self.version).unwrap_or(self);
         latest.known_broker(server).unwrap_or_default()
+    }
+
+    /// A [fork](TopicNames::fork) that has all its brokers from a reader of the whole capture, which only starts if somebody
+    /// asks for one. That saves the other readers a walk through each new Metadata response.
+    #[must_use]
+    pub fn leaving_brokers_to(&self, ahead: impl LookAhead + 'static) -> Self {
+        self.fork_with(self.shared.ahead.clone(), Some(Arc::new(Mutex::new(ahead))))
+    }
+
+    /// Whether a reader has to [prove brokers](TopicNames::prove_broker).
+    #[inline]
+    pub fn needs_brokers(&self) -> bool {
+        self.shared.brokers_ahead.is_none()
     }
 
     fn known_broker(&self, server: SocketAddr) -> Option<BrokerIdentity> {

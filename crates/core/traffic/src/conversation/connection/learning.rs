@@ -59,7 +59,7 @@ impl KafkaConnection {
         let Shared { cluster_learner, broker_learner, topic_learner, topics, catalog, picker, .. } = shared;
         let cluster = cluster_learner.learn(topics, &mut self.attachment, (layout.side, ApiKey(key)), sighting);
         if frame.gap == 0 {
-            if broker_learner.wants(&self.leader_trials, layout.side, ApiKey(key)) {
+            if topics.needs_brokers() && broker_learner.wants(&self.leader_trials, layout.side, ApiKey(key)) {
                 broker_learner.learn(topics, &mut self.leader_trials, &sighting(), cluster);
             }
             let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
