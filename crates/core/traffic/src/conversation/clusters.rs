@@ -19,6 +19,8 @@ use self::ties::Ties;
 #[derive(Debug, Default)]
 pub(super) struct ClusterLearner {
     ties: Ties,
+    /// The cluster id that a server has stated or accepted last.
+    last_id: Option<Box<[u8]>>,
 }
 
 /// What is kept of one connection.
@@ -121,7 +123,7 @@ impl ClusterLearner {
     }
 
     fn examine(&mut self, names: &mut TopicNames, attachment: &mut Attachment, it: &Sighting<'_, '_>, key: ApiKey) {
-        let signs = Signs::read(it.layout, it.frame);
+        let signs = Signs::read(it.layout, it.frame, self.last_id.as_deref());
         if it.layout.side == Side::Request {
             attachment.claim = signs.cluster_id.map(|id| (key, id));
             return;
@@ -132,6 +134,7 @@ impl ClusterLearner {
         let accepted = attachment.claim.take().filter(|(api, _)| *api == key && signs.is_success);
         if let Some(id) = signs.cluster_id.or(accepted.map(|(_, id)| id)) {
             let cluster = names.add_cluster(&id);
+            self.last_id = Some(id);
             let is_replaced = names.proven_cluster(it.server, it.connection).is_some_and(|known| known != cluster);
             names.prove_cluster(it.server, it.connection, cluster);
             attachment.stated = Some(cluster);

@@ -17,7 +17,7 @@ pub(super) struct Signs {
     /// It has neither an error code nor a fault.
     pub(super) is_success: bool,
     host: Option<IpAddr>,
-    is_request: bool,
+    access: SecretAccess,
     is_done: bool,
 }
 
@@ -26,8 +26,19 @@ const MAX_BROKERS: usize = 1 << 10;
 const MAX_ID: usize = 255;
 
 impl Signs {
-    pub(super) fn read(layout: &MessageLayout<'_>, frame: &[u8]) -> Self {
-        let mut signs = Self { is_success: true, is_request: layout.side == Side::Request, ..Self::default() };
+    /// `known_id` is a cluster id that an earlier response has stated.
+    pub(super) fn read(layout: &MessageLayout<'_>, frame: &[u8], known_id: Option<&[u8]>) -> Self {
+        // To withhold secrets, the decoder would walk through the whole message, and search a part that isn't read.
+        let signs = Self::read_with(SecretAccess::Internal, layout, frame);
+        // Only the cluster id is ever shown. In a misread response, a new one may be a secret. The connection has sealed a
+        // request with one.
+        let may_be_secret =
+            layout.side == Side::Response && signs.cluster_id.as_deref().is_some_and(|id| Some(id) != known_id);
+        if may_be_secret { Self::read_with(SecretAccess::Withheld, layout, frame) } else { signs }
+    }
+
+    fn read_with(access: SecretAccess, layout: &MessageLayout<'_>, frame: &[u8]) -> Self {
+        let mut signs = Self { is_success: true, access, ..Self::default() };
         dissect::<dyn Visitor>(layout, frame, &mut signs);
         signs
     }
@@ -35,8 +46,7 @@ impl Signs {
 
 impl<'p> Visitor<'p> for Signs {
     fn secret_access(&self) -> SecretAccess {
-        // The connection has sealed a request with a secret. Otherwise the part that isn't read would be searched for one.
-        if self.is_request { SecretAccess::Internal } else { SecretAccess::Withheld }
+        self.access
     }
 
     fn value(&mut self, member: Member<'p>, value: Value<'_>, _: Span) {
