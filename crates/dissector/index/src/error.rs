@@ -2,6 +2,8 @@
 
 use std::io;
 
+use kafkascope_traffic::rereading::RereadError;
+
 /// Why a message or packet can't be read.
 #[derive(Debug, thiserror::Error)]
 pub enum IndexError {
@@ -35,4 +37,10 @@ pub enum IndexError {
         /// File offset.
         offset: u64,
     },
+}
+
+impl From<RereadError> for IndexError {
+    fn from(RereadError { name, offset, source }: RereadError) -> Self {
+        Self::Io { name, offset, source }
+    }
 }
