@@ -12,6 +12,7 @@ mod explain;
 mod index;
 #[path = "../corpus/indexing.rs"]
 mod indexing;
+mod inflating;
 mod leaks;
 #[path = "../corpus/saving.rs"]
 mod saving;

@@ -11,7 +11,7 @@ use kafkascope_traffic::conversation::{Chunk, Envelope, Item, Message, SharedBuf
 
 /// Bytes after which a batch is full. The buffers of batches and their results are reused, and in time they all grow to the
 /// largest size that one has needed.
-const FULL: usize = 192 << 10;
+pub(crate) const FULL: usize = 192 << 10;
 /// Messages and other items after which a batch is full.
 const MAX_ITEMS: usize = 256;
 

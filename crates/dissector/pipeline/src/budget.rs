@@ -5,12 +5,12 @@
 pub struct Budget {
     /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
     pub max_parallel_size: usize,
-    /// What all workers share.
-    total: usize,
+    /// What all workers share. They have as much again for what they [inflate](crate::inflating).
+    pub(crate) total: usize,
 }
 
 /// Workers that may take a batch of any size.
-const MIN_WORKERS: usize = 2;
+pub(crate) const MIN_WORKERS: usize = 2;
 
 impl Budget {
     /// For results that are about as large as their messages, or are passed on in parts.

@@ -16,6 +16,7 @@ mod countdown;
 mod coverage;
 mod feed;
 mod filtering;
+mod inflating;
 mod ordered;
 pub mod pool;
 mod reader;

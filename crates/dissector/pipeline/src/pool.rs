@@ -3,10 +3,12 @@
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
+use std::time::Duration;
 
 use crate::Budget;
+use crate::inflating::{Inflating, Reservation};
 
 /// Batches in flight for each job.
 const BATCHES_PER_JOB: usize = 4;
@@ -39,6 +41,7 @@ pub struct Pool<B, P> {
     work: Condvar,
     /// There is another result, or one was taken.
     results: Condvar,
+    inflating: Arc<Inflating>,
     jobs: usize,
     feeder: Feeder,
     /// A worker panicked: its result will never arrive. Outside the lock, since it is checked for every packet.
@@ -71,6 +74,7 @@ struct Slot<B, P> {
     weight: usize,
     /// Only this many workers, the first ones, may take it. Each worker keeps buffers as large as it has needed.
     workers: usize,
+    budget: Budget,
     is_done: bool,
 }
 
@@ -88,6 +92,7 @@ impl<B: Default, P: Default> Pool<B, P> {
             state: Mutex::new(state),
             work: Condvar::new(),
             results: Condvar::new(),
+            inflating: Arc::default(),
             jobs: jobs.get().min(MAX_JOBS),
             feeder,
             has_failed: AtomicBool::new(false),
@@ -112,8 +117,8 @@ impl<B: Default, P: Default> Pool<B, P> {
                 let backlog = if number == self.jobs && self.feeder == Feeder::Busy { self.limit() / 2 } else { 1 };
                 let work = move || {
                     let _close = CloseGuard(self);
-                    while let Some((turn, mut batch)) = self.take(number, backlog) {
-                        let result = work(turn, &mut batch);
+                    while let Some((turn, mut batch, reservation)) = self.take(number, backlog) {
+                        let result = reservation.run(|| work(turn, &mut batch));
                         self.finish(turn, result, batch);
                     }
                 };
@@ -136,7 +141,7 @@ impl<B: Default, P: Default> Pool<B, P> {
     pub fn push_sized(&self, batch: B, size: usize, budget: Budget) -> B {
         let weight = 1 + size / HEAVY;
         let workers = budget.workers(size).min(self.jobs);
-        let slot = Slot { batch: Some(batch), parts: Vec::new(), reserved: 0, weight, workers, is_done: false };
+        let slot = Slot { batch: Some(batch), parts: Vec::new(), reserved: 0, weight, workers, budget, is_done: false };
         let mut state = self.lock();
         state.slots.push_back(slot);
         let next = state.spare.pop().unwrap_or_default();
@@ -163,7 +168,13 @@ impl<B: Default, P: Default> Pool<B, P> {
 
     /// Returns the next results in capture order. Can wait for results if any batches are in flight.
     pub fn pop(&self, may_wait: bool) -> Vec<P> {
+        self.pop_within(if may_wait { Duration::MAX } else { Duration::ZERO })
+    }
+
+    /// Like [`Pool::pop`], but gives up if no batch makes progress for this long.
+    pub(crate) fn pop_within(&self, patience: Duration) -> Vec<P> {
         let mut state = self.lock();
+        let mut may_wait = !patience.is_zero();
         loop {
             let Some(slot) = state.slots.front_mut() else { return Vec::new() };
             let parts = std::mem::take(&mut slot.parts);
@@ -187,7 +198,8 @@ impl<B: Default, P: Default> Pool<B, P> {
             if state.slots.iter().any(|slot| slot.batch.is_some()) {
                 self.work.notify_all();
             }
-            state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
+            let (woken, wait) = self.results.wait_timeout(state, patience).unwrap_or_else(PoisonError::into_inner);
+            (state, may_wait) = (woken, !wait.timed_out());
             state.is_waiting = false;
         }
     }
@@ -200,7 +212,7 @@ impl<B: Default, P: Default> Pool<B, P> {
 
     /// Waits until at least `backlog` batches have no worker, or any while the feeder waits. Returns the first of them
     /// with its turn, unless it is too large for the worker with this number. Returns None when the pool is closed.
-    fn take(&self, worker: usize, backlog: usize) -> Option<(Turn, B)> {
+    fn take(&self, worker: usize, backlog: usize) -> Option<(Turn, B, Reservation)> {
         let mut state = self.lock();
         loop {
             let (first, backlog) = (state.first, if state.is_waiting { 1 } else { backlog });
@@ -214,7 +226,8 @@ impl<B: Default, P: Default> Pool<B, P> {
                     // The other workers may take the batches after it.
                     self.work.notify_all();
                 }
-                return Some((Turn(first + at as u64), batch));
+                let turn = first + at as u64;
+                return Some((Turn(turn), batch, self.inflating.add(turn, slot.budget)));
             }
             if state.is_closed {
                 return None;
@@ -314,7 +327,6 @@ impl<B, P> State<B, P> {
 mod tests {
     use std::panic::catch_unwind;
     use std::sync::mpsc::channel;
-    use std::time::Duration;
 
     use super::*;
 
