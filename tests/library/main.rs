@@ -4,6 +4,7 @@
 
 mod analysis;
 mod api;
+mod backlog;
 mod bad_input;
 mod captures;
 mod decoded;

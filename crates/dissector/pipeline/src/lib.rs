@@ -9,6 +9,7 @@
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
+mod backlog;
 mod batch;
 mod budget;
 mod collector;
@@ -376,7 +377,7 @@ pub const LARGE: usize = 1 << 20;
 /// Reads messages and adds them to a report.
 ///
 /// # Errors
-/// When the report can't be written.
+/// When the report can't be written, or a capture is overwritten while it is read.
 pub fn run<'p>(mut input: Input<'_, 'p>, report: &mut impl Report<'p>) -> io::Result<Summary> {
     let start = reader::start(&mut input);
     if let Some(time) = start.time {

@@ -3,6 +3,7 @@
 use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::FaultSummary;
@@ -20,6 +21,10 @@ use crate::pool::{Feeder, Pool, Turn};
 pub(super) trait Destination<'p> {
     fn demands(&self) -> Demands;
     fn wants_more(&self) -> bool;
+    /// Whether [`Destination::submit`] wouldn't wait.
+    fn has_room(&self) -> bool;
+    /// Merges the next results, unless the workers take longer than this for them.
+    fn wait_for_results(&mut self, patience: Duration);
     /// Passes a batch to the workers in exchange for an empty one, and merges finished results.
     fn submit(&mut self, batch: &mut Batch<'p>);
     /// Renders on this thread, like the next two. No batch may be under way.
@@ -101,6 +106,8 @@ struct Rendered<P> {
     part: P,
     /// It ends with a complete message.
     is_complete: bool,
+    /// Why the messages of the batch are missing.
+    error: Option<io::Error>,
     faulty: u64,
     limited: u64,
 }
@@ -181,8 +188,13 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         turn: Turn,
         batch: &mut Batch<'p>,
     ) -> Rendered<R::Part> {
-        self.search_records(batch);
         let mut result = pool.spare_part();
+        if let Err(error) = batch.load() {
+            abandon_searches(batch);
+            batch.clear();
+            return Rendered { error: Some(error), ..result };
+        }
+        self.search_records(batch);
         let mut flush = |part: &mut R::Part| {
             if part.size() >= LARGE {
                 pool.reserve(turn, part.size());
@@ -219,15 +231,19 @@ struct Searches<'b, 'p>(&'b Batch<'p>);
 impl Drop for Searches<'_, '_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.0.searched_requests().filter_map(|(_, known)| known.record_search()).for_each(RecordSearch::abandon);
+            abandon_searches(self.0);
         }
     }
+}
+
+fn abandon_searches(batch: &Batch<'_>) {
+    batch.record_searches().for_each(RecordSearch::abandon);
 }
 
 struct Rendering<'q, 'p, R: Report<'p>> {
     report: &'q mut R,
     budget: Budget,
-    /// The first failed write; nothing is written after it.
+    /// The first failure; nothing is written after it.
     error: Option<io::Error>,
     /// Only a part of the last message was merged.
     is_incomplete: bool,
@@ -240,8 +256,8 @@ struct Rendering<'q, 'p, R: Report<'p>> {
 }
 
 impl<'p, R: Report<'p>> Rendering<'_, 'p, R> {
-    fn merge(&mut self, may_wait: bool) {
-        for mut rendered in self.pool.pop(may_wait) {
+    fn merge(&mut self, results: Vec<Rendered<PartOf<'p, R>>>) {
+        for mut rendered in results {
             let is_huge = rendered.part.size() >= HUGE;
             self.merge_one(&mut rendered);
             // After an error, the part isn't emptied.
@@ -255,7 +271,7 @@ impl<'p, R: Report<'p>> Rendering<'_, 'p, R> {
         self.faulty += std::mem::take(&mut rendered.faulty);
         self.limited += std::mem::take(&mut rendered.limited);
         if self.error.is_none() {
-            self.error = self.report.merge(&mut rendered.part).err();
+            self.error = rendered.error.take().or_else(|| self.report.merge(&mut rendered.part).err());
         }
         self.is_incomplete = !rendered.is_complete;
         if rendered.is_complete {
@@ -288,13 +304,21 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
         !self.report.is_done() && self.error.is_none() && !self.pool.has_failed()
     }
 
+    fn has_room(&self) -> bool {
+        !self.pool.is_full() || self.pool.has_failed()
+    }
+
+    fn wait_for_results(&mut self, patience: Duration) {
+        self.merge(self.pool.pop_within(patience));
+    }
+
     fn submit(&mut self, batch: &mut Batch<'p>) {
-        while self.pool.is_full() && !self.pool.has_failed() {
-            self.merge(true);
+        while !self.has_room() {
+            self.merge(self.pool.pop(true));
         }
         let size = batch.size();
         *batch = self.pool.push_sized(std::mem::take(batch), size, self.budget);
-        self.merge(false);
+        self.merge(self.pool.pop(false));
     }
 
     fn message(&mut self, message: &Message<'_, 'p>, known: (&Known, Option<&History>)) {
@@ -353,7 +377,7 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
 
     fn settle(&mut self) {
         while !self.pool.is_empty() && !self.pool.has_failed() {
-            self.merge(true);
+            self.merge(self.pool.pop(true));
         }
         let mut rendered = std::mem::take(&mut self.rendered);
         rendered.is_complete = true;
