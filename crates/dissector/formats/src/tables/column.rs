@@ -68,6 +68,11 @@ impl Column {
         self.side.is_none_or(|side| side == message.side())
     }
 
+    /// The function that reads its value, if it has one of its own.
+    pub(super) fn getter(&self) -> Option<Getter> {
+        if let Source::Own(_, get) = self.source { Some(get) } else { None }
+    }
+
     /// Whether its value can change in rows that continue one whose record is or isn't plain.
     #[inline]
     pub(super) fn varies(&self, is_plain: bool) -> bool {

@@ -3,6 +3,7 @@
 
 use kafkascope_render::json::{integer, string};
 
+use super::column::Getter;
 use super::row::Row;
 use super::{CellRef, TableFormat, TableLayout};
 use crate::rows::{write_csv, write_json};
@@ -13,9 +14,17 @@ pub(crate) struct LineWriter {
     is_json: bool,
     /// What comes before the value of each column.
     labels: Vec<Vec<u8>>,
-    /// The last row without the values that vary, and for each of these its position there and its column.
+    /// The last row without the values that vary, and for each of these its position there and its source.
     common: Vec<u8>,
-    gaps: Vec<(usize, usize)>,
+    gaps: Vec<(usize, Varying)>,
+}
+
+/// Where a value that varies comes from. Finding that out for each cell would add a tenth to the table of fields.
+#[derive(Debug, Clone, Copy)]
+enum Varying {
+    Getter(Getter),
+    /// The column with this number.
+    Column(usize),
 }
 
 impl LineWriter {
@@ -48,7 +57,7 @@ impl LineWriter {
             for (number, (column, label)) in row.layout.columns.iter().zip(&*labels).enumerate() {
                 target.extend_from_slice(label);
                 if column.varies(row.is_plain) {
-                    gaps.push((target.len(), number));
+                    gaps.push((target.len(), column.getter().map_or(Varying::Column(number), Varying::Getter)));
                 } else {
                     write_cell(target, *is_json, &row.cell(column));
                 }
@@ -56,13 +65,22 @@ impl LineWriter {
             target.extend(is_json.then_some(b'}'));
         }
         let mut copied = 0;
-        for (position, number) in gaps.iter() {
-            let Some(column) = row.layout.columns.get(*number) else { continue };
+        for (position, varying) in gaps.iter() {
             out.extend_from_slice(common.get(copied..*position).unwrap_or_default());
-            write_cell(out, *is_json, &row.cell(column));
+            match varying {
+                Varying::Getter(get) => write_cell(out, *is_json, &get(row)),
+                Varying::Column(number) => write_column(out, *is_json, row, *number),
+            }
             copied = *position;
         }
         out.extend_from_slice(common.get(copied..).unwrap_or_default());
+    }
+}
+
+#[inline(never)]
+fn write_column(out: &mut Vec<u8>, is_json: bool, row: &Row<'_, '_>, number: usize) {
+    if let Some(column) = row.layout.columns.get(number) {
+        write_cell(out, is_json, &row.cell(column));
     }
 }
 

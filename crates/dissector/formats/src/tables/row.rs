@@ -14,6 +14,7 @@ use kafkascope_traffic::conversation::Message;
 use super::TableLayout;
 use super::added::AddedValue;
 use super::column::{Column, Source};
+use super::conditions::RowConditions;
 use super::message::References;
 
 pub(crate) struct Row<'r, 'p> {
@@ -81,7 +82,12 @@ impl<'r> Row<'r, '_> {
     /// Whether it meets the conditions on its columns.
     #[inline]
     pub(super) fn is_selected(&self) -> bool {
-        let Some(conditions) = &self.layout.conditions else { return true };
+        self.layout.conditions.as_ref().is_none_or(|conditions| self.meets(conditions))
+    }
+
+    /// This stays out of line, so that a table without conditions makes no call for each row.
+    #[inline(never)]
+    fn meets(&self, conditions: &RowConditions) -> bool {
         let cell = |position: usize| conditions.columns.get(position).map_or(CellRef::Null, |column| self.cell(column));
         conditions.accept(cell)
     }
