@@ -22,6 +22,13 @@ pub fn write_quoted(out: &mut String, bytes: &[u8]) {
     out.push('"');
 }
 
+/// Like [`write_quoted`], for bytes that are known to be text.
+pub fn write_quoted_text(out: &mut String, text: &str) {
+    out.push('"');
+    write_escaped(out, text);
+    out.push('"');
+}
+
 /// Formats up to 16 bytes as hexadecimal digits, followed by `…` if there are more.
 pub fn display_bytes(bytes: &[u8]) -> String {
     let mut text = String::new();
@@ -55,23 +62,29 @@ pub fn hex_digit(bits: u8) -> u8 {
     }
 }
 
-fn write_escaped(out: &mut String, text: &str) {
-    // Runs of safe characters are copied at once.
-    let mut copied = 0;
-    for (position, character) in text.char_indices() {
-        if matches!(character, '"' | '\\') || is_unsafe(character) {
-            out.push_str(text.get(copied..position).unwrap_or_default());
-            write_escape(out, character);
-            copied = position + character.len_utf8();
+fn write_escaped(out: &mut String, mut text: &str) {
+    // Runs of printable ASCII are copied at once, without decoding their characters.
+    let is_plain = |byte: u8| matches!(byte, b' '..=b'~') && byte != b'"' && byte != b'\\';
+    while let Some(length) = text.bytes().position(|byte| !is_plain(byte)) {
+        let (plain, rest) = text.split_at(length);
+        out.push_str(plain);
+        let mut characters = rest.chars();
+        match characters.next() {
+            Some(quote @ ('"' | '\\')) => {
+                out.push('\\');
+                out.push(quote);
+            }
+            Some(character) if is_unsafe(character) => write_escape(out, character),
+            other => out.extend(other),
         }
+        text = characters.as_str();
     }
-    out.push_str(text.get(copied..).unwrap_or_default());
+    out.push_str(text);
 }
 
 fn write_escape(out: &mut String, character: char) {
     out.push('\\');
     match character {
-        '"' | '\\' => out.push(character),
         '\n' => out.push('n'),
         '\r' => out.push('r'),
         '\t' => out.push('t'),

@@ -1,6 +1,6 @@
 //! The line of a node in a tree.
 
-use kafkascope_base::text::{is_printable_ascii, is_unsafe, write_first_bytes, write_quoted};
+use kafkascope_base::text::{is_printable_ascii, is_unsafe, write_first_bytes, write_quoted_text};
 use kafkascope_base::units::write_byte_count;
 
 /// The text of a node. All but the name may be empty.
@@ -44,7 +44,7 @@ pub(super) fn write_content(out: &mut String, content: &[u8]) {
     let start = first_characters(text, WIDTH);
     write_byte_count(out, content.len() as u64);
     out.push(' ');
-    write_quoted(out, start.as_bytes());
+    write_quoted_text(out, start);
     if start.len() < text.len() {
         out.push('…');
     }
