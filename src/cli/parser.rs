@@ -1,6 +1,7 @@
 //! Parses the command line, and decides which options each command's help shows.
 
 use std::ffi::OsString;
+use std::mem::ManuallyDrop;
 use std::path::Path;
 
 use clap::error::ErrorKind;
@@ -18,9 +19,10 @@ pub(crate) fn parse(
     arguments: impl Iterator<Item = OsString>,
     default_command: fn(Files) -> Command,
 ) -> Result<CommandLine, clap::Error> {
-    let root = parser();
+    // Freeing the options of all commands would be a seventh of the work of starting.
+    let root = ManuallyDrop::new(parser());
     let arguments = normalize(&root, arguments);
-    let parse = |arguments: &[OsString]| parse_normalized(&mut root.clone(), arguments, default_command);
+    let parse = |arguments: &[OsString]| parse_normalized(&mut ManuallyDrop::clone(&root), arguments, default_command);
     let parsed = parse(&arguments);
     let asks_for_json = parsed.as_ref().is_ok_and(CommandLine::asks_for_json);
     let is_accepted = !asks_for_json && !parsed.as_ref().is_err_and(clap::Error::use_stderr);
