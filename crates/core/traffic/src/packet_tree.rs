@@ -156,24 +156,24 @@ impl PacketTree {
     }
 
     fn position(&self, field: &str) -> Option<usize> {
-        let own = self.nodes.iter().take_while(|node| node.name != QUOTED).enumerate();
-        own.filter(|(_, node)| node.field == field).last().map(|(index, _)| index)
+        let own = self.nodes.iter().take_while(|node| node.name != QUOTED).count();
+        self.nodes.iter().take(own).rposition(|node| node.field == field)
     }
 
     /// Sets the parents and descendants from the depths.
     fn link_nodes(&mut self) {
-        let mut ancestors: Vec<usize> = Vec::new();
-        for index in 0..self.nodes.len() {
-            if let Some(node) = self.nodes.get_mut(index) {
-                ancestors.truncate(node.depth.into());
-                (node.parent, node.descendants) = (ancestors.last().map_or(0, |parent| *parent as u32), 0);
-            }
-            for &ancestor in &ancestors {
-                if let Some(node) = self.nodes.get_mut(ancestor) {
-                    node.descendants += 1;
-                }
-            }
+        let mut ancestors: Vec<u32> = Vec::new();
+        for (index, node) in (0..).zip(&mut self.nodes) {
+            ancestors.truncate(node.depth.into());
+            (node.parent, node.descendants) = (ancestors.last().copied().unwrap_or(0), 0);
             ancestors.push(index);
+        }
+        // From the end, each node is complete before it is added to its parent.
+        for index in (1..self.nodes.len()).rev() {
+            let Some(&Node { parent, descendants, .. }) = self.nodes.get(index) else { continue };
+            if let Some(parent) = self.nodes.get_mut(parent as usize) {
+                parent.descendants += 1 + descendants;
+            }
         }
     }
 }

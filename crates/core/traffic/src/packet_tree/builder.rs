@@ -14,6 +14,8 @@ use crate::capture::ByteOrder;
 
 /// After this many nodes, the rest of a packet isn't decoded.
 const MAX_NODES: usize = 10_000;
+/// The headers of a TCP segment have fewer.
+const USUAL_NODES: usize = 96;
 /// The most values of one field in a summary.
 const MAX_LISTED: usize = 6;
 
@@ -44,7 +46,7 @@ impl<'a> Builder<'a> {
     pub(super) fn new(data: &'a [u8], bytes: Range<usize>, claimed: usize) -> Self {
         Self {
             data,
-            nodes: Vec::new(),
+            nodes: Vec::with_capacity(USUAL_NODES),
             at: bytes.start,
             end: bytes.end,
             claimed,

@@ -55,7 +55,8 @@ impl PacketTree {
     /// a group of them, and of payloads for the bytes between them. The parts must ascend, and are cut to fit.
     pub fn divide_payload(&mut self, parts: &[Part]) {
         let Some(payload) = self.tcp_payload() else { return };
-        for node in std::mem::take(&mut self.nodes) {
+        let divided = Vec::with_capacity(self.nodes.capacity() + parts.len());
+        for node in std::mem::replace(&mut self.nodes, divided) {
             let Range { start, end } = node.bytes;
             let first = parts.partition_point(|part| part.bytes.end <= start);
             let own = parts.iter().skip(first).take_while(|part| part.bytes.start < end);

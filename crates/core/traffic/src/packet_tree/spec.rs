@@ -1,9 +1,8 @@
 //! The rows of the tables of fields, and how their values are printed.
 
-use std::fmt::Write;
 use std::net::IpAddr;
 
-use kafkascope_base::text::display_text;
+use kafkascope_base::text::{display_text, write_hex};
 use kafkascope_base::units::byte_count;
 
 /// A field, or some of its bits.
@@ -124,9 +123,10 @@ impl Spec {
 }
 
 fn hex(bytes: &[u8], separator: &str) -> String {
-    let mut text = String::new();
+    let mut text = String::with_capacity(bytes.len() * (2 + separator.len()));
     for byte in bytes {
-        let _ = write!(text, "{}{byte:02x}", if text.is_empty() { "" } else { separator });
+        text.push_str(if text.is_empty() { "" } else { separator });
+        write_hex(&mut text, *byte);
     }
     text
 }

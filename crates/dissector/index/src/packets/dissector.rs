@@ -1,11 +1,12 @@
 //! Completes the tree of a packet with what its connection shows, and withholds what may be secret.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use kafkascope_base::units::byte_count;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::packet_tree::{self, Kind, Layer, PacketTree};
+use rangemap::RangeSet;
 
 use super::finder::MessageFinder;
 use super::parts::Part;
@@ -21,30 +22,60 @@ const MAX_KEPT_BYTES: usize = 32 << 20;
 const CHECKSUMS: [&str; 5] = ["tcp.checksum", "udp.checksum", "icmp.checksum", "icmpv6.checksum", "gre.checksum"];
 const WITHHELD: &str = "<withheld>";
 
-/// Dissects packets. A message that is in many of them is only decoded once.
+/// Dissects packets. A message that is in many of them is only decoded once. It may miss messages that are added to the index
+/// after it was created.
 #[derive(Debug)]
 pub struct PacketDissector<'i, 'p> {
     index: &'i MessageIndex<'p>,
     decoding: DecodeOptions<'p>,
     buffer: PacketBuffer,
-    /// The latest first.
-    kept: VecDeque<Fields<'p>>,
+    finder: MessageFinder,
+    message: MessageBuffer,
+    kept: KeptMessages<'p>,
+}
+
+/// Decoded messages of which other packets have parts, by their numbers.
+#[derive(Debug, Default)]
+struct KeptMessages<'p> {
+    all: BTreeMap<u64, Fields<'p>>,
+    /// The sum of their sizes.
+    size: usize,
+}
+
+impl<'p> KeptMessages<'p> {
+    fn take(&mut self, number: u64) -> Option<Fields<'p>> {
+        let fields = self.all.remove(&number)?;
+        self.size -= fields.frame.len();
+        Some(fields)
+    }
+
+    /// Adds a message. If there is no room, those that are farthest from it leave.
+    fn add(&mut self, fields: Fields<'p>) {
+        while self.all.len() >= MAX_KEPT || self.size > MAX_KEPT_BYTES {
+            let ends = self.all.keys().next().into_iter().chain(self.all.keys().next_back());
+            let Some(&farthest) = ends.max_by_key(|number| number.abs_diff(fields.number)) else { break };
+            self.take(farthest);
+        }
+        self.size += fields.frame.len();
+        self.all.insert(fields.number, fields);
+    }
 }
 
 impl<'i, 'p> PacketDissector<'i, 'p> {
     pub fn new(index: &'i MessageIndex<'p>, decoding: DecodeOptions<'p>) -> Self {
-        Self { index, decoding, buffer: PacketBuffer::default(), kept: VecDeque::new() }
+        let (buffer, message) = (PacketBuffer::sequential(), MessageBuffer::sequential());
+        Self { index, decoding, buffer, finder: MessageFinder::default(), message, kept: KeptMessages::default() }
     }
 
     /// As [`MessageIndex::packet`].
     pub fn packet(&mut self, number: u64) -> Result<DecodedPacket, IndexError> {
-        let read = self.index.read_row(number, &mut self.buffer, &mut MessageFinder::default())?;
+        let read = self.index.read_row(number, &mut self.buffer, &mut self.finder)?;
         if !read.packet.is_packet() {
             return Err(IndexError::NoPacket { number });
         }
         let mut tree = read.tree(self.index, &mut self.buffer)?;
         let mut bytes = std::mem::take(&mut self.buffer.bytes);
-        let mut hidden = vec![false; bytes.len()];
+        let mut hidden = RangeSet::new();
         if !self.decoding.show_secrets {
             hide_payloads(&tree, &mut hidden);
         }
@@ -55,7 +86,11 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
                 let own = at(part.bytes.start)..at(part.bytes.end);
                 if !own.is_empty() {
                     let plain = (!read.cargo.is_tls).then_some(bytes.as_slice());
-                    parts.push(self.node(&Part { bytes: own, ..part.clone() }, plain, &mut hidden)?);
+                    let (part, fields) = (Part { bytes: own, ..part.clone() }, self.fields(part.message)?);
+                    parts.push(describe(&part, &fields, plain, &mut hidden));
+                    if !part.is_whole() {
+                        self.kept.add(fields);
+                    }
                 }
             }
             tree.divide_payload(&parts);
@@ -64,94 +99,90 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
         let is_partial = read.packet.length < read.packet.original_length || tree.has_quote();
         mark_hidden(&mut tree, &mut hidden, is_partial && !self.decoding.show_secrets);
         add_derived(&mut tree, &read.row);
-        let mut withheld: Vec<Range<u32>> = Vec::new();
-        for (at, (byte, _)) in (0..).zip(bytes.iter_mut().zip(hidden)).filter(|(_, (_, is_hidden))| *is_hidden) {
-            *byte = 0;
-            match withheld.last_mut() {
-                Some(last) if last.end == at => last.end += 1,
-                _ => withheld.push(at..at + 1),
-            }
+        let withheld: Vec<Range<u32>> = hidden.into_iter().collect();
+        for range in &withheld {
+            bytes.get_mut(range.start as usize..range.end as usize).unwrap_or_default().fill(0);
         }
         Ok(DecodedPacket { row: read.row, bytes, withheld, tree, file_offset: Some(read.packet.place.offset) })
     }
 
-    /// Describes a part, whose bytes count from the start of the packet. If the packet is `plain` text, the visible bytes
-    /// of the message become visible in it.
-    fn node(
-        &mut self,
-        part: &Part,
-        plain: Option<&[u8]>,
-        hidden: &mut [bool],
-    ) -> Result<packet_tree::Part, IndexError> {
-        let bytes = part.bytes.clone();
-        let in_message = part.offset..part.offset.saturating_add(bytes.end - bytes.start);
-        let mut node = packet_tree::Part {
-            kind: Kind::Message { number: part.message, offset: part.offset },
-            name: part.title().into(),
-            value: part.extent().unwrap_or_else(|| format!("all {}", byte_count(part.size))),
-            bytes: bytes.clone(),
-        };
-        let fields = self.fields(part.message)?;
-        if let Some(span) = part.extent().and_then(|_| fields.span(&in_message)) {
-            node.value = format!("{}, {span}", node.value);
+    fn fields(&mut self, number: u64) -> Result<Fields<'p>, IndexError> {
+        match self.kept.take(number) {
+            Some(fields) => Ok(fields),
+            None => Ok(Fields::new(&self.index.message(number, &mut self.message)?, self.decoding)),
         }
-        let Some(own) = plain.and_then(|packet| packet.get(bytes.start as usize..bytes.end as usize)) else {
-            node.value.push_str(", encrypted");
-            return Ok(node);
-        };
-        // One different byte hides all, because those that are equal would tell something about the others.
-        if own.iter().zip(fields.frame.get(part.offset as usize..).unwrap_or_default()).any(|(one, other)| one != other)
-        {
-            let value = format!("differs from the bytes of #{} that were captured first", part.message);
-            return Ok(packet_tree::Part { kind: Kind::Payload, name: "Conflicting bytes".into(), value, bytes });
-        }
-        for visible in fields.visible(in_message) {
-            let at = |offset: u32| bytes.start + (offset - part.offset);
-            set(hidden, &(at(visible.start)..at(visible.end)), false);
-        }
-        Ok(node)
-    }
-
-    fn fields(&mut self, number: u64) -> Result<&Fields<'p>, IndexError> {
-        let kept = self.kept.iter().position(|fields| fields.number == number).and_then(|at| self.kept.remove(at));
-        let fields = match kept {
-            Some(fields) => fields,
-            None => Fields::new(&self.index.message(number, &mut MessageBuffer::default())?, self.decoding),
-        };
-        let mut total = 0;
-        let fit = self.kept.iter().take(MAX_KEPT).take_while(|fields| {
-            total += fields.frame.len();
-            total <= MAX_KEPT_BYTES
-        });
-        self.kept.truncate(fit.count());
-        self.kept.push_front(fields);
-        self.kept.front().ok_or(IndexError::NoMessage { index: number })
     }
 }
 
-fn set(hidden: &mut [bool], bytes: &Range<u32>, is_hidden: bool) {
-    hidden.get_mut(bytes.start as usize..bytes.end as usize).unwrap_or_default().fill(is_hidden);
+/// Describes a part, whose bytes count from the start of the packet. If the packet is `plain` text, the visible bytes of the
+/// message become visible in it.
+fn describe(part: &Part, fields: &Fields<'_>, plain: Option<&[u8]>, hidden: &mut RangeSet<u32>) -> packet_tree::Part {
+    let bytes = part.bytes.clone();
+    let in_message = part.offset..part.offset.saturating_add(bytes.end - bytes.start);
+    let mut node = packet_tree::Part {
+        kind: Kind::Message { number: part.message, offset: part.offset },
+        name: part.title().into(),
+        value: part.extent().unwrap_or_else(|| format!("all {}", byte_count(part.size))),
+        bytes: bytes.clone(),
+    };
+    if !part.is_whole()
+        && let Some(span) = fields.span(&in_message)
+    {
+        node.value = format!("{}, {span}", node.value);
+    }
+    let Some(own) = plain.and_then(|packet| packet.get(bytes.start as usize..bytes.end as usize)) else {
+        node.value.push_str(", encrypted");
+        return node;
+    };
+    // One different byte hides all, because those that are equal would tell something about the others.
+    let first_captured = fields.frame.get(part.offset as usize..).unwrap_or_default();
+    if !own.starts_with(first_captured) && !first_captured.starts_with(own) {
+        let value = format!("differs from the bytes of #{} that were captured first", part.message);
+        return packet_tree::Part { kind: Kind::Payload, name: "Conflicting bytes".into(), value, bytes };
+    }
+    for visible in fields.visible(in_message) {
+        let at = |offset: u32| bytes.start + (offset - part.offset);
+        reveal(hidden, at(visible.start)..at(visible.end));
+    }
+    node
+}
+
+// A set of ranges refuses empty ones.
+fn hide(hidden: &mut RangeSet<u32>, bytes: Range<u32>) {
+    if !bytes.is_empty() {
+        hidden.insert(bytes);
+    }
+}
+
+fn reveal(hidden: &mut RangeSet<u32>, bytes: Range<u32>) {
+    if !bytes.is_empty() {
+        hidden.remove(bytes);
+    }
+}
+
+/// How many of some bytes are hidden.
+fn count_hidden(hidden: &RangeSet<u32>, bytes: &Range<u32>) -> u64 {
+    let common = |range: &Range<u32>| range.end.min(bytes.end).saturating_sub(range.start.max(bytes.start));
+    hidden.overlapping(bytes).map(|range| u64::from(common(range))).sum()
 }
 
 /// Hides all bytes that aren't decoded, except for those in the messages of a TLS handshake, which are public. Other
 /// records may not be encrypted at all: five bytes can look like their header by chance, and some cipher suites are null.
-fn hide_payloads(tree: &PacketTree, hidden: &mut [bool]) {
+fn hide_payloads(tree: &PacketTree, hidden: &mut RangeSet<u32>) {
     for node in tree.nodes.iter().filter(|node| node.kind == Kind::Payload) {
-        set(hidden, &node.bytes, true);
+        hide(hidden, node.bytes.clone());
     }
     for message in tree.nodes.iter().filter(|node| node.field == "tls.handshake") {
-        set(hidden, &message.bytes, false);
+        reveal(hidden, message.bytes.clone());
     }
 }
 
 /// Hides the checksums of hidden bytes, or else all, and says in the tree what is hidden.
-fn mark_hidden(tree: &mut PacketTree, hidden: &mut [bool], hides_all_checksums: bool) {
+fn mark_hidden(tree: &mut PacketTree, hidden: &mut RangeSet<u32>, hides_all_checksums: bool) {
     let mut is_covered = hides_all_checksums;
     for node in tree.nodes.iter_mut().rev() {
-        let own = hidden.get(node.bytes.start as usize..node.bytes.end as usize).unwrap_or_default();
-        let count = || own.iter().filter(|is_hidden| **is_hidden).count() as u64;
         match node.kind {
-            Kind::Payload | Kind::Message { .. } if let count @ 1.. = count() => {
+            Kind::Payload | Kind::Message { .. } if let count @ 1.. = count_hidden(hidden, &node.bytes) => {
                 is_covered |= node.layer != Layer::Link;
                 node.value = match node.value.as_str() {
                     "" => WITHHELD.to_owned(),
@@ -160,7 +191,7 @@ fn mark_hidden(tree: &mut PacketTree, hidden: &mut [bool], hides_all_checksums: 
             }
             Kind::Field if is_covered && CHECKSUMS.contains(&node.field) => {
                 WITHHELD.clone_into(&mut node.value);
-                set(hidden, &node.bytes, true);
+                hide(hidden, node.bytes.clone());
             }
             _ => {}
         }

@@ -52,13 +52,17 @@ impl Part {
 
     /// Such as `bytes 0-1447 of 6118`. `None` for a whole message.
     pub(super) fn extent(&self) -> Option<String> {
-        let length = self.bytes.len() as u64;
-        if length >= self.size {
+        if self.is_whole() {
             return None;
         }
         let mut text = String::new();
-        self.write_extent(&mut text, length);
+        self.write_extent(&mut text, self.bytes.len() as u64);
         Some(text)
+    }
+
+    /// Whether it has all bytes of its message.
+    pub(super) fn is_whole(&self) -> bool {
+        self.bytes.len() as u64 >= self.size
     }
 
     fn write_title(&self, out: &mut String) {

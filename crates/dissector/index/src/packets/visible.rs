@@ -59,8 +59,13 @@ impl<'p> Fields<'p> {
 
     /// The visible ones among some bytes of the frame.
     pub(super) fn visible(&self, bytes: Range<u32>) -> impl Iterator<Item = Range<u32>> {
-        let visible = self.leaves_in(&bytes).iter().filter(|(.., is_visible)| *is_visible);
-        visible.map(move |(leaf, ..)| leaf.start.max(bytes.start)..leaf.end.min(bytes.end))
+        let runs = self.leaves_in(&bytes).chunk_by(|(one, _, is_visible), (next, _, is_next_visible)| {
+            one.end == next.start && is_visible == is_next_visible
+        });
+        runs.filter_map(move |run| {
+            let ((first, _, is_visible), (last, ..)) = (run.first()?, run.last()?);
+            is_visible.then(|| first.start.max(bytes.start)..last.end.min(bytes.end))
+        })
     }
 
     /// The fields of the first and the last of some bytes, such as `from size to Records`.
