@@ -117,7 +117,7 @@ impl<'p> Examination<'p> {
                 input.events = events;
             }
             // Only writing could fail.
-            let _ = pipeline::run(input, &mut self.analysis);
+            let _ = pipeline::run_relayed(input, &mut self.analysis);
         }
         is_covered
     }
