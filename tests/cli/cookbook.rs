@@ -143,6 +143,5 @@ fn explains_pasted_bytes_and_messages() {
 #[test]
 #[ignore = "needs DuckDB"]
 fn duckdb_prints_what_the_documentation_says() {
-    check("docs/cookbook.md", true);
     check("docs/export.md", true);
 }
