@@ -114,6 +114,7 @@ fn links_lead_to_files_and_headings() {
         "examples/spark/README.md",
         "crates/diagnosis/findings/src/rules/README.md",
         "crates/dissector/formats/README.md",
+        "crates/dissector/paste/README.md",
         "crates/diagnosis/models/README.md",
         "crates/app/proxy/README.md",
         "crates/app/report/README.md",
