@@ -1,6 +1,8 @@
 //! The paths by which other programs know the modules of the workspace. They are hidden from the documentation.
 //!
-//! The lists have the names that were released. Don't extend them: new items belong in `api`.
+//! The lists have the names that other programs may use. Don't extend them: new items belong in `api`.
+//! `SchemaValue::readable` is kept for such programs too, which is why `protocol` writes keys and values as JSON
+//! itself.
 
 pub use kafkascope_paste::notation as paste;
 pub use kafkascope_protocol::repair;
