@@ -122,10 +122,11 @@ fn causes_exist_and_have_no_cycles() {
 }
 
 #[test]
-fn the_manual_links_to_all_areas() {
+fn the_manual_links_to_all_areas_and_findings() {
     let manual = fs::read_to_string(project_path("docs/findings.md")).unwrap();
     for info in infos() {
         let area = info.area.name();
         assert!(manual.contains(&format!("[{area}](../{RULES}/{area})")), "{area}");
+        assert!(manual.contains(&format!("[{}](../{}.md)", info.name, path(&info))), "{}", info.name);
     }
 }
