@@ -199,7 +199,7 @@ fn record_batches_are_regions() {
     assert!(page.intro.contains("Version 2 doesn't use the flexible encoding"));
 }
 
-/// Other programs call these functions, although ours no longer does.
+/// Other programs call these functions, although ours doesn't.
 #[test]
 fn single_lines_and_batches_can_be_written() {
     let catalog = Catalog::builtin();

@@ -1,6 +1,6 @@
 //! Writes what is known about a whole capture: findings, descriptions, statistics and comparisons.
 //!
-//! Its work isn't done per message, so it is optimized for size, which compiles twice as fast.
+//! Its work isn't done per message, so it is optimized for size, which compiles faster.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
