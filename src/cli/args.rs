@@ -124,9 +124,9 @@ Examples:
 
 /// Three commands sum up the same traffic, so their pages and the program's say which one answers what.
 pub(super) const SUMMARIES: &str = "Which summary:
-  Take `stats` to count and rank: who sends most, what is slow, what fails.
-  Take `describe` to follow records to their consumers, and see where they stop.
-  Take `list --fold` to see which requests each client repeats, and the answers.";
+  Use `stats` to count and rank: who sends most, what is slow, what fails.
+  Use `describe` to follow records to their consumers, and see where they stop.
+  Use `list --fold` to see which requests each client repeats, and the answers.";
 
 /// Subcommands.
 #[derive(Debug, Subcommand)]
@@ -222,7 +222,7 @@ pub(crate) struct ListArgs {
     pub(crate) events: bool,
     /// Print a few lines per client: what it repeats
     ///
-    /// Take it to see which requests each client repeats, and the answers. A line stands for a client's exchanges of one
+    /// Use it to see which requests each client repeats, and the answers. A line stands for a client's exchanges of one
     /// API, subject and outcome. Clients with errors, loops, changes or silence come first. With --fields, each line also
     /// shows what those fields did.
     #[arg(long, conflicts_with_all = ["exchanges", "events"])]

@@ -20,7 +20,8 @@ pub(crate) struct Common {
     pub(crate) capture: CaptureOptions,
     /// Write to FILE instead of standard output
     ///
-    /// An existing file is replaced when the command has finished. After an error or ctrl-c it is unchanged.
+    /// An existing file is replaced when the command has finished. After an error or ctrl-c it is unchanged. But if the
+    /// input is live, followed or piped, most commands replace it at the start.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
     /// Write JSON
