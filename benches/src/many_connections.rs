@@ -8,9 +8,7 @@
 //! Arguments: number of connections, bytes per segment, output file. Connections are never closed, and all packets have
 //! the same timestamp, so that no gap times out.
 //!
-//! With its buffers and connections at their limits, `list` peaks at about 700 MB. For comparison, `diff` of two
-//! captures with 65,536 clients each takes 920 MB. `benches/memory.py PROGRAM check` takes 2,600 MB for 140,000
-//! connected clients in an unoptimized build: about 40 kB for each of the first 65,536.
+//! `benches/README.md` has the peak that `list` reaches with it.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
