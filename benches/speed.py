@@ -47,6 +47,8 @@ TREE_GOALS = (
     Goal("export --exchanges", COPY, 8, 120),
     Goal("packets", COPY, 5, 64),
 )
+# A capture of full batches has the most nodes for its size.
+BULK_GOALS = (Goal("show", COPY, 25, 100),)
 # These write files, and so does their baseline. A slice of messages has no goal of its own.
 SLICE_GOALS = (Goal("slice --packets --redact none", SAVE, 3, 80), Goal("slice --packets", "slice", 1, 80))
 # Small requests cost more per byte, and compressed ones expand.
@@ -73,7 +75,9 @@ def saving_commands(program: str, capture: Path, folder: Path) -> dict[str, list
 
 def check(program: str, capture: Path, runs: int) -> list[bool]:
     """Prints a line for each goal, and returns which ones are met."""
-    goals = GOALS + TREE_GOALS if capture.stem in TREE_CAPTURES else GOALS
+    goals: tuple[Goal, ...] = GOALS
+    goals += TREE_GOALS if capture.stem in TREE_CAPTURES else ()
+    goals += BULK_GOALS if capture.stem == "bulk" else ()
     commands = {COPY: ["tcpdump", "-w", "-", "-r", str(capture)]}
     commands |= {goal.task: [program, *goal.task.split(), str(capture)] for goal in goals}
     with tempfile.TemporaryDirectory() as folder:

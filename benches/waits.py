@@ -59,7 +59,7 @@ WAITS = (
     Wait("sort records", "S", "records", setup="8"),
     Wait("search records", f"/{ABSENT}\r", "records", setup="8"),
     Wait("sort packets", "S", "packets", setup="Z"),
-    Wait("search packets", f"/{ABSENT}\r", "show --packet 1-", setup="Z"),
+    Wait("search packets", f"/{ABSENT}\r", "packets", setup="Z"),
     Wait("save as NDJSON", f"sam{CLEAR}{SAVED}\r", f"export -o {SAVED}"),
     Wait("save as pcapng", f"sap{CLEAR}{SAVED}\r", f"slice -o {SAVED}"),
 )
