@@ -15,6 +15,7 @@ mod index;
 mod indexing;
 mod inflating;
 mod leaks;
+mod pool;
 #[path = "../corpus/saving.rs"]
 mod saving;
 mod secret_owners;
