@@ -52,7 +52,7 @@ jobs:
           expected=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
           [ "$REPOSITORY" = "$expected" ] || fail "Cargo.toml needs: repository = \"$expected\""
       - name: Build each crate from its package
-        run: cargo package --locked
+        run: cargo package --locked --workspace --exclude 'kafkascope-*test*' --exclude kafkascope-benches
 
   build:
     needs: check

@@ -2,12 +2,14 @@
 
 use std::{env, fmt::Write, fs, io, path::Path};
 
-fn main() -> io::Result<()> {
-    let root = env::var("CARGO_MANIFEST_DIR").unwrap_or_default();
+/// The build script of `tests/unit` calls this too, after it has changed to the folder of this crate.
+pub(crate) fn main() -> io::Result<()> {
+    let schemas = env::current_dir()?.join("schemas");
     let out = env::var("OUT_DIR").unwrap_or_default();
     for folder in ["messages", "layouts"] {
-        println!("cargo:rerun-if-changed=schemas/{folder}");
-        let table = embedded_files(&Path::new(&root).join("schemas").join(folder))?;
+        let path = schemas.join(folder);
+        println!("cargo:rerun-if-changed={}", path.display());
+        let table = embedded_files(&path)?;
         fs::write(Path::new(&out).join(format!("{folder}.rs")), table)?;
     }
     Ok(())

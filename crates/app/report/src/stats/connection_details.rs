@@ -1,5 +1,7 @@
 //! The table of connections for the terminal UI and web pages, which look up single rows and show all their values.
 
+mod groups;
+
 use foldhash::HashSet;
 use kafkascope_document::{Part, Table};
 use kafkascope_formats::document::cell;
@@ -8,27 +10,9 @@ use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::zone::Zone;
 use kafkascope_traffic::stream::Transport;
 
+use self::groups::DETAILS;
 use super::source::Source;
 use super::tables::connections;
-
-/// The details of a connection, in groups that belong together.
-static DETAILS: [&[&str]; 6] = [
-    &["client", "broker", "client_id", "library", "user", "leg"],
-    &["requests", "responses", "errors", "bytes"],
-    &["opened", "start", "syns", "duration_ms", "longest_idle_ms", "end", "closed_by"],
-    &["client_bytes", "broker_bytes", "rtt_ms", "client_rtt_ms", "turns", "longest_wait_ms"],
-    &[
-        "retransmissions",
-        "harmless_retransmissions",
-        "lost_segments",
-        "longest_stall_ms",
-        "zero_windows",
-        "zero_window_ms",
-        "uncaptured_bytes",
-        "unacknowledged_bytes",
-    ],
-    &["tls_version", "server_name", "tls_handshake", "tls_alert", "tls_alert_by", "certificate_expires"],
-];
 
 /// Connections to brokers and failed attempts, in the order in which they were opened.
 #[derive(Debug)]
@@ -101,22 +85,4 @@ fn packets(transport: &Transport) -> Vec<u64> {
         marks.extend([tls.hello].into_iter().chain(tls.alert.map(|alert| alert.mark)));
     }
     marks.into_iter().map(|mark| mark.packet).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use kafkascope_protocol::protocol::Catalog;
-
-    use super::*;
-    use crate::stats::view::{StatsTable, StatsView};
-
-    #[test]
-    fn details_have_every_column() {
-        let mut keys = DETAILS.concat();
-        let headings = StatsView::Table(StatsTable::Connection).headings(&Catalog::builtin());
-        let mut expected: Vec<_> = headings.iter().skip(1).map(|column| &*column.key).collect();
-        keys.sort_unstable();
-        expected.sort_unstable();
-        assert_eq!(keys, expected);
-    }
 }

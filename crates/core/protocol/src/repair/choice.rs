@@ -1,7 +1,8 @@
 //! Decides which of the repairs that fit deserve to be shown. Nearly any bytes fit after some change, and a wrong repair
 //! leads away from the place where the decoder failed.
 //!
-//! Costs are in bits, so a margin of 10 means about a thousand times as likely. `tests/rates.rs` measures the margins.
+//! Costs are in bits, so a margin of 10 means about a thousand times as likely. `tests/decoding/rates.rs` measures
+//! the margins.
 
 use super::deviation::UNUSUAL;
 use super::{Kind, Mistake, Repair};

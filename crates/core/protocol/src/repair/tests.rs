@@ -1,4 +1,5 @@
+mod damage;
 mod examples;
+#[allow(dead_code, reason = "tests/decoding uses the rest")]
 mod mutations;
 mod oracle;
-mod rates;

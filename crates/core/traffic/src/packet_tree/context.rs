@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use super::builder::Builder;
 use super::{Kind, Layer, Node, PacketTree, TCP_PAYLOAD, tls};
-use crate::stream::starts_record;
 
 /// Some bytes of the payload of TCP.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,11 +20,6 @@ pub struct Part {
 }
 
 impl PacketTree {
-    /// Whether the payload of TCP starts like a TLS record. `data` are the bytes of the packet.
-    pub fn starts_tls_record(&self, data: &[u8]) -> bool {
-        self.tcp_payload().and_then(|it| data.get(it.start as usize..it.end as usize)).is_some_and(starts_record)
-    }
-
     /// Dissects the payload of TCP as TLS records. Its first `skip` bytes, which may be all, belong to an earlier record.
     pub fn dissect_tls(&mut self, data: &[u8], skip: u32) {
         let Some((index, node)) = self.position(TCP_PAYLOAD).and_then(|index| Some((index, self.nodes.get(index)?)))

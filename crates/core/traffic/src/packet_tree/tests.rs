@@ -4,6 +4,7 @@ use kafkascope_base::text::is_unsafe;
 
 use super::{Kind, Node, PacketTree, Part};
 use crate::capture::{CaptureReader, LinkType, SkipReason, segment};
+use crate::stream::starts_record;
 
 fn samples() -> impl Iterator<Item = (LinkType, &'static str, Vec<u8>)> {
     include_str!("samples.txt").lines().filter(|line| !line.starts_with('#')).map(|line| {
@@ -19,7 +20,8 @@ fn sample(protocols: &str, index: usize) -> Vec<u8> {
 
 fn dissect(link: LinkType, data: &[u8], original_length: usize) -> PacketTree {
     let mut tree = PacketTree::new(link, data, original_length as u32);
-    if tree.starts_tls_record(data) {
+    let payload = tree.tcp_payload().and_then(|range| data.get(range.start as usize..range.end as usize));
+    if payload.is_some_and(starts_record) {
         tree.dissect_tls(data, 0);
     }
     check(&tree, data);

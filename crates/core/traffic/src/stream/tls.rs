@@ -47,7 +47,9 @@ pub use outline::{Alert, Handshake, Stage};
 pub use recognition::tls_records_in;
 pub use searches::Searches;
 pub use suite::{Suite, Tls, TlsVersion};
-pub(crate) use {handshake::body_length, recognition::starts_record};
+pub(crate) use handshake::body_length;
+#[cfg(test)]
+pub(crate) use recognition::starts_record;
 
 #[cfg(test)]
 mod tests;

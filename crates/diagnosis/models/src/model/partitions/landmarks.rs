@@ -158,26 +158,3 @@ impl Landmark {
 fn is_outlier(size: u32, largest_before: u32) -> bool {
     largest_before > 0 && size >= MIN_OUTLIER_SIZE && size >= largest_before.saturating_mul(OUTLIER_FACTOR)
 }
-
-impl Shape {
-    /// What it has in one respect, as the object of a sentence.
-    pub fn phrase(self, facet: Facet) -> Option<String> {
-        let names = self.names(facet).collect::<Vec<_>>().join(" and ");
-        if names.is_empty() {
-            return None;
-        }
-        Some(match facet {
-            Facet::Codec if names == "none" => "no compression".to_owned(),
-            Facet::Codec => format!("the codec {names}"),
-            Facet::Format => format!("message format {names}"),
-            Facet::Values if names == Self::GUESSED_ID => "values that seem to start with a schema id".to_owned(),
-            Facet::Values if names.contains(Self::GUESSED_ID) => {
-                let others: Vec<_> = self.names(facet).filter(|name| *name != Self::GUESSED_ID).collect();
-                format!("{} values and values that seem to start with a schema id", others.join(" and "))
-            }
-            Facet::Values => format!("{names} values"),
-            Facet::Keys => format!("{names} keys"),
-            Facet::Compaction => "gaps from compaction".to_owned(),
-        })
-    }
-}
