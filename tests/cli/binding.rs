@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kafkascope_testing::project_path;
 use serde_json::Value;
 
-use crate::stdout;
+use crate::{json_lines, stdout};
 
 const MANY_TOPICS: &str = "captures/many-topics.pcap.gz";
 const ORDERS: &str = "eVWXgplBQ_iI3BpGLp2BJg";
@@ -15,7 +15,7 @@ fn run(arguments: &[&str], capture: &str) -> String {
 }
 
 fn lines(arguments: &[&str], capture: &str) -> Vec<Value> {
-    run(arguments, capture).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(run(arguments, capture))
 }
 
 fn numbers(arguments: &[&str], capture: &str) -> BTreeSet<u64> {

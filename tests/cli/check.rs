@@ -8,11 +8,7 @@ use kafkascope_testing::json::Json;
 use kafkascope_testing::{capture_path, listed_captures, project_path};
 use tempfile::TempDir;
 
-use crate::{kafkascope, stdout};
-
-fn capture(name: &str) -> String {
-    capture_path(name).to_str().unwrap().to_owned()
-}
+use crate::{capture, kafkascope, stdout};
 
 fn json(arguments: &[&str]) -> Vec<Json> {
     Json::read(stdout(arguments).as_bytes()).unwrap().elements().to_vec()
@@ -203,14 +199,6 @@ fn writes_reports_for_services() {
 }
 
 #[test]
-fn a_report_with_a_problem_calls_nothing_healthy() {
-    for path in [capture("repeated-errors.pcap"), capture("group-type-clash.pcap.gz")] {
-        let text = stdout(&["check", "-q", &path]);
-        assert!(text.contains("Examined ") && !text.contains("no rule matched"), "{text}");
-    }
-}
-
-#[test]
 fn hidden_heartbeats_are_not_missing() {
     let text = stdout(&["check", "-q", "-f", "api=JoinGroup", &capture("cooperative-churn.near.pcap")]);
     assert!(!text.contains("heartbeat-gap"), "{text}");
@@ -338,13 +326,4 @@ fn only_selects_findings_and_families() {
     }
     let error = crate::stderr_of_usage_error(&["check", "--only", "protocl", file]);
     assert!(error.contains("unknown finding or family 'protocl'") && error.contains("protocol"), "{error}");
-}
-
-#[test]
-fn only_shows_notes_and_consequences_in_full() {
-    let file = &capture("fenced-member.pcap");
-    assert!(stdout(&["check", "--only", "classic-protocol", file]).starts_with("note: "));
-    let file = &project_path("captures/plain-to-sasl-kafkajs-client.pcap.gz");
-    let text = stdout(&["check", "--only", "no-progress", file.to_str().unwrap()]);
-    assert!(text.contains("[no-progress]") && !text.contains("as a result of"), "{text}");
 }

@@ -1,4 +1,4 @@
-//! Runs the commands in pages of the documentation, and compares their output with the page.
+//! Runs the commands in the documentation and in `tests/transcripts`, and compares their output with the page.
 //! `KAFKASCOPE_BLESS=1 cargo test --test cli cookbook` updates it.
 
 use std::fs;
@@ -136,8 +136,10 @@ fn links_lead_to_files_and_headings() {
 }
 
 #[test]
-fn explains_pasted_bytes_and_messages() {
-    check("tests/explain.md", false);
+fn commands_print_what_the_transcripts_say() {
+    for page in fs::read_dir(project_path("tests/transcripts")).unwrap() {
+        check(&format!("tests/transcripts/{}", page.unwrap().file_name().display()), false);
+    }
 }
 
 /// Run by `.ci/run`.

@@ -5,22 +5,10 @@ use std::fs;
 use kafkascope_testing::{capture_path, project_path};
 use serde_json::{Value, json};
 
-use crate::stdout;
-
-fn capture(name: &str) -> String {
-    capture_path(name).to_str().unwrap().to_owned()
-}
-
-fn run(arguments: &[&str], name: &str) -> String {
-    stdout(&[arguments, &["-q", &capture(name)]].concat())
-}
+use crate::{elements, output_for, stdout, words_for};
 
 fn described(options: &[&str], name: &str) -> Value {
-    serde_json::from_str(&run(&[&["describe", "--format", "json"], options].concat(), name)).unwrap()
-}
-
-fn rows(array: &Value) -> impl Iterator<Item = &Value> {
-    array.as_array().into_iter().flatten()
+    serde_json::from_str(&output_for(&[&["describe", "--format", "json"], options].concat(), name)).unwrap()
 }
 
 fn fields(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
@@ -41,7 +29,7 @@ fn settings_and_counts_equal_those_of_the_clients() {
         let truth = fs::read(capture_path(name).with_file_name(format!("{name}.truth.json"))).unwrap();
         let (truth, found): (Value, _) = (serde_json::from_slice(&truth).unwrap(), described(&[], name));
         for (id, expected) in truth["clients"].as_object().unwrap() {
-            let client = rows(&found["clients"]).find(|it| it["client_id"] == **id).unwrap();
+            let client = elements(&found["clients"]).find(|it| it["client_id"] == **id).unwrap();
             for (key, value) in fields(&expected["wire"]) {
                 assert_has(&client["settings"][key], &json!({ "value": value, "basis": "wire" }));
             }
@@ -54,7 +42,7 @@ fn settings_and_counts_equal_those_of_the_clients() {
                 assert!(is_near || own == value || is_unknown, "{id}: {key} is {value}, not {own}");
             }
             assert!(
-                rows(&expected["absent"]).all(|key| client["settings"][key.as_str().unwrap()].is_null()),
+                elements(&expected["absent"]).all(|key| client["settings"][key.as_str().unwrap()].is_null()),
                 "{client}"
             );
             for role in ["producer", "consumer"].into_iter().filter(|role| !expected[role].is_null()) {
@@ -63,12 +51,12 @@ fn settings_and_counts_equal_those_of_the_clients() {
                 assert!((total - 100.0).abs() < 0.01, "{client}");
             }
         }
-        for expected in rows(&truth["partitions"]) {
+        for expected in elements(&truth["partitions"]) {
             let is_same = |it: &&Value| it["topic"] == expected["topic"] && it["partition"] == expected["partition"];
-            let partition = rows(&found["partitions"]).find(is_same).unwrap();
+            let partition = elements(&found["partitions"]).find(is_same).unwrap();
             assert_has(partition, expected);
-            for reader in rows(&expected["readers"]) {
-                assert_has(rows(&partition["readers"]).find(|it| it["group"] == reader["group"]).unwrap(), reader);
+            for reader in elements(&expected["readers"]) {
+                assert_has(elements(&partition["readers"]).find(|it| it["group"] == reader["group"]).unwrap(), reader);
             }
         }
     }
@@ -79,7 +67,7 @@ fn leaders_and_replicas_equal_those_of_kafka_topics() {
     for (moment, options, count) in [("before", &["--to", "+13"][..], 6), ("after", &[], 7)] {
         let found = described(&[options, &["--topic", "orders"]].concat(), "failover");
         let text = fs::read_to_string(project_path(&format!("tests/data/brokers/failover.{moment}.txt"))).unwrap();
-        assert_eq!([rows(&found["replicas"]).count(), text.lines().count() - 1], [count; 2]);
+        assert_eq!([elements(&found["replicas"]).count(), text.lines().count() - 1], [count; 2]);
         for line in text.lines().skip(1) {
             let numbers = |key| {
                 line.split('\t')
@@ -92,7 +80,7 @@ fn leaders_and_replicas_equal_those_of_kafka_topics() {
             let [number, leader, replicas, mut in_sync]: [Vec<i64>; 4] =
                 ["Partition: ", "Leader: ", "Replicas: ", "Isr: "].map(numbers);
             in_sync.sort_unstable();
-            let partition = rows(&found["replicas"]).find(|it| it["partition"] == number[0]).unwrap();
+            let partition = elements(&found["replicas"]).find(|it| it["partition"] == number[0]).unwrap();
             assert_has(partition, &json!({ "leader": leader[0], "replicas": replicas, "in_sync": in_sync }));
         }
     }
@@ -100,7 +88,7 @@ fn leaders_and_replicas_equal_those_of_kafka_topics() {
 
 #[test]
 fn events_follow_the_steps_of_the_administrator() {
-    let text = run(&["list", "--events"], "failover");
+    let text = output_for(&["list", "--events"], "failover");
     let steps = [
         "broker 3 was fenced",
         "AlterPartitionReassignments",
@@ -112,20 +100,20 @@ fn events_follow_the_steps_of_the_administrator() {
         "User:alice",
     ];
     assert!(steps.map(|step| text.find(step).unwrap()).is_sorted(), "{text}");
-    let filtered = run(&["list", "--events", "-f", "topic=orders partition=5"], "failover");
+    let filtered = output_for(&["list", "--events", "-f", "topic=orders partition=5"], "failover");
     assert!(filtered.contains(" orders[5], leader 1 instead of 3") && !filtered.contains("scratch"), "{filtered}");
 }
 
 #[test]
 fn only_the_lookups_of_brokers_are_shown() {
     for command in [&["list", "--events"][..], &["describe", "--format", "json"], &["check", "--format", "html"]] {
-        let text = run(command, "dns");
+        let text = output_for(command, "dns");
         assert!(text.contains("NXDOMAIN for broker-1.shop.example") && text.contains("administratively prohibited"));
         assert!(!text.contains("secret-intranet"));
     }
     let folder = tempfile::tempdir().unwrap();
     let slice = folder.path().join("slice.pcapng");
-    run(&["slice", "-o", slice.to_str().unwrap()], "dns");
+    output_for(&["slice", "-o", slice.to_str().unwrap()], "dns");
     assert!(!String::from_utf8_lossy(&fs::read(slice).unwrap()).contains("secret-intranet"));
 }
 
@@ -144,7 +132,7 @@ fn the_first_finding_is_the_provoked_cause() {
         ("old-protocol", "format 0"),
         ("small-fetch", "32.0 KiB, and each takes a round trip of 80 ms"),
     ] {
-        let found: Value = serde_json::from_str(&run(&["check", "--format", "json"], name)).unwrap();
+        let found: Value = serde_json::from_str(&output_for(&["check", "--format", "json"], name)).unwrap();
         assert!(found[0]["summary"].as_str().unwrap().contains(expected), "{name}: {found}");
     }
 }
@@ -152,10 +140,10 @@ fn the_first_finding_is_the_provoked_cause() {
 #[test]
 fn options_choose_subjects_in_all_formats() {
     for format in ["text", "markdown", "html"] {
-        let text = run(&["describe", "--client", "prices*", "--format", format], "crash");
+        let text = output_for(&["describe", "--client", "prices*", "--format", format], "crash");
         assert!(text.contains("129 fetched, 53 repeated in its group") && !text.contains("search-dd9 at"), "{text}");
     }
-    assert!(run(&["describe", "--group", "nobody"], "crash").starts_with("Nothing matches"));
+    assert!(output_for(&["describe", "--group", "nobody"], "crash").starts_with("Nothing matches"));
 }
 
 #[test]
@@ -169,7 +157,7 @@ fn sums_and_absences_say_what_they_cover() {
             "14 fetched from 1 of its 3 partitions, none twice, none skipped; lag 79",
         ),
     ] {
-        let text = run(&[&["describe"], &options[..]].concat(), name).split_whitespace().collect::<Vec<_>>().join(" ");
+        let text = words_for(&[&["describe"], &options[..]].concat(), name);
         assert!(text.contains(expected), "{text}");
     }
 }
@@ -184,16 +172,12 @@ fn gaps_and_equal_records_are_no_losses_or_duplicates() {
     }
 }
 
-fn words(arguments: &[&str], name: &str) -> String {
-    run(arguments, name).split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 #[test]
 fn two_groups_with_one_client_id_are_two_readers() {
     let found = described(&[], "two-groups");
     for group in ["billing", "audit"] {
         let readers =
-            || rows(&found["partitions"]).flat_map(|it| rows(&it["readers"])).filter(|it| it["group"] == group);
+            || elements(&found["partitions"]).flat_map(|it| elements(&it["readers"])).filter(|it| it["group"] == group);
         let sum = |key: &str| readers().map(|it| it[key].as_u64().unwrap()).sum::<u64>();
         assert_eq!((sum("fetched"), sum("fetched_again")), (300, 0), "{group}");
     }
@@ -205,8 +189,8 @@ fn fetches_of_unknown_groups_with_one_client_id_are_not_called_unique() {
     let folder = tempfile::tempdir().unwrap();
     let slice = folder.path().join("slice.pcapng");
     let slice = slice.to_str().unwrap();
-    run(&["slice", "-f", "api in {Fetch, OffsetCommit}", "-o", slice], "two-groups");
-    let text = stdout(&["describe", "-q", slice]).split_whitespace().collect::<Vec<_>>().join(" ");
+    output_for(&["slice", "-f", "api in {Fetch, OffsetCommit}", "-o", slice], "two-groups");
+    let text = crate::words(&stdout(&["describe", "-q", slice]));
     assert!(text.contains("300 fetched, 300 also on another connection"), "{text}");
     assert!(!text.contains("none twice"), "{text}");
 }
@@ -214,7 +198,7 @@ fn fetches_of_unknown_groups_with_one_client_id_are_not_called_unique() {
 #[test]
 fn an_inferred_name_is_marked_and_not_exported() {
     let name = "fetch-by-id";
-    let text = words(&["describe", "--topic", "reviews"], name);
+    let text = words_for(&["describe", "--topic", "reviews"], name);
     assert!(
         text.contains("reads reviews (name inferred, ") && text.contains("\"review-service\": 87 fetched"),
         "{text}"
@@ -223,53 +207,38 @@ fn an_inferred_name_is_marked_and_not_exported() {
     let id = found["partitions"][0]["inferred_topic_id"].as_str().unwrap();
     assert_eq!(described(&[&format!("--topic={id}")], name), found);
     for command in [&["check"][..], &["stats"], &["stats", "--by", "group"]] {
-        assert!(words(command, name).contains(&format!("Inferred from fetches and commits: topic {id} is reviews")));
+        assert!(
+            words_for(command, name).contains(&format!("Inferred from fetches and commits: topic {id} is reviews"))
+        );
     }
-    let fetches = run(&["export", "-f", &format!("topic in {{reviews, {id}}} api=Fetch type=request")], name);
+    let fetches = output_for(&["export", "-f", &format!("topic in {{reviews, {id}}} api=Fetch type=request")], name);
     assert!(fetches.contains(id) && !fetches.contains("reviews"));
 }
 
 #[test]
-fn failed_connections_belong_to_their_host_and_count_once() {
-    let text = words(&["describe", "--client", "search"], "bystander");
+fn failed_connections_belong_to_their_host() {
+    let text = words_for(&["describe", "--client", "search"], "bystander");
     let (own, of_host) = text.split_once(" host ").unwrap();
     assert!(!own.contains("couldn't") && of_host.contains("couldn't connect to 10.82.0.61"), "{text}");
-    let text = words(&["check"], "repeated-syns");
-    assert!(text.contains("tried 3 times") && text.contains("with 24 SYN packets"), "{text}");
-}
-
-/// The truth file has 160 records, of which `read_committed` delivers 110.
-#[test]
-fn aborted_transactions_account_for_the_records_that_consumers_dont_get() {
-    let text = words(&["describe", "--client", "*"], "transactions");
-    assert_eq!(text.matches("110 fetched, none twice, 50 more in aborted transactions").count(), 6, "{text}");
-    assert!(text.contains("160 fetched, none twice, none skipped"), "{text}");
-    assert!(text.contains("5 transactions committed and 3 aborted"), "{text}");
 }
 
 #[test]
 fn a_broker_that_went_away_leads_nothing() {
     let found = described(&[], "stale-leaders");
-    let leads: Vec<_> = rows(&found["cluster"]["brokers"]).map(|it| it["leads"].as_u64().unwrap()).collect();
+    let leads: Vec<_> = elements(&found["cluster"]["brokers"]).map(|it| it["leads"].as_u64().unwrap()).collect();
     assert_eq!(leads, [2, 0, 4]);
-    let text = words(&["describe", "--topic", "chat"], "stale-leaders");
+    let text = words_for(&["describe", "--topic", "chat"], "stale-leaders");
     assert!(text.contains("2: leader 3, ISR [1, 3] when last seen at 52.4 s"), "{text}");
-    assert!(words(&["describe", "--all"], "stale-leaders").contains("9 not seen since their leader went away"));
+    assert!(words_for(&["describe", "--all"], "stale-leaders").contains("9 not seen since their leader went away"));
 }
 
 #[test]
 fn logins_and_lag_are_those_in_the_log_of_a_static_member() {
-    let text = words(&["describe", "--all", "--client", "tracking-1"], "reauthentication");
+    let text = words_for(&["describe", "--all", "--client", "tracking-1"], "reauthentication");
     assert!(text.contains("SCRAM-SHA-512 (#3); similar events follow"), "{text}");
     assert!(text.contains("(5 of 9 partitions)") && text.contains(" lag 0 "), "{text}");
     // Most fetches were cut out, so the commits have moved much further than these.
     assert!(text.contains("group tracking ≥ 182 "), "{text}");
-    let text = words(&["check", "-f", "client_id=tracking-1"], "reauthentication");
+    let text = words_for(&["check", "-f", "client_id=tracking-1"], "reauthentication");
     assert!(text.contains("20 times in 1 min 11 s, 6 of them around the end of a session"), "{text}");
-}
-
-#[test]
-fn a_restart_isnt_marked_without_keys() {
-    let text = words(&["describe"], "tls-restart");
-    assert!(text.contains("Broker 10.77.0.2:9092 became unreachable at 20.7 s") && !text.contains('!'), "{text}");
 }

@@ -6,15 +6,11 @@ use std::io::Read;
 use flate2::read::GzDecoder;
 use kafkascope::protocol::Side;
 use kafkascope_testing::capture::pcapng;
-use kafkascope_testing::{capture_path, hex, project_path};
+use kafkascope_testing::{hex, project_path};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
-
-fn capture(name: &str) -> String {
-    capture_path(name).to_str().unwrap().to_owned()
-}
+use crate::{capture, frame, kafkascope, stderr_of_usage_error, stdout};
 
 fn diff(arguments: &[&str]) -> Value {
     serde_json::from_str(&stdout(&[&["diff", "--format", "json"], arguments].concat())).unwrap()

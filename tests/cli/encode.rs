@@ -13,17 +13,13 @@ mod warnings;
 use kafkascope_testing::{hex, variants};
 use serde_json::{Value, json};
 
-use crate::{kafkascope, stdout};
+use crate::{kafkascope, piped, stdout};
 
 const REQUEST: &str = r#"{"api":"ApiVersions","apiVersion":0,"type":"request","correlationId":7,"clientId":"ü😀"}"#;
 const REQUEST_HEX: &str = "0000001000120000000000070006c3bcf09f9880";
 
-fn run(arguments: &[&str], input: impl Into<Vec<u8>>) -> Vec<u8> {
-    kafkascope(arguments).write_stdin(input).assert().success().get_output().stdout.clone()
-}
-
 fn raw(message: &Value) -> Vec<u8> {
-    run(&["encode", "--format", "raw"], message.to_string())
+    piped(&["encode", "--format", "raw"], message.to_string())
 }
 
 fn stderr(arguments: &[&str], input: &str, code: i32) -> String {
@@ -43,8 +39,8 @@ fn request(api: &str, version: i16, body: &Value) -> Value {
 
 /// Writes one message or an array as a capture, and exports that.
 fn reread(messages: &Value) -> Vec<Value> {
-    let capture = run(&["encode", "--format", "pcapng"], messages.to_string());
-    serde_json::from_slice(&run(&["export", "--pretty", "--show-secrets", "-"], capture)).unwrap()
+    let capture = piped(&["encode", "--format", "pcapng"], messages.to_string());
+    serde_json::from_slice(&piped(&["export", "--pretty", "--show-secrets", "-"], capture)).unwrap()
 }
 
 fn exported(capture: &str, options: &[&str]) -> Vec<Value> {
@@ -63,7 +59,7 @@ fn reads_lines_arrays_and_indented_objects_in_any_encoding() {
     let indented = format!("{:#}", serde_json::from_str::<Value>(REQUEST).unwrap());
     let text = format!("{REQUEST}\n\n{indented}\n[]\n[{REQUEST},\n{indented}]\n");
     for file in variants(&text) {
-        assert_eq!(run(&["encode", "--format", "raw"], file), hex(REQUEST_HEX).repeat(4));
+        assert_eq!(piped(&["encode", "--format", "raw"], file), hex(REQUEST_HEX).repeat(4));
     }
 }
 
@@ -72,7 +68,7 @@ fn text_formats_are_those_of_show() {
     let json = stdout(&["export", "-m", "1-3", "captures/44-java-none.pcap"]);
     for format in ["hex", "rust", "go", "python", "c"] {
         let shown = stdout(&["show", "-m", "1-3", "--format", format, "captures/44-java-none.pcap"]);
-        assert_eq!(String::from_utf8(run(&["encode", "--format", format], json.as_str())).unwrap(), shown);
+        assert_eq!(String::from_utf8(piped(&["encode", "--format", format], json.as_str())).unwrap(), shown);
     }
 }
 
@@ -203,5 +199,5 @@ fn uses_further_schemas() {
     });
     std::fs::write(folder.path().join("PingRequest.json"), schema.to_string()).unwrap();
     let arguments = ["encode", "--format=raw", "--schemas", folder.path().to_str().unwrap()];
-    assert_eq!(run(&arguments, request("Ping", 0, &json!({})).to_string()), hex("0000000b03e8000000000000000005"));
+    assert_eq!(piped(&arguments, request("Ping", 0, &json!({})).to_string()), hex("0000000b03e8000000000000000005"));
 }

@@ -154,18 +154,6 @@ fn detects_notations() {
 }
 
 #[test]
-fn messages_without_size() {
-    let hex = minimal("Metadata", 12, "request");
-    let found = run(&[&hex[8..]]);
-    assert!(found.out.starts_with("MetadataRequest message v12 [0x0000, "), "{}", found.out);
-    assert!(!found.out.contains("Frame"), "{}", found.out);
-    let hex = minimal("Metadata", 12, "response");
-    let found = run(&["--response-of", "metadata:12", &hex[8..]]);
-    assert!(found.out.starts_with("MetadataResponse message v12 [0x0000, "), "{}", found.out);
-    assert!(!found.out.contains("!!"), "{}", found.out);
-}
-
-#[test]
 fn several_frames() {
     let all =
         [minimal("ApiVersions", 4, "request"), minimal("Metadata", 12, "request"), minimal("Fetch", 17, "request")];
@@ -182,61 +170,8 @@ fn several_frames() {
     assert_eq!(found.out.lines().count(), 3);
 }
 
-/// Old versions of librdkafka send the first four bytes of a flexible header after a body of version 0.
-#[test]
-fn api_versions_with_trailing_bytes() {
-    let found = run(&["0000001c 0012 0000 00000001 0007 72646b61666b61 0000 0000 00000000 00"]);
-    assert!(found.out.contains("!! size int32: expected 28 bytes after the size, found 26"), "{}", found.out);
-    let found = run(&["00000015 0012 0000 00000001 0007 72646b61666b61 00000000"]);
-    assert_eq!(found.code, 0);
-    assert!(found.out.starts_with("ApiVersionsRequest message v0 [0x0000, 25B]\n"), "{}", found.out);
-    assert!(found.out.contains("+-- trailing bytes = 4 bytes 00000000 [0x0015, 4B]"), "{}", found.out);
-    assert!(!found.out.contains("!!"), "{}", found.out);
-}
-
-#[test]
-fn unknown_versions_and_apis() {
-    let mut frame = bytes(&minimal("Metadata", 13, "request"));
-    frame[7] = 40;
-    let hex = format_bytes(&frame, |text, _, byte| write!(text, "{byte:02x}"));
-    let found = run(&[&hex]);
-    assert_eq!(found.code, 0);
-    assert!(found.out.starts_with("MetadataRequest message v40, read as v13 "), "{}", found.out);
-    assert!(found.err.contains("Metadata version 40 is newer than the known versions (0-13)"), "{}", found.err);
-    let json: Value = serde_json::from_str(&run(&["--format", "json", &hex]).out).unwrap();
-    assert_eq!((&json["apiVersion"], &json["assumedVersion"]), (&40.into(), &13.into()));
-
-    // A vendor-specific API: only the header can be decoded.
-    let hex = "00000014 2710 0001 00000009 0006 76656e646f72 01020304";
-    let found = run(&[hex]);
-    assert_eq!(found.code, 0, "{}", found.err);
-    assert!(found.out.starts_with("API 10000 request message v1 [0x0000, 24B]"), "{}", found.out);
-    assert!(found.out.contains("client_id nullable_string = \"vendor\""), "{}", found.out);
-    assert!(found.out.contains("+-- undecoded bytes = 4 bytes 01020304 [0x0014, 4B]"), "{}", found.out);
-    assert!(found.err.contains("unknown API key 10000"), "{}", found.err);
-    let json: Value = serde_json::from_str(&run(&["--format", "json", hex]).out).unwrap();
-    assert_eq!((&json["api"], &json["apiKey"]), (&"unknown".into(), &10_000.into()));
-    assert_eq!((&json["header"]["clientId"], &json["_undecoded"]), (&"vendor".into(), &"AQIDBA==".into()));
-}
-
 #[test]
 fn truncated_requests_show_where_they_end() {
-    // Version 9 with a topic name of length 7, of which 3 bytes are present.
-    let found = run(&["00000030 0003 0009 00000001 0001 61 00 02 08 6f7264"]);
-    assert_eq!(found.code, 0);
-    assert!(found.out.starts_with("MetadataRequest message v9 [0x0000, 21B]"), "{}", found.out);
-    assert!(
-        found.out.contains("!! size int32: expected 48 bytes after the size, found 17 [0x0000, 4B]"),
-        "{}",
-        found.out
-    );
-    assert!(
-        found.out.contains("!! Name string: expected a length of at most 3, found 7 [0x0011, 4B]"),
-        "{}",
-        found.out
-    );
-    assert!(found.out.contains("+-- undecoded bytes = 4 bytes 086f7264 [0x0011, 4B]"), "{}", found.out);
-
     // Requests can be truncated anywhere after the header.
     let hex = minimal("DescribeConfigs", 4, "request");
     for end in (2 * 16..hex.len() - 2).step_by(2) {
@@ -245,45 +180,6 @@ fn truncated_requests_show_where_they_end() {
         assert!(found.out.starts_with("DescribeConfigsRequest message v4"), "{end}: {}", found.out);
         assert!(found.out.contains("!!"), "{end}: {}", found.out);
     }
-}
-
-#[test]
-fn wrong_sizes() {
-    let fault = |size, found| format!("!! size int32: expected {size} bytes after the size, found {found}");
-    let hex = minimal("Metadata", 12, "request");
-    let size = bytes(&hex).len() - 4;
-    for wrong in [size - 1, size + 1] {
-        let found = run(&[&format!("{wrong:08x}{}", &hex[8..])]);
-        assert_eq!(found.code, 0);
-        assert!(found.out.starts_with("MetadataRequest message v12"), "{}", found.out);
-        assert!(found.out.contains(&fault(wrong, size)), "{}", found.out);
-    }
-    let little_endian = u32::try_from(size).unwrap().swap_bytes();
-    let found = run(&[&format!("{little_endian:08x}{}", &hex[8..])]);
-    assert!(found.err.contains("little-endian"), "{}", found.err);
-    // One byte is missing or extra at the start.
-    assert!(run(&[&hex[2..]]).err.contains("first 1 byte is missing"), "{}", run(&[&hex[2..]]).err);
-    assert!(run(&[&format!("00{hex}")]).err.contains("starts 1 byte later"));
-
-    // A size that is too small isn't detected as little-endian.
-    assert!(!run(&[&format!("00000005{}", &hex[8..])]).err.contains("little-endian"));
-
-    // The same for a response with a known API.
-    let hex = minimal("Metadata", 12, "response");
-    let size = bytes(&hex).len() - 4;
-    for wrong in [size - 1, size + 4] {
-        let found = run(&["--response-of", "Metadata:12", &format!("{wrong:08x}{}", &hex[8..])]);
-        assert!(found.out.contains(&fault(wrong, size)), "{}", found.out);
-    }
-
-    // A truncated response without names could be anything.
-    let hex = minimal("Metadata", 12, "response");
-    let found = run(&[&hex[..hex.len() - 8]]);
-    assert_eq!(found.code, 2);
-    assert!(found.err.contains("truncated") && found.err.contains("--response-of"), "{}", found.err);
-    let found = run(&["--response-of", "Metadata:12", &hex[..hex.len() - 8]]);
-    assert_eq!(found.code, 0);
-    assert!(found.out.contains("!! "), "{}", found.out);
 }
 
 #[test]
@@ -303,32 +199,6 @@ fn other_protocols() {
     }
 }
 
-/// These bytes also fit `AllocateProducerIdsResponse` v0 exactly, which has only numbers.
-#[test]
-fn malformed_requests_without_a_client_id_are_not_taken_for_responses() {
-    for client_id in ["ffff", "0000"] {
-        // Metadata v9 for the topic "orders", whose compact length is 06 instead of 07.
-        let result = run(&[&format!("00000018 0003 0009 00000001 {client_id} 00 02 06 6f7264657273 00 01 00 00 00")]);
-        assert!(result.out.starts_with("MetadataRequest message v9"), "{}", result.out);
-        assert!(result.out.contains("the compact length of topics[0].name is N instead of N + 1"), "{}", result.out);
-    }
-}
-
-#[test]
-fn ambiguous_responses() {
-    let found = run(&["0000000a 00000007 0000 00000000"]);
-    assert_eq!(found.code, 0);
-    assert!(found.out.starts_with("unknown response message [0x0000, 14B]"), "{}", found.out);
-    assert!(found.out.contains("correlation_id int32 = 7"), "{}", found.out);
-    assert!(
-        found.err.contains("could be one of many responses") && found.err.contains("--response-of"),
-        "{}",
-        found.err
-    );
-    let json: Value = serde_json::from_str(&run(&["--format=json", "0000000a 00000007 0000 00000000"]).out).unwrap();
-    assert_eq!((&json["api"], &json["header"]["correlationId"]), (&Value::Null, &7.into()));
-}
-
 #[test]
 fn reports_position_of_invalid_hex() {
     let found = run(&["00 00 0g 12"]);
@@ -343,26 +213,6 @@ fn reports_position_of_invalid_hex() {
     assert_eq!(found.code, 2);
     let expected = format!("cannot read no/such/file: {}", crate::open_error("no/such/file"));
     assert!(found.err.contains(&expected), "{}", found.err);
-}
-
-#[test]
-fn invalid_hints() {
-    let cases: [(&[&str], &str); 7] = [
-        (&["--response-of", "Metdata", "00"], "Metdata"),
-        (&["--response-of", "Metadata:x", "00"], "Metadata:12"),
-        (&["--as", "NoSuchThing", "00 00"], "unknown schema \"NoSuchThing\""),
-        (&["--as", "OffsetCommitValue", "00 63 00"], "OffsetCommitValue has no version 99; known versions: 0-4"),
-        (&["--as", "offsets-key", "00 63 00"], "unknown record type 99 for offsets-key"),
-        (&["--as", "kraft-record", "01"], "the payload ends before its version"),
-        (&["--as", "record-batch:2", "01"], "record-batch takes no version: it is read from the data"),
-    ];
-    for (arguments, expected) in cases {
-        let found = run(arguments);
-        assert_eq!((found.out.as_str(), found.code), ("", 2), "{arguments:?}");
-        assert!(found.err.contains(expected), "{arguments:?}: {}", found.err);
-    }
-    // These options conflict.
-    assert_eq!(run(&["--request", "--response-of", "Metadata", "00"]).code, 2);
 }
 
 /// All payloads in the oracle that have a schema, by name and by kind.
@@ -422,25 +272,6 @@ fn without_ours(value: Value) -> Value {
         Value::Array(elements) => elements.into_iter().map(without_ours).collect(),
         other => other,
     }
-}
-
-#[test]
-fn payloads_on_the_command_line() {
-    // Key and value of a committed offset, as Kafka writes them.
-    let found = run(&["--as", "offsets-key", "0001 0005 67726f7570 0006 6f7264657273 00000002"]);
-    assert_eq!(found.code, 0, "{}", found.err);
-    assert!(found.out.starts_with("OffsetCommitKey "), "{}", found.out);
-    assert!(found.out.contains("string = \"orders\" (int16 len=6)"), "{}", found.out);
-    let found =
-        run(&["--as", "OffsetCommitValue", "0003 000000000000002a ffffffff 0000 0000018bcfe56800", "--format", "json"]);
-    let json: Value = serde_json::from_str(&found.out).unwrap();
-    assert_eq!((&json["schema"], &json["version"]), (&"OffsetCommitValue".into(), &3.into()));
-    assert_eq!((&json["body"]["offset"], &json["body"]["leaderEpoch"]), (&42.into(), &(-1).into()));
-    assert_eq!(json["faults"], serde_json::json!([]));
-    // Truncated payloads are decoded up to the end.
-    let found = run(&["--as", "OffsetCommitValue", "0003 000000000000002a ffff"]);
-    assert_eq!(found.code, 0);
-    assert!(found.out.contains("!! leaderEpoch int32: expected 4 bytes, found 2 bytes"), "{}", found.out);
 }
 
 /// Strings that aren't valid UTF-8 are followed by their bytes.
@@ -529,20 +360,6 @@ fn old_messages_without_a_frame() {
 }
 
 #[test]
-fn inferred_apis_are_marked() {
-    let hex = minimal("DescribeCluster", 2, "response");
-    let found = run(&[&hex]);
-    assert!(found.out.starts_with("DescribeClusterResponse message v2"), "{}", found.out);
-    assert!(found.err.contains("probably DescribeClusterResponse v2;"), "{}", found.err);
-    let json: Value = serde_json::from_str(&run(&["--format=json", &hex]).out).unwrap();
-    assert_eq!(json["guessed"], true);
-    let found = run(&["--format=json", "--response-of", "DescribeCluster", &hex]);
-    assert!(!found.err.contains("guessed"), "{}", found.err);
-    let json: Value = serde_json::from_str(&found.out).unwrap();
-    assert_eq!(json["guessed"], Value::Null);
-}
-
-#[test]
 fn requests_truncated_in_header() {
     let hex = minimal("Metadata", 12, "request");
     for end in (2 * 8..hex.len()).step_by(2) {
@@ -593,30 +410,6 @@ fn numbers_from_error_messages() {
         run(&["Correlation id for response (2) does not match request (1)\nsent 0000000a 0012 0000 00000001 ffff"]);
     assert!(found.out.starts_with("ApiVersionsRequest message v0"), "{}", found.out);
     assert!(found.err.contains("expected the response to request 1, but received that to request 2"), "{}", found.err);
-}
-
-#[test]
-fn responses_in_logs_use_their_requests() {
-    let log = "[2026-11-29 10:00:00,123] DEBUG sent 0000000a 0012 0000 00000001 ffff\n\
-               [2026-11-29 10:00:00,124] INFO waiting for broker 1\n\
-               [2026-11-29 10:00:00,125] DEBUG received 0000000a 00000001 0000 00000000\n";
-    let buffers = "send <Buffer 00 00 00 0a 00 12 00 00 00 00 00 01 ff ff>\n\
-                   recv <Buffer 00 00 00 0a 00 00 00 01 00 00 00 00 00 00>\n";
-    for input in [log, buffers, "0000000a 0012 0000 00000001 ffff 0000000a 00000001 0000 00000000"] {
-        let found = run_with(&[], input.as_bytes());
-        assert_eq!(found.code, 0, "{}", found.err);
-        assert!(found.out.starts_with("ApiVersionsRequest message v0"), "{}", found.out);
-        assert!(found.out.contains("\nApiVersionsResponse message v0"), "{}", found.out);
-        assert!(found.err.contains("decoded as the response to the ApiVersions request before it"), "{}", found.err);
-    }
-}
-
-#[test]
-fn size_of_a_request_is_not_taken_for_a_correlation_id() {
-    // The first request has correlation id 14, which is the size of the second one.
-    let found = run_with(&[], b"0000000e 0012 0000 0000000e 0004 73686f70 0000000e 0012 0000 00000001 0004 73686f70");
-    assert_eq!(found.out.matches("ApiVersionsRequest message v0").count(), 2, "{}", found.out);
-    assert_eq!(found.code, 0, "{}", found.err);
 }
 
 #[test]

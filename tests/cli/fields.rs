@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kafkascope_testing::project_path;
 use serde_json::Value;
 
-use crate::{kafkascope, stderr_of_usage_error, stdout};
+use crate::{stderr, stderr_of_usage_error, stdout};
 
 const JAVA: &str = "captures/44-java-none.pcap";
 const PLAIN: &str = "captures/44-java-sasl-plain.pcap";
@@ -14,10 +14,6 @@ const PRODUCTION: &str = "captures/topic-ids.pcap.gz";
 fn rows(fields: &str, arguments: &[&str]) -> Vec<Vec<String>> {
     let text = stdout(&[&["list", "--fields", fields], arguments].concat());
     text.lines().map(|line| line.split('\t').map(str::to_owned).collect()).collect()
-}
-
-fn stderr(arguments: &[&str]) -> String {
-    String::from_utf8(kafkascope(arguments).assert().success().get_output().stderr.clone()).unwrap()
 }
 
 /// The values at the end of a path, which passes through arrays.

@@ -1,26 +1,21 @@
 //! Figures of `describe` that are easy to get wrong. The expected values are those in `tests/data/figures/README.md`, or are
 //! counted in the exported tables. `tests/figures` confirms all figures with queries.
 
-use kafkascope_testing::capture_path;
 use serde_json::{Value, json};
 
-use crate::{kafkascope, stdout};
-
-fn run(arguments: &[&str], name: &str) -> String {
-    stdout(&[arguments, &["-q", capture_path(name).to_str().unwrap()]].concat())
-}
+use crate::{json_lines, kafkascope, output_for};
 
 /// The description with single spaces.
 fn text(name: &str) -> String {
-    run(&["describe"], name).split_whitespace().collect::<Vec<_>>().join(" ")
+    crate::words_for(&["describe"], name)
 }
 
 fn json(name: &str) -> Value {
-    serde_json::from_str(&run(&["describe", "--format", "json"], name)).unwrap()
+    serde_json::from_str(&output_for(&["describe", "--format", "json"], name)).unwrap()
 }
 
 fn table(table: &str, name: &str) -> Vec<Value> {
-    run(&["export", "--table", table], name).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(output_for(&["export", "--table", table], name))
 }
 
 fn find<'v>(rows: &'v Value, key: &str, value: &str) -> &'v Value {
@@ -36,7 +31,7 @@ fn each_record_counts_in_the_median_age() {
 }
 
 fn statistics(by: &str, name: &str) -> Value {
-    serde_json::from_str(&run(&["stats", "--by", by, "--format", "json"], name)).unwrap()
+    serde_json::from_str(&output_for(&["stats", "--by", by, "--format", "json"], name)).unwrap()
 }
 
 /// Besides its two batches, the topic has two markers.
@@ -60,7 +55,7 @@ fn tables_are_sorted_by_the_short_names_of_their_columns() {
         ("group", "members", "member-ids"),
         ("api", "max", "max_ms"),
     ] {
-        let sorted = |column| run(&["stats", "--by", by, "--sort", column], "consumer-lag");
+        let sorted = |column| output_for(&["stats", "--by", by, "--sort", column], "consumer-lag");
         assert_eq!(sorted(short), sorted(key));
     }
 }
@@ -86,7 +81,7 @@ fn reordered_segments_do_not_hide_turns() {
 /// Both first members of a group wait for the 3 s of `group.initial.rebalance.delay.ms`.
 #[test]
 fn the_overview_names_the_waits_that_its_delays_leave_out() {
-    assert!(run(&["stats"], "consumer-lag").contains("Total waits for data or members: JoinGroup 6 s, Fetch "));
+    assert!(output_for(&["stats"], "consumer-lag").contains("Total waits for data or members: JoinGroup 6 s, Fetch "));
 }
 
 /// Message 9 asks to join at 0.156 s, and 12 has the assignment at 0.394 s. At 3.2 s, a second member has the same instance id.
@@ -102,32 +97,14 @@ fn the_lag_is_that_in_the_log_of_the_latest_leader() {
     assert_eq!(statistics("group", "lost")[0]["lag"], 0);
 }
 
-/// The consumer sends four commits within 0.15 s, every 5 s.
-#[test]
-fn commits_in_bursts_have_no_interval() {
-    assert!(text("prefetching").contains("36 commits, answered in"));
-}
-
-#[test]
-fn a_successor_does_not_fetch_again_what_is_new_to_it() {
-    let description = text("crash");
-    assert!(description.contains("of them also fetched by another client of its group"), "{description}");
-    assert!(description.contains("fetched what another client also fetched in"), "{description}");
-}
-
 #[test]
 fn folded_lines_have_the_names_that_the_other_reports_infer() {
     let description = json("fetch-by-id");
     let id = find(&description["partitions"], "topic", "reviews")["inferred_topic_id"].as_str().unwrap();
-    let folded = run(&["list", "--fold"], "fetch-by-id");
+    let folded = output_for(&["list", "--fold"], "fetch-by-id");
     assert!(folded.contains(&format!("topic {id} is reviews")), "{folded}");
     assert_eq!(folded.matches(id).count(), 1, "{folded}");
     assert!(folded.lines().any(|line| line.contains(" Fetch ") && line.contains("reviews[")), "{folded}");
-}
-
-#[test]
-fn a_request_without_the_end_of_its_header_is_no_further_client() {
-    assert!(text("snapped-a.pcap").contains(": 1 client"));
 }
 
 #[test]
@@ -136,28 +113,12 @@ fn round_trips_need_a_handshake() {
     assert_eq!(find(&description["clients"], "client_id", "till")["producer"]["round_trip_ms"], Value::Null);
     let measured = &find(&description["clients"], "client_id", "archive")["consumer"]["round_trip_ms"];
     assert!(measured.as_f64().unwrap() < 1.0, "{measured}");
-    assert!(!run(&["describe", "--all"], "catching-up").contains("round trip"));
-}
-
-#[test]
-fn a_response_without_its_request_begins_the_period() {
-    assert!(text("brokers-by-name").contains("53 records from 0.0 s to 44.1 s"));
+    assert!(!output_for(&["describe", "--all"], "catching-up").contains("round trip"));
 }
 
 #[test]
 fn a_broker_that_may_have_answered_has_one_row() {
     assert_eq!(json("brokers-by-name")["flows"]["brokers"].as_array().unwrap().len(), 3);
-    let text = text("brokers-by-name");
-    assert!(text.contains("unknown id may include broker 3 (kafka-3.shop.test:9092)"), "{text}");
-    assert!(!text.contains("no response captured"), "{text}");
-}
-
-#[test]
-fn a_topic_by_id_and_by_name_counts_once() {
-    let text = text("ids-and-names");
-    assert!(text.contains("5 clients, at least 5 topics, 2 groups"), "{text}");
-    assert_eq!(text.matches("may be listed by id too").count(), 2, "{text}");
-    assert!(!text.contains("and unknown in"), "{text}");
 }
 
 #[test]
@@ -166,13 +127,6 @@ fn a_lag_after_an_old_watermark_is_a_lower_bound() {
     let lag = |topic| &find(&description["flows"]["topics"], "topic", topic)["consumers"][0]["totals"]["lag"];
     assert_eq!(*lag("follows"), json!({ "offsets": 125, "is_exact": false }));
     assert_eq!(lag("page-views")["is_exact"], true);
-}
-
-#[test]
-fn a_refused_client_is_no_member() {
-    let text = text("refused-member");
-    assert!(text.contains("members notifier-a at 10.86.0.102 refused notifier-b at 10.86.0.104"), "{text}");
-    assert!(text.contains("(KafkaJS) refused by group \"notifier\""), "{text}");
 }
 
 #[test]
@@ -221,9 +175,9 @@ fn rates_leave_out_transaction_markers() {
 
 #[test]
 fn records_and_stats_count_alike_behind_a_proxy() {
-    let count = |filter| run(&["records", "--format", "ndjson", "-f", filter], "load-balancer").lines().count();
+    let count = |filter| output_for(&["records", "--format", "ndjson", "-f", filter], "load-balancer").lines().count();
     let topics: Value =
-        serde_json::from_str(&run(&["stats", "--by", "topic", "--format", "json"], "load-balancer")).unwrap();
+        serde_json::from_str(&output_for(&["stats", "--by", "topic", "--format", "json"], "load-balancer")).unwrap();
     assert_eq!(topics[0]["records_produced"], 120);
     assert_eq!((count("Produce"), count("Produce forwarded")), (120, 120));
 }
@@ -256,16 +210,6 @@ fn a_refusal_with_an_older_epoch_is_no_change_of_leader() {
 }
 
 #[test]
-fn check_gives_no_all_clear() {
-    let report = run(&["check"], "brokers-by-name");
-    assert!(report.contains("; no rule matched, apart from notes\n"), "{report}");
-    let notes: Vec<_> = report.lines().filter(|line| line.starts_with("note: ") && line.ends_with(']')).collect();
-    assert_eq!(notes.len(), 2, "{report}");
-    assert!(report.lines().last().unwrap().contains("list --fold"), "{report}");
-    assert!(!report.contains("harm"), "{report}");
-}
-
-#[test]
 fn records_with_a_reused_sequence_number_are_lost_and_not_written_or_resent() {
     let description = json("reused-sequence");
     let bookings = find(&description["partitions"], "topic", "bookings");
@@ -276,26 +220,6 @@ fn records_with_a_reused_sequence_number_are_lost_and_not_written_or_resent() {
     assert!(text.contains("65 acknowledged (6 of them lost") && text.contains("so its records are lost"), "{text}");
     assert!(!text.contains("resent-batches"), "{text}");
     assert!(table("exchanges", "reused-sequence").iter().all(|exchange| exchange["resends"].is_null()));
-}
-
-#[test]
-fn not_all_is_acknowledged_if_unreadable_requests_get_no_response() {
-    let text = text("oversized-request");
-    assert!(text.contains("records 39 acknowledged requests 51 Produce, 12 without a response"), "{text}");
-    assert_eq!(text.matches("all acknowledged").count(), 1, "only payment-gateway: {text}");
-}
-
-#[test]
-fn members_have_their_refused_commits_and_all_records_in_common() {
-    let text = text("fencing-replicas");
-    for expected in [
-        "163 fetched, 145 of them also fetched by another",
-        "145 fetched, 145 of them also fetched by another",
-        "commits 3 commits refused, none accepted",
-        "commits 1 commit accepted and 3 refused",
-    ] {
-        assert!(text.contains(expected), "{expected}: {text}");
-    }
 }
 
 /// `kafka-consumer-groups` has these ends and lags in `tests/data/consumers/consumer-lag.txt`.

@@ -8,9 +8,8 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::{self, sleep};
 use std::time::{Duration, Instant};
 
+use crate::live::interrupt;
 use kafkascope_testing::{project_path, sample_path};
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use tempfile::{TempDir, tempdir};
 
 /// Timeout for commands.
@@ -84,10 +83,6 @@ fn finish(mut child: Child) -> Output {
     }
     let stdout = stdout.map(|reader| reader.join().unwrap()).unwrap_or_default();
     Output { stdout, ..child.wait_with_output().unwrap() }
-}
-
-fn interrupt(child: &Child) {
-    kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).unwrap();
 }
 
 #[test]

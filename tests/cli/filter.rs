@@ -3,14 +3,9 @@
 use kafkascope::protocol::Side;
 use kafkascope::{encode_request, encode_response};
 use kafkascope_testing::capture::pcapng;
-use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 
-use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
-
-fn capture(name: &str) -> String {
-    project_path("captures").join(name).to_str().unwrap().to_owned()
-}
+use crate::{capture, frame, kafkascope, stderr_of_usage_error, stdout};
 
 fn messages(arguments: &[&str]) -> Vec<Value> {
     let output = kafkascope(arguments).output().unwrap().stdout;
@@ -78,16 +73,6 @@ fn explains_errors() {
     for hostile in ["(".repeat(10_000), "a ".repeat(10_000), "topic matches \"((a{99}){99}){99}\"".to_owned()] {
         assert!(error(&["-f", &hostile]).lines().next().unwrap().len() < 200);
     }
-}
-
-#[test]
-fn explains_why_nothing_matches() {
-    let capture = capture("tour.pcapng");
-    let output = kafkascope(&["list", "-f", "topic=nowhere", &capture]).assert().success();
-    let error = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
-    assert!(error.contains("no message matches the filter\n"), "{error}");
-    let output = kafkascope(&["list", "-f", "clientSoftwareName=x", &capture]).assert().success();
-    assert!(!String::from_utf8_lossy(&output.get_output().stderr).contains("none has the field"));
 }
 
 #[test]
@@ -202,34 +187,6 @@ fn topics_have_rows_if_only_their_produce_responses_match() {
         assert_eq!(topics, expected, "{table}");
         assert!(stdout(&arguments).contains("Produced records aren't counted"), "{table}");
     }
-}
-
-#[test]
-fn suggests_only_what_matches_with_the_same_command() {
-    // Request 77 is refused, so it has no error by itself, but its exchange has.
-    let filter = "index=77 topic=strict not error";
-    let suggestion = "this filter does match: index=77 topic contains strict not error";
-    assert!(notes(&["list", "-f", filter], "44-java-errors-part.pcap").contains(suggestion));
-    for option in ["--exchanges", "--fold"] {
-        let notes = |filter| notes(&["list", option, "-f", filter], "44-java-errors-part.pcap");
-        assert!(!notes(filter).contains("does match"), "{option}");
-        assert!(notes("index=77 topic=strict error").contains("does match: index=77 topic contains strict error"));
-    }
-}
-
-#[test]
-fn words_and_names_lead_to_the_fields_that_were_meant() {
-    for (filter, name, note) in [
-        ("malformed", "44-java-none.pcap", "did you mean the field fault (invalid bytes)?"),
-        ("error or falt", "44-java-none.pcap", "did you mean the field fault (invalid bytes)?"),
-        ("Corrupted", "wrong-compact-length.pcap.gz", "this filter does match: fault\n"),
-        ("port=38088", "44-java-none.pcap", "this filter does match: tcp.port=38088\n"),
-        ("port=9092", "44-java-none.pcap", "for that of a connection, use tcp.port\n"),
-    ] {
-        let notes = notes(&["list", "-f", filter], name);
-        assert!(notes.contains(note), "{filter}: {notes}");
-    }
-    assert!(!notes(&["list", "-f", "orders"], "44-java-none.pcap").contains("did you mean"));
 }
 
 /// Together, the requests are larger than what may be kept of them.

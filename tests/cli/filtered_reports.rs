@@ -269,9 +269,8 @@ fn findings_say_in_every_format_that_they_count_the_whole_capture() {
         assert_eq!((&finding["count"], &finding["evidence"]), (&unfiltered["count"], &unfiltered["evidence"]));
     }
     for format in names::<kafkascope_report::findings::CheckFormat>() {
-        let [filtered, whole] = [arguments, "--all captures/tour.pcapng"].map(|arguments| {
-            text(&format!("check --format {format} {arguments}")).split_whitespace().collect::<Vec<_>>().join(" ")
-        });
+        let [filtered, whole] = [arguments, "--all captures/tour.pcapng"]
+            .map(|arguments| crate::words(&text(&format!("check --format {format} {arguments}"))));
         assert!(filtered.contains("(whole capture") && !whole.contains("(whole capture"), "{format}");
         assert!(!filtered.contains("Examined"), "{format}");
     }

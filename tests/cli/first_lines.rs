@@ -4,21 +4,16 @@ use std::process::Command;
 
 use kafkascope::protocol::Side;
 use kafkascope_testing::capture::Capture;
-use serde_json::{Value, json};
+use serde_json::json;
 use tempfile::NamedTempFile;
 
-use crate::{kafkascope, pty};
-
-fn encode(message: &Value) -> Vec<u8> {
-    let encoded = kafkascope(&["encode", "--format", "raw"]).write_stdin(message.to_string()).assert().success();
-    encoded.get_output().stdout.clone()
-}
+use crate::{encoded, pty};
 
 /// A Produce request that needs no response.
 fn produce(client_id: &str, value: &str) -> Vec<u8> {
     let partitions = json!([{ "index": 0, "records": [{ "records": [{ "value": value }] }] }]);
     let body = json!({ "acks": 0, "topicData": [{ "name": "prices", "partitionData": partitions }] });
-    encode(&json!({ "api": "Produce", "apiVersion": 9, "type": "request", "clientId": client_id, "body": body }))
+    encoded(&json!({ "api": "Produce", "apiVersion": 9, "type": "request", "clientId": client_id, "body": body }))
 }
 
 /// Creates a capture in which each request is repeated the given number of times.

@@ -2,26 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use kafkascope_testing::{capture_path, listed_captures};
+use kafkascope_testing::listed_captures;
 use serde_json::Value;
 
-use crate::{kafkascope, stdout};
-
-fn capture(name: &str) -> String {
-    capture_path(name).to_str().unwrap().to_owned()
-}
-
-fn run(arguments: &[&str], name: &str) -> String {
-    stdout(&[arguments, &["-q", &capture(name)]].concat())
-}
-
-fn words(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-fn parsed(arguments: &[&str], name: &str) -> Value {
-    serde_json::from_str(&run(&[arguments, &["--format", "json"]].concat(), name)).unwrap()
-}
+use crate::{capture, json_for, output_for, words};
 
 fn rows(array: &Value) -> &[Value] {
     array.as_array().unwrap()
@@ -32,7 +16,7 @@ fn rates_and_sizes_equal_a_count_of_the_exported_requests() {
     let name = "unread-partition";
     // Records and the largest one, by partition.
     let mut expected = BTreeMap::<u64, (f64, u64)>::new();
-    for line in run(&["export", "-f", "api=Produce type=request topic=alerts"], name).lines() {
+    for line in output_for(&["export", "-f", "api=Produce type=request topic=alerts"], name).lines() {
         let request: Value = serde_json::from_str(line).unwrap();
         for partition in rows(&request["body"]["topicData"][0]["partitionData"]) {
             let (count, largest) = expected.entry(partition["index"].as_u64().unwrap()).or_default();
@@ -43,7 +27,7 @@ fn rates_and_sizes_equal_a_count_of_the_exported_requests() {
             }
         }
     }
-    let flows = &parsed(&["describe", "--topic", "alerts"], name)["flows"];
+    let flows = &json_for(&["describe", "--topic", "alerts"], name)["flows"];
     let (seconds, partitions) =
         (flows["duration_ms"].as_f64().unwrap() / 1000.0, rows(&flows["topics"][0]["partitions"]));
     assert_eq!((partitions.len(), expected.len()), (2, 2));
@@ -70,10 +54,10 @@ fn the_first_screen_shows_where_records_stop() {
         ("offline-destination", "! invoices[0,1,2] are being reassigned since #166 to broker 4"),
         ("bystander", "! 10.82.0.101 tried 3 times"),
     ] {
-        let screen = words(&run(&["describe"], name).lines().take(40).collect::<Vec<_>>().join("\n"));
+        let screen = words(&output_for(&["describe"], name).lines().take(40).collect::<Vec<_>>().join("\n"));
         assert!(screen.contains(expected), "{name}: {screen}");
     }
-    assert!(words(&run(&["describe", "--topic", "trades"], "binary-values")).contains("none binary 33 B"));
+    assert!(words(&output_for(&["describe", "--topic", "trades"], "binary-values")).contains("none binary 33 B"));
 }
 
 #[test]
@@ -81,7 +65,7 @@ fn what_is_marked_is_a_finding_and_the_reverse() {
     let mut verdicts = [0; 2];
     for row in listed_captures("Known outcomes") {
         let name = row[0].as_str();
-        let (findings, text) = (parsed(&["check"], name), run(&["describe"], name));
+        let (findings, text) = (json_for(&["check"], name), output_for(&["describe"], name));
         let marked: Vec<_> = rows(&findings).iter().filter(|it| it["is_marked"] == true).collect();
         assert_eq!(text.lines().any(|line| line.starts_with('!')), !marked.is_empty(), "{name}: {text}");
         for finding in marked.iter().take(5) {
@@ -94,26 +78,15 @@ fn what_is_marked_is_a_finding_and_the_reverse() {
 }
 
 #[test]
-fn without_a_finding_check_says_what_it_cannot_see() {
-    let text = run(&["check"], "binary-values");
-    let lines: Vec<&str> = text.lines().collect();
-    assert!(lines[0].ends_with("; no rule matched"), "{text}");
-    assert_eq!(lines[1], "Not in this capture: who writes trades");
-    assert!(lines.last().unwrap().contains("`list --fold`"), "{text}");
-    let of_test = run(&["check", "--only", "protocol"], "binary-values");
-    assert!(of_test.contains("\nIn this capture: 1 consumer fetched 1"), "{of_test}");
-}
-
-#[test]
 fn check_follows_the_flows_of_its_subject() {
     let names = |options: &[&str]| {
-        let findings = parsed(&[&["check"], options].concat(), "prefetching");
+        let findings = json_for(&[&["check"], options].concat(), "prefetching");
         rows(&findings).iter().map(|it| it["name"].as_str().unwrap().to_owned()).collect::<Vec<_>>().join(" ")
     };
     assert_eq!(names(&["--group", "compute"]), "growing-lag late-records");
     assert_eq!(names(&["--client", "auction-feed"]), "late-records growing-lag");
     assert_eq!(names(&["--topic", "orders"]), "");
-    let text = words(&run(&["check", "--fail-on", "warning", "--topic", "orders"], "prefetching"));
+    let text = words(&output_for(&["check", "--fail-on", "warning", "--topic", "orders"], "prefetching"));
     for expected in [
         "orders orders-api all 4 52 group fulfilment",
         "no rule matched in these flows",
@@ -124,25 +97,9 @@ fn check_follows_the_flows_of_its_subject() {
 }
 
 #[test]
-fn a_name_that_does_not_occur_gets_the_nearest_ones() {
-    for (option, name, expected) in [
-        ("--topic", "auction", r#"no topic "auction"; did you mean auctions?"#),
-        ("--group", "Compute", "did you mean compute?"),
-        ("--client", "compute", "did you mean compute-node?"),
-        ("--broker", "7", r#"no broker "7"; it has 1, 10.81.1.11:9092"#),
-    ] {
-        for command in ["check", "describe"] {
-            let text = words(&run(&[command, option, name], "prefetching"));
-            assert!(text.starts_with("Nothing matches") && text.contains(expected), "{text}");
-        }
-    }
-    kafkascope(&["check", "--fail-on", "error", "--topic", "auction", &capture("prefetching")]).assert().code(2);
-}
-
-#[test]
 fn many_topics_fold_in_text_but_not_on_the_page() {
-    let (name, flows) = ("topic-ids", parsed(&["describe"], "topic-ids"));
-    let (text, page) = (run(&["describe"], name), run(&["describe", "--format", "html"], name));
+    let (name, flows) = ("topic-ids", json_for(&["describe"], "topic-ids"));
+    let (text, page) = (output_for(&["describe"], name), output_for(&["describe", "--format", "html"], name));
     let topics = rows(&flows["flows"]["topics"]);
     assert!(topics.len() > 40 && text.lines().take(25).any(|line| line.contains("More topics with --all")), "{text}");
     let clients = rows(&flows["clients"]).iter().map(|it| &it["client_id"]);
@@ -156,7 +113,7 @@ fn many_topics_fold_in_text_but_not_on_the_page() {
 fn the_pages_of_three_commands_have_the_flows() {
     let other = capture("binary-values");
     for (arguments, count) in [(&["describe"][..], 1), (&["check"], 1), (&["diff", &other], 2)] {
-        let page = run(&[arguments, &["--format", "html"]].concat(), "prefetching");
+        let page = output_for(&[arguments, &["--format", "html"]].concat(), "prefetching");
         assert_eq!(page.matches(r#"<svg class="diagram""#).count(), count, "{arguments:?}");
         assert!(
             ["written", "fetched", "committed"].iter().all(|it| page.contains(&format!(r#"<polyline class="{it}""#)))

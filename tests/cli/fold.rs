@@ -6,21 +6,17 @@ use std::fs;
 use kafkascope::protocol::Side;
 use kafkascope_testing::capture::Capture;
 use kafkascope_testing::json::Json;
-use kafkascope_testing::{capture_path, lines, project_path};
+use kafkascope_testing::{lines, project_path, string};
 use tempfile::TempDir;
 
-use crate::{frame, kafkascope, stderr_of_usage_error, stdout};
+use crate::{capture, frame, kafkascope, stderr_of_usage_error, stdout};
 
 const IN_FLIGHT: &str = "→ still in flight when the capture ends";
-
-fn path_of(name: &str) -> String {
-    capture_path(name).to_str().unwrap().to_owned()
-}
 
 /// The output for a capture, with single spaces between the columns.
 fn folded(path: &str, options: &[&str]) -> String {
     let text = stdout(&[&["list", "--fold", path], options].concat());
-    text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n").collect()
+    text.lines().map(|line| crate::words(line) + "\n").collect()
 }
 
 /// The headings and lines below the titles of the columns.
@@ -82,7 +78,7 @@ fn counts_add_up_and_filters_select_their_exchanges() {
 #[test]
 fn filters_are_exact_for_interleaved_lines_and_within_a_selection() {
     // It begins in the middle, and fetches with and without records take turns.
-    let path = path_of("44-midstream-java");
+    let path = capture("44-midstream-java");
     assert_exact(&path, &[], None);
     assert_exact(&path, &["-f", "Fetch index>40"], None);
     assert_exact(&path, &["--count", "20"], None);
@@ -90,7 +86,7 @@ fn filters_are_exact_for_interleaved_lines_and_within_a_selection() {
 
 #[test]
 fn a_filter_selects_both_requests_and_responses() {
-    let path = path_of("small-fetch");
+    let path = capture("small-fetch");
     let lines = exchange_lines(&path, &[]);
     let selected = lines.iter().flat_map(|line| numbers(&["list", "-f", line.at("filter").text().unwrap(), &path]));
     let mut selected: Vec<i64> = selected.collect();
@@ -119,14 +115,14 @@ fn causes_are_on_the_first_screen() {
         ("44-java-tls13-nokeys", "not decrypted"),
     ];
     for (name, text) in cases {
-        let output = folded(&path_of(name), &[]);
+        let output = folded(&capture(name), &[]);
         assert!(output.lines().take(40).any(|line| line.contains(text)), "{name}: {text}\n{output}");
     }
 }
 
 #[test]
 fn errors_come_first_and_healthy_replication_is_one_line() {
-    let output = folded(&path_of("ibp"), &[]);
+    let output = folded(&capture("ibp"), &[]);
     let lines = table(&output);
     assert!(lines[0].starts_with("\"broker-1003-fetcher-0\" at 10.82.0.13: missing responses"), "{output}");
     assert_eq!(lines[lines.len() - 3], "replication, 2 clients at 10.82.0.11, 10.82.0.12");
@@ -135,7 +131,7 @@ fn errors_come_first_and_healthy_replication_is_one_line() {
 
 #[test]
 fn contents_of_records_only_appear_as_fields() {
-    let path = path_of("tour.pcapng");
+    let path = capture("tour.pcapng");
     assert!(!folded(&path, &[]).contains("key-"));
     let output = folded(&path, &["--fields", "records.key,body.maxWaitMs"]);
     assert!(
@@ -143,29 +139,25 @@ fn contents_of_records_only_appear_as_fields() {
         "{output}"
     );
 
-    let output = kafkascope(&["list", "--fold", "--fields", "rackId", &path_of("small-fetch")]).output().unwrap();
+    let output = kafkascope(&["list", "--fold", "--fields", "rackId", &capture("small-fetch")]).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("no folded message has a value for rackId"));
 }
 
 #[test]
 fn connections_explain_missing_responses_and_own_bare_tokens() {
     // The broker closes its side, and the client never does.
-    let output = folded(&path_of("tour.pcapng"), &["-f", "client_id=librd Metadata"]);
+    let output = folded(&capture("tour.pcapng"), &["-f", "client_id=librd Metadata"]);
     assert!(output.contains("→ no response: the broker closed the connection after 1.0 ms"), "{output}");
 
-    let output = folded(&path_of("39-sarama-sasl-v0-scram"), &[]);
+    let output = folded(&capture("39-sarama-sasl-v0-scram"), &[]);
     assert!(output.contains(" SaslToken ") && !output.contains("no client id"), "{output}");
 }
 
 #[test]
 fn format_needs_fold() {
-    let path = path_of("small-fetch");
+    let path = capture("small-fetch");
     assert!(stderr_of_usage_error(&["list", "--format", "text", &path]).contains("--fold"));
     assert!(stdout(&["list", "--exchanges", "--format", "ndjson", &path]).starts_with('{'));
-}
-
-fn string(text: &[u8]) -> Vec<u8> {
-    [&(text.len() as u16).to_be_bytes(), text].concat()
 }
 
 /// A client that commits offsets for partitions of the topic `t`, with `OffsetCommit` v2.
@@ -504,7 +496,7 @@ fn a_fault_names_its_field_and_is_no_error_response() {
 /// The capture's README names its hosts.
 #[test]
 fn the_first_line_has_the_hosts_and_the_only_address_of_a_broker() {
-    let output = folded(&path_of("small-fetch"), &[]);
+    let output = folded(&capture("small-fetch"), &[]);
     let first = "All Kafka traffic is between 10.81.25.2 and 10.81.1.11. \
                  Broker addresses in use: 10.81.1.11:9092 (broker 1).\n";
     assert!(output.starts_with(first) && output.matches(":9092").count() == 1, "{output}");
@@ -513,7 +505,7 @@ fn the_first_line_has_the_hosts_and_the_only_address_of_a_broker() {
 #[test]
 fn an_arrow_only_precedes_the_response() {
     for name in ["tour.pcapng", "44-java-failover", "many-topics", "44-java-tls13-nokeys"] {
-        for line in table(&folded(&path_of(name), &[])) {
+        for line in table(&folded(&capture(name), &[])) {
             assert!(line.matches('→').count() <= 1 && !line.contains('|'), "{name}: {line}");
         }
     }
@@ -521,6 +513,6 @@ fn an_arrow_only_precedes_the_response() {
 
 #[test]
 fn a_capture_of_one_direction_shows_no_mute_client() {
-    let output = folded(&path_of("responses-only"), &[]);
+    let output = folded(&capture("responses-only"), &[]);
     assert!(output.contains("→ accepted\n") && !output.contains("sends nothing"), "{output}");
 }

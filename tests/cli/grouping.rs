@@ -8,7 +8,7 @@ use kafkascope::protocol::Side;
 use kafkascope_testing::capture::pcapng;
 use serde_json::{Value, json};
 
-use crate::{frame, stderr_of_usage_error, stdout};
+use crate::{frame, json_lines, stderr_of_usage_error, stdout};
 
 const TOUR: &str = "captures/tour.pcapng";
 const BROKER: &str = "captures/many-topics.pcap.gz";
@@ -30,7 +30,7 @@ fn table(options: &str, capture: &str, columns: &[&str]) -> Value {
 }
 
 fn lines(command: &str, capture: &str) -> Vec<Value> {
-    run(command, capture).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(run(command, capture))
 }
 
 #[test]

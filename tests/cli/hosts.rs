@@ -12,7 +12,7 @@ use kafkascope_testing::{capture_path, read, report};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::stdout;
+use crate::{elements, stdout};
 
 /// Hosts by the last byte of their addresses in 10.83.0.0/24.
 const CONTROLLER: u8 = 9;
@@ -64,25 +64,21 @@ impl View {
 
     /// The partitions of `orders`, by number.
     fn partitions(&self) -> BTreeMap<String, &Value> {
-        let partitions = rows(&self.described["partitions"]).filter(|partition| partition["topic"] == "orders");
+        let partitions = elements(&self.described["partitions"]).filter(|partition| partition["topic"] == "orders");
         partitions.map(|partition| (partition["partition"].to_string(), partition)).collect()
     }
 
     fn client(&self, host: u8) -> Option<&Value> {
-        rows(&self.described["clients"]).find(|client| client["host"] == address(host))
+        elements(&self.described["clients"]).find(|client| client["host"] == address(host))
     }
 
     fn flow(&self) -> Option<&Value> {
-        rows(&self.described["flows"]["topics"]).find(|topic| topic["topic"] == "orders")
+        elements(&self.described["flows"]["topics"]).find(|topic| topic["topic"] == "orders")
     }
 }
 
 fn address(host: u8) -> String {
     format!("10.83.0.{host}")
-}
-
-fn rows(array: &Value) -> impl Iterator<Item = &Value> {
-    array.as_array().into_iter().flatten()
 }
 
 /// What a host would have captured, from a little-endian pcap file with Ethernet and IPv4.
@@ -128,17 +124,17 @@ fn the_whole_equals_the_truth() {
             TRUTH["received"][address(host)].as_object().unwrap().values().filter_map(Value::as_u64).sum();
         assert_eq!(WHOLE.client(host).unwrap()["consumer"]["records"], received);
     }
-    assert!(rows(&WHOLE.findings).all(|finding| finding["severity"] == "note"), "{}", WHOLE.findings);
+    assert!(elements(&WHOLE.findings).all(|finding| finding["severity"] == "note"), "{}", WHOLE.findings);
 }
 
 #[test]
 fn no_host_has_a_problem_or_a_broker_that_the_whole_lacks() {
     for (host, view) in &*HOSTS {
-        for finding in rows(&view.findings).filter(|it| it["severity"] != "note" || it["is_marked"] == true) {
-            assert!(rows(&WHOLE.findings).any(|known| known["name"] == finding["name"]), "{host}: {finding}");
+        for finding in elements(&view.findings).filter(|it| it["severity"] != "note" || it["is_marked"] == true) {
+            assert!(elements(&WHOLE.findings).any(|known| known["name"] == finding["name"]), "{host}: {finding}");
         }
-        for broker in rows(&view.described["cluster"]["brokers"]).filter(|broker| !broker["id"].is_null()) {
-            for address in rows(&broker["addresses"]) {
+        for broker in elements(&view.described["cluster"]["brokers"]).filter(|broker| !broker["id"].is_null()) {
+            for address in elements(&broker["addresses"]) {
                 assert_eq!(broker["id"], TRUTH["brokers"][address.as_str().unwrap()], "{host}: {broker}");
             }
         }
@@ -152,7 +148,7 @@ fn partitions_and_readers_agree_with_the_whole() {
         for (number, partition) in view.partitions() {
             let subject = format!("at {}, orders[{number}]", address(*host));
             problems.extend(contradictions(&subject, partition, whole[&number]));
-            for reader in rows(&partition["readers"]) {
+            for reader in elements(&partition["readers"]) {
                 problems.extend(contradictions(&format!("{subject}, reader"), reader, &whole[&number]["readers"][0]));
             }
         }
@@ -183,7 +179,7 @@ fn the_shares_of_the_brokers_add_up_to_the_truth() {
     for (number, records) in TRUTH["records"].as_object().unwrap() {
         let shares: Vec<&Value> = BROKERS.iter().filter_map(|host| HOSTS[host].partitions().remove(number)).collect();
         let acknowledged: u64 = shares.iter().filter_map(|share| share["acknowledged"].as_u64()).sum();
-        let readers = shares.iter().flat_map(|share| rows(&share["readers"]));
+        let readers = shares.iter().flat_map(|share| elements(&share["readers"]));
         let fetched: u64 = readers.filter_map(|reader| reader["fetched"].as_u64()).sum();
         assert_eq!([acknowledged, fetched], [records.as_u64().unwrap(); 2], "orders[{number}]");
     }
@@ -192,12 +188,12 @@ fn the_shares_of_the_brokers_add_up_to_the_truth() {
 /// The records that a topic's or a consumer's row covers. Without a group, a row is only about its own clients.
 fn records_of(row: &Value) -> u64 {
     let sum = |counts: &Value| -> u64 {
-        rows(&row["totals"]["partitions"]).filter_map(|number| counts[number.to_string()].as_u64()).sum()
+        elements(&row["totals"]["partitions"]).filter_map(|number| counts[number.to_string()].as_u64()).sum()
     };
     if row["clients"].is_null() || !row["group"].is_null() {
         return sum(&TRUTH["records"]);
     }
-    rows(&row["clients"]).map(|client| sum(&TRUTH["received"][client["host"].as_str().unwrap()])).sum()
+    elements(&row["clients"]).map(|client| sum(&TRUTH["received"][client["host"].as_str().unwrap()])).sum()
 }
 
 /// The topic was empty at the start, and the group has fetched and committed all of it at the end.
@@ -209,9 +205,9 @@ fn totals_are_true_for_the_partitions_that_they_name() {
     let views = HOSTS.iter().map(|(host, view)| (address(*host), view)).chain([("all hosts".to_owned(), &*WHOLE)]);
     for (place, view) in views {
         let Some(flow) = view.flow() else { continue };
-        for row in [flow].into_iter().chain(rows(&flow["consumers"])) {
+        for row in [flow].into_iter().chain(elements(&flow["consumers"])) {
             let partitions = &row["totals"]["partitions"];
-            let written = rows(partitions).filter_map(|number| TRUTH["records"][number.to_string()].as_u64()).sum();
+            let written = elements(partitions).filter_map(|number| TRUTH["records"][number.to_string()].as_u64()).sum();
             let consumed = records_of(row);
             for (key, truth) in [("written", written), ("fetched", consumed), ("committed", consumed), ("lag", 0)] {
                 let total = &row["totals"][key];

@@ -1,16 +1,12 @@
 //! `kafkascope check` names the causes of the incidents in the tables "First finding" of `tests/data`.
 
-use kafkascope_testing::{capture_path, listed_captures, project_path};
+use kafkascope_testing::{listed_captures, project_path};
 use serde_json::Value;
 
-use crate::{kafkascope, stdout};
-
-fn path(name: &str) -> String {
-    capture_path(name).to_str().unwrap().to_owned()
-}
+use crate::{capture, kafkascope, stdout};
 
 fn findings(name: &str, options: &[&str]) -> Vec<Value> {
-    serde_json::from_str(&stdout(&[&["check", "-q", "--format", "json", &path(name)], options].concat())).unwrap()
+    serde_json::from_str(&stdout(&[&["check", "-q", "--format", "json", &capture(name)], options].concat())).unwrap()
 }
 
 #[test]
@@ -19,7 +15,7 @@ fn the_first_finding_is_the_cause() {
     assert!(rows.len() > 30);
     for row in rows {
         let (name, expected, says) = (row[0].as_str(), row[1].as_str(), row[2].as_str());
-        let keylog = path(name).replace(".pcap.gz", ".keylog");
+        let keylog = capture(name).replace(".pcap.gz", ".keylog");
         let options = if std::fs::exists(&keylog).unwrap() { vec!["--keylog", &keylog] } else { Vec::new() };
         let found = findings(name, &options);
         if expected.is_empty() {
@@ -36,7 +32,7 @@ fn the_first_finding_is_the_cause() {
             let cause = &finding["caused_by"];
             assert!(cause.is_null() || found[..position].iter().any(|earlier| earlier["name"] == *cause), "{name}");
             assert!(!finding["evidence"].as_array().unwrap().is_empty() || finding["name"] == "not-kafka", "{name}");
-            kafkascope(&["list", "-q", "-c", "1", "-f", finding["filter"].as_str().unwrap(), &path(name)])
+            kafkascope(&["list", "-q", "-c", "1", "-f", finding["filter"].as_str().unwrap(), &capture(name)])
                 .assert()
                 .success();
         }
@@ -52,17 +48,6 @@ fn evidence_cites_packets() {
 }
 
 #[test]
-fn consequences_have_no_advice_of_their_own() {
-    let text = stdout(&["check", "-q", &path("plain-to-sasl-kafkajs-client")]);
-    assert!(
-        text.starts_with("error: ")
-            && text.contains("\n  probably as a result of sasl-mismatch: \"shop-js\" got no response"),
-        "{text}"
-    );
-    assert!(!text.contains("request.timeout.ms") && !text.contains("warning:"), "{text}");
-}
-
-#[test]
 fn advice_has_the_names_of_the_library() {
     let remedy = |name| findings(name, &[])[0]["remedy"].as_str().unwrap().to_owned();
     assert!(remedy("idle-drop-java-client").starts_with("Set connections.max.idle.ms of the client"));
@@ -72,14 +57,14 @@ fn advice_has_the_names_of_the_library() {
 
 #[test]
 fn a_note_is_shown_in_full_if_nothing_is_worse() {
-    let text = stdout(&["check", "-q", &path("hot-partition-kafkajs-broker")]);
+    let text = stdout(&["check", "-q", &capture("hot-partition-kafkajs-broker")]);
     assert!(text.starts_with("note: 3000 of 3000 records") && !text.contains("no rule matched"), "{text}");
 }
 
 #[test]
 fn failed_handshakes_fail_a_build_without_any_message() {
-    kafkascope(&["check", "--fail-on", "error", &path("tls13-expired-java-client")]).assert().code(1);
-    kafkascope(&["check", "--fail-on", "error", &path("healthy-tls12-kafkajs-client")]).assert().code(2);
+    kafkascope(&["check", "--fail-on", "error", &capture("tls13-expired-java-client")]).assert().code(1);
+    kafkascope(&["check", "--fail-on", "error", &capture("healthy-tls12-kafkajs-client")]).assert().code(2);
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn interrupted(arguments: &str, writer: fn(ChildStdin) -> Option<ChildStdin>) ->
 fn reports_say_that_they_are_partial() {
     for command in ["stats", "check --fail-on error", "describe", "diff tour.pcapng"] {
         let text = String::from_utf8(interrupted(command, Some).stdout).unwrap();
-        assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(NOTE), "{command}: {text}");
+        assert!(crate::words(&text).contains(NOTE), "{command}: {text}");
     }
     let summary: Value = serde_json::from_slice(&interrupted("stats -q --summary json", Some).stderr).unwrap();
     assert!(summary["complete"] == false && summary["packets"] == 654, "{summary}");

@@ -8,7 +8,7 @@ use serde_json::Value;
 use tempfile::NamedTempFile;
 
 use crate::secret_twins::{CAPTURE, input_of};
-use crate::{frame, kafkascope, outputs, stdout};
+use crate::{frame, json_lines, kafkascope, outputs, stdout};
 
 #[test]
 fn output_is_the_same_for_any_number_of_threads() {
@@ -105,7 +105,7 @@ fn a_large_tree_is_whole_and_in_order() {
     let path = file.path().to_str().unwrap();
 
     let json = stdout(&["export", "--format", "tree", "-j", "3", path]);
-    let messages: Vec<Value> = json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let messages = json_lines(&json);
     assert!(messages.iter().map(|message| &message["size"]).eq(&[small.len(), large.len(), small.len()]));
     let mut found = Vec::new();
     values_in(&messages[1]["tree"], &mut found);

@@ -8,19 +8,14 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kafkascope::protocol::Side;
 use kafkascope_testing::capture::pcapng;
-use kafkascope_testing::capture_path;
 use kafkascope_testing::leaks::Leaks;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::{frame, kafkascope, stdout};
+use crate::{capture, frame, kafkascope, stdout};
 
 const CAPTURES: [&str; 3] = ["kerberos-java", "kerberos-kcat", "kerberos-raw"];
 const SUMMARY: &str = "GSSAPI, ticket for kafka/kafka1.shop.test@SHOP.TEST, key version 7";
-
-fn path(name: &str) -> String {
-    capture_path(name).to_str().unwrap().to_owned()
-}
 
 /// A token that was opened.
 struct Token {
@@ -65,13 +60,13 @@ fn authenticate(token: &[u8]) -> Vec<u8> {
 #[test]
 fn shows_the_ticket_and_the_security_layer() {
     for name in CAPTURES {
-        assert!(stdout(&["list", "-q", &path(name)]).contains(SUMMARY), "{name}");
-        let ticket = &tokens(&path(name))[0].fields;
+        assert!(stdout(&["list", "-q", &capture(name)]).contains(SUMMARY), "{name}");
+        let ticket = &tokens(&capture(name))[0].fields;
         assert_eq!(ticket["mechanismOid"], "1.2.840.113554.1.2.2");
         let shown = ["realm", "servicePrincipal", "keyVersion", "encryptionType"].map(|key| &ticket["ticket"][key]);
         assert_eq!(json!(shown), json!(["SHOP.TEST", ["kafka", "kafka1.shop.test"], 7, 18]), "{name}");
     }
-    let java = path("kerberos-java");
+    let java = capture("kerberos-java");
     assert!(stdout(&["list", "-q", &java]).contains("GSSAPI, security layer none, as checkout@SHOP.TEST"));
     let tree = stdout(&["show", "-q", "-m", "5", &java]);
     assert!(tree.contains("18 (aes256-cts-hmac-sha1-96)"), "{tree}");
@@ -90,7 +85,7 @@ fn no_output_has_a_cipher_text_or_a_checksum() {
         &["slice", "-o", "-"],
         &["slice", "--packets", "-o", "-"],
     ];
-    for capture in CAPTURES.map(path) {
+    for capture in CAPTURES.map(capture) {
         let secrets = secrets(&tokens(&capture));
         for command in commands {
             let output = kafkascope(command).arg(&capture).output().unwrap();
@@ -105,7 +100,7 @@ fn slices_keep_the_names_unless_all_is_redacted() {
     let folder = TempDir::new().unwrap();
     let slice = folder.path().join("slice.pcapng");
     let slice = slice.to_str().unwrap();
-    for capture in CAPTURES.map(path) {
+    for capture in CAPTURES.map(capture) {
         for level in ["secrets", "records"] {
             stdout(&["slice", "--redact", level, "-o", slice, &capture]);
             assert!(stdout(&["list", "-q", slice]).contains(SUMMARY), "{level} {capture}");
@@ -119,7 +114,7 @@ fn slices_keep_the_names_unless_all_is_redacted() {
 
 #[test]
 fn pasted_tokens_are_opened() {
-    let tokens = tokens(&path("kerberos-kcat"));
+    let tokens = tokens(&capture("kerberos-kcat"));
     let secrets = secrets(&tokens);
     for (token, field) in tokens.iter().zip(["\"kafka1.shop.test\"", "AP-REP", "SecurityLayers", "SecurityLayers"]) {
         let response = frame(&[b"\0\0\0\x07\0\0\xff\xff", &frame(&[&token.bytes])]);
@@ -133,7 +128,7 @@ fn pasted_tokens_are_opened() {
 
 #[test]
 fn an_incomplete_token_stays_withheld_whole() {
-    let tokens = tokens(&path("kerberos-kcat"));
+    let tokens = tokens(&capture("kerberos-kcat"));
     let cut = &tokens[0].bytes[..400];
     let text = explain(&[], cut);
     assert!(text.contains("like a Kerberos token") && text.contains("<withheld: 400 bytes>"), "{text}");
@@ -144,17 +139,17 @@ fn an_incomplete_token_stays_withheld_whole() {
 /// All of the incomplete token counts as a secret, also the plain bytes that it shares with the other one.
 #[test]
 fn a_slice_can_have_a_token_and_an_incomplete_copy() {
-    let token = &tokens(&path("kerberos-kcat"))[0].bytes;
+    let token = &tokens(&capture("kerberos-kcat"))[0].bytes;
     let capture = pcapng(&[(Side::Request, authenticate(token)), (Side::Request, authenticate(&token[..400]))], &[]);
     let list = kafkascope(&["list", "-q", "-"]).write_stdin(capture.clone()).assert().success();
     assert!(String::from_utf8_lossy(&list.get_output().stdout).contains(SUMMARY));
     let slice = kafkascope(&["slice", "-o", "-", "-"]).write_stdin(capture).assert().success();
-    assert_eq!(secrets(&tokens(&path("kerberos-kcat"))).find(&slice.get_output().stdout), None);
+    assert_eq!(secrets(&tokens(&crate::capture("kerberos-kcat"))).find(&slice.get_output().stdout), None);
 }
 
 #[test]
 fn tokens_of_the_broker_are_withheld_with_a_wrong_correlation_id() {
-    let tokens = tokens(&path("kerberos-kcat"));
+    let tokens = tokens(&capture("kerberos-kcat"));
     let secrets = secrets(&tokens);
     for token in &tokens {
         let response = frame(&[b"\0\0\0\x03\0\0\xff\xff", &frame(&[&token.bytes]), &[0; 8]]);
@@ -186,7 +181,7 @@ fn a_session_id_that_starts_like_a_wrap_token_is_shown() {
 
 #[test]
 fn a_ticket_without_a_handshake_is_named() {
-    let capture = path("kerberos-no-handshake");
+    let capture = capture("kerberos-no-handshake");
     for command in [&["list"][..], &["list", "--fold"], &["check"]] {
         let text = stdout(&[command, &["-q", &capture]].concat());
         assert!(text.contains("kafka/kafka-1.shop.test@SHOP.TEST"), "{text}");

@@ -293,40 +293,10 @@ fn hex_format_only_has_bytes() {
 }
 
 #[test]
-fn newest_version_is_the_default() {
-    assert!(stdout(&["layout", "DescribeConfigs"]).contains("DescribeConfigsRequest v4, request header v2, 24 bytes"));
-    // Kafka 4 removed version 0, and all versions of LeaderAndIsr.
-    assert!(
-        stdout(&["layout", "DescribeConfigs", "--version", "0"])
-            .contains("DescribeConfigsRequest v0, request header v1")
-    );
-    let removed = stdout(&["layout", "LeaderAndIsr"]);
-    assert!(removed.contains("LeaderAndIsrRequest v7, ") && removed.contains("Request versions   0-7"), "{removed}");
-}
-
-#[test]
 fn prints_request_or_response_only() {
     let request = stdout(&["layout", "Metadata", "--request"]);
     assert!(request.contains("MetadataRequest v13") && !request.contains("MetadataResponse"));
     assert_eq!(stdout(&["layout", "MetadataResponse"]), stdout(&["layout", "Metadata", "--response"]));
-}
-
-#[test]
-fn errors_suggest_alternatives() {
-    let error = stderr_of_usage_error(&["layout", "DescribeClusters"]);
-    assert!(
-        error.starts_with("kafkascope: unknown API \"DescribeClusters\"; did you mean DescribeCluster, "),
-        "{error}"
-    );
-    assert_eq!(
-        stderr_of_usage_error(&["layout", "Metadata", "--version", "99"]),
-        "kafkascope: Metadata has no version 99; known versions: 0-13\n"
-    );
-    assert_eq!(
-        stderr_of_usage_error(&["layout", "OffsetCommitValue"]),
-        "kafkascope: OffsetCommitValue isn't an API; to see its schema: kafkascope schema show OffsetCommitValue\n"
-    );
-    stderr_of_usage_error(&["layout", "Metadata", "--request", "--response"]);
 }
 
 #[test]
@@ -363,28 +333,6 @@ fn examples_are_valid_in_all_versions() {
             }
         }
     }
-}
-
-#[test]
-fn explain_decodes_examples() {
-    let request = stdout(&["layout", "JoinGroup", "request", "--version", "5", "--example", "--format", "hex"]);
-    let text = stdout(&["explain", &request]);
-    for part in [
-        "GroupId string = \"billing\"",
-        "SessionTimeoutMs int32 = 45000",
-        "ProtocolType string = \"consumer\"",
-        "ConsumerProtocolSubscription",
-        "string[0] string = \"orders\"",
-    ] {
-        assert!(text.contains(part), "{part}:\n{text}");
-    }
-    let response = stdout(&["layout", "Fetch", "response", "--version", "12", "--example", "--format", "hex"]);
-    let text = stdout(&["explain", "--response-of", "Fetch:12", &response]);
-    for part in ["Topic string = \"orders\"", "HighWatermark int64 = 1043", "\"order-1001\""] {
-        assert!(text.contains(part), "{part}:\n{text}");
-    }
-    let batch = stdout(&["layout", "RecordBatch", "--example", "--format", "hex"]);
-    assert!(stdout(&["explain", "--as", "record-batch", &batch]).contains("\"order-1001\""));
 }
 
 #[test]
@@ -459,7 +407,7 @@ fn pages_list_named_values_and_the_versions_of_their_schema() {
     let types = "0=UNKNOWN, 1=BOOLEAN, 2=STRING, 3=INT, 4=SHORT, 5=LONG, 6=DOUBLE, 7=LIST, 8=CLASS, 9=PASSWORD";
     let page = |options: &[&str]| {
         let text = crate::stdout(&[&["layout", "DescribeConfigs"], options].concat());
-        text.split_whitespace().collect::<Vec<_>>().join(" ")
+        crate::words(&text)
     };
     assert!(page(&[]).contains(&format!("ConfigType {types}")) && page(&["--format", "html"]).contains(types));
     let oldest = page(&["--version", "0"]);

@@ -20,7 +20,7 @@ use kafkascope::capture::{CaptureReader, segment};
 use kafkascope_testing::encapsulation::{LINKS, ip_packets, pcap};
 use kafkascope_testing::json::Json;
 use kafkascope_testing::{project_path, read};
-use nix::sys::signal::{Signal, killpg};
+use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 
 use crate::stdout;
@@ -475,4 +475,8 @@ fn lists_interfaces() {
     let loopback = lines.iter().find(|line| line.split_whitespace().next() == Some(LOOPBACK)).unwrap();
     assert!(loopback[column..].starts_with("127.0.0.1"), "{text}");
     assert!(loopback.contains("up, loopback"), "{text}");
+}
+
+pub(crate) fn interrupt(child: &Child) {
+    kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).unwrap();
 }

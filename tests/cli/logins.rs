@@ -1,20 +1,15 @@
 //! All commands agree on which logins have failed, and on whose tokens they are.
 
-use kafkascope_testing::capture_path;
 use serde_json::Value;
 
-use crate::stdout;
-
-fn run(arguments: &[&str], capture: &str) -> String {
-    stdout(&[arguments, &["-q", capture_path(capture).to_str().unwrap()]].concat())
-}
+use crate::{json_lines, output_for};
 
 fn rows(arguments: &[&str], capture: &str) -> Vec<Value> {
-    run(arguments, capture).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(output_for(arguments, capture))
 }
 
 fn table(by: &str, capture: &str) -> Vec<Value> {
-    serde_json::from_str(&run(&["stats", "--by", by, "--format", "json"], capture)).unwrap()
+    serde_json::from_str(&output_for(&["stats", "--by", by, "--format", "json"], capture)).unwrap()
 }
 
 /// Messages 6, 13 and 20 have error code 0 and `{"status":"invalid_token"}`.
@@ -34,8 +29,8 @@ fn a_refusal_in_a_token_is_an_error() {
         let rows = rows(&["export", "--table", table, "--format", "ndjson"], CAPTURE);
         assert_eq!(rows.iter().filter(|row| row["error"] == "login refused in a SASL token").count(), 3, "{table}");
     }
-    assert!(run(&["describe"], CAPTURE).contains("3 SaslAuthenticate (3 failed)"));
-    assert!(run(&["list", "--fold"], CAPTURE).contains("error responses"));
+    assert!(output_for(&["describe"], CAPTURE).contains("3 SaslAuthenticate (3 failed)"));
+    assert!(output_for(&["list", "--fold"], CAPTURE).contains("error responses"));
 }
 
 #[test]
@@ -45,6 +40,6 @@ fn bare_tokens_belong_to_the_client_of_their_connection() {
     assert_eq!(rows(&["export", "-m", "3"], CAPTURE)[0]["clientId"], "legacy");
     assert_eq!(table("client", CAPTURE).len(), 1);
     for command in ["check", "describe"] {
-        assert!(run(&[command], CAPTURE).contains(" 1 client, "), "{command}");
+        assert!(output_for(&[command], CAPTURE).contains(" 1 client, "), "{command}");
     }
 }

@@ -135,7 +135,9 @@ mod windows;
 use std::sync::LazyLock;
 
 use assert_cmd::Command;
+use kafkascope_testing::{capture_path, frame};
 use regex::Regex;
+use serde_json::Value;
 
 /// Creates a command that doesn't depend on the terminal.
 fn kafkascope(arguments: &[&str]) -> Command {
@@ -148,19 +150,67 @@ fn stdout(arguments: &[&str]) -> String {
     String::from_utf8(kafkascope(arguments).assert().success().get_output().stdout.clone()).unwrap()
 }
 
+fn stderr(arguments: &[&str]) -> String {
+    String::from_utf8(kafkascope(arguments).assert().success().get_output().stderr.clone()).unwrap()
+}
+
 fn stderr_of_usage_error(arguments: &[&str]) -> String {
     String::from_utf8(kafkascope(arguments).assert().code(2).get_output().stderr.clone()).unwrap()
+}
+
+/// The path of the capture with this name, as an argument.
+fn capture(name: &str) -> String {
+    capture_path(name).to_str().unwrap().to_owned()
+}
+
+/// What a command prints for the capture with this name.
+fn output_for(arguments: &[&str], name: &str) -> String {
+    stdout(&[arguments, &["-q", &capture(name)]].concat())
+}
+
+/// What a command with `--format json` prints for the capture with this name.
+fn json_for(arguments: &[&str], name: &str) -> Value {
+    serde_json::from_str(&output_for(&[arguments, &["--format", "json"]].concat(), name)).unwrap()
+}
+
+/// What a command prints for this standard input.
+fn piped(arguments: &[&str], input: impl Into<Vec<u8>>) -> Vec<u8> {
+    kafkascope(arguments).write_stdin(input).assert().success().get_output().stdout.clone()
+}
+
+/// The frame of a message in the JSON of `export`.
+fn encoded(message: &Value) -> Vec<u8> {
+    piped(&["encode", "--format", "raw"], message.to_string())
+}
+
+/// Parses one JSON value per line.
+fn json_lines(output: impl AsRef<[u8]>) -> Vec<Value> {
+    str::from_utf8(output.as_ref()).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+/// Parses JSON values, each of which may have several lines.
+fn json_values(output: impl AsRef<[u8]>) -> Vec<Value> {
+    serde_json::Deserializer::from_slice(output.as_ref()).into_iter().map(Result::unwrap).collect()
+}
+
+/// The elements of an array. Any other value has none.
+fn elements(array: &Value) -> impl Iterator<Item = &Value> {
+    array.as_array().into_iter().flatten()
+}
+
+/// A text in one line, with single spaces.
+fn words(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The [`words`] that a command prints for the capture with this name.
+fn words_for(arguments: &[&str], name: &str) -> String {
+    words(&output_for(arguments, name))
 }
 
 /// Why a file can't be opened, in the words of this system.
 fn open_error(path: impl AsRef<std::path::Path>) -> std::io::Error {
     std::fs::File::open(path).unwrap_err()
-}
-
-/// A request or response with its length in front.
-fn frame(parts: &[&[u8]]) -> Vec<u8> {
-    let body = parts.concat();
-    [&(body.len() as u32).to_be_bytes(), body.as_slice()].concat()
 }
 
 /// Removes the notes from a tree: what follows the byte range in each line.

@@ -8,7 +8,7 @@ use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::kafkascope;
+use crate::{json_lines, kafkascope};
 
 fn running_broker() -> PathBuf {
     project_path("tests/data/capture-files/running-broker.pcap.gz")
@@ -50,7 +50,7 @@ fn clients_are_those_that_send_requests() {
     // In the second capture, one connection only has a response.
     for capture in [running_broker(), project_path("captures/39-kafkajs-none.pcap")] {
         let [requests, _] = run(&["export", "-f", "type=request"], &capture);
-        let sent = ids(requests.lines().map(|line| serde_json::from_str(line).unwrap()).collect(), "clientId");
+        let sent = ids(json_lines(&requests), "clientId");
         let [table, _] = run(&["stats", "--by", "client", "--format", "json"], &capture);
         assert_eq!(ids(serde_json::from_str(&table).unwrap(), "client_id"), sent);
         let text = run(&["check"], &capture).concat();

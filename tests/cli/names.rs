@@ -8,7 +8,7 @@ use kafkascope_formats::tables::Table;
 use kafkascope_query::filter::{FIELDS, Source, quote};
 use serde_json::{Value, json};
 
-use crate::{kafkascope, stderr_of_usage_error, stdout};
+use crate::{json_values, kafkascope, stderr, stderr_of_usage_error, stdout};
 
 /// kafkajs writes 30 records in message 5. It gets them in message 26, and none in message 30.
 const SMALL: &str = "captures/44-kafkajs-gzip.pcap";
@@ -16,12 +16,8 @@ const TRANSACTIONS: &str = "captures/44-java-txn.pcap";
 const LOGIN: &str = "captures/39-sarama-sasl-v0-scram.pcap";
 const VALUES: &str = "tests/data/values/values.pcapng.gz";
 
-pub(crate) fn lines(output: &[u8]) -> Vec<Value> {
-    serde_json::Deserializer::from_slice(output).into_iter().map(Result::unwrap).collect()
-}
-
 fn rows(line: &str, capture: &str) -> Vec<Value> {
-    lines(stdout(&line.split(' ').chain(["-q", capture]).collect::<Vec<_>>()).as_bytes())
+    json_values(stdout(&line.split(' ').chain(["-q", capture]).collect::<Vec<_>>()))
 }
 
 fn selected(filter: &str, capture: &str) -> Vec<u64> {
@@ -29,10 +25,6 @@ fn selected(filter: &str, capture: &str) -> Vec<u64> {
         .lines()
         .map(|line| line.parse().unwrap())
         .collect()
-}
-
-fn notes(arguments: &[&str]) -> String {
-    String::from_utf8(kafkascope(arguments).assert().success().get_output().stderr.clone()).unwrap()
 }
 
 /// A capture with processes, and with responses that are out of turn.
@@ -203,11 +195,7 @@ fn the_columns_of_a_table_select_its_rows() {
         let all = rows(&format!("export --table {table}"), TOUR);
         let expected: Vec<Value> = all.iter().filter(|row| is_selected(row)).cloned().collect();
         assert!((1..all.len()).contains(&expected.len()), "{filter}");
-        assert_eq!(
-            lines(stdout(&["export", "-q", "--table", table, "-f", filter, TOUR]).as_bytes()),
-            expected,
-            "{filter}"
-        );
+        assert_eq!(json_values(stdout(&["export", "-q", "--table", table, "-f", filter, TOUR])), expected, "{filter}");
         if table == "records" {
             assert_eq!(stdout(&["records", "-q", "-f", filter, TOUR]).lines().count(), expected.len(), "{filter}");
         }
@@ -244,7 +232,7 @@ fn a_note_says_where_a_name_or_a_count_is_not_about_rows() {
         ("export --records -f action=fetched -c 3", "--count counts messages"),
         ("records -f (aborted)or(offset=1)", "the filter is read as one for messages"),
     ] {
-        let notes = notes(&line.split(' ').chain([TRANSACTIONS]).collect::<Vec<_>>());
+        let notes = stderr(&line.split(' ').chain([TRANSACTIONS]).collect::<Vec<_>>());
         assert!(notes.contains(note), "{line}: {notes}");
     }
 }
@@ -368,7 +356,7 @@ fn a_name_of_several_fields_says_which_have_matched() {
     let file = odd_records();
     let capture = file.path().to_str().unwrap();
     for command in [&["list"][..], &["records"], &["list", "--exchanges"], &["stats"]] {
-        let notes = |filter| notes(&[command, &["-f", filter, capture]].concat());
+        let notes = |filter| stderr(&[command, &["-f", filter, capture]].concat());
         assert!(notes("value=null").contains("has matched headers.value and records.value\n"), "{command:?}");
         assert!(notes("value=text").contains("has matched records.value\n"), "{command:?}");
         assert!(!notes("records.value=null").contains("several"), "{command:?}");
@@ -390,15 +378,15 @@ fn a_near_filter_is_named_only_if_it_matches() {
         ("broker=2", SMALL, None),
         ("throttle=0", SMALL, Some("not throttle")),
     ] {
-        let notes = notes(&["list", "-f", filter, capture]);
+        let notes = stderr(&["list", "-f", filter, capture]);
         let named = notes.lines().find_map(|line| line.strip_prefix("kafkascope: this filter does match: "));
         assert_eq!(named, near, "{filter}: {notes}");
         assert!(near.is_none_or(|near| !selected(near, capture).is_empty()));
     }
-    assert!(!notes(&["list", "-f", "broker=1", "--from", "+1h", SMALL]).contains("does match"));
-    let among_records = notes(&["records", "-f", "offset=99 and topic=t-44", SMALL]);
+    assert!(!stderr(&["list", "-f", "broker=1", "--from", "+1h", SMALL]).contains("does match"));
+    let among_records = stderr(&["records", "-f", "offset=99 and topic=t-44", SMALL]);
     assert!(!among_records.contains("does match"), "{among_records}");
-    assert!(notes(&["records", "-f", "topic=t-44", SMALL]).contains("does match: topic contains t-44"));
+    assert!(stderr(&["records", "-f", "topic=t-44", SMALL]).contains("does match: topic contains t-44"));
 }
 
 #[test]
@@ -416,7 +404,7 @@ fn a_message_that_was_selected_for_a_fault_shows_it_and_is_counted() {
     ] {
         let arguments = line.split(' ').chain(["-f", "fault", "--summary", "json", "tests/data/malformed/crc.pcap"]);
         let output = kafkascope(&arguments.collect::<Vec<_>>()).output().unwrap();
-        assert_eq!(lines(&output.stderr)[0]["faulty"], 3, "{line}");
+        assert_eq!(json_values(&output.stderr)[0]["faulty"], 3, "{line}");
         assert!(reason.is_none_or(|reason| String::from_utf8_lossy(&output.stdout).contains(reason)), "{line}");
     }
 }
@@ -431,7 +419,7 @@ fn a_request_without_a_header_ends_with_its_connection() {
     let output =
         kafkascope(&["export", "-q", "--exchanges", "--fields", "outcome", "-"]).write_stdin(capture.bytes).output();
     assert_eq!(
-        lines(&output.unwrap().stdout),
+        json_values(&output.unwrap().stdout),
         [json!({"outcome": "answered"}), json!({"outcome": "connection closed"})]
     );
 }

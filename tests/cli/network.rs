@@ -1,24 +1,18 @@
 //! `kafkascope check` on `tests/data/network` and `tests/data/brokers`. Each README has the truth.
 
-use kafkascope_testing::capture_path;
 use serde_json::Value;
 
-use crate::stdout;
-
-fn run(command: &[&str], name: &str) -> String {
-    let path = capture_path(name);
-    stdout(&[command, &["-q", path.to_str().unwrap()]].concat())
-}
+use crate::output_for;
 
 fn findings(name: &str) -> Vec<Value> {
-    serde_json::from_str(&run(&["check", "--format", "json"], name)).unwrap()
+    serde_json::from_str(&output_for(&["check", "--format", "json"], name)).unwrap()
 }
 
 #[test]
 fn lookups_that_leave_no_client_without_an_address_are_no_failures() {
     for name in ["dns-cached-a", "dns-forwarded-search"] {
         assert!(findings(name).iter().all(|finding| finding["name"] != "dns-failure"), "{name}");
-        let events = run(&["list", "--events"], name);
+        let events = output_for(&["list", "--events"], name);
         assert!(!events.contains("NXDOMAIN") && !events.contains("no address"), "{events}");
     }
 }
@@ -49,7 +43,7 @@ fn an_address_that_answers_is_not_blamed() {
 #[test]
 fn an_orderly_restart_marks_nothing_in_the_cluster() {
     for name in ["healthy-restart-java-broker", "healthy-restart-kafkajs-client"] {
-        let text = run(&["describe"], name);
+        let text = output_for(&["describe"], name);
         let labels = ["! broker", "! controller", "! quorum", "! partitions", "! follower"];
         assert!(!labels.iter().any(|label| text.contains(label)), "{text}");
     }

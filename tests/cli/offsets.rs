@@ -1,17 +1,11 @@
 //! Counts of records and offsets, against the logs of brokers and applications.
 
-use kafkascope_testing::capture_path;
 use serde_json::{Value, json};
 
-use crate::stdout;
-
-fn run(arguments: &[&str], name: &str) -> String {
-    let path = capture_path(name);
-    stdout(&[arguments, &["-q", path.to_str().unwrap()]].concat())
-}
+use crate::output_for;
 
 fn data(command: &str, name: &str) -> Value {
-    serde_json::from_str(&run(&[command, "--format", "json"], name)).unwrap()
+    serde_json::from_str(&output_for(&[command, "--format", "json"], name)).unwrap()
 }
 
 fn find(array: &Value, expected: &Value) -> Option<Value> {
@@ -41,7 +35,7 @@ fn a_former_leader_may_have_written_what_it_refuses() {
 #[test]
 fn an_election_loses_no_uncommitted_records() {
     assert_eq!(find(&data("check", "preferred-election"), &json!({ "name": "lost-records" })), None);
-    assert!(!run(&["describe", "--client", "*"], "preferred-election").contains("! records"));
+    assert!(!output_for(&["describe", "--client", "*"], "preferred-election").contains("! records"));
 }
 
 #[test]
@@ -52,6 +46,6 @@ fn counts_are_exact_if_the_preferred_replica_is_captured() {
 
 #[test]
 fn share_consumers_have_partitions_and_no_commits() {
-    let text = run(&["describe", "--client", "consumer-share-4"], "share-group");
+    let text = output_for(&["describe", "--client", "consumer-share-4"], "share-group");
     assert!(text.contains(" partition") && !text.contains("no partition") && !text.contains("commits"), "{text}");
 }

@@ -9,10 +9,10 @@ use kafkascope_testing::project_path;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::{frame, kafkascope, stdout};
+use crate::{frame, json_lines, kafkascope, stdout};
 
 fn export(arguments: &[&str]) -> Vec<Value> {
-    stdout(&[&["export"], arguments].concat()).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(stdout(&[&["export"], arguments].concat()))
 }
 
 #[test]

@@ -6,7 +6,7 @@ use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::{kafkascope, stderr_of_usage_error, stdout};
+use crate::{json_lines, kafkascope, stderr_of_usage_error, stdout};
 
 const BLACK_HOLE: &str = "captures/mtu-black-hole-java-client.pcap.gz";
 
@@ -15,7 +15,7 @@ fn path(name: &str) -> String {
 }
 
 fn objects(arguments: &[&str]) -> Vec<Value> {
-    stdout(arguments).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(stdout(arguments))
 }
 
 fn rows(arguments: &[&str]) -> Vec<Value> {

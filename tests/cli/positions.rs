@@ -47,7 +47,7 @@ impl Consumer {
         let json: Vec<String> = self.lines.iter().map(Value::to_string).collect();
         let capture = run(&["encode", "--format=pcapng"], json.join("\n").into());
         let text = String::from_utf8(run(&[arguments, &["-q", "-"]].concat(), capture)).unwrap();
-        text.split_whitespace().collect::<Vec<_>>().join(" ")
+        crate::words(&text)
     }
 
     /// The lag in `describe` and in `stats`.

@@ -3,7 +3,7 @@
 use kafkascope_testing::project_path;
 use serde_json::{Value, json};
 
-use crate::stdout;
+use crate::{json_lines, stdout};
 
 /// Its scenario is in the README beside it.
 fn lag() -> String {
@@ -59,7 +59,7 @@ fn a_word_selects_the_records_that_show_it() {
     let capture = project_path("captures/44-java-txn.pcap");
     let lines = |options: &[&str]| -> Vec<String> {
         let text = stdout(&[&["records", "-v", capture.to_str().unwrap()], options].concat());
-        text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+        text.lines().map(|line| crate::words(line)).collect()
     };
     let all = lines(&[]);
     for word in ["key-3", "KEY-11", "trace=t-0", "fetched", "txn[0]@4", "marker"] {
@@ -113,7 +113,7 @@ fn selected_requests_get_their_offsets() {
 fn legacy_records_have_the_offsets_that_consumers_see() {
     for name in ["39-java-0.9.0.1-gzip.pcap", "39-java-0.10.2.2-none.pcap"] {
         let text = stdout(&["records", "--format", "ndjson", project_path("captures").join(name).to_str().unwrap()]);
-        let rows: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        let rows = json_lines(&text);
         let of = |action: &str| {
             let rows = rows.iter().filter(|row| row["action"] == action);
             rows.map(|row| json!([row["partition"], row["offset"], row["value"]]).to_string())
@@ -138,7 +138,7 @@ fn decodes_internal_topics_like_export() {
     let capture = project_path("tests/data/topics/internal-topics.pcap.gz");
     let run = |arguments: &[&str]| -> Vec<Value> {
         let text = stdout(&[arguments, &[capture.to_str().unwrap()]].concat());
-        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+        json_lines(&text)
     };
     let mut expected = Vec::new();
     collect(&Value::Array(run(&["export"])), &mut expected);

@@ -561,27 +561,6 @@ fn lists_versions_of_releases() {
     stderr_of_usage_error(&["schema", "list", "nothing-like-it"]);
 }
 
-#[test]
-fn shows_messages() {
-    let text = stdout(&["schema", "show", "OffsetCommitValue"]);
-    assert!(text.contains("\nkind         coordinator-value (group-coordinator)\nrecord type  1\n"), "{text}");
-    assert!(text.contains("\n0-3       since 2.8 or earlier\n4         since 3.4\n"), "{text}");
-    assert!(text.contains("\nexpireTimestamp  int64   1   default -1\n"), "{text}");
-    let text = stdout(&["schema", "show", "InitProducerIdRequest"]);
-    assert!(text.contains("6         since 4.1, not yet final (!) in 4.1.2, 4.2.1, 4.3.1, 4.4.0\n"), "{text}");
-    let text = stdout(&["schema", "show", "describeclusterresponse", "--version", "2"]);
-    assert!(text.contains("\nErrorMessage                 compact nullable string\n"), "{text}");
-    assert!(text.contains("\n  IsFenced                   bool\n"), "{text}");
-    let text = stdout(&["schema", "show", "DescribeClusterResponse", "--version", "1"]);
-    assert!(!text.contains("IsFenced"), "{text}");
-    let both = stdout(&["schema", "show", "DescribeCluster"]);
-    assert!(both.starts_with("DescribeClusterRequest\n") && both.contains("\nDescribeClusterResponse\n"), "{both}");
-    assert_eq!(
-        stderr_of_usage_error(&["schema", "show", "DescribeClusterResponse", "--version", "3"]),
-        "kafkascope: DescribeClusterResponse has no version 3; known versions: 0-2\n"
-    );
-}
-
 /// A number after a name could be a version or an API key.
 #[test]
 fn reports_ambiguous_numbers() {

@@ -8,7 +8,7 @@ use kafkascope_testing::capture::Capture;
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
-use crate::{frame, stdout};
+use crate::{frame, json_lines, stdout};
 
 /// The token of PLAIN for the user `alice` and the password `hunter2`.
 const TOKEN: &str = "AGFsaWNlAGh1bnRlcjI=";
@@ -38,7 +38,7 @@ fn run(arguments: &[&str], capture: &Capture) -> String {
 }
 
 fn export(options: &[&str], capture: &Capture) -> Vec<Value> {
-    run(&[&["export"], options].concat(), capture).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(run(&[&["export"], options].concat(), capture))
 }
 
 /// Logins fail or stay unfinished, client ids change, and segments end anywhere.

@@ -21,8 +21,7 @@ use kafkascope_testing::{catalog, random_trials, report};
 use kafkascope_traffic::capture::{Captures, Reread};
 
 use self::values::{Exchange, Message, Row};
-use crate::names::lines;
-use crate::stdout;
+use crate::{json_values, stdout};
 
 const TRANSACTIONS: &str = "captures/44-java-txn.pcap";
 
@@ -34,7 +33,7 @@ struct Traffic {
 
 impl Traffic {
     fn read(path: &str) -> Self {
-        let json = lines(stdout(&["export", "-q", "--exchanges", path]).as_bytes());
+        let json = json_values(stdout(&["export", "-q", "--exchanges", path]));
         Self { path: path.to_owned(), exchanges: values::exchanges(&json) }
     }
 

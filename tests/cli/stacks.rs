@@ -7,7 +7,7 @@ use kafkascope_testing::{capture, capture_path};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::{frame, kafkascope, stdout};
+use crate::{frame, json_lines, kafkascope, stdout};
 
 const FIN: u8 = 0x01;
 const SYN: u8 = 0x02;
@@ -139,7 +139,7 @@ impl Wire {
 }
 
 fn objects(arguments: &[&str]) -> Vec<Value> {
-    stdout(arguments).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(stdout(arguments))
 }
 
 /// Asserts that all messages are found, and that the closing summary has no complaint.

@@ -7,7 +7,7 @@ use kafkascope::{Capture, RecordSchemas};
 use kafkascope_testing::data;
 use serde_json::{Value, json};
 
-use crate::{kafkascope, stdout};
+use crate::{json_lines, kafkascope, stdout};
 
 const CAPTURE: &str = "tests/data/values/values.pcapng.gz";
 const REGISTRY: &str = "tests/data/values/registry.json";
@@ -21,7 +21,7 @@ fn run(arguments: &[&str]) -> String {
 }
 
 fn lines(arguments: &[&str]) -> Vec<Value> {
-    run(arguments).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(run(arguments))
 }
 
 fn stderr(arguments: &[&str]) -> String {

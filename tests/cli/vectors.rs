@@ -8,11 +8,11 @@ use kafkascope_testing::{catalog, hex};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::{kafkascope, stderr_of_usage_error, stdout};
+use crate::{json_lines, kafkascope, stderr_of_usage_error, stdout};
 
 fn vectors(arguments: &[&str]) -> Vec<Value> {
     let text = stdout(&[&["layout", "--format", "ndjson"], arguments].concat());
-    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    json_lines(&text)
 }
 
 /// A text such as `Metadata 9 request edges`.
@@ -30,7 +30,7 @@ fn every_message_has_vectors_that_encode_to_their_bytes() {
     let file = folder.path().join("vectors.ndjson");
     stdout(&["layout", "--all", "--format", "ndjson", "-o", file.to_str().unwrap()]);
     let text = fs::read_to_string(&file).unwrap();
-    let vectors: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let vectors = json_lines(&text);
 
     let mut expected = BTreeSet::new();
     for api in catalog().apis() {

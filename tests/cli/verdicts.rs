@@ -14,7 +14,7 @@ use kafkascope_testing::capture::{Capture, pcapng};
 use kafkascope_testing::{capture_path, report};
 use serde_json::{Value, json};
 
-use crate::{frame, kafkascope};
+use crate::{encoded, frame, json_lines, kafkascope};
 
 const CLIENTS: [&str; 5] = ["44-java-none", "44-franz-zstd", "44-sarama-lz4", "44-kafkajs-gzip", "44-kafkapython-gzip"];
 
@@ -80,12 +80,7 @@ fn run(arguments: &[&str], input: &[u8]) -> String {
 }
 
 fn objects(arguments: &[&str], input: &[u8]) -> Vec<Value> {
-    run(arguments, input).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
-}
-
-fn encoded(message: &Value) -> Vec<u8> {
-    let output = kafkascope(&["encode", "--format=raw"]).write_stdin(message.to_string()).assert().success();
-    output.get_output().stdout.clone()
+    json_lines(run(arguments, input))
 }
 
 #[test]

@@ -7,8 +7,7 @@ use kafkascope_testing::capture::Capture;
 use kafkascope_testing::{project_path, read};
 use serde_json::{Value, json};
 
-use crate::names::lines;
-use crate::{frame, kafkascope, stdout};
+use crate::{frame, json_values, kafkascope, stdout};
 
 /// The id and name at each address. Each address has only one line.
 fn brokers(capture: &str) -> BTreeMap<String, (Option<i64>, String)> {
@@ -84,7 +83,7 @@ fn id_with(metadata: &Value, exchanges: &[Vec<Value>]) -> Value {
     // The first message is before any proof.
     let first =
         stdout(&["export", "-q", "-m", "1", "--fields", "broker_id,broker_name", file.path().to_str().unwrap()]);
-    lines(first.as_bytes()).remove(0)
+    json_values(first.as_bytes()).remove(0)
 }
 
 /// Lists two brokers, of which broker N leads partition N in epoch 7.

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{exported, request, reread, run, stderr};
+use super::{exported, piped, request, reread, stderr};
 use crate::{kafkascope, stdout};
 
 fn response(api: &str, version: i16) -> Value {
@@ -56,7 +56,7 @@ fn diff_finds_the_edit() {
     let [before, after] = [1, 2].map(|generation| {
         let path = folder.path().join(format!("{generation}.pcapng")).display().to_string();
         let message = request("Heartbeat", 4, &json!({ "generationId": generation }));
-        run(&["encode", "--format=pcapng", "-o", &path], message.to_string());
+        piped(&["encode", "--format=pcapng", "-o", &path], message.to_string());
         path
     });
     let report: Value =
@@ -76,8 +76,8 @@ fn placeholders_are_no_evidence() {
     let mut refusal = response("ApiVersions", 0);
     refusal["body"] = json!({ "errorCode": 35, "apiKeys": [{ "apiKey": 18, "maxVersion": 3 }] });
     responses.push(refusal);
-    let capture = run(&["encode", "--format=pcapng"], Value::from(responses).to_string());
-    let slice = run(&["slice", "--redact=records", "-"], capture.clone());
+    let capture = piped(&["encode", "--format=pcapng"], Value::from(responses).to_string());
+    let slice = piped(&["slice", "--redact=records", "-"], capture.clone());
     for capture in [capture, slice] {
         let report = check(capture, &["--only=protocol"]);
         assert!(report.contains("no findings"), "{report}");
@@ -93,7 +93,7 @@ fn a_flaw_is_not_called_harmless() {
         let mut answer = response("JoinGroup", 5);
         answer["body"] =
             json!({ "errorCode": error, "generationId": 1, "protocolName": "range", "leader": "a", "memberId": "b" });
-        let report = check(run(&["encode", "--format=pcapng"], json!([join, answer]).to_string()), &[]);
+        let report = check(piped(&["encode", "--format=pcapng"], json!([join, answer]).to_string()), &[]);
         assert!(report.contains("malformed-request"), "{report}");
         assert!(!report.contains("harm"), "{report}");
     }

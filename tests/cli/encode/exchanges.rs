@@ -6,7 +6,7 @@ use kafkascope_formats::json_input::JsonInput;
 use kafkascope_testing::{hex, variants};
 use serde_json::{Value, json};
 
-use super::{assert_refused, exported, raw, request, run, stderr};
+use super::{assert_refused, exported, piped, raw, request, stderr};
 
 /// In the form of Kafka's `RequestConvertToJson`.
 const ENTRY: &str = concat!(
@@ -29,7 +29,7 @@ fn log_line() -> String {
 fn reads_the_request_log_with_any_prefix() {
     let text = format!("{0}kafka-1  | {0}Completed request:{ENTRY}\n{ENTRY}\n[{ENTRY}]", log_line());
     for file in variants(&text) {
-        assert_eq!(run(&["encode", "--format=raw"], file), [hex(REQUEST), hex(RESPONSE)].concat().repeat(5));
+        assert_eq!(piped(&["encode", "--format=raw"], file), [hex(REQUEST), hex(RESPONSE)].concat().repeat(5));
     }
     for (line, expected) in [
         ("[2026-01-31 12:00:01,500] INFO started\n", "line 2: expected a message as a JSON object, or a line of"),
@@ -46,8 +46,8 @@ fn reads_the_request_log_with_any_prefix() {
 #[test]
 fn a_capture_has_the_times_and_addresses_of_the_log() {
     let ipv6 = log_line().replace("10.0.0.", "0:0:0:0:0:0:0:").replace("-3\"", "-1-3\"").replace(":01,", ":02,");
-    let capture = run(&["encode", "--format=pcapng"], log_line() + &ipv6);
-    let messages: Vec<Value> = serde_json::from_slice(&run(&["export", "--pretty", "-"], capture)).unwrap();
+    let capture = piped(&["encode", "--format=pcapng"], log_line() + &ipv6);
+    let messages: Vec<Value> = serde_json::from_slice(&piped(&["export", "--pretty", "-"], capture)).unwrap();
     assert_eq!(messages[0]["time"], "2026-01-31T12:00:01.250000000Z");
     assert_eq!(messages[1]["time"], "2026-01-31T12:00:01.500000000Z");
     assert_eq!([&messages[1]["client"], &messages[1]["broker"]], ["10.0.0.1:51234", "10.0.0.2:9092"]);

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{run, stderr};
+use super::{piped, stderr};
 
 const CONNECTION: &str = "10.0.0.2:9092-10.0.0.1:51234-0-7";
 const TIME: &str = "2026-01-31T12:00:01.500000000Z";
@@ -28,11 +28,11 @@ fn log(entries: &[Value]) -> String {
 }
 
 fn capture(input: &str) -> Vec<u8> {
-    run(&["encode", "--format=pcapng"], input)
+    piped(&["encode", "--format=pcapng"], input)
 }
 
 fn report(arguments: &[&str], capture: &[u8]) -> String {
-    String::from_utf8(run(&[arguments, &["-"]].concat(), capture)).unwrap()
+    String::from_utf8(piped(&[arguments, &["-"]].concat(), capture)).unwrap()
 }
 
 fn first_json(arguments: &[&str], capture: &[u8]) -> Value {
@@ -100,7 +100,7 @@ fn says_when_it_makes_up_a_time() {
 fn records_that_the_log_leaves_out_are_unknown_also_in_slices() {
     let whole = capture(&healthy_log());
     let slices =
-        [&["slice", "-o", "-", "-"][..], &["slice", "--packets", "-o", "-", "-"]].map(|slice| run(slice, &*whole));
+        [&["slice", "-o", "-", "-"][..], &["slice", "--packets", "-o", "-", "-"]].map(|slice| piped(slice, &*whole));
     for capture in slices.iter().chain([&whole]) {
         let findings = report(&["check", "--all"], capture);
         assert!(findings.starts_with("Examined 24 messages") && !findings.contains("proxy"), "{findings}");

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{assert_refused, request, reread, run, stderr};
+use super::{assert_refused, piped, request, reread, stderr};
 
 fn warnings(message: &Value) -> String {
     stderr(&["encode"], &message.to_string(), 0)
@@ -85,8 +85,8 @@ fn response_has_the_id_that_its_request_got() {
 fn check_does_not_judge_made_up_addresses() {
     let body = json!({ "nodeId": 1, "host": "localhost", "port": 9092 });
     let message = json!({ "api": "FindCoordinatorResponse", "version": 1, "body": body });
-    let capture = run(&["encode", "--format", "pcapng"], message.to_string());
-    let report = String::from_utf8(run(&["check", "--all", "-"], capture)).unwrap();
+    let capture = piped(&["encode", "--format", "pcapng"], message.to_string());
+    let report = String::from_utf8(piped(&["check", "--all", "-"], capture)).unwrap();
     assert!(!report.contains("advertised") && !report.contains("proxy"), "{report}");
 }
 

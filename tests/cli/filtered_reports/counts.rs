@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::text;
+use crate::json_lines;
 
 /// The codes in the test's captures that are steps of the protocol.
 const ROUTINE: [&str; 2] = ["MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION"];
@@ -62,7 +63,7 @@ fn percentile(mut values: Vec<f64>, percent: usize) -> Expected {
 }
 
 fn rows_of(line: &str) -> Vec<Value> {
-    text(line).lines().map(|row| serde_json::from_str(row).unwrap()).collect()
+    json_lines(text(line))
 }
 
 pub(super) struct Selection {

@@ -4,11 +4,9 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
 use tempfile::TempDir;
 
-use super::{script, wait_until};
+use super::{interrupt, script, wait_until};
 use crate::tui::Terminal;
 
 const ANNOUNCE: &str = "echo 'tcpdump: listening on any, link-type PKTAP' >&2";
@@ -51,10 +49,6 @@ impl Host {
         let is_there = || fs::read_to_string(self.path(file)).is_ok_and(|text| text.ends_with(ending));
         wait_until(&format!("{ending:?} in {file}"), is_there);
     }
-}
-
-fn interrupt(child: &Child) {
-    kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).unwrap();
 }
 
 #[test]

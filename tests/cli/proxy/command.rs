@@ -3,11 +3,11 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
-use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
+use crate::proxy_recording::mode;
 use kafkascope::encode_request;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
@@ -80,10 +80,6 @@ impl Drop for Run {
 
 fn plain_broker() -> String {
     crate::proxy_recording::broker().to_string()
-}
-
-fn mode(path: &Path) -> u32 {
-    fs::metadata(path).unwrap().permissions().mode() & 0o777
 }
 
 /// A broker with TLS, and a folder with its `ca.pem`.

@@ -9,8 +9,7 @@ use serde_json::Value as Json;
 
 use super::values::{Row, Step};
 use super::{TRANSACTIONS, Traffic, difference, drawing, reference};
-use crate::kafkascope;
-use crate::names::lines;
+use crate::{json_values, kafkascope};
 
 /// Filters that mix requests and responses, in ways that are rarely drawn.
 const WRITTEN: [&str; 5] = [
@@ -43,7 +42,7 @@ impl Trial<'_> {
     }
 
     fn json(&self, line: &str) -> Vec<Json> {
-        lines(self.text(line).as_bytes())
+        json_values(self.text(line))
     }
 
     /// The numbers that lines start with, after a prefix.
@@ -95,7 +94,9 @@ impl Trial<'_> {
             }
             "diff" => {
                 let output = self.run(&format!("diff --json {}", traffic.path));
-                vec![counts_messages(lines(&output.stdout).first().and_then(|diff| diff["after"]["messages"].as_u64()))]
+                vec![counts_messages(
+                    json_values(&output.stdout).first().and_then(|diff| diff["after"]["messages"].as_u64()),
+                )]
             }
             "slice" => vec![self.compare_slice()],
             "packets" => vec![self.compare_packets()],

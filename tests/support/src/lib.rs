@@ -90,6 +90,17 @@ pub fn read(path: &Path) -> Vec<u8> {
     unpacked
 }
 
+/// A request or response with its length in front.
+pub fn frame(parts: &[&[u8]]) -> Vec<u8> {
+    let body = parts.concat();
+    [&(body.len() as u32).to_be_bytes(), body.as_slice()].concat()
+}
+
+/// A string as versions without the flexible encoding have it.
+pub fn string(text: &[u8]) -> Vec<u8> {
+    [&(text.len() as u16).to_be_bytes(), text].concat()
+}
+
 /// Parses hex digits, with or without whitespace.
 pub fn hex(text: &str) -> Vec<u8> {
     let digits: String = text.split_whitespace().collect();

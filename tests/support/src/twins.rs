@@ -38,8 +38,3 @@ fn trials(usual_cases: u32) -> (Rng, u32) {
 fn encode(side: Side, api: &str, version: i16, message: &Value) -> Vec<u8> {
     frame_from_json(catalog(), catalog().api_by_name(api).unwrap().key, side, version, message).unwrap()
 }
-
-fn frame(parts: &[&[u8]]) -> Vec<u8> {
-    let body = parts.concat();
-    [&(body.len() as u32).to_be_bytes(), body.as_slice()].concat()
-}

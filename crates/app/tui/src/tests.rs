@@ -7,8 +7,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::io::Cursor;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use kafkascope_config::keys::Key;
@@ -20,6 +20,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, Decoders};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::record_schemas::saved_registry::SavedRegistry;
 use kafkascope_query::zone::Zone;
+use kafkascope_testing::catalog;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation;
 use ratatui::buffer::Buffer;
@@ -174,11 +175,6 @@ impl TestUi {
     fn notice(&self) -> &str {
         self.app.screen().notice.map_or("", |notice| &notice.text)
     }
-}
-
-fn catalog() -> &'static Catalog {
-    static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
-    &CATALOG
 }
 
 fn options() -> Options {

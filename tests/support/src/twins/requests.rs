@@ -9,9 +9,9 @@ use kafkascope_protocol::dissect::{NullVisitor, dissect, fit_request};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
 use serde_json::{Value, json};
 
-use super::{SECRET_NAME, SECRETS, encode, frame, trials};
+use super::{SECRET_NAME, SECRETS, encode, trials};
 use crate::capture::Capture;
-use crate::catalog;
+use crate::{catalog, frame};
 
 /// A request with each of the secrets.
 #[derive(Clone)]

@@ -9,10 +9,10 @@ use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, Tree, dissect, 
 use kafkascope_protocol::protocol::{Plan, Side};
 use serde_json::{Value, json};
 
-use super::{SECRET_NAME, SECRETS, encode, frame, trials};
+use super::{SECRET_NAME, SECRETS, encode, trials};
 use crate::capture::Capture;
-use crate::catalog;
 use crate::hex;
+use crate::{catalog, frame};
 
 const CORRELATION: i32 = 3;
 

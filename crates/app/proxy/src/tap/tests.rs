@@ -6,6 +6,7 @@ use kafkascope_live::Recorder;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_protocol::protocol::Side::{Request, Response};
+use kafkascope_testing::frame;
 use kafkascope_traffic::capture::{Captures, Reread};
 use kafkascope_traffic::conversation::{
     ConnectionEvent, ConnectionEventKind, Message, MessageReader, MessageSink, Options,
@@ -17,11 +18,6 @@ use super::*;
 static CATALOG: LazyLock<Catalog> = LazyLock::new(Catalog::builtin);
 
 const TOKEN: &[u8] = b"\0alice\0open-sesame";
-
-fn frame(parts: &[&[u8]]) -> Vec<u8> {
-    let body = parts.concat();
-    [&(body.len() as u32).to_be_bytes(), body.as_slice()].concat()
-}
 
 fn request(key: i16, version: i16, correlation: i32, body: &[u8]) -> Vec<u8> {
     frame(&[&key.to_be_bytes(), &version.to_be_bytes(), &correlation.to_be_bytes(), b"\0\x04shop", body])

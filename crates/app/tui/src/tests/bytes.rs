@@ -10,7 +10,7 @@ fn with_message_20(test: impl FnOnce(&mut TestUi)) {
     });
 }
 
-fn copy(ui: &mut TestUi, form: &str) -> String {
+pub(super) fn copy(ui: &mut TestUi, form: &str) -> String {
     ui.press(&format!("c {form}"));
     let Some(content) = ui.clipboard.take() else { panic!("{}", ui.notice()) };
     String::from_utf8(content).unwrap()

@@ -2,17 +2,13 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::protocol::Side;
+use kafkascope_testing::frame;
 use kafkascope_traffic::capture::LinkType;
 use kafkascope_traffic::pcapng::{self, GeneratedTcp, Resolution};
 
 use super::*;
 
 const LIMIT: u64 = 256 << 10;
-
-fn frame(parts: &[&[u8]]) -> Vec<u8> {
-    let body = parts.concat();
-    [&(body.len() as u32).to_be_bytes(), body.as_slice()].concat()
-}
 
 /// A Metadata v1 request for no topics.
 fn request(client: &str, correlation: u32) -> Vec<u8> {

@@ -3,15 +3,10 @@
 use kafkascope_index::packets::{DecodedPacket, PacketRow};
 use kafkascope_traffic::packet_tree::{Kind, Layer, Node, PacketTree};
 
+use super::bytes::copy;
 use super::{MONOCHROME, TestUi, capture, with_ui};
 use crate::message::dissection::packet::Packet;
 use crate::panes::view::Destination;
-
-fn copied(ui: &mut TestUi, form: &str) -> String {
-    ui.press(&format!("c {form}"));
-    let Some(content) = ui.clipboard.take() else { panic!("{}", ui.notice()) };
-    String::from_utf8(content).unwrap()
-}
 
 /// Four bytes of headers, and eight of a message from its offset 100 on. The last four are withheld.
 fn packet(number: u64) -> Packet {
@@ -99,15 +94,15 @@ fn fields_of_packets_are_selected_and_copied() {
         show_packet(ui, 7);
         ui.press("tab l l");
         ui.assert_shown(&[".... .... .... ..1. = SYN: true"]);
-        assert_eq!(["v", "p", "h"].map(|form| copied(ui, form)), ["true", "tcp.flags.syn", "50 12"]);
+        assert_eq!(["v", "p", "h"].map(|form| copy(ui, form)), ["true", "tcp.flags.syn", "50 12"]);
         show_packet(ui, 8);
-        assert_eq!(copied(ui, "p"), "tcp.flags.syn");
+        assert_eq!(copy(ui, "p"), "tcp.flags.syn");
         ui.press("e");
         ui.assert_shown(&["!! Options expected 4 bytes  [0x0004, 0B]"]);
         ui.press("e");
         assert_eq!(ui.notice(), "no more faults in this packet");
         ui.press("V l l l");
-        assert_eq!(copied(ui, "v"), "user");
+        assert_eq!(copy(ui, "v"), "user");
         for keys in ["l c h", "esc c h", "c v"] {
             ui.press(keys);
             assert!(ui.notice().contains("--show-secrets") && ui.clipboard.is_none(), "{keys}: {}", ui.notice());
@@ -164,7 +159,7 @@ fn attributes_unfold_into_bits() {
         ui.assert_shown(&["… ...1 .... = transactional: true"]);
         ui.press("enter");
         ui.assert_shown(&["▸ attributes"]);
-        assert_eq!(copied(ui, "v"), "16");
+        assert_eq!(copy(ui, "v"), "16");
     });
 }
 

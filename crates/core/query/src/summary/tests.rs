@@ -6,6 +6,7 @@ use kafkascope_base::units;
 use kafkascope_protocol::dissect::{fit_request, fit_response};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Schema, SchemaField, Side, TypeName};
 use kafkascope_protocol::select::FieldPath;
+use kafkascope_testing::string;
 use kafkascope_traffic::conversation::{Message, MessageKind};
 use kafkascope_traffic::stream::ConnectionId;
 
@@ -207,10 +208,6 @@ fn summary_of(key: i16, version: i16, side: Side, body: &[u8], gap: u64) -> [Str
     let first = texts(first);
     assert_eq!(first, texts(summarizer.summarize(&message)));
     first
-}
-
-fn string(text: &[u8]) -> Vec<u8> {
-    [&(text.len() as u16).to_be_bytes(), text].concat()
 }
 
 fn count(count: u32) -> Vec<u8> {

@@ -39,17 +39,17 @@ mod suite;
 pub use certificate::Certificate;
 pub use context::{Counters, WithoutHellos};
 pub use decrypting::TlsDecryptor;
+pub(crate) use handshake::body_length;
 pub use handshake::tls_record_length;
 pub use hellos::OpenHellos;
 pub use keylog::KeyLog;
 pub(super) use outline::HandshakeReader;
 pub use outline::{Alert, Handshake, Stage};
+#[cfg(test)]
+pub(crate) use recognition::starts_record;
 pub use recognition::tls_records_in;
 pub use searches::Searches;
 pub use suite::{Suite, Tls, TlsVersion};
-pub(crate) use handshake::body_length;
-#[cfg(test)]
-pub(crate) use recognition::starts_record;
 
 #[cfg(test)]
 mod tests;
