@@ -1,6 +1,7 @@
 //! `kafkascope explain`.
 
 use std::fmt::{self, Write};
+use std::sync::LazyLock;
 
 use assert_cmd::Command;
 use kafkascope::dissect::{DecodeOptions, Tree, dissect_payload};
@@ -47,9 +48,9 @@ fn explains_many_frames_in_linear_time() {
 
 /// A minimal message in hex, written by Kafka's own classes.
 fn minimal(api: &str, version: i16, direction: &str) -> String {
-    let all = data::<Value>("oracle/minimal.jsonl.gz");
+    static ALL: LazyLock<Vec<Value>> = LazyLock::new(|| data("oracle/minimal.jsonl.gz"));
     let is_it = |line: &&Value| line["api"] == api && line["version"] == version && line["type"] == direction;
-    all.iter().find(is_it).unwrap()["frame_hex"].as_str().unwrap().to_owned()
+    ALL.iter().find(is_it).unwrap()["frame_hex"].as_str().unwrap().to_owned()
 }
 
 /// Formats each byte with a function.

@@ -19,19 +19,24 @@ fn output_is_the_same_for_any_number_of_threads() {
         .filter(|path| path.extension().is_some_and(|extension| extension == "pcap" || extension == "pcapng"))
         .collect();
     captures.sort();
-    // Half of them are enough to fill several batches.
-    let captures: Vec<&str> = captures.iter().step_by(2).map(|path| path.to_str().unwrap()).collect();
+    // A fifth of them is enough to fill several batches, so the outputs take turns with the fifths.
+    let fifth = |first| captures.iter().skip(first).step_by(5).map(|path| path.to_str().unwrap()).collect::<Vec<_>>();
+    let mut fifths = (0..5).map(fifth).cycle();
     let mut problems = Vec::new();
     for command in kafkascope::cli::declaration().get_subcommands() {
-        let input = match input_of(command.get_name()) {
-            Some(CAPTURE) => captures.as_slice(),
-            _ if command.get_name() == "diff" => &["captures/tour.pcapng", "captures/44-java-failover.pcap"],
-            _ => continue,
-        };
+        let is_diff = command.get_name() == "diff";
+        if input_of(command.get_name()) != Some(CAPTURE) && !is_diff {
+            continue;
+        }
         for line in outputs::of_command(command) {
+            let input = if is_diff {
+                vec!["captures/tour.pcapng", "captures/44-java-failover.pcap"]
+            } else {
+                fifths.next().unwrap()
+            };
             let run = |jobs| {
                 let arguments: Vec<&str> = line.split(' ').chain(["--jobs", jobs]).collect();
-                kafkascope(&arguments).args(input).output().unwrap()
+                kafkascope(&arguments).args(&input).output().unwrap()
             };
             let expected = run("1");
             if !expected.status.success() || expected.stdout.is_empty() {

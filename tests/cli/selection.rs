@@ -73,7 +73,11 @@ impl Traffic {
     fn selected_records(&self, filter: &Filter) -> Vec<(&Message, &Row)> {
         let mut selected = Vec::new();
         for (exchange, message) in self.messages() {
-            let records = message.records.iter().filter(|row| reference::selects_row(filter, exchange, message, row));
+            if message.records.is_empty() {
+                continue;
+            }
+            let selects = reference::row_selector(filter, exchange, message);
+            let records = message.records.iter().filter(|row| selects(row));
             selected.extend(records.map(|record| (message, record)));
         }
         selected

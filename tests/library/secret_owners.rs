@@ -80,6 +80,10 @@ fn only_the_owners_ask_for_secrets_and_each_says_why() {
     let mut found = BTreeSet::new();
     for path in ["src", "crates"].iter().flat_map(|folder| sources(&project_path(folder))) {
         let text = fs::read_to_string(&path).unwrap();
+        // The regular expressions are slow without optimization, and all their matches have this.
+        if !text.contains("_secrets") && !text.contains("SecretAccess") {
+            continue;
+        }
         let lines: Vec<&str> = text.lines().take_while(|line| *line != "mod tests {").collect();
         for pair in lines.windows(2).filter(|pair| asks_for_secrets(pair[1])) {
             assert!(pair[0].trim_start().starts_with("//"), "{}: say why above {}", path.display(), pair[1]);

@@ -225,6 +225,7 @@ fn number_after(text: &str, words: &str) -> Option<u64> {
 pub(super) fn compare_partitions(traffic: &Traffic, filter: &Filter) -> Option<String> {
     let mut expected = BTreeSet::new();
     for (exchange, message) in traffic.messages() {
+        let selects = reference::row_selector(filter, exchange, message);
         for partition in &message.partitions {
             let records = message.records.iter().filter(|record| record.place.starts_with(&partition.place));
             let mut rows: Vec<Row> = records.cloned().collect();
@@ -236,7 +237,7 @@ pub(super) fn compare_partitions(traffic: &Traffic, filter: &Filter) -> Option<S
                 rows.push(partition.clone());
             }
             if let [Step::Topic(topic), Step::Partition(number)] = &partition.place[..]
-                && rows.iter().any(|row| reference::selects_row(filter, exchange, message, row))
+                && rows.iter().any(&selects)
             {
                 expected.insert((message.index, topic.clone(), *number));
             }

@@ -27,11 +27,19 @@ pub(super) fn lists_half(filter: &Filter, exchange: &Exchange, half: &Message) -
     matches(filter, &filter.conditions.iter().map(met).collect())
 }
 
+/// Decides on the rows of one message. It can have hundreds, so the fields that the filter names are found only once.
+pub(super) fn row_selector(filter: &Filter, exchange: &Exchange, message: &Message) -> impl Fn(&Row) -> bool {
+    let matchers: Vec<_> = filter.conditions.iter().map(|condition| Name::matcher(&condition.field)).collect();
+    let is_named = |entry: &&Entry| matchers.iter().any(|matcher| matcher(&entry.name));
+    let named: Vec<&Entry> = message.entries.iter().filter(is_named).collect();
+    move |row| selects_row(filter, exchange, message, &named, row)
+}
+
 /// A row has the fields of its message, without those of the other rows.
-pub(super) fn selects_row(filter: &Filter, exchange: &Exchange, message: &Message, row: &Row) -> bool {
+fn selects_row(filter: &Filter, exchange: &Exchange, message: &Message, entries: &[&Entry], row: &Row) -> bool {
     let is_in_row = |place: &Place| place.starts_with(&row.place) || row.place.starts_with(place);
     let is_replaced = |entry: &Entry| row.own.iter().any(|own| own.name == entry.name);
-    let of_parts = message.entries.iter().filter(|entry| is_in_row(&entry.place) && !is_replaced(entry));
+    let of_parts = entries.iter().copied().filter(|entry| is_in_row(&entry.place) && !is_replaced(entry));
     let mut met = of_message(filter, exchange, message, &of_parts.chain(&row.own).collect::<Vec<_>>());
     for places in &mut met {
         places.retain(is_in_row);
@@ -54,14 +62,15 @@ fn inherits(response: &Message, field: &Field) -> bool {
     match field {
         Topic | Partition | Group | Member | Transaction | ProducerId => true,
         Path(_) | Header(_) | Acks | Codec | Records | Offset | Field::RecordSize | Field::RecordAge => {
-            !response.schema.iter().any(|name| name.is(field))
+            !response.schema.iter().any(Name::matcher(field))
         }
         _ => false,
     }
 }
 
 fn places<'e>(condition: &Condition, entries: impl IntoIterator<Item = &'e Entry>) -> Vec<Place> {
-    let meeting = entries.into_iter().filter(|entry| entry.name.is(&condition.field) && accepts(condition, entry));
+    let is_named = Name::matcher(&condition.field);
+    let meeting = entries.into_iter().filter(|entry| is_named(&entry.name) && accepts(condition, entry));
     meeting.map(|entry| entry.place.clone()).collect()
 }
 

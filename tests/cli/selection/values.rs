@@ -79,13 +79,19 @@ impl Exchange {
 
 impl Name {
     pub(super) fn is(&self, field: &Field) -> bool {
-        match (self, field) {
+        Self::matcher(field)(self)
+    }
+
+    /// Like [`Name::is`], for many names.
+    pub(super) fn matcher(field: &Field) -> impl Fn(&Self) -> bool {
+        let field_name = field.to_string();
+        move |name| match (name, field) {
             (Self::Path(keys), Field::Path(path)) => {
                 let mut ends = keys.iter().rev().zip(path.keys.iter().rev());
                 keys.len() >= path.keys.len() && ends.all(|(key, typed)| key.eq_ignore_ascii_case(typed))
             }
             (Self::Path(_), _) | (_, Field::Path(_)) => false,
-            (Self::Field(name), field) => *name == field.to_string(),
+            (Self::Field(name), _) => *name == field_name,
         }
     }
 
