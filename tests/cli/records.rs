@@ -59,7 +59,7 @@ fn a_word_selects_the_records_that_show_it() {
     let capture = project_path("captures/44-java-txn.pcap");
     let lines = |options: &[&str]| -> Vec<String> {
         let text = stdout(&[&["records", "-v", capture.to_str().unwrap()], options].concat());
-        text.lines().map(|line| crate::words(line)).collect()
+        text.lines().map(crate::words).collect()
     };
     let all = lines(&[]);
     for word in ["key-3", "KEY-11", "trace=t-0", "fetched", "txn[0]@4", "marker"] {

@@ -42,7 +42,7 @@ impl<'p> Renderer<'p> for Copies {
         _: &mut dyn FnMut(&mut Self::Part),
     ) -> FaultSummary {
         assert_eq!(message.topics.name([7; 16]), None);
-        part.push((message.client_id.unwrap().to_vec(), message.frame.to_vec()));
+        part.push((message.client_id().unwrap().for_storage().to_vec(), message.frame.to_vec()));
         FaultSummary::default()
     }
 }

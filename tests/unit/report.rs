@@ -8,6 +8,7 @@ mod completeness;
 pub mod diff {
     pub mod fact;
     pub mod matching;
+    #[allow(clippy::cast_precision_loss, reason = "its parent in the crate allows that")]
     pub mod value;
 }
 

@@ -127,6 +127,6 @@ fn the_manual_links_to_all_areas_and_findings() {
     for info in infos() {
         let area = info.area.name();
         assert!(manual.contains(&format!("[{area}](../{RULES}/{area})")), "{area}");
-        assert!(manual.contains(&format!("[{}](../{}.md)", info.name, path(&info))), "{}", info.name);
+        assert!(manual.contains(&format!("[{}](../{}.md)", info.name, path(info))), "{}", info.name);
     }
 }
