@@ -23,7 +23,7 @@ readonly SIZE=3MB TOLERANCE=5
 readonly MIXES=(produce binary fetch metadata changing small mixed)
 # Each has a name in the file, and its arguments.
 readonly COMMANDS=(export list check show tree fields exchanges packets)
-readonly DEV_COMMANDS=(export list check show fields exchanges)
+readonly DEV_COMMANDS=(export list check show fields)
 declare -rA ARGUMENTS=([export]=export [list]=list [check]=check [show]=show [tree]='export --format tree'
     [fields]='export --table fields' [exchanges]='export --exchanges' [packets]=packets)
 # What the terminal UI's search looks for. No capture has these.
@@ -37,9 +37,10 @@ trap 'rm -rf "$folder"' EXIT
 
 # Counts the instructions of a command, which must succeed.
 instructions() {
-    valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "$@" >/dev/null 2>"$folder/log" ||
-        { cat "$folder/log" >&2; return 1; }
-    sed -n 's/.*I *refs: *//p' "$folder/log" | tr -d ,
+    local log=$folder/$BASHPID.log
+    valgrind --tool=cachegrind --cache-sim=no --cachegrind-out-file=/dev/null "$@" >/dev/null 2>"$log" ||
+        { cat "$log" >&2; return 1; }
+    sed -n 's/.*I *refs: *//p' "$log" | tr -d ,
 }
 
 # Prints a count beside its limit, and records the line that the file would get.
@@ -62,13 +63,19 @@ compare() { # command capture count
 }
 
 count_command() { # command capture...
-    local command=$1 arguments start count capture
+    local command=$1 arguments start count capture runs=() run
     shift
     read -ra arguments <<<"${ARGUMENTS[$command]}"
-    start=$(instructions "$program" -q "${arguments[@]}" --jobs 1 "$folder/empty")
+    # Translating the program takes valgrind seconds for each run, so they share the cores.
+    for capture in empty "$@"; do
+        instructions "$program" -q "${arguments[@]}" --jobs 1 "$folder/$capture" >"$folder/$capture.count" &
+        runs+=($!)
+    done
+    for run in "${runs[@]}"; do wait "$run"; done
+    start=$(<"$folder/empty.count")
     compare "$command" start $((start / 1000))
     for capture in "$@"; do
-        count=$(instructions "$program" -q "${arguments[@]}" --jobs 1 "$folder/$capture")
+        count=$(<"$folder/$capture.count")
         compare "$command" "$capture" $(((count - start) * 1000 / $(wc -c <"$folder/$capture")))
     done
 }
