@@ -212,7 +212,7 @@ impl<'p> Batch<'p> {
         })
     }
 
-    /// The searches of these requests, which don't need their frames to be given up.
+    /// The searches that its requests come with. This also works without their frames.
     pub(super) fn record_searches(&self) -> impl Iterator<Item = &RecordSearch> {
         let requests = self.messages().filter(|stored| stored.envelope.layout.side == Side::Request);
         requests.filter_map(|stored| stored.known.record_search())
