@@ -66,7 +66,7 @@ pub(super) struct Stored<'p> {
 }
 
 impl Stored<'_> {
-    /// Those chunks of its batch that have its frame. A frame ends at its first gap.
+    /// Returns the chunks that contain the frame of this message. Chunks after a gap are not part of the frame.
     fn frame_chunks<'c>(&self, all: &'c [Chunk]) -> &'c [Chunk] {
         let own = all.get(self.chunks.clone()).unwrap_or_default();
         chunks_before(own, self.envelope.stream_offset.saturating_add(self.frame.len() as u64))
