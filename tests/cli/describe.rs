@@ -176,9 +176,9 @@ fn gaps_and_equal_records_are_no_losses_or_duplicates() {
 fn two_groups_with_one_client_id_are_two_readers() {
     let found = described(&[], "two-groups");
     for group in ["billing", "audit"] {
-        let readers =
-            || elements(&found["partitions"]).flat_map(|it| elements(&it["readers"])).filter(|it| it["group"] == group);
-        let sum = |key: &str| readers().map(|it| it[key].as_u64().unwrap()).sum::<u64>();
+        let all_readers = elements(&found["partitions"]).flat_map(|partition| elements(&partition["readers"]));
+        let readers: Vec<_> = all_readers.filter(|reader| reader["group"] == group).collect();
+        let sum = |key: &str| readers.iter().map(|reader| reader[key].as_u64().unwrap()).sum::<u64>();
         assert_eq!((sum("fetched"), sum("fetched_again")), (300, 0), "{group}");
     }
 }
