@@ -10,28 +10,20 @@ mod fault;
 mod field;
 mod gzip;
 mod lz4;
+mod magic;
+mod outcome;
 mod reader;
 mod snappy;
 mod zstd;
 
-use std::ops::Range;
-
 pub use self::fault::ContainerFault;
 pub use self::field::{BitField, ContainerField, ContainerRow, FieldShape, Remark};
 pub(super) use self::lz4::{Lz4Option, refused_lz4_option};
+use self::magic::other_format;
+pub(super) use self::outcome::{Compression, Outcome, PlacedFault, PlacedRow, Rows};
 use self::reader::Reader;
 use super::{Codec, InflateError};
 use crate::wire::Bytes;
-
-/// How data is compressed.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Compression {
-    pub(super) codec: Codec,
-    /// Record format. Some codecs differ between formats.
-    pub(super) magic: u8,
-    /// Number of records in a batch of format 2. Kafka overlooks some mistakes if it gets that many.
-    pub(super) records: Option<i32>,
-}
 
 /// A way to frame the data of a codec that is as common as the one which `encode` uses by default.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +39,7 @@ impl CodecFraming {
     pub(super) fn of(codec: Codec, data: &[u8]) -> Option<Self> {
         /// The flags for the size of the content and for a single segment, which implies a size (RFC 8878, 3.1.1.1.1).
         const HAS_SIZE: u8 = 0xe0;
-        match (codec, data.strip_prefix(zstd::MAGIC_NUMBER)) {
+        match (codec, data.strip_prefix(magic::ZSTD)) {
             (Codec::SNAPPY, _) if !data.is_empty() && other_format(data).is_none() => Some(Self::RawSnappy),
             (Codec::ZSTD, Some([flags, ..])) if flags & HAS_SIZE == 0 => Some(Self::StreamedZstd),
             _ => None,
@@ -71,42 +63,6 @@ impl CodecFraming {
     }
 }
 
-/// A row and its place.
-#[derive(Debug, Clone)]
-pub(super) struct PlacedRow {
-    pub(super) row: ContainerRow,
-    pub(super) bytes: Range<u32>,
-    /// 1 directly below the compressed data, 2 in a frame, and so on.
-    pub(super) level: u8,
-}
-
-/// A fault and the bytes of its field.
-#[derive(Debug, Clone)]
-pub(super) struct PlacedFault {
-    pub(super) fault: ContainerFault,
-    pub(super) bytes: Range<u32>,
-}
-
-/// What was found in a container.
-#[derive(Debug)]
-pub(super) struct Outcome {
-    /// Whether all data was decompressed. That can be so despite a fault.
-    pub(super) result: Result<(), InflateError>,
-    /// The first thing that Kafka refuses.
-    pub(super) fault: Option<PlacedFault>,
-    /// Bytes at the end that Kafka doesn't read.
-    pub(super) ignored: Range<u32>,
-    /// Empty unless they were asked for. Those without children cover the data exactly once and in order.
-    pub(super) rows: Vec<PlacedRow>,
-}
-
-/// Whether a caller needs the rows of a container. Checksums that Kafka ignores are only computed for them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Rows {
-    Wanted,
-    Unwanted,
-}
-
 /// Decompresses `data` and appends the output to `out`, up to a total of `limit` bytes.
 pub(super) fn read(compression: Compression, data: Bytes<'_>, limit: u32, out: &mut Vec<u8>, rows: Rows) -> Outcome {
     let mut reader = Reader::new(compression, data, limit as usize, out, rows);
@@ -126,10 +82,10 @@ pub(super) fn read(compression: Compression, data: Bytes<'_>, limit: u32, out: &
 /// Whether the first bytes of the data are what Kafka expects. Nothing is decompressed.
 pub(super) fn starts_right(compression: Compression, data: &[u8]) -> bool {
     match compression.codec {
-        Codec::GZIP => data.starts_with(gzip::MAGIC_NUMBER),
-        Codec::SNAPPY => other_format(data).is_none() || data.starts_with(snappy::MAGIC_NUMBER),
+        Codec::GZIP => data.starts_with(magic::GZIP),
+        Codec::SNAPPY => other_format(data).is_none() || data.starts_with(magic::SNAPPY_JAVA),
         Codec::LZ4 => Reader::accepts(compression, Bytes::new(data), |reader| lz4::header(reader).map(drop)),
-        Codec::ZSTD => data.starts_with(zstd::MAGIC_NUMBER),
+        Codec::ZSTD => data.starts_with(magic::ZSTD),
         _ => false,
     }
 }
@@ -138,17 +94,4 @@ pub(super) fn starts_right(compression: Compression, data: &[u8]) -> bool {
 pub(super) fn value_length(length: i32) -> ContainerRow {
     static LENGTH: ContainerField = ContainerField::new("length", FieldShape::Int32, "number of bytes in the value");
     ContainerRow::new(&LENGTH, length.cast_unsigned().into())
-}
-
-/// Names the format that some data starts like. No valid snappy block starts like any of them.
-fn other_format(data: &[u8]) -> Option<&'static str> {
-    const FORMATS: [(&[u8], &str); 6] = [
-        (gzip::MAGIC_NUMBER, "gzip"),
-        (snappy::MAGIC_NUMBER, "snappy-java"),
-        (b"\xff\x06\0\0sNaPpY", "snappy's framing format"),
-        (lz4::MAGIC_NUMBER, "an LZ4 frame"),
-        (b"\x02\x21\x4c\x18", "a legacy LZ4 frame"),
-        (zstd::MAGIC_NUMBER, "zstd"),
-    ];
-    FORMATS.into_iter().find(|(magic, _)| data.starts_with(magic)).map(|(_, name)| name)
 }

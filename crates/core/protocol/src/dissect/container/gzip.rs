@@ -7,11 +7,11 @@ use nom::number::streaming::{le_u8, le_u16, le_u32};
 use super::fault::{Problem, Rule};
 use super::field::FieldShape::{Checksum, Code, Data, Flags, Group, Magic, Number, Text};
 use super::field::{BitField, ContainerField as Field, Remark};
+use super::magic::GZIP as MAGIC_NUMBER;
 use super::reader::{Reader, Step};
 use crate::dissect::InflateError;
 use crate::dissect::inflate::{self, DeflateEnd};
 
-pub(super) const MAGIC_NUMBER: &[u8] = b"\x1f\x8b";
 const DEFLATE: u64 = 8;
 
 static MEMBER: Field = Field::new("member", Group, "header, deflate stream and trailer");

@@ -7,11 +7,10 @@ use twox_hash::XxHash32;
 use super::fault::{ContainerFault, DICTIONARY, Problem, RESERVED_BITS, Rule};
 use super::field::FieldShape::{Checksum, Data, Flags, Group, Magic, Number};
 use super::field::{BitField, ContainerField as Field, Remark};
+use super::magic::LZ4 as MAGIC_NUMBER;
 use super::reader::{Read, Reader, Step};
 use crate::dissect::inflate;
 use crate::wire::{self, Bytes};
-
-pub(super) const MAGIC_NUMBER: &[u8] = b"\x04\x22\x4d\x18";
 
 static FRAME: Field = Field::new("frame", Group, "header, blocks and end mark");
 static MAGIC: Field = Field::new("magic", Magic, "the magic number of an LZ4 frame, 04224d18");

@@ -8,7 +8,8 @@ use nom::{Err, Needed, Parser};
 
 use super::fault::{ContainerFault, Problem};
 use super::field::{ContainerField, ContainerRow, FieldShape, Remark};
-use super::{Compression, Outcome, PlacedFault, PlacedRow, Rows, other_format};
+use super::magic::other_format;
+use super::outcome::{Compression, Outcome, PlacedFault, PlacedRow, Rows};
 use crate::dissect::InflateError;
 use crate::dissect::records::framing::have_count;
 use crate::wire::{Bytes, WireError};

@@ -6,12 +6,11 @@ use nom::number::streaming::be_u32;
 use super::fault::{Problem, Rule};
 use super::field::FieldShape::{Data, Group, Int32, Magic, Varint};
 use super::field::{ContainerField as Field, Remark};
-use super::other_format;
+use super::magic::{SNAPPY_JAVA as MAGIC_NUMBER, other_format};
 use super::reader::{Reader, Step};
 use crate::dissect::inflate;
 use crate::wire;
 
-pub(super) const MAGIC_NUMBER: &[u8] = b"\x82SNAPPY\0";
 /// Where a chunk may start, these bytes announce another header.
 const MAGIC_START: &[u8] = b"\x82SNA";
 const ONLY_VERSION: u64 = 1;

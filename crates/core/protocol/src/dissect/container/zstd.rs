@@ -6,11 +6,11 @@ use nom::number::streaming::{le_u8, le_u16, le_u24, le_u32, le_u64};
 use super::fault::{DICTIONARY, Problem, RESERVED_BITS, Rule};
 use super::field::FieldShape::{Checksum, Data, Flags, Group, Magic, Number};
 use super::field::{BitField, ContainerField as Field, Remark};
+use super::magic::ZSTD as MAGIC_NUMBER;
 use super::reader::{Read, Reader, Step};
 use crate::dissect::InflateError;
 use crate::dissect::inflate::zstd::{self as library, MAX_BLOCK, SMALL_FRAME};
 
-pub(super) const MAGIC_NUMBER: &[u8] = b"\x28\xb5\x2f\xfd";
 const MAX_WINDOW: u64 = 128 << 20;
 /// The exponent of a window counts from 1 KiB.
 const MIN_WINDOW_LOG: u64 = 10;
