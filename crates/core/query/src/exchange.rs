@@ -207,7 +207,7 @@ impl<T> Exchanges<T> {
         let (number, expects_response) = (half.link.number, half.link.expects_response);
         let suspicion = self.resends.request(&half.link);
         let mut exchange = Exchange::new(Some(half), None, Outcome::Pending);
-        if let Some((resend, is_certain)) = suspicion {
+        if let Some(resends::Candidate { resend, is_certain }) = suspicion {
             let original = self.open.get_mut(&resend.request).filter(|original| original.outcome == Outcome::Pending);
             exchange.resends = (is_certain || original.is_some()).then_some(resend);
             match original {

@@ -49,6 +49,21 @@ struct Sent {
     answered: Option<Time>,
 }
 
+/// An earlier request that had one of the same batches.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Candidate {
+    pub(super) resend: Resend,
+    /// If not, the later request is a resend only if the earlier one is lost.
+    pub(super) is_certain: bool,
+}
+
+impl Candidate {
+    /// A certain candidate goes before an uncertain one, and then a later request before an earlier one.
+    fn outranks(self, other: Self) -> bool {
+        (self.is_certain, self.resend.request) > (other.is_certain, other.resend.request)
+    }
+}
+
 /// Proxies forward a request sooner, and clients rarely give up sooner.
 const TIMEOUT: i64 = 500 * Time::MILLISECOND;
 
@@ -60,14 +75,13 @@ pub(super) struct Resends {
 }
 
 impl Resends {
-    /// Remembers the batches of a request. Returns the request that it repeats, and whether that is certain. If not, it
-    /// is a resend only if the other one is lost.
-    pub(super) fn request(&mut self, link: &Link) -> Option<(Resend, bool)> {
+    /// Remembers the batches of a request, and returns the request that it may repeat.
+    pub(super) fn request(&mut self, link: &Link) -> Option<Candidate> {
         if link.is_forwarded {
             return None;
         }
         let Link { number: request, time, connection, broker, .. } = *link;
-        let mut found = None;
+        let mut found: Option<Candidate> = None;
         for &SentBatch { id: batch, checksum } in &link.batches {
             let sent = Sent { request, time, connection, broker, fate: Fate::Pending, checksum, answered: None };
             let before = self.open.insert(batch, sent).or_else(|| self.accepted.remove(&batch));
@@ -88,8 +102,10 @@ impl Resends {
             };
             let was_rejected = before.fate == Fate::Rejected;
             let resend = Resend { request: before.request, connection: before.connection, after, was_rejected };
-            let rank = |(resend, is_certain): &(Resend, bool)| (*is_certain, resend.request);
-            found = found.into_iter().chain([(resend, is_certain)]).max_by_key(rank);
+            let candidate = Candidate { resend, is_certain };
+            if found.is_none_or(|found| !found.outranks(candidate)) {
+                found = Some(candidate);
+            }
         }
         found
     }
