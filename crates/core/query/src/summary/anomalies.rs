@@ -1,6 +1,10 @@
 //! Counts the faults of a message, and the bytes that weren't decoded.
 
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, Part, Span, Visitor, dissect};
+use std::fmt::Write;
+
+use kafkascope_base::units::{byte_count, plural};
+use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Part, Span, Visitor, dissect};
+use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_traffic::conversation::Message;
 
 /// What is wrong with the bytes of a message.
@@ -59,7 +63,7 @@ impl Visitor<'_> for Anomalies {
             return;
         }
         if self.faults == 0 {
-            super::describe(&mut self.fault, fault);
+            describe(&mut self.fault, fault);
             self.faulty_field.clone_from(if fault.path.is_empty() { &fault.name } else { &fault.path });
         }
         self.faults += 1;
@@ -74,4 +78,39 @@ impl Visitor<'_> for Anomalies {
             _ => {}
         }
     }
+}
+
+/// Describes a fault in a few words.
+#[cold]
+fn describe(out: &mut String, fault: &Fault) {
+    let _ = match fault.span.buffer {
+        0 => write!(out, "fault at 0x{:04x}: ", fault.span.start),
+        // As in trees.
+        buffer => write!(out, "fault at #{buffer}:0x{:04x}: ", fault.span.start),
+    };
+    // Writing into a string can't fail.
+    let _ = match fault.kind {
+        _ if fault.is_sealed() => write!(out, "body withheld, may hold a secret"),
+        FaultKind::Wire(WireErrorKind::UnexpectedEnd { needed, available }) => {
+            write!(out, "{} needed, {available} left", byte_count(needed))
+        }
+        FaultKind::Wire(WireErrorKind::VarintTooLong { .. }) => write!(out, "varint too long"),
+        FaultKind::Wire(WireErrorKind::LengthTooLarge { length, available }) => {
+            write!(out, "length {length}, but {available} left")
+        }
+        FaultKind::Wire(WireErrorKind::LengthNegative { length }) => write!(out, "length {length}"),
+        FaultKind::Surplus => write!(out, "{} B too many", fault.span.len),
+        FaultKind::TagVersion { tag, nearest, .. } => write!(out, "tag {tag} needs version {nearest}"),
+        FaultKind::Null => write!(out, "unexpected null"),
+        FaultKind::TooManyElements { count, available, .. } => {
+            let noun = if count == 1 { "element" } else { "elements" };
+            write!(out, "{count} {noun} in {}", byte_count(available))
+        }
+        FaultKind::TooManyTags { count, available } => {
+            write!(out, "{} in {}", plural(count.into(), "tagged field(s)"), byte_count(available))
+        }
+        FaultKind::TagSize { size, used } => write!(out, "tagged field of {} in {size}", byte_count(used)),
+        FaultKind::FrameSize { size, available } => write!(out, "size {size}, but {available} bytes follow"),
+        _ => write!(out, "{} expected, {} found", fault.expected(), fault.found()),
+    };
 }

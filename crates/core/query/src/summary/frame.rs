@@ -1,23 +1,12 @@
 //! Chooses and writes the texts of a rule, once the slots of a message or element have their values.
 
 use super::program::{FramePlan, Op};
-use super::slot::{Slot, SlotPlan};
+use super::slot::{AnySlot, SlotPlan};
 
 /// The values of a message, or of one element of a block.
 pub(super) struct Frame<'f, S> {
     pub(super) plan: &'f FramePlan,
     pub(super) slots: &'f [S],
-}
-
-/// The values of a placeholder, in a summary or an outline.
-pub(super) trait AnySlot: Default {
-    fn clear(&mut self);
-
-    /// Whether there is anything to write.
-    fn is_filled(&self) -> bool;
-
-    /// The values that are kept as text.
-    fn texts(&mut self) -> &mut Slot;
 }
 
 /// Receives the parts of a text. Writing first and taking back what fails is faster than checking first.

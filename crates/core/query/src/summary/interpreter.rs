@@ -8,10 +8,9 @@ use kafkascope_protocol::select::{FieldConsumer, FieldValue, ScopeId};
 
 use super::anomalies::Anomalies;
 use super::errors::{Role, StructLabels};
-use super::frame::{AnySlot, Frame};
-use super::payload::{PayloadStyle, PayloadSummarizer};
+use super::frame::Frame;
 use super::program::{Action, Program, Target};
-use super::slot::{Names, SlotPlan};
+use super::slot::{AnySlot, Names, SlotPlan};
 
 /// Fills the slots of a rule's program.
 pub(super) struct Interpreter<'s, 'p, C: Collector> {
@@ -23,6 +22,30 @@ pub(super) struct Interpreter<'s, 'p, C: Collector> {
     pub(super) payloads: PayloadStyle<'s, 'p>,
     pub(super) state: &'s mut State<C::Slot>,
     pub(super) collector: &'s mut C,
+}
+
+/// How payloads are described: data in a field that has a schema of its own.
+pub(super) enum PayloadStyle<'s, 'p> {
+    /// Left to the caller.
+    Hidden,
+    /// By their size.
+    Size,
+    /// By their own summary if there is a rule for it, or else by their size.
+    Summary(&'s mut dyn SummarizePayload<'p>),
+}
+
+/// A field that has a schema of its own.
+pub(super) struct Payload<'b, 'p> {
+    pub(super) plan: &'p Plan,
+    pub(super) member: Member<'p>,
+    pub(super) value: Value<'b>,
+    /// The bytes of the message from the length of the field on.
+    pub(super) rest: &'b [u8],
+}
+
+pub(super) trait SummarizePayload<'p> {
+    /// Returns `None` if the payload has no rule, or is withheld.
+    fn summarize(&mut self, catalog: &'p Catalog, topics: &TopicNames, payload: &Payload<'_, 'p>) -> Option<String>;
 }
 
 /// What summaries and outlines do differently.
@@ -190,8 +213,8 @@ impl<'p, C: Collector> FieldConsumer<'p, Action> for Interpreter<'_, 'p, C> {
             PayloadStyle::Hidden => return,
             PayloadStyle::Size => None,
             PayloadStyle::Summary(payloads) => {
-                let bytes = PayloadSummarizer::readable(self.bytes, offset, member, value, plan);
-                bytes.and_then(|bytes| payloads.summarize(self.catalog, self.topics, plan, bytes))
+                let rest = self.bytes.get(offset as usize..).unwrap_or_default();
+                payloads.summarize(self.catalog, self.topics, &Payload { plan, member, value, rest })
             }
         };
         match (summary, action) {

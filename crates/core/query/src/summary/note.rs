@@ -9,6 +9,8 @@ use kafkascope_traffic::conversation::Message;
 
 use super::anomalies::Anomalies;
 
+pub(super) const RECORDS_NOT_LOGGED: &str = "records not in the request log";
+
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Note {
     MissingBytes(u64),

@@ -1,25 +1,15 @@
 //! Summaries of payloads: partition assignments, requests in envelopes.
 
 use kafkascope_protocol::dissect::{
-    DecodeContext, Member, MessageLayout, TopicNames, Value, Visitor, dissect, dissect_payload, value_of,
+    DecodeContext, MessageLayout, TopicNames, Value, Visitor, dissect, dissect_payload, value_of,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, SchemaKind, Side};
 use kafkascope_protocol::select::{PlanMap, Selector};
 
-use super::interpreter::Interpreter;
+use super::interpreter::{Interpreter, Payload, PayloadStyle, SummarizePayload};
 use super::program::Program;
-use super::text::Collected;
-use super::{RULES, rule_of, write_outcome};
-
-/// How payloads are described: data in a field that has a schema of its own.
-pub(super) enum PayloadStyle<'s, 'p> {
-    /// Left to the caller.
-    Hidden,
-    /// By their size.
-    Size,
-    /// By their own summary if there is a rule for it, or else by their size.
-    Summary(&'s mut PayloadSummarizer<'p>),
-}
+use super::rule_table::{RULES, rule_of};
+use super::text::{Collected, write_outcome};
 
 /// Summarizes payloads whose schema has a rule.
 #[derive(Debug, Default)]
@@ -29,33 +19,10 @@ pub(super) struct PayloadSummarizer<'p> {
     collected: Collected,
 }
 
-impl<'p> PayloadSummarizer<'p> {
-    /// The bytes of the payload that starts at `offset` with its length, if they may be summarized.
-    pub(super) fn readable<'f>(
-        frame: &'f [u8],
-        offset: u32,
-        member: Member<'_>,
-        value: Value<'_>,
-        plan: &Plan,
-    ) -> Option<&'f [u8]> {
-        // An enclosed message is withheld as a whole because it may contain secrets. Its summary won't.
-        if !matches!(value, Value::Bytes(_)) && side_of(plan).is_none() {
-            return None;
-        }
-        match value_of(member.ty(), frame.get(offset as usize..)?)? {
-            Value::Bytes(bytes) => bytes,
-            _ => None,
-        }
-    }
-
-    /// Returns `None` if there is no rule.
-    pub(super) fn summarize(
-        &mut self,
-        catalog: &'p Catalog,
-        topics: &TopicNames,
-        plan: &'p Plan,
-        payload: &[u8],
-    ) -> Option<String> {
+impl<'p> SummarizePayload<'p> for PayloadSummarizer<'p> {
+    fn summarize(&mut self, catalog: &'p Catalog, topics: &TopicNames, payload: &Payload<'_, 'p>) -> Option<String> {
+        let plan = payload.plan;
+        let payload = readable_bytes(payload)?;
         let compile = || RULES.contains_key(&*plan.name).then(|| Program::new(plan, &rule_of(&RULES, plan)));
         let program = self.programs.get_or_insert_with(plan, compile).as_ref()?;
         self.collected.clear();
@@ -85,6 +52,18 @@ impl<'p> PayloadSummarizer<'p> {
         let head = api.map(|api| format!("{} v{}", api.name, plan.version)).unwrap_or_default();
         let details = [errors, text].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ");
         Some([head, details].into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(": "))
+    }
+}
+
+/// The bytes of a payload, if they may be summarized.
+fn readable_bytes<'b>(payload: &Payload<'b, '_>) -> Option<&'b [u8]> {
+    // An enclosed message is withheld as a whole because it may contain secrets. Its summary won't.
+    if !matches!(payload.value, Value::Bytes(_)) && side_of(payload.plan).is_none() {
+        return None;
+    }
+    match value_of(payload.member.ty(), payload.rest)? {
+        Value::Bytes(bytes) => bytes,
+        _ => None,
     }
 }
 

@@ -5,8 +5,8 @@ use kafkascope_protocol::protocol::{Field, Meaning, Plan, TopicField, Type};
 use kafkascope_protocol::select::{ScopeId, Selection};
 
 use super::errors::Role;
-use super::outline::Sense;
 use super::rule::{Condition, Format, Part, Rule};
+use super::sense::Sense;
 use super::slot::SlotPlan;
 
 /// What to read from a message, and what to write about it.

@@ -3,9 +3,6 @@
 
 use std::fmt::Write;
 
-use super::frame::AnySlot;
-use super::outline::Sense;
-use super::rule::{Condition, Format};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use kafkascope_base::dev_assert;
@@ -14,6 +11,9 @@ use kafkascope_base::units;
 use kafkascope_protocol::dissect::{Codec, RecordsOverview, TopicNames, Value};
 use kafkascope_protocol::protocol::{Catalog, Enumeration, EnumerationId};
 use kafkascope_protocol::select::FieldValue;
+
+use super::rule::{Condition, Format};
+use super::sense::Sense;
 
 /// Texts of a list that are shown; further ones are counted.
 pub(super) const MAX_TEXTS: u32 = 4;
@@ -89,6 +89,17 @@ enum Kind {
     Numbers,
     Total,
     Records,
+}
+
+/// The values of a placeholder, in a summary or an outline.
+pub(super) trait AnySlot: Default {
+    fn clear(&mut self);
+
+    /// Whether there is anything to write.
+    fn is_filled(&self) -> bool;
+
+    /// The values that are kept as text.
+    fn texts(&mut self) -> &mut Slot;
 }
 
 impl AnySlot for Slot {

@@ -12,7 +12,8 @@ use kafkascope_traffic::stream::ConnectionId;
 
 use super::program::{Action, Program};
 use super::rule::{Condition, Format, Part, Rule};
-use super::{MAX_SUMMARY, Summarizer, Summary, rules};
+use super::rule_table::{rule_of, rules, rules_in};
+use super::summarizer::{MAX_SUMMARY, Summarizer, Summary};
 
 /// The fields of the struct that a field is or holds, wherever its schema describes it.
 fn members<'s>(schema: &'s Schema, field: &'s SchemaField) -> &'s [SchemaField] {
@@ -99,7 +100,7 @@ fn every_rule_fits_its_schema() {
 #[test]
 fn every_rule_for_outlines_fits_its_schema() {
     let catalog = Catalog::builtin();
-    for (name, text) in super::rules_in(include_str!("../../data/outlines.tsv")) {
+    for (name, text) in rules_in(include_str!("../../data/outlines.tsv")) {
         let schema = catalog.schema(name).unwrap_or_else(|| panic!("there is no {name}"));
         let rule = Rule::parse(text).unwrap_or_else(|error| panic!("{name}: {error}"));
         check(schema, &schema.fields, &rule, name);
@@ -115,7 +116,7 @@ fn every_rule_compiles_for_every_version() {
             let versions = catalog.api_versions(api.key, side);
             for plan in (versions.first..=versions.last).filter_map(|version| catalog.api_plan(api.key, side, version))
             {
-                let program = Program::new(plan, &super::rule_of(&rules, plan));
+                let program = Program::new(plan, &rule_of(&rules, plan));
                 let slots = program.frames.iter().map(|frame| frame.slots.len()).sum::<usize>();
                 let filled = program.selection.targets().filter(|action| matches!(action, Action::Fill(_))).count();
                 let blocks = program.scopes.iter().filter(|scope| scope.block.is_some()).count();

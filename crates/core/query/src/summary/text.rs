@@ -2,6 +2,8 @@
 
 #![allow(clippy::inline_always, reason = "these run for each struct, and do little")]
 
+use kafkascope_base::units;
+use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_protocol::select::FieldValue;
 
 use super::anomalies::Anomalies;
@@ -106,5 +108,33 @@ impl Writer<Slot> for String {
     #[inline]
     fn slot(&mut self, _: usize, slot: &Slot, plan: &SlotPlan) {
         slot.write(plan, self);
+    }
+}
+
+/// Writes what is added to every summary: errors, throttling or, if a response has nothing else, success.
+pub(super) fn write_outcome(
+    program: &Program<'_>,
+    collected: &Collected,
+    catalog: &Catalog,
+    side: Option<Side>,
+    errors: &mut String,
+    text: &mut String,
+) {
+    let Collected { state, collector } = collected;
+    if !collector.errors.is_empty() {
+        collector.errors.write(errors, catalog.enumerations().by_name("ErrorCode"));
+        if !collector.errors.has_failure {
+            errors.extend([if text.is_empty() { "" } else { ", " }, text]);
+            std::mem::swap(errors, text);
+            errors.clear();
+        }
+    }
+    if state.throttle_ms > 0 {
+        text.push_str(if text.is_empty() { "throttled " } else { ", throttled " });
+        units::milliseconds(text, state.throttle_ms);
+    }
+    let is_ok = program.has_errors() && collector.errors.is_empty() && !state.anomalies.is_incomplete;
+    if text.is_empty() && is_ok && side == Some(Side::Response) {
+        text.push_str("ok");
     }
 }

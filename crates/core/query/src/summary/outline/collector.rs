@@ -8,13 +8,14 @@ use kafkascope_protocol::wire::{self, batch::batch_header};
 use kafkascope_traffic::conversation::Message;
 
 use super::draft::{Draft, OutlineSlot};
-use super::{Outline, Place, Sense, Term, Text, Watermark, hash_of};
+use super::phrases::{Outline, Place, Term, Text, Watermark, hash_of};
 use crate::names::code_name;
 use crate::summary::errors::StructLabels;
-use crate::summary::frame::{AnySlot, Frame};
+use crate::summary::frame::Frame;
 use crate::summary::interpreter::{Collector, Element, State};
 use crate::summary::program::Program;
-use crate::summary::slot::{Content, MAX_TEXTS, Names, SlotPlan};
+use crate::summary::sense::Sense;
+use crate::summary::slot::{AnySlot, Content, MAX_TEXTS, Names, SlotPlan};
 
 /// Elements and errors of a message that get phrases.
 const MAX_ELEMENTS: usize = 1 << 16;

@@ -1,10 +1,11 @@
 //! Turns the slots of a message or element into the terms of phrases.
 
-use super::{Outline, Sense, Term, count_terms};
-use crate::summary::frame::{AnySlot, Frame, Writer};
+use super::phrases::{Outline, Term, count_terms};
+use crate::summary::frame::{Frame, Writer};
 use crate::summary::program::Op;
 use crate::summary::rule::Format;
-use crate::summary::slot::{Content, MAX_TEXTS, Slot, SlotPlan};
+use crate::summary::sense::Sense;
+use crate::summary::slot::{AnySlot, Content, MAX_TEXTS, Slot, SlotPlan};
 
 /// A phrase that is repeated for each element of its first block.
 pub(super) struct Draft<'d> {

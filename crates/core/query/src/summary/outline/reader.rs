@@ -10,13 +10,16 @@ use kafkascope_traffic::conversation::{Message, MessageKind};
 
 use super::collector::{Found, PhraseCollector, Scratch};
 use super::draft::OutlineSlot;
-use super::{Outline, Sense};
+use super::phrases::Outline;
 use crate::summary::anomalies::Anomalies;
-use crate::summary::interpreter::{Collector, Interpreter, State};
-use crate::summary::note::{Note, for_each_note};
-use crate::summary::payload::{PayloadStyle, PayloadSummarizer};
+use crate::summary::interpreter::{Collector, Interpreter, PayloadStyle, State};
+use crate::summary::note::{Note, RECORDS_NOT_LOGGED, for_each_note};
+use crate::summary::payload::PayloadSummarizer;
 use crate::summary::program::Program;
-use crate::summary::{RECORDS_NOT_LOGGED, RULES, Summarizer, rule_of, rules_in, write_text};
+use crate::summary::rule_table::{RULES, rule_of, rules_in};
+use crate::summary::sense::Sense;
+use crate::summary::slot::write_text;
+use crate::summary::summarizer::Summarizer;
 
 static OUTLINES: &str = include_str!("../../../data/outlines.tsv");
 static OUTLINE_RULES: LazyLock<HashMap<&str, &str>> = LazyLock::new(|| rules_in(OUTLINES).collect());
