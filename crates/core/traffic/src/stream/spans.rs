@@ -18,13 +18,27 @@ const MAX_OVERLAP: i64 = 10 * Time::MILLISECOND;
 /// The last two captures that had packets of a connection, the latest first.
 pub(super) type Witnesses = [u16; 2];
 
+/// The times of the first and the last packet of a capture.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Period {
+    first: Time,
+    last: Time,
+}
+
+/// Two captures, of which one may continue the other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Seam {
+    earlier: u16,
+    later: u16,
+}
+
 /// The times that captures cover. The rotated files of one capture point are one span.
 #[derive(Debug, Default, Clone)]
 pub struct Spans {
-    /// Times of the first and the last packet, by capture. [`Spans::join`] extends them to the end of their span.
-    files: Vec<Option<(Time, Time)>>,
+    /// By capture. [`Spans::join`] extends each period to the end of its span.
+    files: Vec<Option<Period>>,
     /// Connections that went from one file to another without missing bytes, less those that didn't.
-    seams: HashMap<(u16, u16), i64>,
+    seams: HashMap<Seam, i64>,
     /// By sorted addresses. Those that are only in the first capture are left out.
     connections: HashMap<[SocketAddr; 2], Witnesses>,
     end: Option<Time>,
@@ -35,24 +49,28 @@ impl Spans {
     pub fn early_end(&self, one: SocketAddr, other: SocketAddr) -> Option<Time> {
         match self.connections.get(&[one.min(other), one.max(other)]) {
             None if self.connections.len() >= MAX_ENTRIES => {
-                self.files.iter().flatten().map(|(_, last)| *last).min().filter(|end| Some(*end) < self.end)
+                self.files.iter().flatten().map(|file| file.last).min().filter(|end| Some(*end) < self.end)
             }
             witnesses => self.end_of(witnesses.copied().unwrap_or_default()),
         }
     }
 
     pub(super) fn end_of(&self, witnesses: Witnesses) -> Option<Time> {
-        witnesses.into_iter().filter_map(|it| Some(self.file(it)?.1)).max().filter(|end| Some(*end) < self.end)
+        witnesses
+            .into_iter()
+            .filter_map(|capture| Some(self.file(capture)?.last))
+            .max()
+            .filter(|end| Some(*end) < self.end)
     }
 
-    fn file(&self, capture: u16) -> Option<(Time, Time)> {
+    fn file(&self, capture: u16) -> Option<Period> {
         *self.files.get(usize::from(capture))?
     }
 
     /// Returns whether it is the first one of its capture.
     #[inline]
     pub(crate) fn packet(&mut self, capture: u16, time: Time) -> bool {
-        let Some(Some((_, last))) = self.files.get_mut(usize::from(capture)) else {
+        let Some(Some(Period { last, .. })) = self.files.get_mut(usize::from(capture)) else {
             self.begin(capture.into(), time);
             return true;
         };
@@ -63,14 +81,14 @@ impl Spans {
     #[cold]
     fn begin(&mut self, capture: usize, time: Time) {
         self.files.resize(self.files.len().max(capture + 1), None);
-        self.files.splice(capture..=capture, [Some((time, time))]);
+        self.files.splice(capture..=capture, [Some(Period { first: time, last: time })]);
     }
 
     /// A connection has appeared in a capture. `is_seamless` is set if it goes on where the other one has left it.
     pub(super) fn enter(&mut self, mut addresses: [SocketAddr; 2], witnesses: Witnesses, is_seamless: bool) {
         let [later, earlier] = witnesses;
         if later != earlier && self.seams.len() < MAX_ENTRIES {
-            *self.seams.entry((earlier, later)).or_default() += if is_seamless { 1 } else { -1 };
+            *self.seams.entry(Seam { earlier, later }).or_default() += if is_seamless { 1 } else { -1 };
         }
         addresses.sort_unstable();
         if let Some(known) = self.connections.get_mut(&addresses) {
@@ -82,30 +100,49 @@ impl Spans {
 
     /// Joins rotated files after the last packet.
     pub(super) fn join(&mut self) {
-        let pause = |(earlier, later): (u16, u16)| {
-            Some(self.file(later)?.0.since(self.file(earlier)?.1)).filter(|it| *it >= -MAX_OVERLAP && earlier != later)
-        };
-        let seamless = self.seams.iter().filter(|(pair, votes)| **votes > 0 && pause(**pair).is_some());
-        let mut pairs: Vec<(u16, u16)> = seamless.map(|(pair, _)| *pair).collect();
-        let (continued, continuing): (HashSet<u16>, HashSet<u16>) = pairs.iter().copied().unzip();
-        let all = || (0..=u16::MAX).take(self.files.len());
-        let ends: BTreeSet<(Time, u16)> = all()
-            .filter(|file| !continued.contains(file))
-            .filter_map(|file| Some((self.file(file)?.1, file)))
-            .collect();
-        for later in all().filter(|it| !continuing.contains(it)) {
-            let Some((start, _)) = self.file(later) else { continue };
-            let candidates = nearest_ends(&ends, start, later).into_iter().flatten();
-            let nearest = candidates.filter_map(|earlier| Some((pause((earlier, later))?.abs(), earlier))).min();
-            pairs.extend(nearest.filter(|(pause, _)| *pause <= MAX_PAUSE).map(|(_, earlier)| (earlier, later)));
-        }
-        pairs.small_code_sort_by_key(|pair| Reverse((self.file(pair.0), *pair)));
-        for (earlier, later) in pairs {
-            if let Some((_, end)) = self.file(later) {
-                self.packet(earlier, end);
+        let mut seams = self.seams_shown_by_connections();
+        seams.extend(self.seams_shown_by_times(&seams));
+        // From the last file backwards, so that the end of a span reaches its first file.
+        seams.small_code_sort_by_key(|seam| Reverse((self.file(seam.earlier), *seam)));
+        for seam in seams {
+            if let Some(later) = self.file(seam.later) {
+                self.packet(seam.earlier, later.last);
             }
         }
-        self.end = self.files.iter().flatten().map(|(_, last)| *last).max();
+        self.end = self.files.iter().flatten().map(|file| file.last).max();
+    }
+
+    fn seams_shown_by_connections(&self) -> Vec<Seam> {
+        let seamless = self.seams.iter().filter(|(seam, votes)| **votes > 0 && self.pause(**seam).is_some());
+        seamless.map(|(seam, _)| *seam).collect()
+    }
+
+    /// Joins each file that continues no other in the `known` seams to the one that ends nearest to its start.
+    fn seams_shown_by_times(&self, known: &[Seam]) -> Vec<Seam> {
+        let continued: HashSet<u16> = known.iter().map(|seam| seam.earlier).collect();
+        let continuing: HashSet<u16> = known.iter().map(|seam| seam.later).collect();
+        let captures = || (0..=u16::MAX).take(self.files.len());
+        let open_ends: BTreeSet<(Time, u16)> = captures()
+            .filter(|capture| !continued.contains(capture))
+            .filter_map(|capture| Some((self.file(capture)?.last, capture)))
+            .collect();
+        let open_starts = captures().filter(|capture| !continuing.contains(capture));
+        open_starts.filter_map(|later| self.nearest_seam(&open_ends, later)).collect()
+    }
+
+    fn nearest_seam(&self, ends: &BTreeSet<(Time, u16)>, later: u16) -> Option<Seam> {
+        let neighbors = nearest_ends(ends, self.file(later)?.first, later).into_iter().flatten();
+        let seams = neighbors.map(|earlier| Seam { earlier, later });
+        let (pause, seam) = seams.filter_map(|seam| Some((self.pause(seam)?.abs(), seam))).min()?;
+        (pause <= MAX_PAUSE).then_some(seam)
+    }
+
+    /// The time between two files. `None` if they overlap, so that one can't continue the other.
+    fn pause(&self, seam: Seam) -> Option<i64> {
+        let earlier = self.file(seam.earlier)?;
+        let later = self.file(seam.later)?;
+        let pause = later.first.since(earlier.last);
+        (seam.earlier != seam.later && pause >= -MAX_OVERLAP).then_some(pause)
     }
 }
 

@@ -129,7 +129,10 @@ impl RecordCipher {
         }
         numbers.find_map(|number| {
             let is_possible = self.key_stream(number, 0).is_none_or(|mut stream| stream.may_decrypt(body));
-            Some((number, is_possible.then(|| self.decrypt(number, header, body))??))
+            if !is_possible {
+                return None;
+            }
+            Some((number, self.decrypt(number, header, body)?))
         })
     }
 
