@@ -238,10 +238,11 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
         }
     }
 
-    /// Flags, one of which must be set, then the network identifier between reserved bytes.
+    /// Flags, one of which must be set, then the network identifier between reserved bytes. Receivers ignore the reserved
+    /// bits (RFC 7348, section 5), and Linux's remote checksum offload uses the last byte.
     fn vxlan(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         match bytes.split_first_chunk::<8>() {
-            Some((&[flags, _, _, _, _, _, _, 0], frame)) if flags & 0x08 != 0 => {
+            Some((&[flags, ..], frame)) if flags & 0x08 != 0 => {
                 self.tracer.enter(Header::Vxlan, bytes);
                 self.ethernet(frame)
             }
@@ -250,14 +251,13 @@ impl<'a, T: Tracer> LayerParser<'a, T> {
     }
 
     /// Version 0 and length of the options in words, flags, `EtherType`, network identifier, a reserved byte.
+    /// Receivers ignore the reserved bits (RFC 8926, section 3.4).
     fn geneve(&self, bytes: &'a [u8]) -> Parsed<'a, T> {
         const CONTROL: u8 = 0x80;
-        const RESERVED: u8 = 0x3f;
-        let Some((&[words @ 0..=0x3f, flags, type_0, type_1, _, _, _, 0], rest)) = bytes.split_first_chunk::<8>()
-        else {
+        let Some((&[words @ 0..=0x3f, flags, type_0, type_1, ..], rest)) = bytes.split_first_chunk::<8>() else {
             return Err(SkipReason::NotTcp);
         };
-        if flags & (CONTROL | RESERVED) != 0 {
+        if flags & CONTROL != 0 {
             return Err(SkipReason::NotTcp);
         }
         self.tracer.enter(Header::Geneve, bytes);

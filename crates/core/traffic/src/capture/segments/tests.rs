@@ -286,12 +286,13 @@ fn detects_tunnels_by_port_and_header() {
     assert_eq!(through(4789, &[8, 0, 0, 0, 0, 0, 1, 0]), Ok(5));
     assert_eq!(through(4789, &[0x88, 0, 0, 7, 0, 0, 1, 0]), Ok(5));
     assert_eq!(through(4789, &[0, 0, 0, 0, 0, 0, 1, 0]), Err(SkipReason::NotTcp));
-    assert_eq!(through(4789, &[8, 0, 0, 0, 0, 0, 1, 1]), Err(SkipReason::NotTcp));
     assert_eq!(through(6081, &[0, 0, 0x65, 0x58, 0, 0, 1, 0]), Ok(5));
-    // A later version, a control packet, reserved bits, options that are longer than the packet.
+    // Reserved bits are ignored.
+    assert_eq!(through(4789, &[0xff, 0xff, 0xff, 0xff, 0, 0, 1, 0xff]), Ok(5));
+    assert_eq!(through(6081, &[0, 0x3f, 0x65, 0x58, 0, 0, 1, 0xff]), Ok(5));
+    // A later version, a control packet, options that are longer than the packet.
     assert_eq!(through(6081, &[0x40, 0, 0x65, 0x58, 0, 0, 1, 0]), Err(SkipReason::NotTcp));
     assert_eq!(through(6081, &[0, 0x80, 0x65, 0x58, 0, 0, 1, 0]), Err(SkipReason::NotTcp));
-    assert_eq!(through(6081, &[0, 1, 0x65, 0x58, 0, 0, 1, 0]), Err(SkipReason::NotTcp));
     assert_eq!(through(6081, &[0x3f, 0, 0x65, 0x58, 0, 0, 1, 0]), Err(SkipReason::InvalidHeaders));
 }
 
