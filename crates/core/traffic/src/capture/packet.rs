@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use kafkascope_base::time::Time;
 
-use super::InterfaceId;
 use super::bytes::{ByteOrder, padded};
+use super::{InterfaceId, Process};
 
 /// Position of a byte in an input, from which it can be read again.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -127,6 +127,8 @@ pub struct Comments<'a> {
     options: Options<'a>,
     /// Offset of the options in the input.
     offset: u64,
+    /// The process that the options refer to, in a capture of Apple's tcpdump.
+    pub(super) process: Option<&'a Process>,
 }
 
 /// Position of comments, from which they can be read again.
@@ -171,7 +173,16 @@ impl<'a> Packet<'a> {
 impl<'a> Comments<'a> {
     pub(super) fn new(options: &'a [u8], order: ByteOrder, offset: u64) -> Self {
         let options = Options { options, order };
-        Self { options, offset }
+        Self { options, offset, process: None }
+    }
+
+    /// The number of the packet's Process Information Block in its section.
+    pub(super) fn process_index(&self) -> Option<usize> {
+        /// `PCAPNG_EPB_PIB_INDEX` in Apple's libpcap.
+        const PROCESS_INDEX: u16 = 0x8001;
+        let (_, value) = self.options.clone().find(|(code, _)| *code == PROCESS_INDEX)?;
+        let [index] = self.options.order.words(value)?;
+        Some(index as usize)
     }
 
     /// The direction that the flags beside the comments give the packet.

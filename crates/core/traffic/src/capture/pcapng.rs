@@ -16,7 +16,7 @@ use super::extras::{Extra, Extras};
 use super::own_comments::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SYNTHETIC_COMMENT, parse_topics};
 use super::packet::{Options, PacketRange};
 use super::window::Window;
-use super::{CaptureError, Comments, InterfaceId, LinkType, Names, PacketDirection};
+use super::{CaptureError, Comments, InterfaceId, LinkType, Names, PacketDirection, Process};
 
 const SECTION_HEADER: u32 = 0x0a0d_0d0a;
 const INTERFACE_DESCRIPTION: u32 = 1;
@@ -29,6 +29,8 @@ const JOURNAL_ENTRY: u32 = 9;
 const DECRYPTION_SECRETS: u32 = 10;
 /// The lines of [`OpenHellos`](crate::stream::OpenHellos). Its type is one for local use, which other programs skip.
 pub(crate) const HELLOS: u32 = 0x8000_4b53;
+/// Apple's tcpdump writes one for each process, before the first packet that refers to it.
+const PROCESS_INFORMATION: u32 = 0x8000_0001;
 const CUSTOM: [u32; 2] = [0x0000_0bad, 0x4000_0bad];
 /// The three layouts of a system call that Sysdig has recorded.
 const SYSDIG_EVENTS: [u32; 3] = [0x204, 0x216, 0x221];
@@ -50,6 +52,8 @@ const TLS_KEY_LOG: u32 = 0x544c_534b;
 const SECRETS_LIMIT: usize = 16 << 20;
 /// More interfaces than any capture has, so that they can't fill the memory.
 const INTERFACE_LIMIT: usize = 65_536;
+/// The packets of further processes have none.
+const PROCESS_LIMIT: usize = 65_536;
 
 /// A pcapng file.
 #[derive(Debug)]
@@ -57,13 +61,15 @@ pub(super) struct PcapNg {
     order: ByteOrder,
     /// Interfaces of the current section.
     interfaces: Vec<Interface>,
+    /// The Process Information Blocks of the current section.
+    processes: Vec<Process>,
     /// Number of interfaces in earlier sections.
     interfaces_before: u32,
     /// Packets dropped by interfaces of earlier sections.
     drops_before: u64,
     /// Time of the last packet.
     last_time: Time,
-    /// Blocks of this section were skipped, so the numbers of interfaces described from here on are unknown.
+    /// Blocks of this section were skipped, so the numbers of interfaces and processes described from here on are unknown.
     has_skipped: bool,
     /// Where to store names, and the name of the capture itself.
     names: Option<(Names, Arc<str>)>,
@@ -109,6 +115,7 @@ impl PcapNg {
         let mut pcapng = Self {
             order: ByteOrder::Little,
             interfaces: Vec::new(),
+            processes: Vec::new(),
             interfaces_before: 0,
             drops_before: 0,
             last_time: Time::default(),
@@ -184,6 +191,7 @@ impl PcapNg {
                 INTERFACE_DESCRIPTION => self.describe_interface(&block, body)?,
                 INTERFACE_STATISTICS => self.count_drops(body),
                 NAME_RESOLUTION => self.read_hosts(body),
+                PROCESS_INFORMATION => self.describe_process(body),
                 DECRYPTION_SECRETS if secrets.len() < SECRETS_LIMIT => {
                     if let Some([TLS_KEY_LOG, length]) = self.order.words(body) {
                         let text = body.get(8..).unwrap_or_default();
@@ -267,9 +275,10 @@ impl PcapNg {
         let is_section = bytes.starts_with(&SECTION_HEADER.to_be_bytes());
         let Some(order) = (if is_section { section_order(bytes) } else { Some(self.order) }) else { return false };
         let Some([kind, length]) = order.words(bytes) else { return false };
-        let is_known = matches!(kind, SECTION_HEADER | JOURNAL_ENTRY | DECRYPTION_SECRETS | HELLOS)
-            || (INTERFACE_DESCRIPTION..=ENHANCED_PACKET).contains(&kind)
-            || CUSTOM.contains(&kind);
+        let is_known =
+            matches!(kind, SECTION_HEADER | JOURNAL_ENTRY | DECRYPTION_SECRETS | HELLOS | PROCESS_INFORMATION)
+                || (INTERFACE_DESCRIPTION..=ENHANCED_PACKET).contains(&kind)
+                || CUSTOM.contains(&kind);
         let block = Block { kind, offset: 0, length };
         is_known
             && block.is_length_possible()
@@ -321,6 +330,7 @@ impl PcapNg {
         self.drops_before = self.drops();
         self.interfaces_before = self.interfaces_before.saturating_add(self.interfaces.len() as u32);
         self.interfaces.clear();
+        self.processes.clear();
         self.has_skipped = false;
         Ok(())
     }
@@ -415,6 +425,28 @@ impl PcapNg {
             };
             names.add_host(address, rest.split(|byte| *byte == 0).next().unwrap_or_default());
         }
+    }
+
+    /// Reads a Process Information Block: a process id, and options.
+    #[cold]
+    fn describe_process(&mut self, body: &[u8]) {
+        const NAME: u16 = 2;
+
+        if self.has_skipped || self.processes.len() >= PROCESS_LIMIT {
+            return;
+        }
+        let [pid] = self.order.words(body).unwrap_or_default();
+        let mut options = Options { options: body.get(4..).unwrap_or_default(), order: self.order };
+        let name = options.find(|(code, _)| *code == NAME).map(|(_, name)| name);
+        self.processes.push(Process::of_apple(pid, name.unwrap_or_default()));
+    }
+
+    /// The process that the options of the latest packet refer to.
+    pub(super) fn process(&self, options: &Comments<'_>) -> Option<&Process> {
+        if self.processes.is_empty() {
+            return None;
+        }
+        self.processes.get(options.process_index()?)
     }
 
     /// Reads an interface statistics block. Counts start with the capture, so the latest ones replace earlier ones.

@@ -1,4 +1,4 @@
-//! The process of a packet, as capturing tools record it: in comments, or in Apple's PKTAP header.
+//! The process of a packet, as capturing tools record it: in comments, in Apple's blocks, or in its PKTAP header.
 
 use std::sync::Arc;
 
@@ -45,7 +45,7 @@ impl Process {
     pub(super) fn of(packet: &Packet<'_>) -> Option<Self> {
         let mut process = match packet.link {
             LinkType::PKTAP | LinkType::USER2 => Self::in_pktap(packet.data).unwrap_or_default(),
-            _ => Self::default(),
+            _ => packet.comments.process.cloned().unwrap_or_default(),
         };
         for comment in packet.comments.clone() {
             let Some(stamp) = Stamp::parse(&comment) else { continue };
@@ -75,11 +75,16 @@ impl Process {
             (PID, COMMAND)
         };
         let [number] = ByteOrder::Little.words(header.get(pid_at..)?)?;
-        let pid = pid(number.cast_signed().into())?;
         // The offset 0 means that the header has no command.
         let command = if command_at == 0 { &[] } else { header.get(command_at..)? };
-        let command: Vec<u8> = command.iter().copied().take(MAX_COMMAND).take_while(|byte| *byte != 0).collect();
-        Some(Self { pid: Some(pid), name: name(&String::from_utf8_lossy(&command)), pod: None })
+        Some(Self::of_apple(number, command.get(..MAX_COMMAND).unwrap_or(command)))
+    }
+
+    /// A process as macOS names it. The name may end with a zero byte, and means nothing without a process id.
+    pub(super) fn of_apple(number: u32, command: &[u8]) -> Self {
+        let Some(pid) = pid(number.cast_signed().into()) else { return Self::default() };
+        let command = command.split(|byte| *byte == 0).next().unwrap_or_default();
+        Self { pid: Some(pid), name: name(&String::from_utf8_lossy(command)), pod: None }
     }
 }
 

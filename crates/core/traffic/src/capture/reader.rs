@@ -170,6 +170,13 @@ impl<R: Read> CaptureReader<R> {
         let place = Location::new(0, self.window.offset() + range.data.start as u64).from_interface(range.interface_id);
         let bytes = self.window.bytes();
         let data = bytes.get(range.data).unwrap_or_default();
+        let options = bytes.get(range.options).unwrap_or_default();
+        let mut comments = Comments::new(options, range.order, options_offset);
+        if !options.is_empty()
+            && let Format::PcapNg(pcapng) = &self.format
+        {
+            comments.process = pcapng.process(&comments);
+        }
         Ok(Some(Packet {
             number: self.last_number,
             time: range.time,
@@ -179,7 +186,7 @@ impl<R: Read> CaptureReader<R> {
             place,
             original_length: range.original_length.max(data.len() as u32),
             secrets: &self.secrets,
-            comments: Comments::new(bytes.get(range.options).unwrap_or_default(), range.order, options_offset),
+            comments,
         }))
     }
 

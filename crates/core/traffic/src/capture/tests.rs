@@ -11,6 +11,7 @@ mod damage;
 mod formats;
 mod mishaps;
 mod names;
+mod processes;
 
 /// A pcap file of the given byte order and magic.
 struct PcapFile {
