@@ -15,6 +15,7 @@ mod select;
 mod store;
 mod stream;
 mod streams;
+mod tls_records;
 mod visible;
 
 use std::ops::Range;

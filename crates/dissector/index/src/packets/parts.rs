@@ -11,6 +11,7 @@ use super::finder::MessageFinder;
 use super::read::{PacketBuffer, Tcp};
 use super::segment::{Header, LAP_BITS};
 use super::store::Stored;
+use super::tls_records::TlsRecord;
 use super::{RST, SYN};
 use crate::MessageIndex;
 
@@ -41,6 +42,24 @@ pub(super) struct Cargo {
     pub(super) proxy_handshake: Vec<u8>,
     /// In the order of the payload.
     pub(super) parts: Vec<Part>,
+}
+
+/// Bytes of a segment that follow each other in the stream of messages too.
+struct Piece {
+    /// Their offsets in the stream of messages.
+    plain: Range<u64>,
+    /// The offset of the first one in the TCP stream.
+    tcp_start: u64,
+}
+
+impl Piece {
+    /// The data of a record within some offsets of the TCP stream.
+    fn of_record(record: TlsRecord, segment: Range<u64>) -> Option<Self> {
+        let start = segment.start.max(record.encrypted_start);
+        let end = segment.end.min(record.encrypted_start + record.length);
+        let plain_offset = |tcp_offset: u64| record.plain_start + (tcp_offset - record.encrypted_start);
+        (start < end).then(|| Self { plain: plain_offset(start)..plain_offset(end), tcp_start: start })
+    }
 }
 
 /// The stream offset of a payload. It is negative for bytes before the first that reassembly has used.
@@ -77,22 +96,18 @@ impl MessageIndex<'_> {
         let stream = (anchor.connection, if is_to_broker { Side::Request } else { Side::Response });
         let first = offset_of(packet, header, start);
         let [from, to] = [first, first + i64::from(header.length)].map(|offset| offset.max(0).cast_unsigned());
-        // Ranges of the stream of messages, and where each starts in the TCP stream.
-        let pieces: Vec<(Range<u64>, u64)> = match records {
-            None => vec![(from..to, from)],
-            Some(records) => {
-                let records = records.seek(|record| record[0] <= from).take_while(|record| record[0] < to);
-                let piece = |[encrypted, plain, length]: [u64; 3]| {
-                    let (start, end) = (from.max(encrypted), to.min(encrypted + length));
-                    (start < end).then(|| (plain + (start - encrypted)..plain + (end - encrypted), start))
-                };
-                records.filter_map(piece).collect()
-            }
+        let pieces: Vec<Piece> = match records {
+            None => vec![Piece { plain: from..to, tcp_start: from }],
+            Some(records) => records
+                .seek(|record| record.encrypted_start <= from)
+                .take_while(|record| record.encrypted_start < to)
+                .filter_map(|record| Piece::of_record(record, from..to))
+                .collect(),
         };
         drop(store);
 
-        for (piece, in_tcp) in pieces {
-            let at = |offset: u64| ((in_tcp + (offset - piece.start)).cast_signed() - first).cast_unsigned() as u32;
+        for Piece { plain: piece, tcp_start } in pieces {
+            let at = |offset: u64| ((tcp_start + (offset - piece.start)).cast_signed() - first).cast_unsigned() as u32;
             for message in finder.find(self, stream, &piece) {
                 let (start, end) = (piece.start.max(message.offsets.start), piece.end.min(message.offsets.end));
                 if start < end {
@@ -127,9 +142,11 @@ impl MessageIndex<'_> {
     /// Chunks of plaintext only have the `last` packet of their record.
     fn packet_with_ciphertext(&self, last: &Stored, wanted: u64) -> Option<(u64, u32)> {
         let route @ (anchor, direction) = self.packets().route(last)?;
-        let [encrypted, plain, _] =
-            self.packets().records(anchor.connection, direction)?.seek(|it| it[1] <= wanted).next()?;
-        let wanted = (encrypted + wanted.checked_sub(plain)?).cast_signed();
+        let record = {
+            let store = self.packets();
+            store.records(anchor.connection, direction)?.seek(|record| record.plain_start <= wanted).next()?
+        };
+        let wanted = (record.encrypted_start + wanted.checked_sub(record.plain_start)?).cast_signed();
         let (start, mut buffer) = (start_of(anchor.starts, direction)?, PacketBuffer::default());
         // The last bytes of a record may have overtaken others.
         let earlier = (last.number.saturating_sub(MAX_DISTANCE)..=last.number).rev();

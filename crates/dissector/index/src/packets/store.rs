@@ -10,6 +10,7 @@ use super::log::{BLOCK, Log};
 use super::segment::{Header, Placed};
 use super::stream::Stream;
 use super::streams::Streams;
+use super::tls_records::{TlsRecord, TlsRecords};
 use crate::Forgotten;
 use crate::footprint::footprint;
 
@@ -133,7 +134,8 @@ impl PacketStore {
             Traced::Tls(connection, trace) => {
                 let [forward, backward] = self.records.entry(connection).or_default();
                 if let TlsTrace::Decrypted { direction, encrypted, plain, length } = trace {
-                    if direction == Direction::Forward { forward } else { backward }.push([encrypted, plain, length]);
+                    let record = TlsRecord { encrypted_start: encrypted, plain_start: plain, length };
+                    if direction == Direction::Forward { forward } else { backward }.push(record.row());
                 }
             }
         }
@@ -260,9 +262,9 @@ impl PacketStore {
     }
 
     /// `None` if the connection doesn't use TLS.
-    pub(super) fn records(&self, connection: ConnectionId, direction: Direction) -> Option<&Log<3>> {
+    pub(super) fn records(&self, connection: ConnectionId, direction: Direction) -> Option<TlsRecords<'_>> {
         let [forward, backward] = self.records.get(&connection)?;
-        Some(if direction == Direction::Forward { forward } else { backward })
+        Some(TlsRecords(if direction == Direction::Forward { forward } else { backward }))
     }
 
     pub(super) fn is_unencrypted(&self, connection: ConnectionId) -> bool {
