@@ -32,10 +32,38 @@ pub(crate) fn any_amount(count: usize, noun: &str) -> Option<String> {
     (count > 0).then(|| units::amount(count as u64, noun))
 }
 
+/// How a number relates to the true one.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Bound {
+    Exact,
+    AtLeast,
+    MoreThan,
+}
+
+impl Bound {
+    pub(crate) fn of(distinct: Distinct) -> Self {
+        if distinct.is_exact() { Self::Exact } else { Self::AtLeast }
+    }
+
+    /// The bound of a count from a table, which may have been too small for all.
+    pub(crate) fn unless_overflowed(self, has_overflowed: bool) -> Self {
+        if has_overflowed { Self::MoreThan } else { self }
+    }
+
+    /// `5 topics` or `at least 5 topics`, or nothing for 0.
+    pub(crate) fn amount(self, count: u64, noun: &str) -> Option<String> {
+        let words = match self {
+            Self::Exact => "",
+            Self::AtLeast => "at least ",
+            Self::MoreThan => "more than ",
+        };
+        (count > 0).then(|| format!("{words}{}", units::amount(count, noun)))
+    }
+}
+
 /// `5 topics` or `at least 5 topics`, or nothing for 0.
 pub(crate) fn topic_count(topics: Distinct) -> Option<String> {
-    let bound = if topics.is_exact() { "" } else { "at least " };
-    (topics.at_least() > 0).then(|| format!("{bound}{}", units::amount(topics.at_least(), "topic")))
+    Bound::of(topics).amount(topics.at_least(), "topic")
 }
 
 /// Joins the parts that exist with commas.

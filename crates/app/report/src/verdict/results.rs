@@ -11,7 +11,7 @@ use kafkascope_pipeline::Summary;
 use super::baseline::Baseline;
 use super::only::Only;
 use crate::completeness::{Losses, ONLY_FORWARDED};
-use crate::wording::{any_amount, joined, topic_count};
+use crate::wording::{Bound, any_amount, joined};
 
 /// What decides whether a capture passes `--fail-on`.
 #[derive(Debug, Clone, Copy)]
@@ -223,18 +223,7 @@ impl<'c, 'p> Results<'c, 'p> {
         let Some((first, last)) = examined.times else {
             return [vec![self.without_messages()], self.caveats()].concat();
         };
-        let groups = &models.groups;
-        let selected_groups = groups.all().filter(|(_, group)| group.is_selected).count();
-        let unless_limited = |count: Option<String>, has_more: bool| {
-            count.map(
-                |count| if has_more { format!("more than {}", count.trim_start_matches("at least ")) } else { count },
-            )
-        };
-        let subjects = joined([
-            unless_limited(any_amount(models.clients.selected(), "client"), models.clients.instances.has_overflowed()),
-            unless_limited(topic_count(models.topics()), models.partitions.topics.others().is_some()),
-            unless_limited(any_amount(selected_groups, "group"), groups.others().is_some()),
-        ]);
+        let subjects = self.subjects();
         let messages = amount(examined.messages, "message");
         let verdict = self.verdict().map(|verdict| format!("; {verdict}")).unwrap_or_default();
         // The rules examine the other messages as well.
@@ -248,6 +237,22 @@ impl<'c, 'p> Results<'c, 'p> {
             Vec::from_iter(self.next_step()),
         ]
         .concat()
+    }
+
+    /// `3 clients, 5 topics, 1 group`
+    fn subjects(&self) -> String {
+        let models = self.analysis.models();
+        let clients = models.clients.selected();
+        let topics = models.topics();
+        let groups = models.groups.all().filter(|(_, group)| group.is_selected).count();
+        let client_bound = Bound::Exact.unless_overflowed(models.clients.instances.has_overflowed());
+        let topic_bound = Bound::of(topics).unless_overflowed(models.partitions.topics.others().is_some());
+        let group_bound = Bound::Exact.unless_overflowed(models.groups.others().is_some());
+        joined([
+            client_bound.amount(clients as u64, "client"),
+            topic_bound.amount(topics.at_least(), "topic"),
+            group_bound.amount(groups as u64, "group"),
+        ])
     }
 
     fn without_messages(&self) -> String {
