@@ -20,6 +20,7 @@ use tempfile::TempDir;
 use self::arguments::{Meaning, Place};
 use self::brokers::Brokers;
 use self::invocation::Invocation;
+use self::remains::Changes;
 use super::address::Address;
 use super::client_config::key::{self, BOOTSTRAP, IMPORT, Key, PROTOCOL};
 use super::client_config::locations::Launch;
@@ -138,54 +139,88 @@ impl ClientCommand {
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
         let folder = builder.prefix("kafkascope-").tempdir()?;
-        let mut copies = Vec::new();
-        for (number, file) in self.files.iter().enumerate() {
-            let is_alone = number > 0 || !self.application.has_profiles_beside();
-            if file.is_editable() && is_alone {
-                copies.push((file, write_copy(&folder.path().join(number.to_string()), file, redirect)?));
-            }
-        }
+        let copies = self.write_copies(folder.path(), redirect)?;
         let brokers = Brokers(brokers);
         let editor = Editor { redirect, brokers, copies, is_tool: self.is_tool(), has_used_copy: Cell::new(false) };
-        let Invocation { words: old, places, environment } = &self.original;
-        let mut words = old.clone();
-        for place in places {
-            if let Some(value) = editor.value(place.key(old).and_then(Key::parse), place.name(old), place.value(old)) {
-                place.replace(&mut words, &value);
-            }
+        let words = self.new_words(&editor);
+        let mut variables = self.new_variables(&editor);
+        let is_file_replaced = editor.has_used_copy.get() || self.is_kcat();
+        if let Some(path) = self.copy_for_kcat(&editor, folder.path())? {
+            variables.insert(KCAT_CONFIG.to_owned(), path.into());
         }
-        let mut variables = BTreeMap::new();
-        for (name, old) in environment {
-            variables.extend(editor.value(Key::parse(name), name, old.as_ref()).map(|value| (name.clone(), value)));
-        }
-        let is_replaced = editor.has_used_copy.get() || self.is_kcat();
-        // A framework finds its files by itself, but prefers variables.
-        let keys = self.sources().file_settings().into_iter().filter_map(|setting| Key::parse(setting.key));
-        let prefixed = keys.filter_map(|key| Some((key::variable(key.prefixed?), key.name)));
-        for (variable, name) in
-            VARIABLES.map(|(variable, name)| (variable.to_owned(), name)).into_iter().chain(prefixed)
-        {
-            variables.extend(redirect.value(name).map(|value| (variable, value.into())));
-        }
-        let for_kcat = match (self.kcat_file(), editor.copies.last()) {
-            // A file that wasn't read may have the password for another cluster.
-            (Some(path), _) => editor.copy_of(&path).map(Path::to_owned),
-            (None, Some((_, copy))) if !self.files.iter().any(SettingsFile::is_for_java) => Some(copy.clone()),
-            (None, _) => Some(write_copy(&folder.path().join("kcat"), &SettingsFile::default(), redirect)?),
-        };
-        variables.extend(for_kcat.map(|path| (KCAT_CONFIG.to_owned(), path.into())));
 
         let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
         let mut command = Command::new(program);
         command.args(arguments).envs(&variables);
-        let mut environment: BTreeMap<_, _> = environment.iter().cloned().collect();
+
+        let mut environment: BTreeMap<_, _> = self.original.environment.iter().cloned().collect();
         environment.extend(variables.into_iter().map(|(name, value)| (name, value.to_string_lossy().into_owned())));
-        let new = Invocation::new(words, environment.into_iter().collect());
-        let mut warnings = remains::warnings(self, &new, (redirect, brokers), (folder.path(), is_replaced));
+        let invocation = Invocation::new(words, environment.into_iter().collect());
+        let changes =
+            Changes { invocation, proxy: &redirect.bootstrap, brokers, copies: folder.path(), is_file_replaced };
+        let mut warnings = remains::warnings(self, &changes);
         if !self.is_tool() && self.original.has_env_options() {
             warnings.push("the options of env can remove the variables that lead the command to the proxy; put env before kafkascope".to_owned());
         }
         Ok(Redirected { command, folder, warnings })
+    }
+
+    /// Writes an edited copy of each settings file that can be replaced by one.
+    fn write_copies(&self, folder: &Path, redirect: &Redirect) -> io::Result<Vec<(&SettingsFile, PathBuf)>> {
+        let mut copies = Vec::new();
+        for (number, file) in self.files.iter().enumerate() {
+            let is_alone = number > 0 || !self.application.has_profiles_beside();
+            if file.is_editable() && is_alone {
+                copies.push((file, write_copy(&folder.join(number.to_string()), file, redirect)?));
+            }
+        }
+        Ok(copies)
+    }
+
+    /// The program and its arguments, with the proxy and the copies in place of the brokers and the files.
+    fn new_words(&self, editor: &Editor<'_>) -> Vec<OsString> {
+        let old = &self.original.words;
+        let mut words = old.clone();
+        for place in &self.original.places {
+            if let Some(value) = editor.value(place.key(old).and_then(Key::parse), place.name(old), place.value(old)) {
+                place.replace(&mut words, &value);
+            }
+        }
+        words
+    }
+
+    /// The variables that are changed or added.
+    fn new_variables(&self, editor: &Editor<'_>) -> BTreeMap<String, OsString> {
+        let mut variables = BTreeMap::new();
+        for (name, old) in &self.original.environment {
+            if let Some(value) = editor.value(Key::parse(name), name, old.as_ref()) {
+                variables.insert(name.clone(), value);
+            }
+        }
+        // A framework finds its files by itself, but prefers variables.
+        let usual = VARIABLES.map(|(variable, name)| (variable.to_owned(), name));
+        let keys = self.sources().file_settings().into_iter().filter_map(|setting| Key::parse(setting.key));
+        let of_files = keys.filter_map(|key| Some((key::variable(key.prefixed?), key.name)));
+        for (variable, name) in usual.into_iter().chain(of_files) {
+            if let Some(value) = editor.redirect.value(name) {
+                variables.insert(variable, value.into());
+            }
+        }
+        variables
+    }
+
+    /// The settings for any kcat that the command starts.
+    fn copy_for_kcat(&self, editor: &Editor<'_>, folder: &Path) -> io::Result<Option<PathBuf>> {
+        if let Some(path) = self.kcat_file() {
+            // A file that wasn't read may have the password for another cluster.
+            return Ok(editor.copy_of(&path).map(Path::to_owned));
+        }
+        if let Some((_, copy)) = editor.copies.last()
+            && !self.files.iter().any(SettingsFile::is_for_java)
+        {
+            return Ok(Some(copy.clone()));
+        }
+        write_copy(&folder.join("kcat"), &SettingsFile::default(), editor.redirect).map(Some)
     }
 
     /// Whether it takes its settings in Kafka's own keys, and so isn't a framework's application.

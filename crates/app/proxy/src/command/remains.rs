@@ -15,7 +15,7 @@ use super::invocation::Invocation;
 use super::{ClientCommand, KCAT_CONFIG, arguments, nested};
 use crate::client_config::key::{self, Key};
 use crate::client_config::placeholders::Placeholders;
-use crate::client_config::{MAX_FILE, Redirect, Sources};
+use crate::client_config::{MAX_FILE, Sources};
 
 /// Other files are data or programs.
 const EXTENSIONS: [&str; 11] =
@@ -28,14 +28,22 @@ struct Search<'s> {
     warnings: Vec<String>,
 }
 
-/// `copies` is the folder with the edited files. `is_replaced` says whether the command gets one for the given file.
-pub(super) fn warnings(
-    client: &ClientCommand,
-    new: &Invocation,
-    (redirect, brokers): (&Redirect, Brokers<'_>),
-    (copies, is_replaced): (&Path, bool),
-) -> Vec<String> {
-    let mut search = Search { brokers, proxy: &redirect.bootstrap, warnings: Vec::new() };
+/// What the redirection has made of a command.
+pub(super) struct Changes<'c> {
+    pub(super) invocation: Invocation,
+    /// The address that clients bootstrap from.
+    pub(super) proxy: &'c str,
+    /// Those that the proxy stands for.
+    pub(super) brokers: Brokers<'c>,
+    /// The folder with the edited files.
+    pub(super) copies: &'c Path,
+    /// Whether the command gets a copy in place of the file that the proxy was given.
+    pub(super) is_file_replaced: bool,
+}
+
+pub(super) fn warnings(client: &ClientCommand, changes: &Changes<'_>) -> Vec<String> {
+    let &Changes { invocation: ref new, proxy, brokers, copies, is_file_replaced } = changes;
+    let mut search = Search { brokers, proxy, warnings: Vec::new() };
     let (variables, mut places) = (arguments::variables(&new.words), new.places.iter().peekable());
     for (at, word) in new.words.iter().enumerate().skip(1) {
         let (place, origin) = (places.next_if(|place| place.word == at), format!("argument {at} of the command"));
@@ -55,7 +63,7 @@ pub(super) fn warnings(
             search.warnings.push(format!("{} names other servers, but now leads to the proxy", sanitize(name)));
         }
     }
-    search.check_settings(client, new, is_replaced);
+    search.check_settings(client, new, is_file_replaced);
     for path in new.named_files() {
         let text = path.to_str().unwrap_or_default();
         let has_settings = text.rsplit_once('.').is_some_and(|(_, end)| EXTENSIONS.contains(&end))
