@@ -11,8 +11,9 @@ use ring::pbkdf2;
 
 use super::contents::{OrDamaged, StoreError};
 
+/// The client has to read the converted key too. On Java 17, Kafka can't read PBES2, which OpenSSL uses by default.
 pub(super) const UNSUPPORTED: StoreError = StoreError::Unsupported(
-    "unsupported encryption; convert a key with `openssl pkcs8 -topk8 -v2 aes256 -in OLD -out NEW`, \
+    "unsupported encryption; convert a key with `openssl pkcs8 -topk8 -v1 PBE-SHA1-3DES -in OLD -out NEW`, \
      or a store with `keytool -importkeystore`",
 );
 
