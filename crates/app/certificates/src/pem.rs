@@ -2,7 +2,7 @@
 
 pub use ::pem::Pem;
 
-pub const BEGIN: &str = "-----BEGIN ";
+const BEGIN: &str = "-----BEGIN ";
 /// What to say if [`Sections::has_skipped`] is set.
 pub const SKIPPED: &str = "a certificate in it is ignored, because its first line doesn't start with -----BEGIN";
 
@@ -12,6 +12,7 @@ pub enum Layout {
     /// At the start of a line, as for OpenSSL.
     Lines,
     /// Anywhere but in a comment. Line breaks may be missing or written as `\n`, as in the value of a property.
+    /// As for Kafka's own parser, any number of dashes may be around `BEGIN` and `END`.
     Free,
 }
 
@@ -41,7 +42,10 @@ pub const CIPHER_HEADER: &str = "DEK-Info";
 impl Sections {
     /// `None` if a section has no end. Lines must end with `\n`.
     pub fn parse(text: &str, layout: Layout) -> Option<Self> {
-        let text = if layout == Layout::Free { &text.replace("\\r", "").replace("\\n", "\n") } else { text };
+        let text = match layout {
+            Layout::Lines => text,
+            Layout::Free => &with_strict_boundaries(&text.replace("\\r", "").replace("\\n", "\n")),
+        };
         let mut sections = Self::default();
         let mut rest = text;
         while let Some((before, after_begin)) = rest.split_once(BEGIN) {
@@ -65,6 +69,45 @@ impl Sections {
     fn note_skipped(&mut self, text: &str) {
         self.has_skipped |= text.lines().any(|line| !is_comment(line) && line.contains("BEGIN CERTIFICATE"));
     }
+}
+
+/// Whether text has the start of a section, in any layout.
+pub fn has_section(text: &str) -> bool {
+    text.contains(BEGIN) || with_strict_boundaries(text).contains(BEGIN)
+}
+
+/// Gives the first and the last line of each section five dashes on both sides, and single spaces.
+fn with_strict_boundaries(text: &str) -> String {
+    let mut strict = String::with_capacity(text.len());
+    let mut rest = text;
+    let mut follows_boundary = false;
+    while !rest.is_empty() {
+        let words_and_rest = rest.trim_start_matches('-');
+        let (dashes, _) = rest.split_at(rest.len() - words_and_rest.len());
+        let (words, after) = words_and_rest.split_at(words_and_rest.find('-').unwrap_or(words_and_rest.len()));
+        let is_between_dashes = !dashes.is_empty() && !after.is_empty();
+        let boundary = if is_between_dashes { strict_boundary(words) } else { None };
+        match &boundary {
+            Some(boundary) => strict.extend([DASHES, boundary, DASHES]),
+            // The boundary was written with its closing dashes.
+            None if follows_boundary => strict.push_str(words),
+            None => strict.extend([dashes, words]),
+        }
+        follows_boundary = boundary.is_some();
+        rest = after;
+    }
+    strict
+}
+
+/// The words of a line such as `BEGIN CERTIFICATE`, with single spaces. `None` for other text.
+fn strict_boundary(words: &str) -> Option<String> {
+    let keyword = ["BEGIN", "END"].into_iter().find(|keyword| words.starts_with(keyword))?;
+    let label = words.strip_prefix(keyword)?;
+    let is_in_label = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b' ';
+    if label.trim().is_empty() || !label.bytes().all(is_in_label) {
+        return None;
+    }
+    Some([keyword].into_iter().chain(label.split_whitespace()).collect::<Vec<_>>().join(" "))
 }
 
 /// Only for lines between sections. In a section, a line of base64 can start with `//`.

@@ -51,6 +51,23 @@ fn reads_any_bytes_in_any_layout() {
     assert!(slashes > 100, "{slashes}");
 }
 
+/// Kafka's `PemParser` has the pattern `-+BEGIN\s*.*NAME[^-]*-+\s+`, and the same for `END`.
+#[test]
+fn the_free_layout_takes_any_number_of_dashes() {
+    for (first, last) in [
+        ("-----BEGIN CERTIFICATE----", "-----END CERTIFICATE-----"),
+        ("----BEGIN CERTIFICATE-----", "-----END CERTIFICATE----"),
+        ("-BEGIN CERTIFICATE-", "-END CERTIFICATE-"),
+        ("------BEGIN  CERTIFICATE ------", "------END CERTIFICATE------"),
+    ] {
+        let text = format!("subject=my-host\n{first}\nAQID\n{last}\n{first}\nBAUG\n{last}");
+        assert!(has_section(&text), "{text}");
+        assert_eq!(contents(&text, Layout::Free), Some(vec![vec![1, 2, 3], vec![4, 5, 6]]), "{text}");
+        assert_ne!(contents(&text, Layout::Lines), contents(&text, Layout::Free), "{text}");
+    }
+    assert!(!has_section("/etc/kafka-BEGINNER/trust-store.pem"));
+}
+
 #[test]
 fn refuses_damaged_sections() {
     for text in [

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use kafkascope_base::saved_text::Encoding;
 use kafkascope_base::small_file;
 use kafkascope_base::text::sanitize;
-use kafkascope_certificates::pem::{BEGIN, Layout, SKIPPED};
+use kafkascope_certificates::pem::{Layout, SKIPPED, has_section};
 use kafkascope_certificates::{Roots, Trust, split_settings};
 use rustls::SupportedProtocolVersion;
 use rustls::pki_types::CertificateDer;
@@ -238,7 +238,7 @@ impl<'a> Loader<'a> {
         let password = self.password(password_key)?;
         let (name, store) = if key.ends_with(".location") {
             // The path is part of messages.
-            if value.contains(BEGIN) || value.contains("password=") || value.len() > 1024 {
+            if has_section(value) || value.contains("password=") || value.len() > 1024 {
                 return Err(format!("{key} must be the path of a file"));
             }
             let path = self.locate(value);
@@ -248,7 +248,7 @@ impl<'a> Loader<'a> {
             let layout = if key == CA_LOCATION { Layout::Lines } else { Layout::Free };
             self.config.files.push(path);
             (name, Store::parse(&bytes, password, layout, &mut self.budget))
-        } else if value.contains(BEGIN) {
+        } else if has_section(value) {
             (key.to_owned(), pem::parse(value, Layout::Free))
         } else {
             return Err(format!("{key} must be in PEM format"));
