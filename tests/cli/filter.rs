@@ -259,6 +259,8 @@ fn wiresharks_fields_are_about_one_message() {
     for (theirs, ours) in [
         ("kafka.request_key == 0", "Produce request"),
         ("kafka.response_key != 0", "response not Produce"),
+        ("kafka.response_key not in {0, 3}", "response not Produce not Metadata"),
+        ("not kafka.response_key in {0, 3}", "request or not Produce not Metadata"),
         ("kafka.len in {0..60}", "size <= 64"),
         ("tcp.dstport == 9092 && ip.src == 127.0.0.0/8", "request broker = :9092"),
         ("tcp.stream == 0", "connection = 1"),
@@ -268,6 +270,16 @@ fn wiresharks_fields_are_about_one_message() {
         assert!(list(ours).lines().count() > 1, "{ours}");
         assert_eq!(list(theirs), list(ours), "{theirs}");
     }
+}
+
+/// Message 228 replicates commits of the offsets 16, 0 and 7. tshark 4.6 has 1, 1, 1, 2 and 3 as its `kafka.offset`.
+#[test]
+fn wiresharks_fields_are_not_found_in_keys_and_values() {
+    let selected = |condition: &str| numbers(&format!("index=228 {condition}"), "28-zk.pcap");
+    assert_eq!(selected("records.value.offset=16"), [228]);
+    assert_eq!(selected("kafka.offset == 3"), [228]);
+    assert_eq!(selected("kafka.offset != 16"), [228]);
+    assert!(selected("kafka.offset in {16, 0, 7}").is_empty());
 }
 
 #[test]

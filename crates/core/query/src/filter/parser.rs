@@ -556,9 +556,10 @@ impl<'t> Parser<'t> {
             _ => operator,
         };
         let condition = self.condition_on(name, Condition { field: field.clone(), operator, values }, place.clone())?;
-        // In Wireshark, `!=` also says that the field is there.
+        // In Wireshark, `!=` also says that the field is there. So does `not in`, except in versions as old as 4.0.
         let may_lack = |it: &WiresharkField| !matches!(it.kind, Kind::Time(_) | Kind::Packet | Kind::Port(_));
-        if comparison == Comparison::IsNot(operator) && foreign.is_some_and(may_lack) {
+        let needs_presence = comparison == Comparison::IsNot(operator) || comparison == Comparison::NotIn;
+        if needs_presence && foreign.is_some_and(may_lack) {
             let present = self.presence(field, place)?;
             return Ok(Expression::And(vec![present, Expression::Not(Box::new(condition))]));
         }

@@ -7,7 +7,8 @@
 //! Literals follow Wireshark too: `*` is a plain character, `010` is octal, and `"\x00"`, `r"\d"` and `6f:6c` are
 //! bytes. A date with a time is an instant, while for our own fields `2026-11-29T18:49` is the whole minute.
 //!
-//! Results can still differ from Wireshark's. Fields are also found in messages that it can't decode. With NAT or a
+//! Results can still differ from Wireshark's. Fields are also found in messages that it can't decode, and where
+//! it has a second name for them: `kafka.group_id` in OffsetFetch from v8 on, and `kafka.producer_id_start`. With NAT or a
 //! PROXY header, addresses are those that `list` shows, and the `tcp.stream` of either side of NAT matches. A search in
 //! `frame`, `tcp` or `kafka` sees neither packet headers nor the inside of compressed batches.
 
@@ -152,6 +153,10 @@ impl WiresharkField {
 
     /// Whether it is the field `key` of a batch or record, below the fields `outer`.
     pub fn is_in_batch_at(&self, outer: &[&str], key: &str) -> bool {
+        // Wireshark doesn't decode keys and values, such as the offsets in those of `__consumer_offsets`.
+        if outer.windows(2).any(|keys| matches!(keys, ["records" | "headers", "key" | "value"])) {
+            return false;
+        }
         match self.kind {
             Kind::Record([parent, own]) => own == key && outer.last() == Some(&parent),
             Kind::Named(names) => names.contains(&key),
