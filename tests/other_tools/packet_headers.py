@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the values and byte ranges of the fields of packets with those of tshark 4.
+"""Compares the values and byte ranges of the fields of packets with those of tshark 4.0 to 4.6.
 
 tests/other_tools/packet_headers.py target/debug/kafkascope [CAPTURE...]
 
@@ -52,10 +52,14 @@ ALIASES = {
     "ieee8021ad.dei": "vlan.dei",
     "ieee8021ad.id": "vlan.id",
     "ieee8021ah.etype": "vlan.etype",
+    "dns.flags.ad": "dns.flags.authenticated",
     "tcp.seq": "tcp.seq_raw",
     "tcp.ack": "tcp.ack_raw",
     "tls.record.opaque_type": "tls.record.content_type",
 }
+
+# tshark 4.0 writes flags as numbers, and later versions as words.
+FLAG_VALUES = {"True": "1", "False": "0"}
 
 # The fields that only tshark has, by reason.
 LACKING = {
@@ -65,14 +69,18 @@ LACKING = {
         tcp\.options\.wscale\.multiplier tcp\.options\.sack\.dsack_\w+ geneve\.option\.length
     """,
     "they depend on other packets": r"tcp\.window_size tcp\.window_size_scalefactor tcp\.pdu\.size",
+    "they are looked up in IANA's registries": r"ipv6\.(src_|dst_)?addr_space ipv6\.(addr|src|dst)_special_purpose\w*",
+    "reserved bytes have no name": r"sll\.reserved",
     "reserved bits are in the value of their field": r"""
         (geneve\.(option\.)?flags|erspan|dns\.resp\.z)\.reserved ipv6\.fraghdr\.reserved_bits vxlan\.flags_reserved
     """,
-    "lists have no name": r"geneve\.options tls tls\.handshake\.(ciphersuites|comp_methods|certificates)",
+    "lists and their elements have no name": r"""
+        geneve\.options tls tls\.handshake\.(ciphersuites|comp_methods|certificates|extension)
+    """,
     "the bytes are there, but not decoded": r"""
         (eth|sll)\.(padding|trailer) ip\.empty_rt ipv6\.routing\.mipv6\.\w+ tcp\.options\.unknown
         tcp\.(reset_cause|segment_data) erspan\.(platid|pid\d\.\w+) nflog\.(tlv_value|timestamp) dns\.(txt|soa)[\w.]*
-        tls\.(alert_message|continuation_data) tls\.extension\.\w+
+        tls\.(alert_message|continuation_data) tls\.extension\.\w+ tls\.handshake\.extensions\.session_ticket
         tls\.handshake\.(sig|server_|client_|session_ticket|cert_type|dname|epms)\w*
         tls\.handshake\.extension(\.data|s\.psk[\w.]+|s_(ec_|key_|status|reneg|padding|alpn_list|supported_groups)\w*)
     """,
@@ -138,7 +146,8 @@ def theirs(element: ElementTree.Element) -> Iterator[Field]:
         name = ALIASES.get(name, name)
         if PROTOCOLS.match(name) and child.get("hide") != "yes" and (size or name == "tcp.len"):
             start = int(child.get("pos", 0))
-            yield Field(name, start, start + size, child.get("show", ""))
+            value = child.get("show", "")
+            yield Field(name, start, start + size, FLAG_VALUES.get(value, value))
         yield from theirs(child)
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares every field of Wireshark that filters accept, and its operators, with tshark 4.
+"""Compares every field of Wireshark that filters accept, and its operators, with tshark 4.0 to 4.6.
 
 tests/other_tools/wireshark.py target/debug/kafkascope [CAPTURE...]
 
@@ -26,6 +26,9 @@ ENVELOPE = re.compile(r"frame|ip|tcp|kafka\.len")
 BYTES = {"kafka.message_key", "kafka.message_value", "kafka.header_value"}
 # The fields that have no values to list. They are in FILTERS.
 UNLISTED = {"frame", "frame.time", "ip", "ipv6", "tcp", "tcp.payload", "kafka"}
+# Since 4.4 at the latest, tshark decodes OffsetFetch from v8 on and AllocateProducerIds, but gives these fields a second
+# name there. Ours have one name in all messages.
+SECOND_NAMES = {"kafka.group_id": "kafka.consumer_group", "kafka.producer_id_start": "kafka.producer_id"}
 FILTERS = r"""
 ip && !ipv6 && ip.src == 127.0.0.0/8 && tcp.dstport in {9000 .. 9092}
 frame contains "sarama"
@@ -74,14 +77,32 @@ def conditions(field: str, packets: Packets) -> Iterator[tuple[str, set[int]]]:
         yield f"{field} in {{{listed}}}", {number for number, own in found.items() if own.intersection(some)}
 
 
+def decode(tshark: list[str], fields: list[str]) -> list[dict[str, list[str]]]:
+    """The values of some fields in each packet of Kafka, with those of their second names."""
+    known = {line.split("\t")[2] for line in run("tshark", "-G", "fields").splitlines()}
+    second_names = {second: first for second, first in SECOND_NAMES.items() if second in known}
+    columns = [f"-e{field}" for field in [*fields, *second_names]]
+    packets = [it["_source"]["layers"] for it in json.loads(run(*tshark, "-Ykafka", "-Tjson", *columns))]
+    for packet in packets:
+        for second in second_names.keys() & packet.keys():
+            packet.setdefault(second_names[second], []).extend(packet[second])
+    return packets
+
+
+def for_tshark(text: str) -> str:
+    """In tshark 4.0, `not in` is also true without the field. We follow 4.4 and 4.6, where it is like `!=`."""
+    if not re.match(r"\D*4\.[02]\.", run("tshark", "--version")):
+        return text
+    return re.sub(r"(\S+) not in (\{.*?\})", r"(\1 and \1 not in \2)", text)
+
+
 def compare(program: str, capture: str, needs_all: bool) -> int:
     fields = run(program, "list", "-f", "help").split("As in Wireshark:")[1].split("\n\n")[0].split()
     listed = [field for field in fields if field not in UNLISTED]
     messages = [json.loads(line) for line in run(program, "export", capture).split("\n") if line]
     ports = {message["broker"].rsplit(":", 1)[1] for message in messages}
     tshark = ["tshark", "-n", "-r", capture, *(f"-dtcp.port=={port},kafka" for port in ports)]
-    columns = [f"-e{field}" for field in [*listed, "frame.time", "kafka.message_magic", "_ws.expert"]]
-    layers = [it["_source"]["layers"] for it in json.loads(run(*tshark, "-Ykafka", "-Tjson", *columns))]
+    layers = decode(tshark, [*listed, "frame.time", "kafka.message_magic", "_ws.expert"])
     shared = Counter(packet for message in messages for packet in message["packets"])
     ours = {max(it["packets"]): it for it in messages if shared[max(it["packets"])] == 1 and not it.get("gap")}
     packet_of = {message["index"]: packet for packet, message in ours.items()}
@@ -101,7 +122,8 @@ def compare(program: str, capture: str, needs_all: bool) -> int:
         cases += [(text, expected, packets) for text, expected in conditions(field, packets)]
     time = list(whole.values())[len(whole) // 2]["frame.time"][0].split(".")[0]
     for text in FILTERS.replace("{time}", time).strip().split("\n"):
-        expected = set(map(int, run(*tshark, "-Y", text, "-Tfields", "-eframe.number").split())) & set(whole)
+        numbers = run(*tshark, "-Y", for_tshark(text), "-Tfields", "-eframe.number")
+        expected = set(map(int, numbers.split())) & set(whole)
         if needs_all and len(expected) in (0, len(whole)):
             sys.exit(f"{text} selects everything or nothing")
         cases.append((text, expected, whole))
