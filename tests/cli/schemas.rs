@@ -569,7 +569,10 @@ fn reports_ambiguous_numbers() {
         assert!(error.contains("which versions of Metadata?"), "{error}");
         assert!(error.contains("kafkascope schema diff Metadata Metadata:1"), "{error}");
     }
-    assert!(stdout(&["schema", "diff", "Metadata", "Metadata:1"]).contains("MetadataRequest"));
+    assert_eq!(
+        stdout(&["schema", "diff", "Metadata", "Metadata:1"]),
+        stdout(&["schema", "diff", "Metadata", "13", "1"])
+    );
 }
 
 #[test]

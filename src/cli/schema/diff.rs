@@ -73,14 +73,18 @@ fn pair(
     (right, after): (&Subject, Message),
 ) -> anyhow::Result<Section> {
     let (old, new) = (&before.schema, &after.schema);
-    let near = |schema: &Schema, version| if schema.valid.contains(version) { version } else { schema.valid.last };
+    let is_same = old.name == new.name;
+    let is_one_message = is_same && left.is_known && right.is_known;
+    // A draft is compared in the version of the other side, if it has that. A message would be compared with itself.
+    let near = |schema: &Schema, version| {
+        if !is_one_message && schema.valid.contains(version) { version } else { schema.valid.last }
+    };
     let versions = match (left.version, right.version) {
         (None, None) => None,
         (Some(old_version), Some(new_version)) => Some((old_version, new_version)),
         (Some(version), None) => Some((version, near(new, version))),
         (None, Some(version)) => Some((near(old, version), version)),
     };
-    let is_same = old.name == new.name;
     let (title, comparison) = match versions {
         None if is_same => (format!("{}: {} -> {}", new.name, left.label, right.label), compare(old, new)),
         None => (format!("{} ({}) -> {} ({})", old.name, left.label, new.name, right.label), compare(old, new)),
@@ -90,7 +94,7 @@ fn pair(
                     bail!("{} has no version {version}; known versions: {}", schema.name, schema.valid);
                 }
             }
-            let title = if is_same && left.is_known && right.is_known {
+            let title = if is_one_message {
                 format!("{}: v{old_version} -> v{new_version}", new.name)
             } else {
                 let (old, new) = (&old.name, &new.name);
@@ -100,8 +104,10 @@ fn pair(
         }
     };
     // The history says nothing about files, or about the way from one message to another.
-    let steps = versions.filter(|_| is_same && left.is_known && right.is_known);
-    let notes = steps.map(|versions| notes_between(catalog, &new.name, versions)).unwrap_or_default();
+    let notes = match versions {
+        Some(versions) if is_one_message => notes_between(catalog, &new.name, versions),
+        _ => Vec::new(),
+    };
     let wire = wire_sentence(&comparison.wire, versions.is_some(), left, right);
     Ok(Section { title, old: before, new: after, versions, comparison, compares_descriptions: true, notes, wire })
 }
