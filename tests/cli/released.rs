@@ -64,7 +64,7 @@ impl Part {
             ["field", _] => Self::Options,
             [_, "column", ..] => Self::Columns,
             ["finding" | "threshold", _] => Self::Findings,
-            ["the", "body", ..] | ["a", "tree", ..] | ["message", _, "has", ..] => Self::Values,
+            ["the", "body", ..] | ["a", "tree" | "vector", ..] | ["message", _, "has", ..] => Self::Values,
             _ => Self::Files,
         }
     }
@@ -163,7 +163,7 @@ fn identities(findings: &Value) -> BTreeSet<String> {
 #[test]
 fn opens_stored_files() {
     let mut offered = Items::new();
-    for name in ["slice", "proxy", "named-slice"] {
+    for name in ["slice", "proxy", "named-slice", "packets"] {
         offered.insert(format!("{name} has {} messages", run(&format!("export {name}.pcapng")).lines().count()));
     }
     for row in run_json("stats --by topic --format json named-slice.pcapng").as_array().unwrap() {
@@ -178,6 +178,7 @@ fn opens_stored_files() {
         ("baseline-basis.json", "actions.toml", "settings with all actions and a baseline with bases"),
         ("baseline-basis.json", "actions-live.toml", "settings with live controls and a baseline"),
         ("baseline-basis.json", "actions-inspector.toml", "settings with the actions of the inspector and a baseline"),
+        ("baseline-basis.json", "actions-offsets.toml", "settings with decimal offsets and a baseline"),
     ] {
         let known = identities(&serde_json::from_slice(&fs::read(folder().join(baseline)).unwrap()).unwrap());
         let left = run_json(&format!("check --config {settings} --baseline {baseline} --format json tour.pcapng"));
@@ -185,10 +186,14 @@ fn opens_stored_files() {
             offered.insert(format!("{what} are accepted"));
         }
     }
-    for (file, what) in [("messages.ndjson", "saved"), ("written.ndjson", "written")] {
+    for (file, what) in [
+        ("messages.ndjson", "saved JSON encodes"),
+        ("written.ndjson", "written JSON encodes"),
+        ("vectors.ndjson", "saved vectors encode"),
+    ] {
         let hex: String = run(&format!("encode {file}")).split_whitespace().collect();
         let hash: Vec<String> = Sha256::digest(hex).iter().map(|byte| format!("{byte:02x}")).collect();
-        offered.insert(format!("{what} JSON encodes to {}", hash.concat()));
+        offered.insert(format!("{what} to {}", hash.concat()));
     }
     Part::Files.assert_kept(&offered);
 }
@@ -209,6 +214,11 @@ fn keeps_the_types_of_values_and_the_paths_of_fields() {
     for line in run(&format!("{FIELDS} tour.pcapng")).lines() {
         let field: Value = serde_json::from_str(line).unwrap();
         offered.insert(format!("message 280 has the field {} at {}", field["path"].as_str().unwrap(), field["offset"]));
+    }
+    for line in run("layout --all --format ndjson DescribeCluster").lines() {
+        let vector: Value = serde_json::from_str(line).unwrap();
+        offered.extend(vector.as_object().unwrap().keys().map(|key| format!("a vector has {key}")));
+        offered.insert(format!("a vector has {}", vector["_instance"].as_str().unwrap()));
     }
     Part::Values.assert_kept(&offered);
 }
