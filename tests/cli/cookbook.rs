@@ -20,17 +20,27 @@ fn workplace() -> TempDir {
     folder
 }
 
-/// Columns that fit a page.
-const WIDTH: usize = 120;
+/// The columns of code that fit a page, if its commands run on a terminal of that width.
+fn width_of(file: &str) -> Option<usize> {
+    match file {
+        // GitHub shows it 830 pixels wide.
+        "README.md" => Some(96),
+        "docs/cookbook.md" => Some(120),
+        _ => None,
+    }
+}
 
 /// Runs a command line as a shell does. A failure must be expected by the line, as in `COMMAND || echo $?`.
-fn run(line: &str, folder: &Path, is_narrow: bool) -> String {
+fn run(line: &str, folder: &Path, width: Option<usize>) -> String {
     let programs = Path::new(env!("CARGO_BIN_EXE_kafkascope")).parent().unwrap();
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
     let mut command = Command::new("bash");
     command.args(["-o", "pipefail", "-c", line]).current_dir(folder).env("PATH", path).stdin(Stdio::null());
     command.env_remove("COLUMNS").env_remove("KAFKASCOPE_CONFIG").env_remove("SSLKEYLOGFILE");
-    let output = if is_narrow { pty::output(command, WIDTH) } else { command.output().unwrap() };
+    let output = match width {
+        Some(width) => pty::output(command, width),
+        None => command.output().unwrap(),
+    };
     // SIGPIPE ends the programs before `head`.
     let has_succeeded = matches!(output.status.code(), Some(0 | 141));
     assert!(has_succeeded, "{line}: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));
@@ -40,7 +50,7 @@ fn run(line: &str, folder: &Path, is_narrow: bool) -> String {
 
 /// The page with the output that its commands print now: all lines between a command and the next one, or the end of
 /// its code block.
-fn updated(page: &str, has_duckdb: bool, is_narrow: bool) -> String {
+fn updated(page: &str, has_duckdb: bool, width: Option<usize>) -> String {
     let folder = workplace();
     let mut text = String::new();
     let mut is_output = false;
@@ -56,7 +66,8 @@ fn updated(page: &str, has_duckdb: bool, is_narrow: bool) -> String {
         if let Some(command) = line.strip_prefix("$ ") {
             is_output = has_duckdb || !command.starts_with("duckdb ");
             if is_output {
-                text += &run(command, folder.path(), is_narrow && !command.starts_with("duckdb "));
+                let terminal = if command.starts_with("duckdb ") { None } else { width };
+                text += &run(command, folder.path(), terminal);
             }
         }
     }
@@ -67,12 +78,12 @@ fn updated(page: &str, has_duckdb: bool, is_narrow: bool) -> String {
 fn check(file: &str, has_duckdb: bool) {
     let path = project_path(file);
     let page = fs::read_to_string(&path).unwrap();
-    let is_narrow = file == "docs/cookbook.md";
-    let page = updated(&page, has_duckdb, is_narrow);
+    let width = width_of(file);
+    let page = updated(&page, has_duckdb, width);
     kafkascope_testing::assert_file(&path, &page);
     // Other text is wrapped when it is shown.
     let code = page.split("```").skip(1).step_by(2).flat_map(str::lines);
-    let wide: Vec<&str> = code.filter(|line| is_narrow && line.chars().count() > WIDTH).collect();
+    let wide: Vec<&str> = code.filter(|line| width.is_some_and(|width| line.chars().count() > width)).collect();
     assert!(wide.is_empty(), "{file} has lines that don't fit a page: {wide:#?}");
 }
 

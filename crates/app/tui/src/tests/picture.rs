@@ -40,68 +40,79 @@ fn pictures_are_up_to_date() {
         ("tui-light.svg", Background::Light, ["#1f2429", "#ffffff"]),
     ] {
         let theme = Theme::new(ColorDepth::True, background);
-        let mut scenes = scenes_of_the_file(theme);
+        let mut scenes = scenes_of_files(theme);
         scenes.extend(live_scenes(theme));
         kafkascope_testing::assert_file(&root().join("docs").join(name), &animation(&scenes, colors));
     }
 }
 
-fn scenes_of_the_file(theme: Theme) -> Vec<Scene> {
-    let steps = [
-        ("Open a capture: kafkascope captures/tour.pcapng", r#": "280" enter"#, "4 records"),
-        ("Inspect byte offsets: each field is shown with its bytes", r#"enter / "key-36" enter"#, "[0x0082, 6B]"),
-        ("Inspect byte offsets: a wrong byte is marked", r#"esc esc f "fault" enter enter"#, "N instead of N + 1"),
+/// A title, the keys that lead to a screen, and a text on that screen.
+type Step = (&'static str, &'static str, &'static str);
+
+fn scenes_of_files(theme: Theme) -> Vec<Scene> {
+    let orders = [
+        ("Open a capture: kafkascope captures/orders.pcap.gz", r#": "88" enter"#, "orders[0]: 1 record"),
+        ("Inspect byte offsets: each field is shown with its bytes", r#"enter / "honey" enter"#, r#""honey""#),
         (
             "Export JSON: press s, or run kafkascope export",
-            r#"esc esc f "Produce" enter : "280" enter s a down down down down down down"#,
+            r#"esc esc f "Produce" enter s a down down down down down down"#,
             "one line per message",
         ),
     ];
-    with_ui(&capture("tour.pcapng"), (COLUMNS, ROWS), theme, |ui| {
-        let scene = |(title, keys, expected)| {
+    let wrong_byte =
+        [("Inspect byte offsets: a wrong byte is marked", r#"f "fault" enter enter"#, "N instead of N + 1")];
+    let mut scenes = play("orders.pcap.gz", &orders, theme);
+    scenes.splice(2..2, play("tour.pcapng", &wrong_byte, theme));
+    scenes
+}
+
+fn play(file: &str, steps: &[Step], theme: Theme) -> Vec<Scene> {
+    with_ui(&capture(file), (COLUMNS, ROWS), theme, |ui| {
+        let scene = |&(title, keys, expected): &Step| {
             ui.press(keys);
             ui.assert_shown(&[expected]);
             Scene { title, screen: ui.screen.clone() }
         };
-        steps.into_iter().map(scene).collect()
+        steps.iter().map(scene).collect()
     })
 }
 
-/// Plays the packets of the tour as those of an interface.
+/// Plays the packets of a capture as those of an interface.
 fn live_scenes(theme: Theme) -> Vec<Scene> {
-    const PACKETS_PER_SCENE: usize = 45;
-    let tour = kafkascope_testing::read(&capture("tour.pcapng"));
-    let blocks = pcapng_blocks(&tour);
-    let mut portions = blocks.chunks(PACKETS_PER_SCENE).map(<[_]>::concat);
+    /// They end soon after the third refused batch.
+    const PACKETS: usize = 255;
+    let pcap = kafkascope_testing::read(&capture("orders.pcap.gz"));
+    let (start, rest) = pcap[..end_of_packet(&pcap, PACKETS)].split_at(end_of_packet(&pcap, PACKETS / 2));
     let feed = Feed::default();
-    feed.write(&portions.next().unwrap());
+    feed.write(start);
 
     let mut options = options();
     options.subject.name = "lo".to_owned();
     options.subject.listening = Some(Listening::new("lo", "tcp"));
     let mut ui = TestUi::start(&options, feed.open(Captures::new()), (COLUMNS, ROWS), theme);
     ui.settle();
-    let scene = |packets: Vec<u8>| {
-        feed.write(&packets);
-        // Waiting until the UI is idle would let the rates in the status line fall to zero.
-        ui.wait(Duration::from_millis(1500));
-        ui.draw();
-        assert_eq!(ui.app.list().selected(), Some(ui.app.index().len()));
-        Scene { title: "Sniff an interface: kafkascope live lo", screen: ui.screen.clone() }
-    };
-    let scenes = portions.take(2).map(scene).collect();
+    feed.write(rest);
+    // Waiting until the UI is idle would let the rates in the status line fall to zero.
+    ui.wait(Duration::from_millis(1500));
+    ui.draw();
+    assert_eq!(ui.app.list().selected(), Some(ui.app.index().len()));
+    let list = Scene { title: "Sniff an interface: kafkascope live lo", screen: ui.screen.clone() };
+    ui.press("4");
+    ui.assert_shown(&["too large"]);
+    let finding = Scene { title: "Find problems: press 4, or run kafkascope check", screen: ui.screen.clone() };
     feed.drain();
-    scenes
+    vec![list, finding]
 }
 
-/// Splits a little-endian pcapng file. Each block has its length after its type.
-fn pcapng_blocks(mut file: &[u8]) -> Vec<&[u8]> {
-    let mut blocks = Vec::new();
-    while !file.is_empty() {
-        let length = u32::from_le_bytes(file[4..8].try_into().unwrap());
-        blocks.push(file.split_off(..length as usize).unwrap());
-    }
-    blocks
+/// The offset after some packets of a little-endian pcap file.
+fn end_of_packet(pcap: &[u8], packets: usize) -> usize {
+    const FILE_HEADER: usize = 24;
+    const RECORD_HEADER: usize = 16;
+    const CAPTURED_LENGTH: usize = 8;
+    (0..packets).fold(FILE_HEADER, |start, _| {
+        let length = u32::from_le_bytes(*pcap[start + CAPTURED_LENGTH..].first_chunk().unwrap());
+        start + RECORD_HEADER + length as usize
+    })
 }
 
 /// Draws a terminal window as SVG, with the given default colors for text and background.
