@@ -12,6 +12,7 @@
 mod args;
 mod catalog;
 mod check;
+mod completions;
 mod context;
 mod debug;
 mod describe;
@@ -47,6 +48,7 @@ mod session;
 mod show;
 mod slice;
 mod stats;
+mod stray_words;
 mod summary;
 mod terminal;
 mod tips;
@@ -115,8 +117,8 @@ fn dispatch(command: &Command, context: &mut Context) -> anyhow::Result<End> {
         Command::Encode(arguments) => encode::run(arguments, context),
         Command::Layout(layout) => layout::run(layout, context),
         Command::Schema(schema) => schema::run(schema, context),
-        Command::Completions { shell } => manual::completions(*shell, context),
-        Command::Man(arguments) => manual::man(arguments, context),
+        Command::Completions { shell } => completions::run(*shell, context),
+        Command::Man(arguments) => manual::run(arguments, context),
     }
 }
 

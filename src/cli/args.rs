@@ -132,6 +132,7 @@ pub(super) const SUMMARIES: &str = "Which summary:
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     /// Browse captures interactively (default on a terminal)
+    #[command(after_help = OPEN_EXAMPLES)]
     Open(Files),
     /// Capture from a network interface; without one, list interfaces
     Live(LiveArgs),
@@ -151,7 +152,7 @@ pub(crate) enum Command {
     ///
     /// Latency is what the client waited for a response. Delay is the latency without intended waits, such as a long poll,
     /// and without the time behind earlier requests. Errors don't include routine codes such as `MEMBER_ID_REQUIRED`.
-    #[command(after_long_help = SUMMARIES)]
+    #[command(after_help = STATS_EXAMPLES, after_long_help = format!("{SUMMARIES}\n\n{STATS_EXAMPLES}"))]
     Stats(StatsArgs),
     /// Say what each client did: settings, waits, records, events
     Describe(DescribeArgs),
@@ -186,6 +187,14 @@ pub(crate) enum Command {
     Man(ManArgs),
 }
 
+const OPEN_EXAMPLES: &str = "In the terminal UI, `?` shows the keys, and `q` quits.
+
+Examples:
+  kafkascope open shop.pcapng                  browse a capture
+  kafkascope open -f topic=orders shop.pcapng  start with a filter
+  kafkascope open --keylog keys.txt tls.pcap   decrypt TLS
+  kafkascope open request.bin                  browse raw bytes or a hex dump";
+
 /// Arguments of `man`.
 #[derive(Debug, Args)]
 pub(crate) struct ManArgs {
@@ -208,7 +217,7 @@ const MAN_EXAMPLES: &str = "Examples:
 
 /// Arguments of `list`.
 #[derive(Debug, Args)]
-#[command(group = ArgGroup::new("has_formats").args(["fold", "fields"]).multiple(true))]
+#[command(after_help = LIST_EXAMPLES, group = ArgGroup::new("has_formats").args(["fold", "fields"]).multiple(true))]
 pub(crate) struct ListArgs {
     #[command(flatten)]
     pub(super) files: Files,
@@ -237,6 +246,12 @@ pub(crate) struct ListArgs {
     #[arg(long, value_name = "FIELD,...", value_delimiter = ',', conflicts_with = "events")]
     pub(crate) fields: Vec<String>,
 }
+
+const LIST_EXAMPLES: &str = "Examples:
+  kafkascope list -f error shop.pcapng        find the responses with errors
+  kafkascope list --fold shop.pcapng          see what each client repeats
+  kafkascope list --exchanges -f 'Produce latency>100ms' shop.pcapng
+  kafkascope list --fields time,client_id,topic -f Produce shop.pcapng";
 
 impl ListArgs {
     pub(crate) fn format(&self) -> &'static Format {
@@ -291,6 +306,7 @@ impl Command {
 
 /// Arguments of `show`.
 #[derive(Debug, Args)]
+#[command(after_help = SHOW_EXAMPLES)]
 pub(crate) struct ShowArgs {
     #[command(flatten)]
     pub(super) files: Files,
@@ -304,6 +320,12 @@ pub(crate) struct ShowArgs {
     #[arg(long, value_name = "FORMAT", default_value = "text", hide_default_value = true)]
     pub(crate) format: ShowFormat,
 }
+
+const SHOW_EXAMPLES: &str = "Examples:
+  kafkascope show -m 5 shop.pcapng                fields with their offsets
+  kafkascope show -m 5 --format dump shop.pcapng  the bytes as a hex dump
+  kafkascope show -f fault shop.pcapng            all malformed messages
+  kafkascope show --packet 35 shop.pcapng         a packet with its headers";
 
 fn packet_numbers(text: &str) -> Result<Numbers, String> {
     text.parse().map_err(|error: &str| error.replace("messages", "packets"))
@@ -355,6 +377,12 @@ pub(crate) struct StatsArgs {
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(crate) format: StatsFormat,
 }
+
+const STATS_EXAMPLES: &str = "Examples:
+  kafkascope stats --by api --sort p99 shop.pcapng  what is slow?
+  kafkascope stats --by host,topic shop.pcapng      who uses which topic?
+  kafkascope stats --interval 10s shop.pcapng       when did it change?
+  kafkascope stats --by client --sort bytes --top 5 --format csv shop.pcapng";
 
 /// Parses a duration as nanoseconds.
 fn interval(text: &str) -> Result<i64, &'static str> {
@@ -507,6 +535,7 @@ const EXPLAIN_EXAMPLES: &str = "Examples:
 
 /// Arguments of `layout`.
 #[derive(Debug, Args)]
+#[command(after_help = LAYOUT_EXAMPLES)]
 #[allow(clippy::struct_excessive_bools, reason = "flags")]
 pub(crate) struct LayoutArgs {
     /// Name or key of an API, or a guide such as `Framing`, `Types` or `RecordBatch`
@@ -539,6 +568,11 @@ pub(crate) struct LayoutArgs {
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub(crate) format: LayoutFormat,
 }
+
+const LAYOUT_EXAMPLES: &str = "Examples:
+  kafkascope layout Fetch request --version 12  the bytes of one version
+  kafkascope layout RecordBatch                 how records are stored
+  kafkascope layout Produce --format ndjson     test vectors for a client";
 
 impl LayoutArgs {
     /// Whether `-o` names a folder.

@@ -18,6 +18,8 @@ use super::context::Context;
 pub(super) struct FilterOptions {
     /// The filter that was given with `--filter`.
     pub(super) typed: Option<Filter>,
+    /// Its text.
+    pub(super) text: Option<String>,
     /// The filters that `--from`, `--to` and `--message` stand for.
     ranges: Vec<Filter>,
 }
@@ -42,7 +44,7 @@ impl FilterOptions {
         if !numbers.is_empty() {
             ranges.push(Filter::parse(&on_index(numbers), catalog, zone).context("invalid --message")?);
         }
-        Ok(Self { typed, ranges })
+        Ok(Self { typed, text: text.map(str::to_owned), ranges })
     }
 
     /// The filter of all options together.
@@ -62,10 +64,7 @@ fn typed_filter(text: &str, table: Option<Table>, catalog: &Catalog, zone: &Zone
         table.map_or_else(|| Filter::parse(text, catalog, zone), parse).map_err(
             |error| match Table::value_variants().iter().find(|other| parse(**other).is_ok()) {
                 Some(other) => {
-                    anyhow!(
-                        "{error}\nhint: it is a column, so it works in `kafkascope export --table {}`",
-                        other.name()
-                    )
+                    anyhow!("{error}\ntip: it is a column, so it works in `kafkascope export --table {}`", other.name())
                 }
                 None => error.into(),
             },

@@ -47,6 +47,11 @@ pub(super) fn rewrite(
         return None;
     }
     let words = words.get(usize::from(named.is_some())..)?;
+    // In `proxy kcat -L`, the options are the client's. A broker has a port.
+    let is_program = |word: &String| !word.starts_with('-') && !word.contains(':');
+    if named.is_some_and(|command| command.get_name() == "proxy") && words.first().is_some_and(is_program) {
+        return None;
+    }
     let mut lines: Vec<Line> =
         [TSHARK, TCPDUMP, KCAT].iter().filter_map(|tool| Line::read(root, named, words, *tool)).collect();
     lines.retain(|line| {
@@ -121,7 +126,7 @@ impl Rewrite {
 }
 
 /// Quotes a word for the system's shell.
-fn quoted(word: &str) -> String {
+pub(super) fn quoted(word: &str) -> String {
     let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_./:=,+@".contains(it) || cfg!(windows) && it == '\\';
     if !word.is_empty() && !word.starts_with('=') && word.chars().all(is_plain) {
         word.to_owned()

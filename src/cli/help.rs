@@ -130,12 +130,20 @@ fn overview(root: &Command, is_long: bool) -> StyledStr {
         super::args::SUMMARIES.lines().for_each(|line| page.line(line));
         page.blank();
         EXAMPLES.lines().for_each(|line| page.line(line));
+        page.blank();
+        further_help().lines().for_each(|line| page.line(line));
         return page.text;
     }
     page.heading("Other commands");
     let others = TASKS.iter().skip(described).map(|task| Row::new(task.title, &task.commands.join(", ")));
     page.rows(&others.collect::<Vec<_>>(), 0);
     page.end(EXAMPLES, "`kafkascope --help` describes all commands, `kafkascope COMMAND -h` one of them.")
+}
+
+/// Where the manual is, and where to report a bug. The address is that of `repository` in Cargo.toml, if it has one.
+pub(super) fn further_help() -> String {
+    const TEXT: &str = "The project's repository has the manual in docs/, and takes bug reports as issues.";
+    format!("{TEXT}\n{}", env!("CARGO_PKG_REPOSITORY")).trim_end().to_owned()
 }
 
 /// The `-h` of a command, with the options that most users need. `name` is that of the top-level command.

@@ -21,6 +21,7 @@ use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::Pairs;
 
 use super::filter::FilterOptions;
+use super::stray_words;
 use super::terminal::Terminal;
 use super::topics::TopicSources;
 
@@ -101,7 +102,7 @@ impl Input {
                     keys.follow(path);
                 }
                 Err(error) if error.kind() == io::ErrorKind::NotFound => bail!(
-                    "cannot read the key log {}: {error}\nhint: a key log appears with the first TLS connection that \
+                    "cannot read the key log {}: {error}\ntip: a key log appears with the first TLS connection that \
                      is opened after logging began, so reconnect a client while capturing",
                     path.display()
                 ),
@@ -114,12 +115,11 @@ impl Input {
         Ok(keys)
     }
 
-    /// Leads to `-m` or `explain` if a command has failed because its input is a number, or has bytes instead of packets.
+    /// Leads to an option or to `explain` if a command has failed because its input is no file, or has bytes instead of
+    /// packets.
     pub(super) fn with_advice(&self, error: anyhow::Error) -> anyhow::Error {
-        let missing = self.files.iter().filter(|path| !path.exists()).filter_map(|path| path.to_str());
-        let mut numbers = missing.filter(|name| name.split(',').all(|part| part.parse::<Numbers>().is_ok()));
-        if let Some(numbers) = numbers.next().filter(|name| format!("{error:#}").contains(name)) {
-            return anyhow!("{error:#}\nhint: to select messages by number, use: -m {numbers}");
+        if let Some(tip) = stray_words::tip(&self.files, self.filter_options.text.as_deref(), self.catalog, &error) {
+            return anyhow!("{error:#}\ntip: {tip}");
         }
         let Some(OpenError::Capture { name, error: refusal }) = error.downcast_ref() else { return error };
         if !pasted::may_be_input(refusal) || refusal.to_string().contains("kafkascope explain") {
@@ -128,7 +128,7 @@ impl Input {
         let path = Path::new(name);
         // What a pipe has delivered can't be examined again.
         if !InputDescription::before_opening(&[path.to_owned()], false).can_be_read_again {
-            return anyhow!("{error:#}\nhint: for Kafka messages without packets, use: kafkascope explain -r FILE");
+            return anyhow!("{error:#}\ntip: for Kafka messages without packets, use: kafkascope explain -r FILE");
         }
         let Ok(input) = small_file::read(path, pasted::MAX_INPUT) else {
             return error;

@@ -45,7 +45,7 @@ pub(super) fn run(arguments: &LiveArgs, context: &Context) -> anyhow::Result<End
     // Packets from another host may be late because of the network.
     session.may_give_up = arguments.ssh.is_none();
     let recording = session.recording();
-    let explain = |error| hints::explain(error, arguments, &options);
+    let explain = |error| hints::explain(error, arguments, &options, context.input.catalog);
     let (place, name) = Place::reach(arguments, &options, context).map_err(explain)?;
     if let Place::Host(remote) = &place {
         session.clock = remote.clock();

@@ -1,29 +1,66 @@
-//! `kafkascope completions` and `kafkascope man`: files for packages, generated from the arguments.
+//! `kafkascope man`: manual pages, generated from the arguments.
 
 use std::ffi::OsString;
+use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use clap::{Arg, Command, CommandFactory};
-use clap_complete::{Shell, generate};
+use clap::{Arg, Command};
 use clap_mangen::Man;
+use clap_mangen::roff::{Roff, bold, roman};
 
-use super::args::{self, Arguments, ManArgs};
+use super::args::{self, ManArgs};
 use super::context::Context;
 use super::exit::End;
-use super::interruption;
 use super::output::Target;
-use super::parser::{self, unused_options};
+use super::{help, interruption, parser};
 
-pub(super) fn completions(shell: Shell, context: &Context) -> anyhow::Result<End> {
-    let mut script = Vec::new();
-    generate(shell, &mut commands(), "kafkascope", &mut script);
-    context.output.print(&String::from_utf8(script)?)
+/// A section of the program's own page that the arguments don't provide.
+struct Section {
+    title: &'static str,
+    /// Terms, and what they mean.
+    entries: &'static [(&'static str, &'static str)],
 }
 
-pub(super) fn man(arguments: &ManArgs, context: &Context) -> anyhow::Result<End> {
-    let mut root = commands().disable_help_subcommand(true);
+const SECTIONS: [Section; 3] = [
+    Section {
+        title: "EXIT STATUS",
+        entries: &[
+            ("0", "Success, even if there are findings or differences."),
+            ("1", "A finding has at least the severity of --fail-on."),
+            ("2", "An error, such as an invalid argument or an unreadable file."),
+            ("3", "The result is partial, as for a damaged capture."),
+            ("128 + signal", "A signal ended the command. Ctrl-c ends live and proxy with 0."),
+        ],
+    },
+    Section {
+        title: "ENVIRONMENT",
+        entries: &[
+            ("KAFKASCOPE_CONFIG", "Another settings file, like --config."),
+            ("KAFKASCOPE_REGISTRY_USER, KAFKASCOPE_REGISTRY_PASSWORD", "A login for the schema registry."),
+            ("KAFKASCOPE_REGISTRY_TOKEN", "A bearer token for the schema registry."),
+            (
+                "KAFKASCOPE_REGISTRY_CLUSTER, KAFKASCOPE_REGISTRY_IDENTITY_POOL",
+                "What Confluent Cloud needs besides a token.",
+            ),
+            ("SSLKEYLOGFILE", "A key log for TLS, in addition to --keylog."),
+            ("TMPDIR", "The folder for temporary copies of traffic."),
+            ("NO_COLOR", "Disables colors, unless it is empty."),
+            ("COLUMNS", "The width of the terminal."),
+        ],
+    },
+    Section {
+        title: "FILES",
+        entries: &[(
+            "~/.config/kafkascope/config.toml",
+            "The settings. XDG_CONFIG_HOME replaces ~/.config, and on Windows APPDATA does.",
+        )],
+    },
+];
+
+pub(super) fn run(arguments: &ManArgs, context: &Context) -> anyhow::Result<End> {
+    let mut root = parser::documented_commands().disable_help_subcommand(true);
     root.build();
     if let Target::Folder(folder) = context.output.target() {
         fs::create_dir_all(folder).with_context(|| format!("cannot write to {}", folder.display()))?;
@@ -46,7 +83,35 @@ pub(super) fn man(arguments: &ManArgs, context: &Context) -> anyhow::Result<End>
 fn page_as_text(command: &[String]) -> String {
     let words = ["kafkascope"].into_iter().chain(command.iter().map(String::as_str)).chain(["--help"]);
     let help = parser::parse(words.map(OsString::from), args::Command::list).err();
-    help.map(|help| help.to_string()).unwrap_or_default()
+    let mut text = help.map(|help| help.to_string()).unwrap_or_default();
+    if command.is_empty() {
+        text.push_str(&sections_as_text());
+    }
+    text
+}
+
+fn sections_as_text() -> String {
+    let mut text = String::new();
+    for Section { title, entries } in SECTIONS {
+        // Writing to a string can't fail.
+        let _ = writeln!(text, "\n{title}");
+        for (term, meaning) in entries {
+            let _ = writeln!(text, "  {term}\n      {meaning}");
+        }
+    }
+    text
+}
+
+fn sections_as_roff() -> String {
+    let mut roff = Roff::new();
+    for Section { title, entries } in SECTIONS {
+        roff.control("SH", [title]);
+        for (term, meaning) in entries {
+            roff.control("TP", []).text([bold(*term)]).text([roman(*meaning)]);
+        }
+    }
+    roff.control("SH", ["SEE ALSO"]).text([roman(help::further_help())]);
+    roff.to_roff()
 }
 
 fn page(command: &Command) -> anyhow::Result<String> {
@@ -56,27 +121,13 @@ fn page(command: &Command) -> anyhow::Result<String> {
     let mut text = Vec::new();
     Man::new(command).source(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))).render(&mut text)?;
     // Examples must keep their line breaks.
-    Ok(String::from_utf8(text)?.replace(".SH EXTRA\n", ".SH EXAMPLES\n.nf\n").replace("\nExamples:\n", "\n"))
+    let text = String::from_utf8(text)?.replace(".SH EXTRA\n", ".SH EXAMPLES\n.nf\n").replace("\nExamples:\n", "\n");
+    // Only the page of the program has a version.
+    Ok(text.replace(".SH VERSION\n", &format!(".fi\n{}.SH VERSION\n", sections_as_roff())))
 }
 
 /// Writes the pages of a command and its subcommands to a folder.
 fn write_pages(command: &Command, folder: &Path, context: &Context) -> anyhow::Result<()> {
     context.output.write_page(&folder.join(Man::new(command.clone()).get_filename()), &page(command)?)?;
     command.get_subcommands().try_for_each(|subcommand| write_pages(subcommand, folder, context))
-}
-
-/// All commands with the options that have an effect on them. The parser accepts more, and hides them from the help.
-fn commands() -> Command {
-    let root = Arguments::command();
-    let options: Vec<Arg> = root.get_arguments().filter(|option| !option.is_positional()).cloned().collect();
-    root.mut_subcommands(|command| {
-        let unused = unused_options(command.get_name());
-        let used = options.iter().filter(|option| !unused.iter().any(|id| option.get_id() == id));
-        let used: Vec<Arg> = used.cloned().collect();
-        if command.has_subcommands() {
-            command.mut_subcommands(|command| command.args(&used))
-        } else {
-            command.args(&used)
-        }
-    })
 }

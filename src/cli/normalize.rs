@@ -11,6 +11,10 @@ pub(super) fn normalize(root: &Command, arguments: impl IntoIterator<Item = OsSt
     let mut arguments = arguments.into_iter();
     let program = arguments.next();
     let mut items = split(root, arguments);
+    // For clap, all words after `help` are commands.
+    if items.first().is_some_and(|item| item.words == ["help"]) {
+        items.retain(|item| !matches!(&*item.option, "-h" | "--help"));
+    }
     let is_about_program = |item: &Item| matches!(&*item.option, "-h" | "--help" | "-V" | "--version");
     let first = items.iter().enumerate().find(|(_, item)| item.option.is_empty() || is_about_program(item));
     let named = first.and_then(|(at, item)| Some((at, root.find_subcommand(item.words.first()?)?.get_name())));

@@ -33,12 +33,23 @@ pub(crate) fn parse(
             Ok(CommandLine { names_json: rewrite.names_json, ..parse(&rewrite.arguments())? })
         }
         Some(rewrite) => Err(rewrite.error(&arguments.first().map(|it| it.to_string_lossy()).unwrap_or_default())),
-        None if asks_for_json => Err(clap::Error::raw(
-            ErrorKind::ArgumentConflict,
-            "--json doesn't work with this command, or with these options\n",
-        )),
+        None if asks_for_json => Err(json_error(&arguments, |arguments| parse(arguments).is_ok())),
         None => parsed.map_err(|error| help::own_page(tips::correct(error, &root, &arguments), &root, &arguments)),
     }
+}
+
+/// The error for a `--json` that doesn't stand for any format. It names a format with JSON if there is one.
+fn json_error(arguments: &[OsString], is_valid: impl Fn(&[OsString]) -> bool) -> clap::Error {
+    let works_instead = |format: &&str| {
+        let replace =
+            |word: &OsString| if word == "--json" { format!("--format={format}").into() } else { word.clone() };
+        is_valid(&arguments.iter().map(replace).collect::<Vec<_>>())
+    };
+    let text = match ["json", "ndjson"].into_iter().find(works_instead) {
+        Some(format) => format!("this command has no --json\n\n  tip: for its JSON, use: --format {format}\n"),
+        None => "--json doesn't work with this command, or with these options\n".to_owned(),
+    };
+    clap::Error::raw(ErrorKind::ArgumentConflict, text)
 }
 
 fn parse_normalized(
@@ -69,6 +80,10 @@ fn parse_normalized(
     let named = matches.subcommand_name().map(str::to_owned);
     let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
     let Arguments { command, files, common } = parsed;
+    if command.is_none() && files.files.first().is_some_and(|word| word == Path::new("version") && !word.exists()) {
+        let text = format!("no file or command 'version'\n\n  tip: {}", tips::VERSION);
+        return Err(parser.error(ErrorKind::InvalidSubcommand, text));
+    }
     if command.is_none()
         && let Some((word, name)) = files.files.first().and_then(|word| Some((word, mistyped(parser, word)?)))
     {
@@ -99,6 +114,22 @@ pub(super) fn parser() -> clap::Command {
     Arguments::command().mut_args(share).mut_subcommands(|command| command.defer(show_options))
 }
 
+/// All commands with the options that have an effect on them. The parser accepts more, and hides them from the help.
+pub(super) fn documented_commands() -> clap::Command {
+    let root = Arguments::command();
+    let options: Vec<clap::Arg> = root.get_arguments().filter(|option| !option.is_positional()).cloned().collect();
+    root.mut_subcommands(|command| {
+        let unused = unused_options(command.get_name());
+        let used = options.iter().filter(|option| !unused.iter().any(|id| option.get_id() == id));
+        let used: Vec<clap::Arg> = used.cloned().collect();
+        if command.has_subcommands() {
+            command.mut_subcommands(|command| command.args(&used))
+        } else {
+            command.args(&used)
+        }
+    })
+}
+
 /// Shows the options that a command has in common with others and that have an effect on it, after its own.
 fn show_options(command: clap::Command) -> clap::Command {
     const AFTER_OWN: usize = 100;
@@ -114,8 +145,15 @@ fn show_options(command: clap::Command) -> clap::Command {
             Some(help) => with_help(option, help),
             None => option,
         };
-        // Few options need no headings.
-        if reads_captures { option } else { option.help_heading(None) }
+        if !reads_captures {
+            // Few options need no headings.
+            return option.help_heading(None);
+        }
+        // Without a heading, these would precede the sections of the command's own options.
+        if matches!(&*name, "live" | "proxy") && option.get_help_heading().is_none() {
+            return option.help_heading("Messages and output");
+        }
+        option
     })
 }
 
@@ -156,7 +194,7 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
 }
 
 /// The ids of the common options that the help of a command leaves out.
-pub(super) fn unused_options(command: &str) -> Vec<String> {
+fn unused_options(command: &str) -> Vec<String> {
     // A command that has no notes, guesses, colors or settings can't fail to honor these, and they are often in an alias.
     // `--json` and `-o` explain themselves where they don't apply.
     let without_note: &[&str] = match command {

@@ -69,7 +69,7 @@ fn output(line: &CommandLine, captures: &[PathBuf], terminal: Terminal) -> anyho
     let output = Output::new(target, results.file_type, results.origin, guards, style);
     let output = output.map_err(|refusal| match &mismatch {
         // Only a file that its contents protect gives an I/O error. That suggests --force, so say what it would write.
-        Some(text) if refusal.is::<io::Error>() => anyhow!("{refusal}\nhint: it would get {text}"),
+        Some(text) if refusal.is::<io::Error>() => anyhow!("{refusal}\ntip: it would get {text}"),
         _ => refusal,
     })?;
     if let Some(path) = output.file()

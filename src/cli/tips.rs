@@ -9,6 +9,8 @@ use clap::{Arg, Command};
 
 use super::help::commands_named;
 
+pub(super) const VERSION: &str = "for the version, use: kafkascope --version";
+
 /// Replaces the tips in an error about normalized arguments.
 pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsString]) -> clap::Error {
     let words = arguments.get(1..).unwrap_or_default();
@@ -25,12 +27,20 @@ pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsStr
     error
 }
 
-/// The tip for an argument that needs a subcommand or an option before it.
+/// The tip for an argument that needs a subcommand, an option or `--` before it.
 fn missing_word(error: &clap::Error, words: &[OsString]) -> Option<String> {
     match (words.first()?.to_str()?, error.kind()) {
         ("schema", ErrorKind::InvalidSubcommand) if error.get(ContextKind::SuggestedSubcommand).is_none() => {
             let name = text(error, ContextKind::InvalidSubcommand)?;
             Some(format!("to look up a message or a code, use: kafkascope schema show {name}"))
+        }
+        ("help", ErrorKind::InvalidSubcommand) => {
+            let topic = text(error, ContextKind::InvalidSubcommand)?;
+            Some(help_topic(&topic).to_owned())
+        }
+        ("-v", ErrorKind::MissingRequiredArgument) if words.len() == 1 => Some(VERSION.to_owned()),
+        ("proxy", ErrorKind::UnknownArgument) if !text(error, ContextKind::InvalidArg)?.starts_with("--") => {
+            Some("the client's command line goes after `--`: kafkascope proxy -- kcat -L".to_owned())
         }
         ("layout", ErrorKind::InvalidValue | ErrorKind::UnknownArgument) => {
             let typed = text(error, ContextKind::InvalidValue).or_else(|| text(error, ContextKind::InvalidArg))?;
@@ -38,6 +48,16 @@ fn missing_word(error: &clap::Error, words: &[OsString]) -> Option<String> {
             Some(format!("for a version of the API, use: --version {version}"))
         }
         _ => None,
+    }
+}
+
+/// Where to look up a subject that isn't a command.
+fn help_topic(topic: &str) -> &'static str {
+    match topic.trim_end_matches('s') {
+        "filter" | "field" => "`kafkascope list -f help` explains filters, and lists their fields",
+        "finding" | "rule" => "`kafkascope check --list` lists the findings",
+        "key" => "in the terminal UI, `?` shows the keys",
+        _ => "`kafkascope --help` lists the commands",
     }
 }
 
@@ -70,8 +90,6 @@ fn correct_option(error: &mut clap::Error, root: &Command, words: &[OsString]) {
     let owners = owners(&root, &typed);
     let tip = if Path::new(&typed).exists() {
         format!("for the file of this name, write ./{typed}")
-    } else if !typed.starts_with("--") && used.iter().any(|command| command.get_name() == "proxy") {
-        "the client's command line goes after `--`: kafkascope proxy -- kcat -L".to_owned()
     } else if let Some((last, others)) = owners.split_last() {
         let others = if others.is_empty() { String::new() } else { format!("{} and ", others.join(", ")) };
         format!("'{typed}' is an option of {others}{last}")

@@ -11,7 +11,9 @@ fn help(program: &str, arguments: &[&str]) -> String {
     command.env_remove("COLUMNS").env_remove("KAFKASCOPE_CONFIG").stdin(Stdio::null()).args(arguments);
     let output = command.output().unwrap();
     assert!(output.status.success() && output.stderr.is_empty(), "{arguments:?}");
-    String::from_utf8(output.stdout).unwrap()
+    let page = String::from_utf8(output.stdout).unwrap();
+    // The address of the repository differs between forks.
+    page.replace(concat!("issues.\n", env!("CARGO_PKG_REPOSITORY"), "\n"), "issues.\n")
 }
 
 /// The subcommands that a long help page lists before its arguments and options.

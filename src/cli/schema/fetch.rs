@@ -17,7 +17,7 @@ use crate::registry::download::Download;
 
 /// Number of skipped schemas that are named.
 const MAX_NAMED: usize = 10;
-const UNLISTED_HINT: &str = "hint: Apicurio lists one group, and before 3.2 at most apicurio.ccompat.max-subjects \
+const UNLISTED_HINT: &str = "tip: Apicurio lists one group, and before 3.2 at most apicurio.ccompat.max-subjects \
                              artifacts; raise that setting, or use the URL with --registry";
 
 pub(super) fn run(arguments: &FetchArgs, context: &Context) -> anyhow::Result<End> {

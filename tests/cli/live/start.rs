@@ -140,6 +140,8 @@ fn refusals_come_with_advice() {
         (syntax, "lo kafka:9092", "write: host kafka and port 9092"),
         (syntax, "lo port 1 --export tree", "write: --export=tree"),
         (syntax, "lo tree", syntax),
+        (syntax, "lo topic=orders", "use: -f topic=orders"),
+        ("No such device exists", "/etc/passwd", "use: kafkascope open /etc/passwd"),
         ("No such device exists", "--export tree lo", "write: --export=tree"),
         ("No such device exists", "9092", "write: any port 9092"),
     ] {

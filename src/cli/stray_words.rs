@@ -1,0 +1,49 @@
+//! Tips for arguments that were taken for captures, but are the values of options.
+
+use std::path::{PathBuf, is_separator};
+
+use kafkascope_pipeline::Numbers;
+use kafkascope_protocol::protocol::Catalog;
+use kafkascope_query::filter::Filter;
+use kafkascope_query::zone::Zone;
+
+use super::foreign_options::quoted;
+
+/// The tip for an error about one of the `files` that doesn't exist. `filter` is the text of `--filter`.
+pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, error: &anyhow::Error) -> Option<String> {
+    let names = files.iter().filter(|path| !path.exists()).filter_map(|path| path.to_str());
+    let missing: Vec<&str> = names.filter(|name| *name != "-").collect();
+    let first = *missing.first()?;
+    if !format!("{error:#}").contains(first) {
+        return None;
+    }
+    if first.split(',').all(|part| part.parse::<Numbers>().is_ok()) {
+        return Some(format!("to select messages by number, use: -m {first}"));
+    }
+    if missing.iter().any(|word| looks_like_path(word)) {
+        return None;
+    }
+    let whole = filter.into_iter().chain(missing).collect::<Vec<_>>().join(" ");
+    let parsed = Filter::parse(&whole, catalog, &Zone::default()).ok()?;
+    // Any word is a valid search for text, but more likely the name of a file.
+    if parsed.searches_text() {
+        return None;
+    }
+    let advice = if filter.is_some() { "a filter of several words needs quotes" } else { "to select messages, use" };
+    Some(format!("{advice}: -f {}", quoted(&whole)))
+}
+
+/// The tip for words that were taken for an interface or a capture filter, if they are a filter of messages.
+pub(super) fn tip_for_live(words: &str, catalog: &Catalog) -> Option<String> {
+    let is_filter = has_operator(words) && Filter::parse(words, catalog, &Zone::default()).is_ok();
+    is_filter.then(|| format!("to select messages, use: -f {}", quoted(words)))
+}
+
+fn has_operator(text: &str) -> bool {
+    text.contains(['=', '<', '>'])
+}
+
+/// A condition can have dots and slashes too: `records.key=a/b`.
+fn looks_like_path(word: &str) -> bool {
+    !has_operator(word) && word.contains(|letter| letter == '.' || is_separator(letter))
+}
