@@ -79,6 +79,9 @@ jobs:
         with:
           python-version: "3.13"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+      # maturin and cargo-deb pack every file whose name starts with LICENSE.
+      - name: Collect the licenses of the dependencies
+        run: python .ci/notices.py
       # pyproject.toml leaves out libpcap, so Windows needs no Npcap SDK.
       - name: Build the programs and the Python package
         run: |
@@ -92,7 +95,7 @@ jobs:
       - name: Build the archive for cargo binstall
         run: |
           python .ci/archive.py "target/package/kafkascope-$VERSION-$TARGET.tar.gz" \
-            "$PROGRAMS/kafkascope$SUFFIX" "$PROGRAMS/kafkascope-capture$SUFFIX" LICENSE-APACHE LICENSE-MIT
+            "$PROGRAMS/kafkascope$SUFFIX" "$PROGRAMS/kafkascope-capture$SUFFIX" LICENSE-{APACHE,MIT,THIRD-PARTY}
       - name: Build the Debian package
         if: runner.os == 'Linux'
         run: |
@@ -108,7 +111,7 @@ jobs:
           sudo apt-get update
           sudo apt-get install -y bison flex
           .ci/static
-          cp LICENSE-APACHE LICENSE-MIT target/static/programs
+          cp LICENSE-{APACHE,MIT,THIRD-PARTY} target/static/programs
           {
             echo "These programs contain Ubuntu's glibc $(dpkg-query -W libc6 | cut -f 2). 'apt-get source glibc' gets its source."
             cat /usr/share/doc/libc6/copyright /usr/share/common-licenses/LGPL-2.1
@@ -118,11 +121,13 @@ jobs:
         run: |
           pip install --no-index target/package/*.whl
           kafkascope describe captures/tour.pcapng
+          pip show --files kafkascope | grep LICENSE-THIRD-PARTY
           python -m tarfile -e "target/package/kafkascope-$VERSION-$TARGET.tar.gz" target/unpacked
           "target/unpacked/kafkascope$SUFFIX" describe captures/tour.pcapng
           if [ "$RUNNER_OS" = Linux ]; then
             sudo dpkg -i target/package/*.deb
             /usr/bin/kafkascope describe captures/tour.pcapng
+            dpkg --listfiles kafkascope | grep LICENSE-THIRD-PARTY
           fi
       - uses: actions/upload-artifact@v6
         with:
