@@ -34,6 +34,14 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update --component clippy,rustfmt
+      # The scripts would get them with micromamba, but the runner only has conda. The environment's other programs stay off
+      # the PATH.
+      - name: Install cargo-deny and actionlint
+        if: matrix.script == 'run'
+        run: |
+          "$CONDA/bin/conda" create --quiet --yes --prefix "$RUNNER_TEMP/tools" --override-channels -c conda-forge \
+            cargo-deny actionlint
+          sudo ln -s "$RUNNER_TEMP"/tools/bin/{cargo-deny,actionlint} /usr/local/bin
       # Ubuntu 24.04 restricts them, and the tests of rootless containers need them.
       - name: Allow user namespaces
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
