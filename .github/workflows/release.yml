@@ -34,13 +34,12 @@ jobs:
       - name: Read Cargo.toml
         id: package
         run: |
-          cargo metadata --no-deps --format-version 1 |
-            jq -r '.packages[] | select(.name == "kafkascope") | "version=\(.version)\nrepository=\(.repository)"' >>"$GITHUB_OUTPUT"
-      - name: Check the version, the repository and the tests
+          cargo metadata --no-deps --format-version 1 >"$RUNNER_TEMP/metadata.json"
+          jq -r '.packages[] | select(.name == "kafkascope") | "version=\(.version)"' "$RUNNER_TEMP/metadata.json" >>"$GITHUB_OUTPUT"
+      - name: Check the version, the tests and what the packages say
         env:
           GH_TOKEN: ${{ github.token }}
           VERSION: ${{ steps.package.outputs.version }}
-          REPOSITORY: ${{ steps.package.outputs.repository }}
         run: |
           fail() { echo "$1" >&2 && exit 1; }
           if [ "$GITHUB_REF_TYPE" = tag ]; then
@@ -50,7 +49,10 @@ jobs:
           fi
           grep -qF "## $VERSION" CHANGELOG.md || fail "CHANGELOG.md has no heading for version $VERSION"
           expected=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
-          [ "$REPOSITORY" = "$expected" ] || fail "Cargo.toml needs: repository = \"$expected\""
+          wrong=$(jq -r --arg url "$expected" '[.packages[] | select(.publish != [] and .repository != $url).name] | join(", ")' \
+            "$RUNNER_TEMP/metadata.json")
+          [ -z "$wrong" ] || fail "these crates need repository = \"$expected\" from [workspace.package]: $wrong"
+          grep -qF 'cargo install --locked kafkascope' README.md || fail "README.md doesn't name the published packages"
       - name: Build each crate from its package
         run: cargo package --locked --workspace --exclude 'kafkascope-*test*' --exclude kafkascope-benches
 
@@ -190,6 +192,9 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
-      - run: .ci/publish.py
+      # The registry resolves the README's relative addresses, except for those in srcset.
+      - name: Make the address of the dark picture absolute
+        run: sed -i -E "s|srcset=\"([^\":]+)\"|srcset=\"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/raw/$GITHUB_SHA/\1\"|" README.md
+      - run: .ci/publish.py --allow-dirty
         env:
           CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
