@@ -15,6 +15,7 @@ defaults:
 
 env:
   RUSTUP_TOOLCHAIN: "1.95"
+  DEBIAN_MAINTAINER: ${{ vars.DEBIAN_MAINTAINER }}
 
 jobs:
   # What is published can't be replaced, so mistakes have to show here.
@@ -53,6 +54,8 @@ jobs:
             "$RUNNER_TEMP/metadata.json")
           [ -z "$wrong" ] || fail "these crates need repository = \"$expected\" from [workspace.package]: $wrong"
           grep -qF 'cargo install --locked kafkascope' README.md || fail "README.md doesn't name the published packages"
+          grep -qE '^[^<>]+ <[^<>@ ]+@[^<>@ ]+>$' <<<"$DEBIAN_MAINTAINER" ||
+            fail "the repository needs the variable DEBIAN_MAINTAINER, in the form NAME <MAIL ADDRESS>"
       - name: Build each crate from its package
         run: cargo package --locked --workspace --exclude 'kafkascope-*test*' --exclude kafkascope-benches
 
@@ -106,7 +109,7 @@ jobs:
           for shell in bash zsh fish; do
             "$PROGRAMS/kafkascope" completions "$shell" -o "target/package/kafkascope.$shell"
           done
-          cargo deb --no-build --target "$TARGET" --output target/package
+          cargo deb --no-build --maintainer "$DEBIAN_MAINTAINER" --target "$TARGET" --output target/package
       - name: Build the static programs, and try them in an empty chroot
         if: runner.os == 'Linux'
         run: |
