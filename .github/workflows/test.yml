@@ -28,7 +28,7 @@ jobs:
       matrix:
         script: [run, release]
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v6
         with:
@@ -45,15 +45,18 @@ jobs:
       # Ubuntu 24.04 restricts them, and the tests of rootless containers need them.
       - name: Allow user namespaces
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      # Some tests run as other users. For them, a closed folder in PATH turns "not found" into an error.
+      - name: Let other users enter the home folder
+        run: chmod o+x "$HOME"
       # As root, the scripts install their packages, and the tests can capture. Ubuntu's Chromium is a snap, which can't
-      # read the pages in /tmp.
+      # read the pages in /tmp. The runner's XDG_CONFIG_HOME would override the HOME that tests give to other users.
       - name: Run .ci/${{ matrix.script }}
         env:
           SCRIPT: .ci/${{ matrix.script }}
           CHROMIUM: /usr/bin/google-chrome
         run: |
           git config --global --add safe.directory "$PWD"
-          sudo -E env -u SUDO_UID -u SUDO_GID "PATH=$PATH" "HOME=$HOME" "$SCRIPT"
+          sudo -E env -u SUDO_UID -u SUDO_GID -u XDG_CONFIG_HOME "PATH=$PATH" "HOME=$HOME" "$SCRIPT"
 
   other-systems:
     strategy:
