@@ -46,7 +46,9 @@ mod validate;
 mod verdict;
 mod walk;
 
-pub use container::{BitField, CodecFraming, ContainerFault, ContainerField, ContainerRow, FieldShape, Remark};
+pub use container::{
+    BitField, CodecFraming, ContainerFault, ContainerField, ContainerRow, FieldShape, Remark, inflate,
+};
 pub use context::{DecodeContext, ShortName, short_name};
 pub use decode::{dissect, dissect_pasted_records, dissect_payload, dissect_records, dissect_value, leading_ints};
 pub use decoders::{DecoderError, Decoders};
@@ -60,7 +62,7 @@ pub use fit::{
 pub use format::{Decoded, DecodedValue, Format};
 pub use framed::Framed;
 pub use inflate::room::with_inflate_room;
-pub use inflate::{Codec, InflateError, inflate};
+pub use inflate::{Codec, InflateError};
 pub(crate) use json_text::minify;
 pub use marks::Marks;
 pub use masked::{MASK, is_masked, is_masked_response, masked_end, may_have_masked_end};

@@ -13,6 +13,7 @@ mod lz4;
 mod magic;
 mod outcome;
 mod reader;
+mod row_text;
 mod snappy;
 mod zstd;
 
@@ -22,7 +23,7 @@ pub(super) use self::lz4::{Lz4Option, refused_lz4_option};
 use self::magic::other_format;
 pub(super) use self::outcome::{Compression, Outcome, PlacedFault, PlacedRow, Rows};
 use self::reader::Reader;
-use super::{Codec, InflateError};
+use super::inflate::{Codec, InflateError};
 use crate::wire::Bytes;
 
 /// A way to frame the data of a codec that is as common as the one which `encode` uses by default.
@@ -63,7 +64,14 @@ impl CodecFraming {
     }
 }
 
-/// Decompresses `data` and appends the output to `out`, up to a total of `limit` bytes.
+/// Decompresses `input` and appends the output to `out`, up to a total of `limit` bytes. `magic` is the record format;
+/// old clients wrote a variant of lz4. It also succeeds for some containers that Kafka refuses, if no data is lost.
+pub fn inflate(codec: Codec, magic: u8, input: &[u8], limit: u32, out: &mut Vec<u8>) -> Result<(), InflateError> {
+    let compression = Compression { codec, magic, records: None };
+    read(compression, Bytes::new(input), limit, out, Rows::Unwanted).result
+}
+
+/// Like [`inflate`], with the faults of the container and, if they are wanted, its rows.
 pub(super) fn read(compression: Compression, data: Bytes<'_>, limit: u32, out: &mut Vec<u8>, rows: Rows) -> Outcome {
     let mut reader = Reader::new(compression, data, limit as usize, out, rows);
     let result = match compression.codec {

@@ -1,4 +1,4 @@
-//! Decompression of record batches, with a size limit. Output produced before an error is kept.
+//! The codecs and their libraries, with a size limit. Output produced before an error is kept.
 
 pub(super) mod lz4;
 pub(super) mod room;
@@ -7,9 +7,6 @@ pub(super) mod zstd;
 
 use flate2::{Decompress, FlushDecompress, Status};
 use kafkascope_base::work;
-
-use super::container::{self, Compression, Rows};
-use crate::wire::Bytes;
 
 /// Compression codec, as encoded in the attributes of a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -65,13 +62,6 @@ pub enum InflateError {
     Limit(u32),
 }
 
-/// Decompresses `input` and appends the output to `out`, up to a total of `limit` bytes. `magic` is the record format;
-/// old clients wrote a variant of lz4. It also succeeds for some containers that Kafka refuses, if no data is lost.
-pub fn inflate(codec: Codec, magic: u8, input: &[u8], limit: u32, out: &mut Vec<u8>) -> Result<(), InflateError> {
-    let compression = Compression { codec, magic, records: None };
-    container::read(compression, Bytes::new(input), limit, out, Rows::Unwanted).result
-}
-
 /// Appends data that isn't compressed.
 pub(super) fn copy(data: &[u8], limit: usize, out: &mut Vec<u8>) -> Result<(), InflateError> {
     out.extend_from_slice(data);
@@ -110,7 +100,7 @@ fn grow(out: &mut Vec<u8>, length: usize) {
 
 const WINDOW_BITS: u8 = 15;
 
-/// Like [`inflate`], for zlib (RFC 1950).
+/// Decompresses concatenated streams of zlib (RFC 1950).
 pub(super) fn zlib(input: &[u8], limit: u32, out: &mut Vec<u8>) -> Result<(), InflateError> {
     concatenated(input, limit as usize, out, || Decompress::new(true))
 }

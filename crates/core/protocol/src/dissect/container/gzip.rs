@@ -9,8 +9,7 @@ use super::field::FieldShape::{Checksum, Code, Data, Flags, Group, Magic, Number
 use super::field::{BitField, ContainerField as Field, Remark};
 use super::magic::GZIP as MAGIC_NUMBER;
 use super::reader::{Reader, Step};
-use crate::dissect::InflateError;
-use crate::dissect::inflate::{self, DeflateEnd};
+use crate::dissect::inflate::{self, DeflateEnd, InflateError};
 
 const DEFLATE: u64 = 8;
 

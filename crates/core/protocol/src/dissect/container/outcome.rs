@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::fault::ContainerFault;
 use super::field::ContainerRow;
-use crate::dissect::{Codec, InflateError};
+use crate::dissect::inflate::{Codec, InflateError};
 
 /// How data is compressed.
 #[derive(Debug, Clone, Copy)]

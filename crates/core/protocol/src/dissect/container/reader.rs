@@ -10,7 +10,7 @@ use super::fault::{ContainerFault, Problem};
 use super::field::{ContainerField, ContainerRow, FieldShape, Remark};
 use super::magic::other_format;
 use super::outcome::{Compression, Outcome, PlacedFault, PlacedRow, Rows};
-use crate::dissect::InflateError;
+use crate::dissect::inflate::InflateError;
 use crate::dissect::records::framing::have_count;
 use crate::wire::{Bytes, WireError};
 

@@ -8,7 +8,7 @@ use super::field::FieldShape::{Checksum, Data, Flags, Group, Magic, Number};
 use super::field::{BitField, ContainerField as Field, Remark};
 use super::magic::ZSTD as MAGIC_NUMBER;
 use super::reader::{Read, Reader, Step};
-use crate::dissect::InflateError;
+use crate::dissect::inflate::InflateError;
 use crate::dissect::inflate::zstd::{self as library, MAX_BLOCK, SMALL_FRAME};
 
 const MAX_WINDOW: u64 = 128 << 20;

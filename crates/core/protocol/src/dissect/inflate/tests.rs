@@ -1,6 +1,7 @@
 use std::io::Write;
 
-use super::{Codec, InflateError, inflate, work};
+use super::{Codec, InflateError, work};
+use crate::dissect::inflate;
 
 const ALL: u32 = 1 << 30;
 
