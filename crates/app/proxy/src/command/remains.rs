@@ -33,7 +33,7 @@ pub(super) struct Changes<'c> {
     pub(super) invocation: Invocation,
     /// The address that clients bootstrap from.
     pub(super) proxy: &'c str,
-    /// Those that the proxy stands for.
+    /// The brokers that the proxy stands for.
     pub(super) brokers: Brokers<'c>,
     /// The folder with the edited files.
     pub(super) copies: &'c Path,
