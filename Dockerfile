@@ -1,9 +1,9 @@
 # kafkascope with live capture, for `kubectl debug` (see docs/capture.md).
 FROM rust:1.95-slim-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends libpcap-dev python3
+RUN apt-get update && apt-get install -y --no-install-recommends libpcap-dev
 WORKDIR /kafkascope
 COPY . .
-RUN python3 .ci/notices.py && cargo build --release --locked
+RUN .ci/notices && cargo build --release --locked
 
 FROM debian:bookworm-slim
 # The root certificates are for schema registries with HTTPS, and brokers behind the proxy.

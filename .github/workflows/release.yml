@@ -58,6 +58,14 @@ jobs:
             fail "the repository needs the variable DEBIAN_MAINTAINER, in the form NAME <MAIL ADDRESS>"
       - name: Build each crate from its package
         run: cargo package --locked --workspace --exclude 'kafkascope-*test*' --exclude kafkascope-benches
+      # One file serves all targets, so the tool is only built here.
+      - name: Collect the licenses of the dependencies
+        run: .ci/notices
+      - uses: actions/upload-artifact@v6
+        with:
+          name: notices
+          if-no-files-found: error
+          path: LICENSE-THIRD-PARTY
 
   build:
     needs: check
@@ -85,8 +93,9 @@ jobs:
           python-version: "3.13"
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
       # maturin and cargo-deb pack every file whose name starts with LICENSE.
-      - name: Collect the licenses of the dependencies
-        run: python .ci/notices.py
+      - uses: actions/download-artifact@v7
+        with:
+          name: notices
       # pyproject.toml leaves out libpcap, so Windows needs no Npcap SDK.
       - name: Build the programs and the Python package
         run: |
@@ -136,7 +145,7 @@ jobs:
           fi
       - uses: actions/upload-artifact@v6
         with:
-          name: ${{ matrix.target }}
+          name: packages-${{ matrix.target }}
           if-no-files-found: error
           path: |
             target/package/*.whl
@@ -154,6 +163,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v7
         with:
+          pattern: packages-*
           path: files
           merge-multiple: true
       - name: Create the release with its files
@@ -177,6 +187,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v7
         with:
+          pattern: packages-*
           path: files
           merge-multiple: true
       - run: mkdir dist && mv files/*.whl dist
