@@ -59,10 +59,9 @@ fn scenes_of_files(theme: Theme) -> Vec<Scene> {
             "one line per message",
         ),
     ];
-    let wrong_byte =
-        [("Inspect byte offsets: a wrong byte is marked", r#"f "fault" enter enter"#, "N instead of N + 1")];
+    let wrong_byte = [("Inspect byte offsets: a wrong byte is marked", "down enter", "N instead of N + 1")];
     let mut scenes = play("orders.pcap.gz", &orders, theme);
-    scenes.splice(2..2, play("tour.pcapng", &wrong_byte, theme));
+    scenes.splice(2..2, play("wrong-compact-length.pcap.gz", &wrong_byte, theme));
     scenes
 }
 
