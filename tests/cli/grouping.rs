@@ -90,6 +90,21 @@ fn sorts_and_cuts_the_tables() {
 }
 
 #[test]
+fn sorts_by_the_longest_latency_or_delay() {
+    let mut messages = json_lines(run("export", TOUR));
+    messages.sort_by(|one, other| other["latencyMs"].as_f64().partial_cmp(&one["latencyMs"].as_f64()).unwrap());
+    let slowest: Value = messages[..3].iter().map(|message| json!([message["index"]])).collect();
+    assert_eq!(table("--by=index,api --sort=latency --top=3", TOUR, &["index"]), slowest);
+
+    for by in ["api", "api,host"] {
+        for (name, key) in [("latency", "latency_max_ms"), ("delay", "max_ms")] {
+            let expected = rows(&format!("--by={by} --sort={key}"), TOUR);
+            assert_eq!(rows(&format!("--by={by} --sort={name}"), TOUR), expected, "{by} {name}");
+        }
+    }
+}
+
+#[test]
 fn counts_the_connections_that_tcp_left_open() {
     let mut connections = rows("--by=connection", TOUR);
     connections.retain(|row| !row["requests"].is_null());

@@ -9,7 +9,10 @@ use kafkascope_protocol::protocol::Catalog;
 
 use super::view::{StatsTable, StatsView};
 
-static SHORT_NAMES: [Heading; 7] = [
+/// The keys of columns, with the names that `--sort` accepts for them besides their titles.
+static SHORT_NAMES: [Heading; 9] = [
+    Heading::new("latency_max_ms", "latency", 0),
+    Heading::new("max_ms", "delay", 0),
     Heading::new("records_produced", "produced", 0),
     Heading::new("records_fetched", "fetched", 0),
     Heading::new("batch_bytes", "per batch", 0),
@@ -66,7 +69,7 @@ impl Query {
 
         let of_view = view.map(|view| view.headings(catalog));
         if let Some((view, headings)) = view.zip(of_view.as_ref()) {
-            if let Some(column) = Heading::position(headings, sort).or_else(|| by_short_name(headings, sort)) {
+            if let Some(column) = Heading::position(headings, full_name(headings, sort)) {
                 return Ok(Self { rows: Rows::View(view), sort: Some(column), top });
             }
             // No field has this table's name.
@@ -75,17 +78,20 @@ impl Query {
             }
         }
         let mut grouping = grouping(by, interval, catalog)?;
-        match grouping.sort_by(sort) {
+        match grouping.sort_by(full_name(&grouping.columns(), sort)) {
             Ok(column) => Ok(Self { rows: Rows::Grouping(grouping), sort: Some(column), top }),
             Err(of_grouping) => Err(unknown_column(sort, &of_view.unwrap_or(of_grouping))),
         }
     }
 }
 
-/// Finds a column by a name that `--sort` accepts besides its key and its title.
-fn by_short_name(headings: &[Heading], name: &str) -> Option<usize> {
-    let position = Heading::position(&SHORT_NAMES, name)?;
-    Heading::position(headings, &SHORT_NAMES.get(position)?.key)
+/// Replaces a short name by the key of its column, unless a column has that very name.
+fn full_name<'n>(headings: &[Heading], name: &'n str) -> &'n str {
+    if Heading::position(headings, name).is_some() {
+        return name;
+    }
+    let short_name = Heading::position(&SHORT_NAMES, name).and_then(|position| SHORT_NAMES.get(position));
+    short_name.map_or(name, |heading| &heading.key)
 }
 
 fn table_named(name: &str) -> Option<StatsTable> {

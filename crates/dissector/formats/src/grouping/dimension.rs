@@ -118,7 +118,8 @@ impl Grouping {
         if self.counts_records() { "records" } else { "messages" }
     }
 
-    pub(super) fn columns(&self) -> Vec<Heading> {
+    /// The headings of its fields and figures.
+    pub fn columns(&self) -> Vec<Heading> {
         let column =
             |it: &Dimension| Heading { key: it.name.clone().into(), title: it.name.clone().into(), priority: 0 };
         self.dimensions.iter().map(column).chain(self.measures.iter().map(|measure| measure.column())).collect()
