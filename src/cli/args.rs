@@ -141,12 +141,17 @@ pub(crate) enum Command {
     /// Print one line per message (default when output is piped)
     List(ListArgs),
     /// Print messages or packets as annotated trees
+    ///
+    /// The offsets in a message count from its size field. For offsets in the TCP stream or in the file, open the
+    /// message in the terminal UI, and press `o`.
     Show(ShowArgs),
     /// Print one line per packet, with TCP details and retransmissions
     Packets(PacketsArgs),
     /// Print one line per produced or fetched record
     Records(RecordsArgs),
     /// Write messages as JSON, CSV or Parquet
+    ///
+    /// To leave out records or names, export a copy of the capture that `slice --redact` has written.
     Export(ExportArgs),
     /// Summarize clients, APIs, topics, groups and errors
     ///
@@ -363,8 +368,8 @@ pub(crate) struct StatsArgs {
     pub(crate) by: Vec<String>,
     /// Put the rows with the largest COLUMN first: bytes, p99, lag
     ///
-    /// COLUMN is a title, or a key of the JSON output. Fields can also be sorted by `largest_record`, `age_min`,
-    /// `age_mean` and `age_max`, which adds these columns.
+    /// COLUMN is a title, or a key of the JSON output. `latency` and `delay` stand for their maximum. Fields can also be
+    /// sorted by `largest_record`, `age_min`, `age_mean` and `age_max`, which adds these columns.
     #[arg(long, value_name = "COLUMN")]
     pub(crate) sort: Option<String>,
     /// Print only the first N rows
@@ -382,6 +387,8 @@ const STATS_EXAMPLES: &str = "Examples:
   kafkascope stats --by api --sort p99 shop.pcapng  what is slow?
   kafkascope stats --by host,topic shop.pcapng      who uses which topic?
   kafkascope stats --interval 10s shop.pcapng       when did it change?
+  kafkascope stats --by index,api --sort latency --top 5 shop.pcapng
+                                                    which responses took longest?
   kafkascope stats --by client --sort bytes --top 5 --format csv shop.pcapng";
 
 /// Parses a duration as nanoseconds.

@@ -7,7 +7,7 @@ use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_formats::tables::Table;
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{FIELDS, Field, FieldInfo, Filter, WIRESHARK_FIELDS};
+use kafkascope_query::filter::{FIELDS, Field, FieldInfo, Filter, Source, WIRESHARK_FIELDS};
 use kafkascope_query::zone::Zone;
 
 use super::args::{CaptureOptions, HELP_WIDTH};
@@ -113,8 +113,14 @@ pub(super) fn columns(names: &[String], context: &Context) -> anyhow::Result<Opt
 fn help_of(info: &FieldInfo) -> String {
     const NAME_WIDTH: usize = 16;
     let others: Vec<&str> = info.other_names().collect();
-    let text =
-        if others.is_empty() { info.about.to_owned() } else { format!("{}; also {}", info.about, others.join(", ")) };
+    let mut clauses = vec![info.about.to_owned()];
+    if info.field.source() == Source::Exchange {
+        clauses.push("only for exchanges, as in `list --exchanges`".to_owned());
+    }
+    if !others.is_empty() {
+        clauses.push(format!("also {}", others.join(", ")));
+    }
+    let text = clauses.join("; ");
     let lines = wrap(&text, HELP_WIDTH - NAME_WIDTH, 0).join(&format!("\n{:NAME_WIDTH$}", ""));
     format!("{:1$}  {lines}", info.name, NAME_WIDTH - 2)
 }

@@ -40,7 +40,8 @@ impl EncodeArgs {
   Codes     a number or a name: "errorCode":"NOT_COORDINATOR"
   Bytes     base64, or known fields: "metadata":{"version":1,"topics":["a"]}
   Batches   "records":[{"baseOffset":5,"compression":"lz4","records":[RECORD]}]
-  RECORD    key, value or valueBase64, timestamp, headers:[{key,value}]"#;
+  RECORD    key, value or valueBase64, timestamp, headers:[{key,value}]
+  Exports   edit clientId and correlationId in "header", not their copies"#;
 
     /// The file to read, or `-` for standard input.
     pub(crate) fn source(&self) -> &Path {

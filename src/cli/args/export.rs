@@ -40,8 +40,10 @@ pub(crate) struct ExportArgs {
     records: bool,
     /// Rows: messages, exchanges, batches, records, fields
     ///
-    /// For jq, databases and spreadsheets: the columns are the same for every capture. A row of fields has message, api,
-    /// path, type, buffer, offset, length, hex, value and label. Its value is always text.
+    /// For jq, databases and spreadsheets: the columns are the same for every capture. A record has a row each time that
+    /// it is produced or fetched; the column `action` says which. A row of fields has message, api, path, type, buffer,
+    /// offset, length, hex, value and label. Its value is always text. Arrays, structures and batches have no such row;
+    /// `--format tree` has their byte ranges, and `c` in the terminal UI copies their bytes.
     #[arg(long, value_name = "TABLE", hide_possible_values = true, default_value_if("records", "true", "records"))]
     pub(crate) table: Option<Table>,
     /// Write only these columns: time,api,latency

@@ -84,8 +84,8 @@ pub(crate) struct SessionArgs {
     pub(crate) ring_files: Option<u32>,
     /// Keep the files around each new finding of LEVEL: note, warning, error
     ///
-    /// A higher severity counts as well. Each incident gets a folder beside the ring, with its files and a report.
-    /// Implies --check.
+    /// This makes the ring a flight recorder: each incident gets a folder beside it, with its files and a report. A
+    /// higher severity counts as well. To wait for certain findings, name them in --only. Implies --check.
     #[arg(long, value_name = "LEVEL", hide_possible_values = true, value_parser = severity(), requires = "ring_files",
           conflicts_with_all = OTHER_OUTPUTS, help_heading = RECORDING)]
     pub(crate) keep_on: Option<Severity>,
