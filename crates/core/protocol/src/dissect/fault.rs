@@ -274,7 +274,7 @@ impl Fault {
             FaultKind::TooDeep => "fewer nested structs".to_owned(),
             FaultKind::Value(fault) => fault.expected_and_found().0,
             FaultKind::Container { fault, .. } => fault.expected(),
-            FaultKind::Crc { computed } => format!("checksum {computed} (0x{computed:08x})"),
+            FaultKind::Crc { computed } => format!("checksum {computed}"),
             FaultKind::Magic { .. } => "magic 0, 1 or 2".to_owned(),
             FaultKind::BatchLength { min, .. } => format!("a length of at least {min}"),
             FaultKind::RecordCount { expected, .. } => count(expected.into(), "record"),

@@ -55,7 +55,7 @@ fn wrong_checksum() {
     let mut wrong = valid_batch();
     wrong[17..21].fill(0);
     let right = u32::from_be_bytes(valid_batch()[17..21].try_into().unwrap());
-    let checksum = format!("checksum {right} (0x{right:08x})");
+    let checksum = format!("checksum {right}");
     let batches = check(
         &wrong,
         &[("[0].crc", "Crc", "uint32", checksum.leak(), "a different one", "modified after it was written")],
