@@ -43,7 +43,7 @@ fn with_values(command: Command, catalog: &Catalog) -> Command {
 fn names_for(command: &str, argument: &str, catalog: &Catalog) -> Option<BTreeSet<String>> {
     let fields = || FIELDS.iter().map(|field| field.name.to_owned());
     let findings = || infos().iter().map(|info| info.name.to_owned());
-    let apis = || catalog.apis().into_iter().map(|api| api.name.to_string());
+    let apis = || catalog.apis().into_iter().map(|api| api.name.clone());
     Some(match (command, argument) {
         (_, "filter" | "fields" | "columns") => fields().collect(),
         ("stats", "by") => {
