@@ -13,8 +13,9 @@ pub(crate) struct EncodeArgs {
     /// JSON, or Kafka's request log [default: standard input]
     ///
     /// Lines, indented objects or an array: messages of your own, or the output of `export` or `export --exchanges`.
-    /// Unknown keys are errors. Malformed messages and invalid batches are written, with a warning. One message or
-    /// exchange can have up to 256 MiB of JSON and 2 million values.
+    /// In exported messages, edit `header.clientId` and `header.correlationId`, which win over their copies. Unknown keys
+    /// are errors. Malformed messages and invalid batches are written, with a warning. One message or exchange can have
+    /// up to 256 MiB of JSON and 2 million values.
     #[arg(value_name = "FILE", default_value = "-", hide_default_value = true)]
     file: PathBuf,
     /// Read this file; the same as the argument FILE
@@ -40,8 +41,7 @@ impl EncodeArgs {
   Codes     a number or a name: "errorCode":"NOT_COORDINATOR"
   Bytes     base64, or known fields: "metadata":{"version":1,"topics":["a"]}
   Batches   "records":[{"baseOffset":5,"compression":"lz4","records":[RECORD]}]
-  RECORD    key, value or valueBase64, timestamp, headers:[{key,value}]
-  Exports   edit clientId and correlationId in "header", not their copies"#;
+  RECORD    key, value or valueBase64, timestamp, headers:[{key,value}]"#;
 
     /// The file to read, or `-` for standard input.
     pub(crate) fn source(&self) -> &Path {
