@@ -89,7 +89,7 @@ fn with_strict_boundaries(text: &str) -> String {
         let boundary = if is_between_dashes { strict_boundary(words) } else { None };
         match &boundary {
             Some(boundary) => strict.extend([DASHES, boundary, DASHES]),
-            // The boundary was written with its closing dashes.
+            // These dashes close the previous boundary, which already has its five.
             None if follows_boundary => strict.push_str(words),
             None => strict.extend([dashes, words]),
         }
@@ -101,10 +101,9 @@ fn with_strict_boundaries(text: &str) -> String {
 
 /// The words of a line such as `BEGIN CERTIFICATE`, with single spaces. `None` for other text.
 fn strict_boundary(words: &str) -> Option<String> {
-    let keyword = ["BEGIN", "END"].into_iter().find(|keyword| words.starts_with(keyword))?;
-    let label = words.strip_prefix(keyword)?;
+    let (keyword, label) = words.split_once(' ')?;
     let is_in_label = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b' ';
-    if label.trim().is_empty() || !label.bytes().all(is_in_label) {
+    if !matches!(keyword, "BEGIN" | "END") || label.trim().is_empty() || !label.bytes().all(is_in_label) {
         return None;
     }
     Some([keyword].into_iter().chain(label.split_whitespace()).collect::<Vec<_>>().join(" "))

@@ -65,7 +65,7 @@ fn the_free_layout_takes_any_number_of_dashes() {
         assert_eq!(contents(&text, Layout::Free), Some(vec![vec![1, 2, 3], vec![4, 5, 6]]), "{text}");
         assert_ne!(contents(&text, Layout::Lines), contents(&text, Layout::Free), "{text}");
     }
-    assert!(!has_section("/etc/kafka-BEGINNER/trust-store.pem"));
+    assert!(!has_section("/etc/kafka-BEGINNER-ca.pem"));
 }
 
 #[test]
