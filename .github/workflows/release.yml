@@ -113,7 +113,7 @@ jobs:
       - name: Build the Debian package
         if: runner.os == 'Linux'
         run: |
-          cargo install --locked cargo-deb
+          cargo install --locked cargo-deb@3.8.0
           "$PROGRAMS/kafkascope" man --all target/package/man
           for shell in bash zsh fish; do
             "$PROGRAMS/kafkascope" completions "$shell" -o "target/package/kafkascope.$shell"
