@@ -31,7 +31,7 @@ pub(super) fn run(shell: Shell, context: &Context) -> anyhow::Result<End> {
 fn with_values(command: Command, catalog: &Catalog) -> Command {
     let name = command.get_name().to_owned();
     let command = command.mut_args(|argument| match names_for(&name, argument.get_id().as_str(), catalog) {
-        // The parser's names are static, and the process ends after this command.
+        // clap needs static names. Leaking them is harmless, because the process ends after this command.
         Some(names) => argument.value_parser(PossibleValuesParser::new(names.into_iter().map(|name| &*name.leak()))),
         None if takes_no_file(&argument) => argument.value_hint(ValueHint::Other),
         None => argument,

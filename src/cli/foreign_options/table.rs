@@ -94,7 +94,7 @@ pub(super) static FOREIGN_OPTIONS: &[ForeignOption] = &[
     row(TSHARK, "-o", "kafka.tcp.port:# kafka.tcp.ports:#", "--decode-as={}=kafka", ""),
     row(TSHARK, "-o", "uat:* tcp.*: tls.*: ssl.*: ip.*: kafka.*: gui.*: column.*: nameres.*:", "", NO_FORMAT),
     row(TSHARK, "-Q", "", "-q", ""),
-    // This is the option of `head`. For tshark, -n2 is two flags.
+    // People write `-n 5` as for `head`. The row leaves out tshark, where -n2 means -n -2.
     row(TCPDUMP | KCAT, "-n", "#", "-c={}", ""),
     // Capturing and saving.
     row(SNIFFERS, "-D --list-interfaces", "", "live", ""),

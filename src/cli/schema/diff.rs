@@ -75,7 +75,8 @@ fn pair(
     let (old, new) = (&before.schema, &after.schema);
     let is_same = old.name == new.name;
     let is_one_message = is_same && left.is_known && right.is_known;
-    // A draft is compared in the version of the other side, if it has that. A message would be compared with itself.
+    // A draft without a version takes that of the other side, if it has it. A built-in message takes its newest, because
+    // it would otherwise be compared with itself.
     let near = |schema: &Schema, version| {
         if !is_one_message && schema.valid.contains(version) { version } else { schema.valid.last }
     };

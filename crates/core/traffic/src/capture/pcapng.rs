@@ -52,7 +52,7 @@ const TLS_KEY_LOG: u32 = 0x544c_534b;
 const SECRETS_LIMIT: usize = 16 << 20;
 /// More interfaces than any capture has, so that they can't fill the memory.
 const INTERFACE_LIMIT: usize = 65_536;
-/// The packets of further processes have none.
+/// Processes beyond this number are ignored, so that they can't fill the memory.
 const PROCESS_LIMIT: usize = 65_536;
 
 /// A pcapng file.

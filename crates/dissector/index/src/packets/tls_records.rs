@@ -27,7 +27,7 @@ impl TlsRecord {
 pub(super) struct TlsRecords<'l>(pub(super) &'l Log<3>);
 
 impl TlsRecords<'_> {
-    /// The records from the last one on that `is_before` accepts, as [`Log::seek`] finds them.
+    /// Starts at the last record that `is_before` accepts, as [`Log::seek`] does.
     pub(super) fn seek(self, is_before: impl Fn(TlsRecord) -> bool) -> impl Iterator<Item = TlsRecord> {
         self.0.seek(move |row| is_before(TlsRecord::from_row(*row))).map(TlsRecord::from_row)
     }
