@@ -87,8 +87,10 @@ pub(super) struct Evaluation<'m, 'p> {
     /// The wanted conditions that are evaluated for each element, not only until one meets them.
     pub(super) placed: u64,
     pub(super) elements: Elements,
-    /// Conditions on offsets that are left to the evaluation of each record.
+    /// Conditions on offsets that are left to the evaluation of each record from the start.
     pub(super) by_record: u64,
+    /// Further conditions that are left to it, because the header of a batch doesn't say which offsets the batch has.
+    deferred: u64,
     /// Conditions whose field the message has.
     pub(super) present: u64,
     /// Number of records, if there are any records fields.
@@ -118,6 +120,7 @@ impl<'m, 'p> Evaluation<'m, 'p> {
             placed: placed & wanted,
             elements: Elements::default(),
             by_record: 0,
+            deferred: 0,
             present: 0,
             records: None,
             counting: None,
@@ -130,6 +133,11 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     #[inline]
     pub(super) fn open(&self) -> u64 {
         self.wanted & !self.met | self.placed
+    }
+
+    /// The conditions that the headers of batches don't decide.
+    pub(super) fn left_to_records(&self) -> u64 {
+        self.by_record | self.deferred
     }
 
     /// An element starts.
@@ -373,8 +381,10 @@ impl<'m, 'p> Evaluation<'m, 'p> {
                 let text = [&self.software, &b" "[..], version].concat();
                 self.note(number, !version.is_empty(), |condition| condition.accepts_text(&text));
             }
-            Reading::Batches(BatchRole::Offsets, records) if self.by_record & bit != 0 || !has_each_offset(records) => {
-                self.by_record |= bit;
+            Reading::Batches(BatchRole::Offsets, records)
+                if self.left_to_records() & bit != 0 || !has_each_offset(records) =>
+            {
+                self.deferred |= bit;
             }
             // Records are counted per topic or partition, never per batch.
             Reading::Batches(role, records) if self.placed & bit != 0 && role != BatchRole::RecordCount => {

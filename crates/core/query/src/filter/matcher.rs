@@ -426,7 +426,7 @@ impl<'p> Matcher<'p> {
                 let has_all_records = message.missing == 0 && !message.lacks_records();
                 evaluation.finish(|| plan.has_records() && has_all_records && is_intact());
             }
-            contents |= evaluation.by_record;
+            contents |= evaluation.left_to_records();
         }
         if message.has_error_token() {
             for (number, condition) in (0..).zip(&filter.conditions) {
