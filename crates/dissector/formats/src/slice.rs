@@ -6,9 +6,9 @@
 //! 1. The secrets of all messages that usually have them are collected.
 //! 2. Each message is [redacted](Redactor) and written. If that finds further secrets, it is done again.
 //! 3. The file is read again, as its recipient will read it. None of the secrets may be in it, and redacting it once more
-//!    must not change anything. If it does, the file is written again with these [`Corrections`]. The caller only
+//!    must not change anything. If it does, the file is written again with these `Corrections`. The caller only
 //!    publishes a file that has nothing left to withhold.
-//! 4. That reading is compared with the [`Inventory`] of saved messages, so that the report counts those that got lost.
+//! 4. That reading is compared with the `Inventory` of saved messages, so that the report counts those that got lost.
 //!
 //! No block or option of the original file is copied, because any of them can have a password: ptcpdump, for example, puts
 //! command lines into comments. Only [`Level::None`] keeps the comments of packets.

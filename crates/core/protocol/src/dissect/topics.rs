@@ -354,7 +354,7 @@ impl TopicNames {
         report.unnamed.contains(&id) || report.named_late.contains(&id)
     }
 
-    /// Number of ids that were looked up and still have no name, without [misread](TopicNames::note_misread) ones.
+    /// Number of ids that were looked up and still have no name, without those that were misread in malformed messages.
     pub fn unnamed(&self) -> usize {
         let report = self.report();
         report.unnamed.len() - report.misread.intersection(&report.unnamed).count()
