@@ -78,6 +78,7 @@ fn main() -> ExitCode {
         tests.extend(agreement::other_tests());
         tests.extend(fuzz::tests());
         tests.push(history::test());
+        tests.push(resets::test());
     }
     let conclusion = libtest_mimic::run(&Arguments::from_args(), tests);
     let [captures, messages, exchanges] =

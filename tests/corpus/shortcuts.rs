@@ -20,7 +20,12 @@ pub(crate) fn check(path: &Path) {
     let consumers = Consumers::new(catalog);
     let random = fastrand::Rng::with_seed(1);
     let comparison = Comparison { catalog, json, summaries, consumers, selections: PlanMap::default(), random };
-    let mut reader = MessageReader::new(catalog, Options::default(), comparison);
+    read(path, catalog, comparison);
+}
+
+/// Passes the messages of a capture to a sink.
+pub(crate) fn read<'p>(path: &Path, catalog: &'p Catalog, sink: impl MessageSink<'p>) {
+    let mut reader = MessageReader::new(catalog, Options::default(), sink);
     let mut captures = Captures::open([path], Reread::No).unwrap();
     while let Some(packet) = captures.next().transpose() {
         if let Ok(packet) = packet {
