@@ -74,7 +74,7 @@ impl Offsets {
                 format!("offsets from byte {offset} of {whole}")
             }
             Start::Stream if !is_packet => "offsets in the TCP stream".to_owned(),
-            Start::File => "offsets in the capture file, after decompression".to_owned(),
+            Start::File => "offsets in the uncompressed capture file".to_owned(),
             Start::Frame | Start::Stream | Start::Byte(_) => format!("offsets in the {whole}"),
         }
     }
@@ -151,6 +151,11 @@ impl Offsets {
             Some(label) => format!("{text} ({})", self.in_other_notation().number(label)),
             None => text,
         }
+    }
+
+    /// Formats an offset in both notations, the shown one first.
+    pub(crate) fn both_numbers(self, label: i64) -> String {
+        format!("{} ({})", self.number(label), self.in_other_notation().number(label))
     }
 
     pub(crate) fn in_other_notation(self) -> Self {

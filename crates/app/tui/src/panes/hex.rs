@@ -181,7 +181,12 @@ impl HexPane {
         let Some(offset) = offset.filter(|offset| *offset < len.into()) else {
             let offsets = if let Offset::From(start, _) = to { offsets.counted_from(start) } else { offsets };
             let [first, last] = [0, len.saturating_sub(1)].map(|offset| offsets.text(message, buffer, offset));
-            return Err(format!("no byte at this offset; {} has {first} to {last}", message.reference()));
+            // Both notations show whether digits without `0x` were read as hex.
+            let wanted = match to {
+                Offset::By(_) => "this offset".to_owned(),
+                Offset::Shown(label) | Offset::In(_, label) | Offset::From(_, label) => offsets.both_numbers(label),
+            };
+            return Err(format!("no byte at {wanted}; {} has {first} to {last}", message.reference()));
         };
         // A range is extended, unless it is in another buffer.
         let anchor = if buffer == self.buffer { self.anchor } else { None };

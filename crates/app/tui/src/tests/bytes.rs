@@ -31,6 +31,14 @@ fn offsets_work_from_every_pane() {
 }
 
 #[test]
+fn an_offset_beyond_the_bytes_is_named_as_it_was_read() {
+    with_message_20(|ui| {
+        ui.press(r#"tab tab : "50" enter"#);
+        assert_eq!(ui.notice(), "no byte at 0x0050 (80); #20 has 0x0000 to 0x0046");
+    });
+}
+
+#[test]
 fn plus_is_still_a_time_outside_of_the_bytes() {
     with_message_20(|ui| {
         ui.press(r#": "+17" enter"#);

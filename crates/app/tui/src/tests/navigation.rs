@@ -112,7 +112,7 @@ fn describes_hex_settings() {
             ("w", "32 bytes per row don't fit; showing 16"),
             ("w", "as many bytes per row as fit"),
             ("o", "offsets in the TCP stream"),
-            ("o", "offsets in the capture file, after decompression"),
+            ("o", "offsets in the uncompressed capture file"),
             ("o", "offsets in the frame"),
         ] {
             ui.press(key);

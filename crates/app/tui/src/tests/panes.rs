@@ -72,7 +72,7 @@ fn packet_takes_the_place_of_the_message() {
         ui.press(r#": "0x6" enter"#);
         assert_eq!(ui.app.message().message_byte(), Some((20, 102)));
         ui.press(r#": "0xc" enter"#);
-        assert_eq!(ui.notice(), "no byte at this offset; packet 7 has 0x0000 to 0x000b");
+        assert_eq!(ui.notice(), "no byte at 0x000c (12); packet 7 has 0x0000 to 0x000b");
         ui.press("o");
         ui.assert_shown(&["0x1006 (4102), byte 3 of 8 in #20"]);
         ui.press("o");
