@@ -14,7 +14,7 @@ pub(super) const VERSION: &str = "for the version, use: kafkascope --version";
 /// Replaces the tips in an error about normalized arguments.
 pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsString]) -> clap::Error {
     let words = arguments.get(1..).unwrap_or_default();
-    if let Some(tip) = missing_word(&error, words) {
+    if let Some(tip) = missing_word(&error, root, words) {
         error.remove(ContextKind::SuggestedValue);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
         return error;
@@ -28,7 +28,7 @@ pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsStr
 }
 
 /// The tip for an argument that needs a subcommand, an option or `--` before it.
-fn missing_word(error: &clap::Error, words: &[OsString]) -> Option<String> {
+fn missing_word(error: &clap::Error, root: &Command, words: &[OsString]) -> Option<String> {
     match (words.first()?.to_str()?, error.kind()) {
         ("schema", ErrorKind::InvalidSubcommand) if error.get(ContextKind::SuggestedSubcommand).is_none() => {
             let name = text(error, ContextKind::InvalidSubcommand)?;
@@ -36,7 +36,8 @@ fn missing_word(error: &clap::Error, words: &[OsString]) -> Option<String> {
         }
         ("help", ErrorKind::InvalidSubcommand) => {
             let topic = text(error, ContextKind::InvalidSubcommand)?;
-            Some(help_topic(&topic).to_owned())
+            let command = words.get(1).and_then(|word| root.find_subcommand(word));
+            Some(help_topic(&topic, command))
         }
         ("-v", ErrorKind::MissingRequiredArgument) if words.len() == 1 => Some(VERSION.to_owned()),
         ("proxy", ErrorKind::UnknownArgument) if !text(error, ContextKind::InvalidArg)?.starts_with("--") => {
@@ -51,13 +52,14 @@ fn missing_word(error: &clap::Error, words: &[OsString]) -> Option<String> {
     }
 }
 
-/// Where to look up a subject that isn't a command.
-fn help_topic(topic: &str) -> &'static str {
-    match topic.trim_end_matches('s') {
-        "filter" | "field" => "`kafkascope list -f help` explains filters, and lists their fields",
-        "finding" | "rule" => "`kafkascope check --list` lists the findings",
-        "key" => "in the terminal UI, `?` shows the keys",
-        _ => "`kafkascope --help` lists the commands",
+/// Where to look up a subject that isn't a command. `command` is the one that was named before the subject.
+fn help_topic(topic: &str, command: Option<&Command>) -> String {
+    match (topic.trim_end_matches('s'), command) {
+        ("filter" | "field", _) => "`kafkascope list -f help` explains filters, and lists their fields".to_owned(),
+        ("finding" | "rule", _) => "`kafkascope check --list` lists the findings".to_owned(),
+        ("key", _) => "in the terminal UI, `?` shows the keys".to_owned(),
+        (_, Some(command)) => format!("`kafkascope {} --help` explains this command", command.get_name()),
+        (_, None) => "`kafkascope --help` lists the commands".to_owned(),
     }
 }
 
@@ -164,6 +166,9 @@ mod tests {
             ("list --sort latency", "'--sort' is an option of `stats`"),
             ("check --pretty", "'--pretty' is an option of `export`"),
             ("schema Metadata", "to look up a message or a code, use: kafkascope schema show Metadata"),
+            ("help schema Metadata", "`kafkascope schema --help` explains this command"),
+            ("help list fields", "`kafkascope list -f help` explains filters, and lists their fields"),
+            ("help sniffing", "`kafkascope --help` lists the commands"),
             ("layout Metadata request v9", "for a version of the API, use: --version 9"),
             ("list --descriptions", "'--descriptions' is an option of `schema diff`"),
             ("proxy ./client -k", "the client's command line goes after `--`: kafkascope proxy -- kcat -L"),
