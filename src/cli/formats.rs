@@ -23,7 +23,7 @@ pub(super) trait Format: ValueEnum + Copy {
 /// Output formats of `list`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ListFormat {
-    /// Columns
+    /// Columns; not for the --fields of --exchanges
     #[default]
     Text,
     /// One line of JSON for each line; with --fold, it has the filter that selects its messages

@@ -92,6 +92,7 @@ const ERROR_EXAMPLES: &str = "Examples:
 const DIFF_EXAMPLES: &str = "Examples:
   kafkascope schema diff Metadata 11 12                        two versions, request and response
   kafkascope schema diff MetadataRequest:9 MetadataRequest:12  two versions of the request
+  kafkascope schema diff Fetch:12 Fetch                        a version and the newest one
   kafkascope schema diff draft.json DescribeClusterResponse    a draft and the released message
   kafkascope schema diff revision-9.json revision-10.json      two drafts
   kafkascope schema diff Fetch 11 12 --format html             a web page
