@@ -174,13 +174,16 @@ WHERE client = $client AND (message, partition) IN (SELECT message, partition FR
 
 -- name: client_partitions
 -- "writes uploads (1 of at least 6 partitions)", "reads orders (3 partitions seen)", "reads txn (1 partition)".
--- If some topics are only known by id, the partitions that are only committed may be left out.
-WITH own AS (
-    SELECT partition FROM parts WHERE client = $client AND topic = $topic AND $verb = 'writes' AND api = 'Produce'
+-- If some topics are only known by id, the partitions that are only committed may be left out. A write whose request
+-- precedes the capture doesn't count.
+WITH transfers AS (
+    SELECT partition FROM parts
+    WHERE client = $client AND topic = $topic AND if($verb = 'writes', api = 'Produce' AND is_request, api = 'Fetch')
+), own AS (
+    SELECT partition FROM transfers WHERE $verb = 'writes'
     UNION SELECT partition FROM read_partitions WHERE client = $client AND topic = $topic AND $verb = 'reads'
 ), metadata AS (SELECT max(size) AS size FROM topic_sizes WHERE topic = $topic)
-SELECT [(SELECT coalesce(nullif(count(DISTINCT partition), 0), (SELECT count(*) FROM own)) FROM parts
-        WHERE client = $client AND topic = $topic AND api = if($verb = 'writes', 'Produce', 'Fetch')),
+SELECT [(SELECT coalesce(nullif(count(DISTINCT partition), 0), (SELECT count(*) FROM own)) FROM transfers),
     (SELECT count(*) FROM own)] AS partitions, metadata.size IS NOT NULL AS size_is_exact,
     coalesce(metadata.size, (SELECT max(partition) + 1 FROM parts WHERE topic = $topic)) AS size
 FROM metadata;
@@ -290,20 +293,32 @@ FROM gaps JOIN committed USING (topic, partition);
 -- name: client_lag
 -- "lag 67", "fetch lag 0 in 3 partitions and unknown in 3", "lag 26 for group ...": in the partitions that the client had
 -- last. A lag of at least 0 may be called unknown. A topic that is only committed by name may be one that is fetched by
--- id.
+-- id. If two members fetch a partition at the same time, and no assignment is captured, it may count for either.
 WITH fetched AS (
     SELECT topic, topic = topic_id AS is_id FROM parts WHERE api = 'Fetch' AND client IN $clients
+), periods AS (
+    SELECT client, cluster, topic, partition, min(message) AS first, max(message) AS last FROM fetches
+    WHERE client IN (SELECT client FROM group_calls WHERE group_id = $group) GROUP BY ALL
+), contested AS (
+    SELECT cluster, topic, partition FROM periods AS mine JOIN periods AS theirs USING (cluster, topic, partition)
+    ANTI JOIN (FROM holders WHERE group_id = $group) USING (cluster, topic, partition)
+    WHERE mine.client IN $clients AND theirs.client NOT IN $clients AND mine.first < theirs.last AND theirs.first < mine.last
 ), own AS (
     SELECT DISTINCT cluster, topic, partition,
+        (cluster, topic, partition) IN (FROM contested) AS is_contested,
         topic NOT IN (SELECT topic FROM fetched) AND EXISTS (FROM fetched WHERE is_id) AS may_be_twice
     FROM read_partitions ANTI JOIN (FROM holders WHERE group_id = $group AND holder NOT IN $clients)
         USING (cluster, topic, partition)
     WHERE client IN $clients AND (group_id IS NULL OR group_id = $group) AND topic = coalesce($topic, topic)
+), own_lags AS (
+    SELECT *, is_certain AND (is_current OR lag > 0) AS must_be_known
+    FROM own LEFT JOIN lags($figure, $group, $clients) USING (cluster, topic, partition)
 )
-SELECT [coalesce(sum(lag) FILTER (is_certain), 0), sum(most)] AS lag, bool_and(is_current) AS lag_is_exact,
-    [count(*) FILTER (is_certain AND (is_current OR lag > 0)), count(lag)] AS known,
-    [count(*) FILTER (NOT may_be_twice) - known[2], count(*) - known[1]] AS unknown
-FROM own LEFT JOIN lags($figure, $group, $clients) USING (cluster, topic, partition);
+SELECT [coalesce(sum(lag) FILTER (is_certain AND NOT is_contested), 0), sum(most)] AS lag,
+    bool_and(is_current) AS lag_is_exact, [count(*) FILTER (must_be_known AND NOT is_contested), count(lag)] AS known,
+    [count(*) FILTER (NOT is_contested AND NOT may_be_twice) - count(lag) FILTER (NOT is_contested),
+        count(*) - count(*) FILTER (must_be_known)] AS unknown
+FROM own_lags;
 
 -- name: commits
 -- "6 commits, every 6 s, answered in a median of 8.8 ms": those that the coordinator accepted. "Every" is the usual
