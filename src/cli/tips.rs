@@ -41,7 +41,7 @@ fn missing_word(error: &clap::Error, root: &Command, words: &[OsString]) -> Opti
         }
         ("-v", ErrorKind::MissingRequiredArgument) if words.len() == 1 => Some(VERSION.to_owned()),
         ("proxy", ErrorKind::UnknownArgument) if !text(error, ContextKind::InvalidArg)?.starts_with("--") => {
-            Some("the client's command line goes after `--`: kafkascope proxy -- kcat -L".to_owned())
+            Some("the client's command line goes after `--`: kafkascope proxy [HOST:PORT] -- COMMAND".to_owned())
         }
         ("layout", ErrorKind::InvalidValue | ErrorKind::UnknownArgument) => {
             let typed = text(error, ContextKind::InvalidValue).or_else(|| text(error, ContextKind::InvalidArg))?;
@@ -171,7 +171,7 @@ mod tests {
             ("help sniffing", "`kafkascope --help` lists the commands"),
             ("layout Metadata request v9", "for a version of the API, use: --version 9"),
             ("list --descriptions", "'--descriptions' is an option of `schema diff`"),
-            ("proxy ./client -k", "the client's command line goes after `--`: kafkascope proxy -- kcat -L"),
+            ("proxy ./client -k", "the client's command line goes after `--`: kafkascope proxy [HOST:PORT] -- COMMAND"),
             ("list --filtr x", "a similar argument exists: '--filter'"),
             ("--exchange", "a similar argument exists: '--exchanges'"),
             ("list --prot 1", "a similar argument exists: '--port'"),
