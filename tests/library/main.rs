@@ -4,7 +4,6 @@
 
 mod analysis;
 mod api;
-mod backlog;
 mod bad_input;
 mod captures;
 mod decoded;

@@ -88,6 +88,25 @@ fn a_panic_of_the_feeder_ends_waiting_workers() {
 }
 
 #[test]
+fn a_feeder_that_returns_early_ends_waiting_workers() {
+    let (done, ended) = channel();
+    thread::spawn(move || {
+        let (pool, (arrival, arrivals)) = (pool(), channel());
+        let work = |turn, _: &mut u32| {
+            arrival.send(()).unwrap();
+            pool.reserve(turn, usize::MAX / 2);
+            0
+        };
+        pool.run(vec![work; 2], || {
+            (1..=2).for_each(|batch| _ = pool.push(batch));
+            arrivals.iter().take(2).count()
+        });
+        done.send(())
+    });
+    ended.recv_timeout(Duration::from_mins(2)).unwrap();
+}
+
+#[test]
 fn a_panic_of_a_worker_ends_the_waiting_feeder() {
     assert!(panics(|| {
         let pool = pool();

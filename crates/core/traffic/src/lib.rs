@@ -94,7 +94,6 @@ pub mod other_protocols;
 pub mod packet_tree;
 pub mod pcapng;
 pub mod reading;
-pub mod rereading;
 pub mod stream;
 pub mod topic_sources;
 pub mod x509;

@@ -2,8 +2,6 @@
 
 use std::io;
 
-use kafkascope_traffic::rereading::RereadError;
-
 /// Why a message or packet can't be read.
 #[derive(Debug, thiserror::Error)]
 pub enum IndexError {
@@ -37,10 +35,4 @@ pub enum IndexError {
         /// File offset.
         offset: u64,
     },
-}
-
-impl From<RereadError> for IndexError {
-    fn from(RereadError { name, offset, source }: RereadError) -> Self {
-        Self::Io { name, offset, source }
-    }
 }

@@ -313,7 +313,7 @@ impl<'i, 'p> Writer<'i, 'p> {
     fn publish(&mut self, all: bool) {
         if let Some(pool) = &self.pool {
             self.add(pool.pop(false));
-            while all && !pool.is_empty() && !pool.has_failed() {
+            while all && !pool.is_empty() {
                 self.add(pool.pop(true));
             }
         }
@@ -331,7 +331,7 @@ impl<'i, 'p> Writer<'i, 'p> {
     fn finish_page(&mut self) {
         let end = self.current.page.end();
         if let Some(pool) = &self.pool {
-            while pool.is_full() && !pool.has_failed() {
+            while pool.is_full() {
                 self.add(pool.pop(true));
             }
             // A page that another core has used is slow to write to in small steps, so `current` stays on this thread.
@@ -378,7 +378,7 @@ impl<'i, 'p> Writer<'i, 'p> {
 
     /// Returns true if another thread panicked, so that pages are missing.
     fn has_failed(&self) -> bool {
-        self.pool.as_ref().is_some_and(|pool| pool.has_failed())
+        self.pool.as_ref().is_some_and(|pool| pool.is_closed())
     }
 
     fn has_reached_count(&self) -> bool {

@@ -43,6 +43,7 @@ pub mod scan;
 mod tests;
 mod transports;
 mod unanswered;
+mod window;
 
 pub use catch_up::CatchUp;
 pub use entry::Entry;

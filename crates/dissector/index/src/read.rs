@@ -9,11 +9,13 @@ use kafkascope_protocol::wire;
 use kafkascope_protocol::wire::frame::{correlation_id, frame_size, request_start};
 use kafkascope_traffic::capture::{CommentsAt, Names, Source};
 use kafkascope_traffic::conversation::{AnsweredRequest, Chunk, Envelope, Message, MessageKind, chunks_before};
-use kafkascope_traffic::rereading::{Window, append_chunks, name_of, read_at};
 
 use super::entry::{Endpoints, Entry, MessageType, Record};
 use super::error::IndexError;
+use super::window::{Window, name_of, read_at};
 
+/// Pieces at most this far apart are read at once. Packet headers and an acknowledgment fit in between.
+const MAX_DISTANCE: u64 = 256;
 /// Length of the frame prefix and the fixed part of a request header.
 const FIXED_HEAD: u64 = 14;
 /// Enough for most client ids.
@@ -61,8 +63,7 @@ impl<'p> IndexedMessage<'p> {
     /// emitted.
     pub(super) fn read<'b>(self, buffer: &'b mut MessageBuffer) -> Result<Message<'b, 'p>, IndexError> {
         let Record { entry, stream_offset, .. } = self.record;
-        buffer.frame.clear();
-        append_chunks(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame, &mut buffer.window)?;
+        read_pieces(&self.sources, self.record.frame_chunks(&self.chunks), &mut buffer.frame, &mut buffer.window)?;
         let is_framed = !self.message_type.layout.marks.has(Marks::MISFRAMED);
         let length_prefix = frame_size(&buffer.frame).filter(|_| is_framed);
         if length_prefix.is_some_and(|length| u64::from(length) + 4 != entry.size) {
@@ -173,8 +174,7 @@ impl<'p> IndexedMessage<'p> {
             if let Some(last) = chunks.last_mut() {
                 last.end = last.end.min(end);
             }
-            buffer.clear();
-            append_chunks(&self.sources, &chunks, buffer, window)?;
+            read_pieces(&self.sources, &chunks, buffer, window)?;
             if head_of(buffer).is_some() {
                 break;
             }
@@ -204,7 +204,7 @@ impl<'p> IndexedMessage<'p> {
     pub(super) fn read_after_gap(&self) -> Result<Vec<u8>, IndexError> {
         let frame_chunks = self.record.frame_chunks(&self.chunks).len();
         let mut bytes = Vec::new();
-        append_chunks(
+        read_pieces(
             &self.sources,
             self.chunks.get(frame_chunks..).unwrap_or_default(),
             &mut bytes,
@@ -225,6 +225,36 @@ fn head_of(frame: &[u8]) -> Option<RequestHead<'_>> {
 
 fn without_client_id(frame: &[u8]) -> Option<RequestHead<'static>> {
     request_start(frame).map(|(key, version, correlation)| RequestHead { key, version, correlation, client_id: None })
+}
+
+/// Replaces the buffer with the bytes of the chunks. Adjacent chunks are read together with what is between them.
+fn read_pieces(
+    sources: &[Source],
+    chunks: &[Chunk],
+    buffer: &mut Vec<u8>,
+    window: &mut Window,
+) -> Result<(), IndexError> {
+    buffer.clear();
+    let is_near = |chunk: &Chunk, next: &Chunk| {
+        let distance = next.place.offset.checked_sub(chunk.place.offset + chunk.end - chunk.start);
+        next.place.source == chunk.place.source && distance.is_some_and(|distance| distance <= MAX_DISTANCE)
+    };
+    for run in chunks.chunk_by(is_near) {
+        let ([first, ..], [.., last]) = (run, run) else { continue };
+        let start = buffer.len();
+        let length = last.place.offset - first.place.offset + last.end - last.start;
+        buffer.resize(start + length as usize, 0);
+        window.read_at(sources, first.place, buffer.get_mut(start..).unwrap_or_default())?;
+        let mut end = start;
+        for chunk in run {
+            let from = start + (chunk.place.offset - first.place.offset) as usize;
+            let length = (chunk.end - chunk.start) as usize;
+            buffer.copy_within(from..from + length, end);
+            end += length;
+        }
+        buffer.truncate(end);
+    }
+    Ok(())
 }
 
 /// Reads the comments of packets.

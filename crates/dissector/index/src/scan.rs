@@ -58,7 +58,7 @@ pub fn scan<'p, R: Report<'p>>(
     let budget = report.budget();
     let mut total = Progress::default();
     pool.run((0..pool.workers()).map(worker).collect(), || {
-        while !is_over() && !pool.has_failed() {
+        while !is_over() && !pool.is_closed() {
             let push = |(batch, size)| pool.push_sized(batch, size, budget);
             let has_added = !pool.is_full() && batches.next().map(push).is_some();
             if pool.is_empty() {

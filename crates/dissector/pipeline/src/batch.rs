@@ -1,24 +1,17 @@
 //! Messages on their way to another thread: small ones as copies, large ones in their connection's former buffer.
 
-use std::hash::{BuildHasher, Hasher};
-use std::io;
 use std::ops::Range;
-use std::sync::Arc;
 
-use foldhash::fast::FixedState;
 use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Side;
-use kafkascope_query::filter::{Known, RecordSearch};
+use kafkascope_query::filter::Known;
 use kafkascope_query::history::History;
-use kafkascope_traffic::capture::{Names, Source};
-use kafkascope_traffic::conversation::{Chunk, Envelope, Item, Message, SharedBuffer, chunks_before};
-use kafkascope_traffic::rereading::{Window, append_chunks};
+use kafkascope_traffic::capture::Names;
+use kafkascope_traffic::conversation::{Chunk, Envelope, Item, Message, SharedBuffer};
 
 /// Bytes after which a batch is full. The buffers of batches and their results are reused, and in time they all grow to the
 /// largest size that one has needed.
 pub(crate) const FULL: usize = 192 << 10;
-/// The capacity for frames that an empty batch may keep.
-const MAX_KEPT: usize = 1 << 20;
 /// Messages and other items after which a batch is full.
 const MAX_ITEMS: usize = 256;
 
@@ -36,16 +29,6 @@ pub(super) struct Batch<'p> {
     /// Topic and host names as they were known when the messages arrived.
     topics: Vec<TopicNames>,
     names: Vec<Names>,
-    unloaded: Option<Unloaded>,
-}
-
-/// What is left of frames that have to be read from the capture again.
-#[derive(Debug)]
-struct Unloaded {
-    sources: Arc<[Source]>,
-    size: usize,
-    /// It shows whether the capture still has the same bytes.
-    hash: u64,
 }
 
 /// A message whose borrowed parts are ranges of its batch's buffers.
@@ -63,14 +46,6 @@ pub(super) struct Stored<'p> {
     /// The conditions of the filter that were already evaluated.
     pub(super) known: Known,
     pub(super) history: Option<Box<History>>,
-}
-
-impl Stored<'_> {
-    /// Returns the chunks that contain the frame of this message. Chunks after a gap are not part of the frame.
-    fn frame_chunks<'c>(&self, all: &'c [Chunk]) -> &'c [Chunk] {
-        let own = all.get(self.chunks.clone()).unwrap_or_default();
-        chunks_before(own, self.envelope.stream_offset.saturating_add(self.frame.len() as u64))
-    }
 }
 
 impl<'p> Batch<'p> {
@@ -125,78 +100,7 @@ impl<'p> Batch<'p> {
 
     /// The memory of its frames.
     pub(super) fn size(&self) -> usize {
-        self.unloaded.as_ref().map_or(self.bytes.len() + self.shared, |unloaded| unloaded.size)
-    }
-
-    /// The memory of all but its frames.
-    pub(super) fn memory(&self) -> usize {
-        let Self { client_ids, chunks, packets, items, .. } = self;
-        client_ids.len() + size_of_val(&**chunks) + size_of_val(&**packets) + size_of_val(&**items)
-    }
-
-    /// See [`TopicNames::is_looking_ahead`].
-    pub(super) fn is_looking_ahead(&self) -> bool {
-        self.topics.last().is_some_and(TopicNames::is_looking_ahead)
-    }
-
-    /// Moves everything but the frames to a new batch, unless one of them can't be read again, as after decryption.
-    pub(super) fn unload(&mut self, sources: &Arc<[Source]>) -> Option<Self> {
-        let is_in_file =
-            |chunk: &Chunk| sources.get(usize::from(chunk.place.source)).is_some_and(Source::is_plain_file);
-        let mut size = 0;
-        for stored in self.messages() {
-            let chunks = stored.frame_chunks(&self.chunks);
-            let length: u64 = chunks.iter().map(|chunk| chunk.end - chunk.start).sum();
-            if length != stored.frame.len() as u64 || !chunks.iter().all(is_in_file) {
-                return None;
-            }
-            size += stored.frame.len();
-        }
-        self.unloaded = Some(Unloaded { sources: Arc::clone(sources), size, hash: self.hash_frames() });
-        let mut without_frames = Self::default();
-        self.move_to(&mut without_frames);
-        self.clear();
-        Some(without_frames)
-    }
-
-    /// Moves everything but the frames to an empty batch. Both keep their allocations.
-    pub(super) fn move_to(&mut self, other: &mut Self) {
-        other.client_ids.append(&mut self.client_ids);
-        other.chunks.append(&mut self.chunks);
-        other.packets.append(&mut self.packets);
-        other.items.append(&mut self.items);
-        other.topics.append(&mut self.topics);
-        other.names.append(&mut self.names);
-        other.unloaded = self.unloaded.take();
-    }
-
-    /// Reads the frames of an [unloaded](Batch::unload) batch again.
-    pub(super) fn load(&mut self) -> io::Result<()> {
-        let Some(Unloaded { sources, hash, .. }) = self.unloaded.take() else { return Ok(()) };
-        let mut window = Window::enabled();
-        for item in &mut self.items {
-            let Item::Message(stored) = item else { continue };
-            let start = self.bytes.len();
-            let chunks = stored.frame_chunks(&self.chunks);
-            append_chunks(&sources, chunks, &mut self.bytes, &mut window).map_err(io::Error::other)?;
-            (stored.buffer, stored.frame) = (None, start..self.bytes.len());
-        }
-        if self.hash_frames() != hash {
-            return Err(io::Error::other("a capture was overwritten while it was being read"));
-        }
-        Ok(())
-    }
-
-    fn hash_frames(&self) -> u64 {
-        let mut hasher = FixedState::default().build_hasher();
-        for stored in self.messages() {
-            hasher.write(self.frame(stored).unwrap_or_default());
-        }
-        hasher.finish()
-    }
-
-    fn messages(&self) -> impl Iterator<Item = &Stored<'p>> {
-        self.items.iter().filter_map(|item| if let Item::Message(stored) = item { Some(stored) } else { None })
+        self.bytes.len() + self.shared
     }
 
     pub(super) fn items(&self) -> &[Item<Stored<'p>>] {
@@ -205,17 +109,12 @@ impl<'p> Batch<'p> {
 
     /// The requests that come with a search in their records.
     pub(super) fn searched_requests(&self) -> impl Iterator<Item = (Message<'_, 'p>, &Known)> {
-        self.messages().filter_map(|stored| {
+        self.items.iter().filter_map(|item| {
+            let Item::Message(stored) = item else { return None };
             stored.known.record_search()?;
             let request = self.message(stored).filter(|message| message.side() == Side::Request)?;
             Some((request, &stored.known))
         })
-    }
-
-    /// The searches that its requests come with. This also works without their frames.
-    pub(super) fn record_searches(&self) -> impl Iterator<Item = &RecordSearch> {
-        let requests = self.messages().filter(|stored| stored.envelope.layout.side == Side::Request);
-        requests.filter_map(|stored| stored.known.record_search())
     }
 
     #[inline]
@@ -240,8 +139,6 @@ impl<'p> Batch<'p> {
 
     pub(super) fn clear(&mut self) {
         self.bytes.clear();
-        // Only a batch that was loaded again has large frames here.
-        self.bytes.shrink_to(MAX_KEPT);
         self.client_ids.clear();
         self.buffers.clear();
         self.shared = 0;

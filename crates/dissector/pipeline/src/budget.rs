@@ -6,7 +6,7 @@ pub struct Budget {
     /// Larger messages are rendered by the reading thread, so that only one of them is in memory.
     pub max_parallel_size: usize,
     /// What all workers share. They have as much again for what they [inflate](crate::inflating).
-    pub(crate) total: usize,
+    pub total: usize,
 }
 
 /// Workers that may take a batch of any size.

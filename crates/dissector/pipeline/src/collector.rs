@@ -12,7 +12,6 @@ use kafkascope_traffic::capture::is_process_stamp;
 use kafkascope_traffic::conversation::{ConnectionEvent, Event, Item, Message, MessageSink, SharedBuffer, Unanswered};
 use kafkascope_traffic::pcapng::RECORDS_NOT_LOGGED_COMMENT;
 
-use super::backlog::Backlog;
 use super::batch::Batch;
 use super::filtering::Tracker;
 use super::rendering::{Demands, Destination};
@@ -36,7 +35,6 @@ pub(super) struct Collector<'q, 'p> {
     batch_outcomes: Option<Box<dyn BatchOutcomes<'p> + 'p>>,
     repairs: Option<RepairBudget<'p>>,
     batch: Batch<'p>,
-    pub(super) backlog: Backlog<'p>,
     stretch: Stretch,
     /// The buffer that the next frames may be in.
     buffer: Option<SharedBuffer>,
@@ -80,7 +78,6 @@ impl<'q, 'p> Collector<'q, 'p> {
             selection,
             batch_outcomes,
             batch: Batch::default(),
-            backlog: Backlog::default(),
             stretch: Stretch::default(),
             buffer: None,
             summary: Summary::default(),
@@ -238,7 +235,7 @@ impl<'q, 'p> Collector<'q, 'p> {
     fn submit_if_full(&mut self) {
         if self.batch.is_full() {
             self.stretch.has_filled_batch = true;
-            self.backlog.submit(&mut self.batch, self.destination);
+            self.destination.submit(&mut self.batch);
         }
     }
 
@@ -268,7 +265,7 @@ impl<'q, 'p> Collector<'q, 'p> {
     /// Passes on what has arrived so far and merges finished results, without waiting for the others.
     pub(super) fn hand_over(&mut self) {
         if self.demands.has_workers {
-            self.backlog.submit(&mut self.batch, self.destination);
+            self.destination.submit(&mut self.batch);
         } else {
             self.destination.settle();
         }
@@ -277,9 +274,8 @@ impl<'q, 'p> Collector<'q, 'p> {
     /// Merges everything that has arrived so far.
     pub(super) fn settle(&mut self) {
         if !self.batch.is_empty() {
-            self.backlog.submit(&mut self.batch, self.destination);
+            self.destination.submit(&mut self.batch);
         }
-        self.backlog.submit_waiting(self.destination);
         self.destination.settle();
     }
 }

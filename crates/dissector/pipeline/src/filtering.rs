@@ -1,7 +1,6 @@
 //! The part of a filter that needs messages in capture order.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::exchange::has_acks_0;
@@ -127,9 +126,11 @@ impl<'p> Tracker<'p> {
         if !is_worth_keeping || has_acks_0(message) {
             return;
         }
-        let records = needs_records.then(|| Arc::new(RecordSearch::new(inherited.in_records)));
+        let mut records = None;
         if needs_records {
-            known.request = Some(Box::new(OfRequest { records: records.clone(), ..OfRequest::default() }));
+            let search = RecordSearch::new(inherited.in_records);
+            records = Some(search.for_response());
+            known.request = Some(Box::new(OfRequest { records: Some(search), ..OfRequest::default() }));
             if !self.defers_searches || !self.requests.has_room_for(message) {
                 self.matcher.search_records(message, known);
             }

@@ -3,13 +3,12 @@
 //! One thread reads packets, reassembles streams and pairs requests with responses. It copies the messages into
 //! batches, which worker threads render; the results are merged in capture order. What a command does with messages is
 //! a [`Report`]. The output doesn't depend on the number of threads, and memory is bounded: a fixed number of batches
-//! is in flight, and a large result waits for its turn before it grows further.
+//! is in flight, and a large result waits for its turn before it grows further. [`pool`] explains why no wait lasts forever.
 //!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
 
-mod backlog;
 mod batch;
 mod budget;
 mod collector;
@@ -377,7 +376,7 @@ pub const LARGE: usize = 1 << 20;
 /// Reads messages and adds them to a report.
 ///
 /// # Errors
-/// When the report can't be written, or a capture is overwritten while it is read.
+/// When the report can't be written.
 pub fn run<'p>(mut input: Input<'_, 'p>, report: &mut impl Report<'p>) -> io::Result<Summary> {
     let start = reader::start(&mut input);
     if let Some(time) = start.time {

@@ -33,7 +33,7 @@ pub fn fill_in_order<I: Default + Send, R: Default + Send, E>(
         for item in items.by_ref().take(pool.workers() + 1) {
             pool.push(item);
         }
-        while !pool.is_empty() && !pool.has_failed() {
+        while !pool.is_empty() {
             for mut result in pool.pop(true) {
                 if let Some(item) = items.next() {
                     pool.push(item);

@@ -1,11 +1,35 @@
 //! Worker threads that process batches and return the results in order.
+//!
+//! # Waits
+//!
+//! The *feeder* is the thread that adds batches and takes their results. It waits for the oldest batch, and a worker can
+//! wait for four things. Each of these has an owner, which ends the wait when it is dropped. So an error, a closed pipe,
+//! a signal or a panic needs no code of its own: returning is enough.
+//!
+//! | a worker waits for | which is held by | and released by dropping |
+//! | --- | --- | --- |
+//! | [room for results](Pool::reserve) | earlier results, until the feeder takes them | the feeder's [`CloseGuard`] |
+//! | [room to inflate](crate::inflating) | other batches | their [`Reservation`] |
+//! | the [look-ahead](kafkascope_protocol::dissect::LookAhead) | the thread that is reading ahead | the guard of its mutex |
+//! | the search in a request's records | the request, in the same batch or an earlier one | its [`RecordSearch`](kafkascope_query::filter::RecordSearch) |
+//!
+//! The waits can't form a circle, because the oldest batch can always go on:
+//!
+//! - Workers take batches in order, so it has a worker, or is the next to get one.
+//! - It always has room to inflate. It has room for a result once the feeder has taken its previous one, which is just
+//!   what the feeder waits for.
+//! - Its responses have their requests in itself or in batches that are done, and it makes its own searches first.
+//! - A thread that reads ahead waits for nothing in this table: it decodes on its own, and
+//!   [inflates without asking](kafkascope_protocol::dissect::with_inflate_room).
+//!
+//! When it is done, the same holds for the next one. As soon as the feeder or a worker ends, the pool is closed, and drops
+//! the batches that no worker has taken.
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::Duration;
 
 use crate::Budget;
 use crate::inflating::{Inflating, Reservation};
@@ -39,13 +63,13 @@ pub struct Pool<B, P> {
     // Separate condition variables avoid needless wake-ups.
     /// There is another batch, or the pool was closed.
     work: Condvar,
-    /// There is another result, or one was taken.
+    /// There is another result, one was taken, or the pool was closed.
     results: Condvar,
     inflating: Arc<Inflating>,
     jobs: usize,
     feeder: Feeder,
-    /// A worker panicked: its result will never arrive. Outside the lock, since it is checked for every packet.
-    has_failed: AtomicBool,
+    /// It is only set with the lock, but can be read without, because the feeder checks it for every packet.
+    is_closed: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -57,7 +81,6 @@ struct State<B, P> {
     spare: Vec<B>,
     /// Merged results whose buffers can be used again.
     spare_parts: Vec<P>,
-    is_closed: bool,
     /// The feeder waits for results, so its core is free.
     is_waiting: bool,
 }
@@ -80,14 +103,8 @@ struct Slot<B, P> {
 
 impl<B: Default, P: Default> Pool<B, P> {
     pub fn new(jobs: NonZeroUsize, feeder: Feeder) -> Self {
-        let state = State {
-            slots: VecDeque::new(),
-            first: 0,
-            spare: Vec::new(),
-            spare_parts: Vec::new(),
-            is_closed: false,
-            is_waiting: false,
-        };
+        let state =
+            State { slots: VecDeque::new(), first: 0, spare: Vec::new(), spare_parts: Vec::new(), is_waiting: false };
         Self {
             state: Mutex::new(state),
             work: Condvar::new(),
@@ -95,7 +112,7 @@ impl<B: Default, P: Default> Pool<B, P> {
             inflating: Arc::default(),
             jobs: jobs.get().min(MAX_JOBS),
             feeder,
-            has_failed: AtomicBool::new(false),
+            is_closed: AtomicBool::new(false),
         }
     }
 
@@ -104,7 +121,7 @@ impl<B: Default, P: Default> Pool<B, P> {
         if self.jobs == 1 && self.feeder == Feeder::Busy { 0 } else { self.jobs }
     }
 
-    /// Runs `feed`, and each worker on a thread of its own until `feed` returns.
+    /// Runs `feed`, and each worker on a thread of its own until `feed` returns. Results that it hasn't taken are dropped.
     pub fn run<T>(&self, workers: Vec<impl FnMut(Turn, &mut B) -> P + Send>, feed: impl FnOnce() -> T) -> T
     where
         B: Send,
@@ -114,10 +131,10 @@ impl<B: Default, P: Default> Pool<B, P> {
             let _close = CloseGuard(self);
             for (number, mut work) in (1..).zip(workers) {
                 // A busy feeder takes a core as well, so the last worker only helps out when batches pile up.
-                let backlog = if number == self.jobs && self.feeder == Feeder::Busy { self.limit() / 2 } else { 1 };
+                let min_waiting = if number == self.jobs && self.feeder == Feeder::Busy { self.limit() / 2 } else { 1 };
                 let work = move || {
                     let _close = CloseGuard(self);
-                    while let Some((turn, mut batch, reservation)) = self.take(number, backlog) {
+                    while let Some((turn, mut batch, reservation)) = self.take(number, min_waiting) {
                         let result = reservation.run(|| work(turn, &mut batch));
                         self.finish(turn, result, batch);
                     }
@@ -143,7 +160,9 @@ impl<B: Default, P: Default> Pool<B, P> {
         let workers = budget.workers(size).min(self.jobs);
         let slot = Slot { batch: Some(batch), parts: Vec::new(), reserved: 0, weight, workers, budget, is_done: false };
         let mut state = self.lock();
-        state.slots.push_back(slot);
+        if !self.is_closed() {
+            state.slots.push_back(slot);
+        }
         let next = state.spare.pop().unwrap_or_default();
         drop(state);
         self.work.notify_all();
@@ -168,13 +187,7 @@ impl<B: Default, P: Default> Pool<B, P> {
 
     /// Returns the next results in capture order. Can wait for results if any batches are in flight.
     pub fn pop(&self, may_wait: bool) -> Vec<P> {
-        self.pop_within(if may_wait { Duration::MAX } else { Duration::ZERO })
-    }
-
-    /// Like [`Pool::pop`], but gives up if no batch makes progress for this long.
-    pub(crate) fn pop_within(&self, patience: Duration) -> Vec<P> {
         let mut state = self.lock();
-        let mut may_wait = !patience.is_zero();
         loop {
             let Some(slot) = state.slots.front_mut() else { return Vec::new() };
             let parts = std::mem::take(&mut slot.parts);
@@ -191,35 +204,43 @@ impl<B: Default, P: Default> Pool<B, P> {
                 self.results.notify_all();
                 return parts;
             }
-            if !may_wait || self.has_failed() {
+            if !may_wait {
                 return parts;
             }
             state.is_waiting = true;
             if state.slots.iter().any(|slot| slot.batch.is_some()) {
                 self.work.notify_all();
             }
-            let (woken, wait) = self.results.wait_timeout(state, patience).unwrap_or_else(PoisonError::into_inner);
-            (state, may_wait) = (woken, !wait.timed_out());
+            state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
             state.is_waiting = false;
         }
     }
 
-    /// Lets the workers end when all batches are taken.
+    /// Ends all waits for the pool, and drops its batches and results. It stays empty afterwards.
     fn close(&self) {
-        self.lock().is_closed = true;
+        let mut state = self.lock();
+        self.is_closed.store(true, Ordering::Relaxed);
+        state.slots.clear();
+        drop(state);
         self.work.notify_all();
+        self.results.notify_all();
     }
 
-    /// Waits until at least `backlog` batches have no worker, or any while the feeder waits. Returns the first of them
+    /// While the feeder runs, this means that a worker has panicked.
+    pub fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Relaxed)
+    }
+
+    /// Waits until at least `min_waiting` batches have no worker, or any while the feeder waits. Returns the first of them
     /// with its turn, unless it is too large for the worker with this number. Returns None when the pool is closed.
-    fn take(&self, worker: usize, backlog: usize) -> Option<(Turn, B, Reservation)> {
+    fn take(&self, worker: usize, min_waiting: usize) -> Option<(Turn, B, Reservation)> {
         let mut state = self.lock();
         loop {
-            let (first, backlog) = (state.first, if state.is_waiting { 1 } else { backlog });
+            let (first, min_waiting) = (state.first, if state.is_waiting { 1 } else { min_waiting });
             let mut waiting = state.slots.iter_mut().enumerate().filter(|(_, slot)| slot.batch.is_some());
             if let Some((at, slot)) = waiting.next()
                 && worker <= slot.workers
-                && waiting.map(|(_, slot)| slot.weight).sum::<usize>() + slot.weight >= backlog
+                && waiting.map(|(_, slot)| slot.weight).sum::<usize>() + slot.weight >= min_waiting
                 && let Some(batch) = slot.batch.take()
             {
                 if slot.workers < self.jobs {
@@ -229,7 +250,7 @@ impl<B: Default, P: Default> Pool<B, P> {
                 let turn = first + at as u64;
                 return Some((Turn(turn), batch, self.inflating.add(turn, slot.budget)));
             }
-            if state.is_closed {
+            if self.is_closed() {
                 return None;
             }
             state = self.work.wait(state).unwrap_or_else(PoisonError::into_inner);
@@ -243,7 +264,7 @@ impl<B: Default, P: Default> Pool<B, P> {
         loop {
             let reserved: usize = state.slots.iter().map(|slot| slot.reserved).sum();
             let is_next = state.first == number && state.slots.front().is_some_and(|slot| slot.parts.is_empty());
-            if is_next || reserved + size <= self.jobs.saturating_mul(RESULTS_PER_JOB) || self.has_failed() {
+            if is_next || reserved + size <= self.jobs.saturating_mul(RESULTS_PER_JOB) || self.is_closed() {
                 break;
             }
             state = self.results.wait(state).unwrap_or_else(PoisonError::into_inner);
@@ -283,18 +304,6 @@ impl<B: Default, P: Default> Pool<B, P> {
             spare.push(part);
         }
     }
-
-    /// Reports that a worker panicked.
-    fn fail(&self) {
-        // The lock keeps threads that are about to wait from missing the notification.
-        let _state = self.lock();
-        self.has_failed.store(true, Ordering::Relaxed);
-        self.results.notify_all();
-    }
-
-    pub fn has_failed(&self) -> bool {
-        self.has_failed.load(Ordering::Relaxed)
-    }
 }
 
 /// Starting a thread takes much code, which the box keeps from being compiled for each kind of work.
@@ -302,14 +311,11 @@ fn spawn<'scope>(scope: &'scope thread::Scope<'scope, '_>, work: Box<dyn FnOnce(
     scope.spawn(work);
 }
 
-/// Ends the workers when a thread has finished, and keeps the others from waiting for one that panicked.
+/// Closes the pool when one of its threads ends, for whatever reason, so that nobody waits for that thread.
 struct CloseGuard<'a, B: Default, P: Default>(&'a Pool<B, P>);
 
 impl<B: Default, P: Default> Drop for CloseGuard<'_, B, P> {
     fn drop(&mut self) {
-        if thread::panicking() {
-            self.0.fail();
-        }
         self.0.close();
     }
 }

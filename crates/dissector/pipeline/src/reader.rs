@@ -9,7 +9,6 @@ use kafkascope_traffic::capture::{Damage, Packet};
 use kafkascope_traffic::conversation::MessageReader;
 use kafkascope_traffic::reading::{PacketSink, Reading, Step};
 
-use super::backlog::Backlog;
 use super::collector::Collector;
 use super::feed::feed;
 use super::rendering::{Demands, Destination};
@@ -95,10 +94,6 @@ impl<'q, 'p> Reader<'q, 'p> {
         let CaptureInput { captures, catalog, options, keys, topics, selection, batch_outcomes, on_damage, .. } = input;
         let Demands { needs_transports, period, .. } = destination.demands();
         let mut collector = Collector::new(destination, catalog, selection, filter, batch_outcomes)?;
-        // Reading far beyond the last selected message would report damage there, but only in some runs.
-        if captures.description().can_look_ahead() && !collector.selection.may_end_early() {
-            collector.backlog = Backlog::new(captures.sources());
-        }
         collector.summary.input_errors = input_errors;
         collector.next_tick = period.and(start);
         let mut session = MessageReader::new(catalog, options, collector);

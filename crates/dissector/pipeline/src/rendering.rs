@@ -3,11 +3,10 @@
 use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
-use std::time::Duration;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::FaultSummary;
-use kafkascope_query::filter::{Known, Matcher, RecordSearch, RowBits, RowFilter};
+use kafkascope_query::filter::{Known, Matcher, RowBits, RowFilter};
 use kafkascope_query::history::History;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::{Event, Item, Message};
@@ -21,10 +20,6 @@ use crate::pool::{Feeder, Pool, Turn};
 pub(super) trait Destination<'p> {
     fn demands(&self) -> Demands;
     fn wants_more(&self) -> bool;
-    /// Whether [`Destination::submit`] wouldn't wait.
-    fn has_room(&self) -> bool;
-    /// Merges the next results, unless the workers take longer than this for them.
-    fn wait_for_results(&mut self, patience: Duration);
     /// Passes a batch to the workers in exchange for an empty one, and merges finished results.
     fn submit(&mut self, batch: &mut Batch<'p>);
     /// Renders on this thread, like the next two. No batch may be under way.
@@ -106,8 +101,6 @@ struct Rendered<P> {
     part: P,
     /// It ends with a complete message.
     is_complete: bool,
-    /// Why the messages of the batch are missing.
-    error: Option<io::Error>,
     faulty: u64,
     limited: u64,
 }
@@ -176,7 +169,6 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
     /// This precedes all other work on a batch, because the workers of later batches may wait for the results.
     fn search_records(&mut self, batch: &Batch<'p>) {
         let Some(filter) = self.filter.as_mut().filter(|filter| filter.filter().inheritable != 0) else { return };
-        let _searches = Searches(batch);
         for (request, known) in batch.searched_requests() {
             filter.search_records(&request, known);
         }
@@ -188,13 +180,8 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         turn: Turn,
         batch: &mut Batch<'p>,
     ) -> Rendered<R::Part> {
-        let mut result = pool.spare_part();
-        if let Err(error) = batch.load() {
-            abandon_searches(batch);
-            batch.clear();
-            return Rendered { error: Some(error), ..result };
-        }
         self.search_records(batch);
+        let mut result = pool.spare_part();
         let mut flush = |part: &mut R::Part| {
             if part.size() >= LARGE {
                 pool.reserve(turn, part.size());
@@ -225,25 +212,10 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
     }
 }
 
-/// If a worker panics, this ends the wait of the others for its searches.
-struct Searches<'b, 'p>(&'b Batch<'p>);
-
-impl Drop for Searches<'_, '_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            abandon_searches(self.0);
-        }
-    }
-}
-
-fn abandon_searches(batch: &Batch<'_>) {
-    batch.record_searches().for_each(RecordSearch::abandon);
-}
-
 struct Rendering<'q, 'p, R: Report<'p>> {
     report: &'q mut R,
     budget: Budget,
-    /// The first failure; nothing is written after it.
+    /// The first failed write; nothing is written after it.
     error: Option<io::Error>,
     /// Only a part of the last message was merged.
     is_incomplete: bool,
@@ -256,8 +228,8 @@ struct Rendering<'q, 'p, R: Report<'p>> {
 }
 
 impl<'p, R: Report<'p>> Rendering<'_, 'p, R> {
-    fn merge(&mut self, results: Vec<Rendered<PartOf<'p, R>>>) {
-        for mut rendered in results {
+    fn merge(&mut self, may_wait: bool) {
+        for mut rendered in self.pool.pop(may_wait) {
             let is_huge = rendered.part.size() >= HUGE;
             self.merge_one(&mut rendered);
             // After an error, the part isn't emptied.
@@ -271,7 +243,7 @@ impl<'p, R: Report<'p>> Rendering<'_, 'p, R> {
         self.faulty += std::mem::take(&mut rendered.faulty);
         self.limited += std::mem::take(&mut rendered.limited);
         if self.error.is_none() {
-            self.error = rendered.error.take().or_else(|| self.report.merge(&mut rendered.part).err());
+            self.error = self.report.merge(&mut rendered.part).err();
         }
         self.is_incomplete = !rendered.is_complete;
         if rendered.is_complete {
@@ -301,34 +273,22 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
     }
 
     fn wants_more(&self) -> bool {
-        !self.report.is_done() && self.error.is_none() && !self.pool.has_failed()
-    }
-
-    fn has_room(&self) -> bool {
-        !self.pool.is_full() || self.pool.has_failed()
-    }
-
-    fn wait_for_results(&mut self, patience: Duration) {
-        self.merge(self.pool.pop_within(patience));
+        !self.report.is_done() && self.error.is_none() && !self.pool.is_closed()
     }
 
     fn submit(&mut self, batch: &mut Batch<'p>) {
-        while !self.has_room() {
-            self.merge(self.pool.pop(true));
+        while self.pool.is_full() {
+            self.merge(true);
         }
         let size = batch.size();
         *batch = self.pool.push_sized(std::mem::take(batch), size, self.budget);
-        self.merge(self.pool.pop(false));
+        self.merge(false);
     }
 
     fn message(&mut self, message: &Message<'_, 'p>, known: (&Known, Option<&History>)) {
         if known.0.request.is_some()
             && let Some(filter) = &mut self.worker.filter
         {
-            // The search of its request may be in a batch that no worker has taken.
-            if self.pool.has_failed() {
-                return;
-            }
             filter.search_records(message, known.0);
         }
         let Self { report, error, is_incomplete, rendered, .. } = self;
@@ -376,8 +336,12 @@ impl<'p, R: Report<'p>> Destination<'p> for Rendering<'_, 'p, R> {
     }
 
     fn settle(&mut self) {
-        while !self.pool.is_empty() && !self.pool.has_failed() {
-            self.merge(self.pool.pop(true));
+        while !self.pool.is_empty() {
+            self.merge(true);
+        }
+        if self.pool.is_closed() {
+            // Its batches are lost, so nothing that comes after them may be written.
+            self.error.get_or_insert_with(|| io::Error::other("a worker has panicked"));
         }
         let mut rendered = std::mem::take(&mut self.rendered);
         rendered.is_complete = true;

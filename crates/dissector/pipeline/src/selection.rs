@@ -73,8 +73,6 @@ pub struct Selection {
     /// Number of messages still to select.
     left: u64,
     is_counted: bool,
-    /// It was made with numbers or a count, even if a report has taken them over.
-    is_limited: bool,
     /// Number of the last message seen.
     seen: u64,
 }
@@ -86,13 +84,7 @@ impl Selection {
     /// Selects messages by number (all if `numbers` is empty), and of those the first `count`.
     pub fn new(numbers: Vec<Numbers>, count: Option<u64>) -> Self {
         let required = numbers.clone();
-        let is_limited = count.is_some() || !numbers.is_empty();
-        Self { numbers, required, left: count.unwrap_or(u64::MAX), is_counted: count.is_some(), is_limited, seen: 0 }
-    }
-
-    /// Whether reading may end before the captures do.
-    pub(super) fn may_end_early(&self) -> bool {
-        self.is_limited
+        Self { numbers, required, left: count.unwrap_or(u64::MAX), is_counted: count.is_some(), seen: 0 }
     }
 
     /// Removes the limit on the number of messages, and returns it.

@@ -182,11 +182,6 @@ impl TopicNames {
         Some(read_until(self.shared.ahead.as_ref()?, is_found))
     }
 
-    /// Whether some thread is reading ahead right now. Other threads that need a name have to wait for it.
-    pub fn is_looking_ahead(&self) -> bool {
-        [&self.shared.ahead, &self.shared.brokers_ahead].into_iter().flatten().any(|ahead| ahead.try_lock().is_err())
-    }
-
     /// Chooses the cluster for the methods that don't take one. It is [`ClusterKey::FIRST`] otherwise.
     #[inline]
     pub fn select_cluster(&mut self, cluster: ClusterKey) {

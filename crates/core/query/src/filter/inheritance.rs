@@ -68,30 +68,45 @@ pub struct OfRequest {
     /// For its response: where the request meets the conditions in [`Inherited::in_body`].
     pub elements: Elements,
     /// For both messages.
-    pub records: Option<Arc<RecordSearch>>,
+    pub records: Option<RecordSearch>,
 }
 
 /// The evaluation of [`Inherited::in_records`]. It takes too long for the thread that finds the messages, so the thread
 /// that gets the request makes it, and the one that gets the response waits for the result.
+///
+/// The request owns the search. If it is dropped before the search was made, the response's wait ends with an empty
+/// result. That only happens when nothing more is written.
 #[derive(Debug)]
 pub struct RecordSearch {
     pub(super) wanted: u64,
-    pub(super) result: OnceLock<(Conditions, Elements)>,
+    pub(super) result: Arc<OnceLock<(Conditions, Elements)>>,
+    /// The message that has this handle.
+    side: Side,
 }
 
 impl RecordSearch {
+    /// The handle of the request.
     pub fn new(wanted: u64) -> Self {
-        Self { wanted, result: OnceLock::new() }
+        Self { wanted, result: Arc::default(), side: Side::Request }
+    }
+
+    /// The handle with which the response waits for the result.
+    #[must_use]
+    pub fn for_response(&self) -> Self {
+        Self { wanted: self.wanted, result: Arc::clone(&self.result), side: Side::Response }
     }
 
     /// The size of its result in memory. `None` if it wasn't made yet.
     pub fn size(&self) -> Option<usize> {
         self.result.get().map(|(_, elements)| elements.size())
     }
+}
 
-    /// Ends the wait for a search that will never be made.
-    pub fn abandon(&self) {
-        self.result.get_or_init(Default::default);
+impl Drop for RecordSearch {
+    fn drop(&mut self) {
+        if self.side == Side::Request {
+            self.result.get_or_init(Default::default);
+        }
     }
 }
 
@@ -99,7 +114,7 @@ impl Known {
     /// The search in the records of the message, or of its request.
     #[inline]
     pub fn record_search(&self) -> Option<&RecordSearch> {
-        self.request.as_ref()?.records.as_deref()
+        self.request.as_ref()?.records.as_ref()
     }
 
     /// The known conditions, with the result of [`Known::record_search`]. It waits for that.

@@ -102,11 +102,6 @@ impl Source {
         if watch.is_loss_reported.swap(true, Ordering::Relaxed) { None } else { Some(reason) }
     }
 
-    /// Whether it is an uncompressed file, so that reading a piece again is cheap.
-    pub fn is_plain_file(&self) -> bool {
-        matches!(self.storage, Storage::File(_))
-    }
-
     /// The name for messages. It may contain any characters.
     pub fn name(&self) -> &str {
         &self.name

@@ -8,7 +8,6 @@ use foldhash::{HashMap, HashSet};
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::{LinkType, Location, Packet, PacketDirection, Source};
 use kafkascope_traffic::conversation::Chunk;
-use kafkascope_traffic::rereading::{Window, read_at};
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::finder::MessageFinder;
@@ -16,6 +15,7 @@ use super::read::PacketBuffer;
 use super::store::Stored;
 use crate::page::Page;
 use crate::read::read_comments;
+use crate::window::Window;
 use crate::{Entry, IndexError, MessageIndex};
 
 /// Some TCP streams of an index, on both sides of NAT.
@@ -181,7 +181,7 @@ impl<'i, 'p> PacketCursor<'i, 'p> {
     /// If the capture no longer contains it.
     pub fn read(&mut self, PacketEntry(packet): &PacketEntry, bytes: &mut Vec<u8>) -> Result<(), IndexError> {
         bytes.resize(packet.length as usize, 0);
-        Ok(self.window.read_at(&self.sources, packet.place, bytes)?)
+        self.window.read_at(&self.sources, packet.place, bytes)
     }
 
     /// They can contain any characters.
@@ -233,7 +233,7 @@ impl<'i, 'p> PacketCursor<'i, 'p> {
         for Chunk { start: chunk_start, end: chunk_end, place, .. } in overlapping.filter(|chunk| !is_own(chunk)) {
             let (from, to) = (start.max(*chunk_start), end.min(*chunk_end));
             original.resize(to.saturating_sub(from) as usize, 0);
-            read_at(&self.sources, place.after(from - chunk_start), &mut original)?;
+            crate::window::read_at(&self.sources, place.after(from - chunk_start), &mut original)?;
             if !own.get((from - start) as usize..).is_some_and(|own| own.starts_with(&original)) {
                 return Ok(0);
             }

@@ -1,10 +1,10 @@
 //! Reading packets again from the capture.
 
 use kafkascope_traffic::capture::{Packet, TcpOutline};
-use kafkascope_traffic::rereading::{Window, name_of};
 
 use super::segment::Header;
 use super::store::Stored;
+use crate::window::Window;
 use crate::{IndexError, MessageIndex};
 
 /// Enough for the headers of nearly any segment.
@@ -49,7 +49,7 @@ impl PacketBuffer {
     pub(super) fn read(&mut self, index: &MessageIndex<'_>, packet: &Stored, limit: u32) -> Result<(), IndexError> {
         let sources = index.state().sources.clone();
         self.bytes.resize(packet.length.min(limit) as usize, 0);
-        Ok(self.window.read_at(&sources, packet.place, &mut self.bytes)?)
+        self.window.read_at(&sources, packet.place, &mut self.bytes)
     }
 
     /// Reads the TCP header of a packet, if reassembly was given one.
@@ -64,7 +64,7 @@ impl PacketBuffer {
         }
         self.read(index, packet, u32::MAX)?;
         index.tcp_in(packet, &self.bytes).map(Some).ok_or_else(|| {
-            let name = name_of(&index.state().sources, packet.place);
+            let name = crate::window::name_of(&index.state().sources, packet.place);
             IndexError::Modified { name, offset: packet.place.offset }
         })
     }
