@@ -5,7 +5,7 @@
 //! | tests | what they need |
 //! | --- | --- |
 //! | `cookbook`, `foreign_options`, `manual` (completion), `proxy::command`, `proxy::settings` | a Unix shell |
-//! | `files`, `folders` | modes, owners, links and `ulimit` |
+//! | `endings`, `files`, `folders` | modes, owners, links and `ulimit` |
 //! | `follow`, `proxy_recording`, two tests in `proxy`, one in `registry` | signals or named pipes |
 //! | `live`, `live_pid`, `live_ssh`, `recorder`, `viewers` | an interface to capture from, namespaces, or scripts as tcpdump and ssh |
 //! | `memory` | `/proc` |
@@ -32,6 +32,8 @@ mod describe;
 mod diff;
 mod dump;
 mod encode;
+#[cfg(target_os = "linux")]
+mod endings;
 mod escapes;
 mod exchanges;
 mod explain;

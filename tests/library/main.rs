@@ -7,6 +7,7 @@ mod api;
 mod bad_input;
 mod captures;
 mod decoded;
+mod endings;
 // These two need the index. In the support crate, an edit of the index would rebuild the tests of all crates.
 mod explain;
 mod index;

@@ -34,7 +34,7 @@ use serde::de::DeserializeOwned;
 pub use self::export::{export, is_header_only, key_log, key_log_option, port};
 use self::json::Json;
 pub use self::recordings::{capture_path, listed_captures, sample_path};
-pub use self::trials::{random_trials, thoroughness};
+pub use self::trials::{random_trials, seeded, thoroughness};
 
 /// A path in the repository.
 pub fn project_path(path: &str) -> PathBuf {
