@@ -11,7 +11,7 @@ use kafkascope_protocol::wire;
 use kafkascope_render::json::{JsonWriter, close_bracket};
 use kafkascope_render::tree_formatter::{TreeFormatter, layout_title};
 use kafkascope_render::tree_text::{TreeOptions, write_tree};
-use kafkascope_traffic::conversation::request_context;
+use kafkascope_traffic::conversation::{names_metadata_log, request_context};
 
 use super::{Api, Error, Fault, Field, Fields, RecordSchemas, SCHEMAS};
 
@@ -198,7 +198,10 @@ impl Message {
             return Err(Error::UnknownApi { api: "of the request".to_owned() });
         };
         let response = decode_response(frame, key.0, version)?;
-        let layout = MessageLayout { context: self.layout.context, ..response.layout };
+        let is_fetch = matches!(key, ApiKey::FETCH | ApiKey::FETCH_SNAPSHOT);
+        let reads_log = is_fetch && names_metadata_log(&SCHEMAS, &self.layout, self.frame());
+        let marks = response.layout.marks.with(Marks::METADATA_LOG, reads_log);
+        let layout = MessageLayout { context: self.layout.context, marks, ..response.layout };
         let (client_id, topics) = (self.client_id.clone(), self.topics.clone());
         Ok(Self {
             layout,

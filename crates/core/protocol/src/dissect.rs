@@ -81,7 +81,8 @@ pub use secrets::evidence::{Circumstances, SecretEvidence};
 pub use secrets::lookalike::{find_broker_token, find_token, is_token};
 pub(crate) use secrets::may_hold_secrets;
 pub use secrets::responses::{
-    MIN_RESPONSE_WITH_SECRET, has_token_in_place, is_response_with_secret, resembles_response_with_secret,
+    MIN_RESPONSE_WITH_SECRET, fits_response_of_log, has_token_in_place, is_response_with_secret,
+    resembles_response_with_secret,
 };
 pub use secrets::shapes::{after_client_id, fits_exactly, is_bare_token, starts_with_header};
 pub(crate) use skip::Skipper;

@@ -71,6 +71,7 @@ pub use session::MessageReader;
 pub use shared::{Counters, MessageSink, Options};
 pub use stream::{Chunk, is_placeholder};
 pub use timing::{MIN_WAIT, Timing, Wait};
+pub use topics::names_metadata_log;
 
 #[cfg(test)]
 mod tests;

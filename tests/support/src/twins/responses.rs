@@ -5,7 +5,7 @@ use std::ops::Range;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use fastrand::Rng;
-use kafkascope_protocol::dissect::{DecodeOptions, MessageLayout, Tree, dissect, fit_response};
+use kafkascope_protocol::dissect::{DecodeOptions, Marks, MessageLayout, Tree, dissect, fit_response};
 use kafkascope_protocol::protocol::{Plan, Side};
 use serde_json::{Value, json};
 
@@ -15,6 +15,9 @@ use crate::hex;
 use crate::{catalog, frame};
 
 const CORRELATION: i32 = 3;
+const METADATA_LOG: &str = "__cluster_metadata";
+/// The oldest and a recent version that carry the metadata log, with its name and with its id.
+const OF_METADATA_LOG: [Api; 3] = [("Fetch", 12), ("Fetch", 17), ("FetchSnapshot", 1)];
 
 /// An API's name and version.
 pub type Api = (&'static str, i16);
@@ -31,7 +34,7 @@ pub struct Twins {
 }
 
 /// The bodies of an API's response. An API with secrets that has none here fails the tests.
-fn bodies(api: &str, secret: &str) -> Vec<Value> {
+fn bodies((api, version): Api, secret: &str) -> Vec<Value> {
     let hmac = STANDARD.encode(secret);
     let token = json!({ "principalType": "User", "principalName": "alice", "tokenId": "token-1", "hmac": hmac });
     let configs = json!([{ "name": SECRET_NAME, "value": secret }, { "name": "retention.ms", "value": "1" }]);
@@ -49,8 +52,44 @@ fn bodies(api: &str, secret: &str) -> Vec<Value> {
             let enclosed = encode(Side::Response, "CreateDelegationToken", 3, &json!({ "body": token }));
             vec![json!({ "responseData": STANDARD.encode(&enclosed[4..]) })]
         }
+        "Fetch" => {
+            let partitions = json!([{ "highWatermark": 9, "records": STANDARD.encode(metadata_batch(secret)) }]);
+            vec![json!({ "responses": [metadata_topic(version, &partitions)] })]
+        }
+        "FetchSnapshot" => {
+            let partitions = json!([{ "unalignedRecords": STANDARD.encode(metadata_batch(secret)) }]);
+            vec![json!({ "topics": [{ "name": METADATA_LOG, "partitions": partitions }] })]
+        }
         _ => panic!("add a response of {api} with a secret"),
     }
+}
+
+/// The metadata log as a topic of a Fetch request or response.
+fn metadata_topic(version: i16, partitions: &Value) -> Value {
+    let (key, topic) = if version < 13 { ("topic", METADATA_LOG) } else { ("topicId", "AAAAAAAAAAAAAAAAAAAAAQ") };
+    json!({ key: topic, "partitions": partitions })
+}
+
+/// A batch of the metadata log: a `NoOpRecord`, a `ConfigRecord` with a password, and a `UserScramCredentialRecord`.
+fn metadata_batch(secret: &str) -> Vec<u8> {
+    // With these endings, both secrets have the same CRC-32C. That of a batch isn't withheld.
+    let secret = format!("{secret}{}", if secret == SECRETS[0] { "Q8jV3x" } else { "bvliRd" });
+    let compact = |text: &str| [&[text.len() as u8 + 1], text.as_bytes()].concat();
+    let secret = compact(&secret);
+    let values = [
+        hex("01 14 00 00"),
+        [hex("01 04 00 04"), compact("1"), compact(SECRET_NAME), secret.clone(), vec![0]].concat(),
+        [hex("01 0b 00"), compact("alice"), hex("01 01"), secret, hex("01 00001000 00")].concat(),
+    ];
+    let mut checked = hex("0000 00000002 0000018bcfe56800 0000018bcfe56800 ffffffffffffffff ffff ffffffff 00000003");
+    for (delta, value) in (0..).zip(values) {
+        // Each of these lengths fits into a varint of one byte.
+        let length = value.len() as u8;
+        checked.extend([2 * (length + 6), 0, 0, 2 * delta, 1, 2 * length]);
+        checked.extend(value);
+        checked.push(0);
+    }
+    [hex("0000000000000005"), frame(&[&[0, 0, 0, 1, 2], &crc32c::crc32c(&checked).to_be_bytes(), &checked])].concat()
 }
 
 /// All versions of all responses that `keep` selects.
@@ -64,11 +103,11 @@ fn apis(keep: fn(&Plan) -> bool) -> Vec<Api> {
     all
 }
 
-/// Each version of each response with a secret field.
+/// Each version of each response with a secret field, and responses with secret records.
 pub fn sound() -> Vec<Twins> {
     let mut all = Vec::new();
-    for own @ (api, version) in apis(Plan::has_secrets) {
-        let [first, second] = SECRETS.map(|secret| bodies(api, secret));
+    for own @ (api, version) in apis(Plan::has_secrets).into_iter().chain(OF_METADATA_LOG) {
+        let [first, second] = SECRETS.map(|secret| bodies(own, secret));
         for bodies in first.into_iter().zip(second) {
             let message = |body| json!({ "header": { "correlationId": CORRELATION }, "body": body });
             let frames = <[Value; 2]>::from(bodies).map(|body| encode(Side::Response, api, version, &message(body)));
@@ -97,6 +136,9 @@ pub fn malformed(usual_cases: u32) -> Vec<Twins> {
             let mut twins = sound.clone();
             twins.make_mistake(&mut random);
             all.push(twins);
+        }
+        if OF_METADATA_LOG.contains(&sound.own) {
+            all.extend(sound.with_wrong_counts());
         }
         if sound.layout().header.is_some_and(|header| header.flexible) {
             let mut twins = sound.clone();
@@ -138,7 +180,9 @@ impl Twins {
     /// The layout of the response to the paired request.
     pub fn layout(&self) -> MessageLayout<'static> {
         let key = catalog().api_by_name(self.paired.0).unwrap().key;
-        fit_response(catalog(), key, self.paired.1, &self.frames[0], true, 0).layout
+        let layout = fit_response(catalog(), key, self.paired.1, &self.frames[0], true, 0).layout;
+        let is_asked_for_log = self.own == self.paired && OF_METADATA_LOG.contains(&self.own);
+        MessageLayout { marks: layout.marks.with(Marks::METADATA_LOG, is_asked_for_log), ..layout }
     }
 
     /// The most consecutive bytes of the first twin's secret that a tree shows.
@@ -173,6 +217,19 @@ impl Twins {
         }
     }
 
+    /// Each byte before the batch of the metadata log that is 2, which stands for one element, as a null and as no element.
+    fn with_wrong_counts(&self) -> Vec<Self> {
+        let frame = &self.frames[0];
+        let batch = frame.windows(8).position(|bytes| bytes == 5_u64.to_be_bytes()).unwrap();
+        let counts = (8..batch - 2).filter(|at| frame[*at] == 2);
+        let change = |(at, count): (usize, u8)| {
+            let mut twins = self.clone();
+            twins.splice(at..at + 1, &[count], "count");
+            twins
+        };
+        counts.flat_map(|at| [(at, 0), (at, 1)]).map(change).collect()
+    }
+
     /// Changes bytes after the correlation id. Text stays as it is, because it is what says that a secret follows.
     fn make_mistake(&mut self, random: &mut Rng) {
         let [one, other] = &self.frames;
@@ -202,7 +259,9 @@ pub(super) fn record(capture: &mut Capture, all: &[Twins], twin: usize) {
             capture.push(Side::Request, &handshake, &[]);
             capture.push(Side::Response, &frame(&[b"\0\0\0\x01\0\0\0\0\0\0"]), &[]);
         }
-        let body = |(api, _): Api| match api {
+        let body = |(api, version): Api| match api {
+            "Fetch" if twins.own == (api, version) => json!({ "topics": [metadata_topic(version, &json!([{}]))] }),
+            "FetchSnapshot" if twins.own == (api, version) => json!({ "topics": [{ "name": METADATA_LOG }] }),
             "SaslAuthenticate" => json!({ "authBytes": STANDARD.encode("n,,n=alice,r=fyko") }),
             // Without acks, it would get no response.
             "Produce" => json!({ "acks": 1 }),

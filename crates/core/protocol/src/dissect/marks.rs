@@ -55,6 +55,8 @@ impl Marks {
     pub const LACKS_END: Self = Self::of(1 << 19);
     /// It is [unfinished](Marks::UNFINISHED) because one side closed the connection, so the capture misses nothing of it.
     pub const CUT_BY_CLOSE: Self = Self::of(1 << 20);
+    /// A response whose request names the metadata log. Its records are those of that log, whichever topic it names itself.
+    pub const METADATA_LOG: Self = Self::of(1 << 21);
 
     const fn of(flags: u32) -> Self {
         Self { flags, proxy_time: 0 }

@@ -6,6 +6,7 @@ use super::decode::dissect_payload;
 use super::decoders::Formats;
 use super::fit::{fit_request, fit_response};
 use super::inflate::{Codec, InflateError, zlib};
+use super::metadata_log::METADATA_LOG;
 use super::schema_value::layout::Candidates;
 use super::state::{DecodeState, SecretPolicy, ValueSchema};
 use super::token::MAX_TOKEN;
@@ -55,6 +56,7 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
 
     /// Sets the topic of the records that follow; `None` if its name is unknown.
     pub(super) fn enter_topic(&mut self, name: Option<&[u8]>, options: DecodeOptions<'p>) {
+        let name = if self.answers_metadata_log { Some(METADATA_LOG) } else { name };
         self.state.topic = name.and_then(|name| options.catalog.topic_format(name));
         self.state.formats = Formats::default();
         let (name, decoders) = (name.unwrap_or_default(), options.decoders.filter(|decoders| !decoders.is_empty()));

@@ -6,7 +6,8 @@
 //! Bytes are withheld if there is evidence of a secret:
 //!
 //! 1. Their field is defined as one, by `schemas/secrets.tsv` or by the message's `IsSensitive`.
-//! 2. They are text or bytes of a malformed message whose API carries secrets, or the body of an unknown API or version.
+//! 2. They are text or bytes of a malformed message whose API carries secrets, or the body of an unknown API or version. A
+//!    response for the [metadata log](super::metadata_log) counts as one of such an API.
 //! 3. They are a request that isn't valid or may be a token, while the connection's login expects a token.
 //! 4. They don't fit their API but parse as a SASL token or as a request with a secret, or they follow a secret whose size
 //!    was too small.
@@ -27,6 +28,7 @@ use std::sync::LazyLock;
 
 use self::evidence::SecretEvidence;
 use self::shapes::{MAX_STRAY_BYTES, after_client_id, has_named_client, may_have_secret, without_size};
+use super::metadata_log::{METADATA_LOG, is_response_of_log};
 use super::primitive::primitive;
 use super::state::SecretPolicy;
 use super::walk::{Halt, MessageLayout, Walker};
@@ -50,8 +52,8 @@ pub enum SecretAccess {
 /// Whether a message may hold secrets even if it is flawless. A fast path has to leave these to the decoder, as well as
 /// all messages with a flaw.
 #[inline]
-pub(crate) fn may_hold_secrets(layout: &MessageLayout<'_>) -> bool {
-    layout.context.may_hold_secrets || layout.body.is_none_or(Plan::has_secrets)
+pub(crate) fn may_hold_secrets(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
+    layout.context.may_hold_secrets || layout.body.is_none_or(Plan::has_secrets) || is_response_of_log(layout, frame)
 }
 
 impl SecretPolicy {
@@ -62,14 +64,14 @@ impl SecretPolicy {
         layout: &MessageLayout<'p>,
         frame: &[u8],
     ) -> Self {
-        if may_hold_secrets(layout) && visitor.secret_access() == SecretAccess::Withheld {
+        if may_hold_secrets(layout, frame) && visitor.secret_access() == SecretAccess::Withheld {
             Self::examine(visitor.options(), layout, frame)
         } else {
             Self::ShowAll
         }
     }
 
-    /// Selects the policy for a frame whose API carries secrets or is unknown.
+    /// Selects the policy for a frame that [may hold secrets](may_hold_secrets).
     #[cold]
     fn examine<'p>(options: Option<DecodeOptions<'p>>, layout: &MessageLayout<'p>, frame: &[u8]) -> Self {
         if layout.marks.has(Marks::OUT_OF_STEP) {
@@ -156,8 +158,8 @@ impl<'p> Visitor<'p> for Probe<'p> {
 
     fn fault(&mut self, fault: &Fault) {
         self.has_fault = true;
-        self.is_out_of_step |=
-            !matches!(fault.kind, FaultKind::Truncated { .. } | FaultKind::Null) && !fault.kind.is_limit();
+        let keeps_lengths = matches!(fault.kind, FaultKind::Truncated { .. } | FaultKind::Null | FaultKind::Crc { .. });
+        self.is_out_of_step |= !keeps_lengths && !fault.kind.is_limit();
     }
 }
 
@@ -259,6 +261,15 @@ impl<'p, V: Visitor<'p> + ?Sized> Walker<'_, 'p, V> {
         if self.withholds_secrets() {
             self.secret_policy = self.secret_policy.max(SecretPolicy::HideSecrets);
         }
+    }
+
+    /// Selects the policy for batches of the metadata log that are in no message.
+    pub(super) fn withhold_in_batches(&mut self, records: &[u8], options: DecodeOptions<'p>) {
+        self.secret_policy = SecretPolicy::probe(Some(options), |probe| {
+            let mut walker = Walker::new(probe, 0, DecodeContext::default());
+            walker.enter_topic(Some(METADATA_LOG), options);
+            walker.batches(&mut Bytes::new(records), options);
+        });
     }
 
     /// Whether bytes that belong to no known field have to be withheld for what they contain.

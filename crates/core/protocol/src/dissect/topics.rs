@@ -138,7 +138,7 @@ const MAX_NAME: usize = 249;
 /// Null id, as in requests that use names.
 const NO_TOPIC: TopicId = [0; 16];
 /// The id of the topic `__cluster_metadata`, the same in every cluster (KIP-595).
-const CLUSTER_METADATA: TopicId = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1];
+pub(super) const CLUSTER_METADATA: TopicId = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1];
 
 impl TopicNames {
     /// The name of a topic: letters, digits, `.`, `_` and `-` only.

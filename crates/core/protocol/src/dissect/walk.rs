@@ -77,6 +77,8 @@ pub(super) struct Walker<'w, 'p, V: ?Sized> {
     /// The bytes may end before the message does, so a count that exceeds them isn't a fault: the elements that are
     /// there are decoded.
     pub(super) may_end_early: bool,
+    /// See [`Marks::METADATA_LOG`].
+    pub(super) answers_metadata_log: bool,
     /// Number of bytes missing from the end of the captured frame.
     pub(super) missing: u32,
     /// The message is a request, which never contains partial batches.
@@ -117,6 +119,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
             visitor,
             complete: missing == 0,
             may_end_early: false,
+            answers_metadata_log: false,
             missing,
             is_request: false,
             path: ArrayVec::new(),
@@ -142,6 +145,7 @@ impl<'w, 'p, V: Visitor<'p> + ?Sized> Walker<'w, 'p, V> {
         let (_, mut beyond) = input.split(input.len());
         let mut result = Ok(());
         self.may_end_early = !layout.has_size;
+        self.answers_metadata_log = layout.marks.has(Marks::METADATA_LOG);
         self.visitor.enter(Scope::Message, 0);
         if layout.has_size {
             result = self.size(&mut input, &mut beyond, layout.truncated);

@@ -77,14 +77,22 @@ pub(super) struct InFlightRequest {
     pub(super) tag: u64,
     /// How long the broker may wait before it answers.
     pub(super) wait: Option<Wait>,
-    /// The response may contain records of the metadata log.
-    pub(super) reads_metadata_log: bool,
+    pub(super) reads_metadata_log: ReadsMetadataLog,
     /// See [`Message::is_replication`](super::Message::is_replication).
     pub(super) is_replication: bool,
     /// The broker may not answer at all.
     pub(super) is_answer_optional: bool,
     /// A later request was answered first.
     pub(super) is_skipped: bool,
+}
+
+/// Whether a request asks for records of the metadata log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ReadsMetadataLog {
+    Yes,
+    No,
+    /// The part with its topics may be missing.
+    Unknown,
 }
 
 /// A request without a correlation id, so that no response can be paired with it.

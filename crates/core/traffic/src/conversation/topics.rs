@@ -214,7 +214,7 @@ fn contents(frame: &[u8], span: Span, length: usize) -> &[u8] {
 
 /// Whether the topic of the metadata log is named in a message. Requests for its records always name it, because Kafka
 /// fetches them without a fetch session.
-pub(super) fn names_metadata_log<'p>(catalog: &'p Catalog, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
+pub fn names_metadata_log<'p>(catalog: &'p Catalog, layout: &MessageLayout<'p>, frame: &[u8]) -> bool {
     let mut log = MetadataLog { catalog, is_found: false, interest: Interest::All };
     dissect::<dyn kafkascope_protocol::dissect::Visitor>(layout, frame, &mut log);
     log.is_found

@@ -7,7 +7,7 @@ use kafkascope_protocol::dissect::DecodeContext;
 use kafkascope_protocol::protocol::ApiKey;
 
 use super::client_id::StoredId;
-use super::in_flight::{Call, InFlightRequest};
+use super::in_flight::{Call, InFlightRequest, ReadsMetadataLog};
 
 /// Number of requests to remember per connection. Such a producer can be far ahead of its broker.
 const MAX_UNAWAITED: usize = 256;
@@ -55,7 +55,7 @@ impl UnawaitedRequests {
             subjects: None,
             tag: request.tag,
             wait: None,
-            reads_metadata_log: false,
+            reads_metadata_log: ReadsMetadataLog::No,
             is_replication: false,
             is_answer_optional: true,
             is_skipped: false,

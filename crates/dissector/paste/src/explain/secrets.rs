@@ -5,7 +5,8 @@
 
 use kafkascope_protocol::dissect::{
     Circumstances, MessageLayout, RequestHead, ResponseLayouts, SecretEvidence, find_broker_token, fits_exactly,
-    is_bare_token, is_masked_response, is_response_with_secret, is_token, resembles_response_with_secret,
+    fits_response_of_log, is_bare_token, is_masked_response, is_response_with_secret, is_token,
+    resembles_response_with_secret,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::wire::frame::{SIZE_LENGTH, frame_size};
@@ -125,7 +126,10 @@ fn withhold_misread_response<'p>(
 
 /// The reading as a request, if the bytes are rather a response with a secret.
 fn seal_supposed_request<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], framings: &[Framing]) -> Option<Reading<'p>> {
-    explain_response_with_secret(layouts, bytes, &Hint::None, framings)?;
+    let is_of_log = |start| bytes.get(start..).is_some_and(|message| fits_response_of_log(layouts.catalog(), message));
+    if !is_of_log(0) && !is_of_log(SIZE_LENGTH) {
+        explain_response_with_secret(layouts, bytes, &Hint::None, framings)?;
+    }
     let mut reading = requests(layouts.catalog(), bytes, *framings.first()?).into_iter().next()?;
     let Finding::Message { fit, .. } = &mut reading.finding else { return None };
     // The secret may be in the place of the client id.

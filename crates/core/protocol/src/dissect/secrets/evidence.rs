@@ -3,12 +3,13 @@
 use super::Probe;
 use super::client_id::is_client_id;
 use super::lookalike::{find_broker_token, find_token, is_one_value, is_token};
-use super::responses::{fits_response_with_secret, has_token_in_place};
+use super::responses::{fits_response_of_log, fits_response_with_secret, has_token_in_place};
 use super::shapes::{
     MAX_STRAY_BYTES, after_client_id, contains_request_with_secrets, cuts_request_with_secrets, fits_exactly,
     has_token_in_header, is_bare_token, is_body_with_secret, is_headless_body_with_secret, may_have_secret,
     names_mechanism, possible_bodies, starts_with_header, starts_with_next_response, starts_with_text, without_size,
 };
+use crate::dissect::metadata_log::is_response_of_log;
 use crate::dissect::{DecodeContext, DecodeOptions, Marks, MessageLayout, RequestHead, Visitor, dissect};
 use crate::protocol::{ApiKey, Catalog, Side};
 use crate::wire;
@@ -85,7 +86,11 @@ impl SecretEvidence {
         if !expects_token && find_broker_token(message).is_some() {
             return Some(Self::Token);
         }
-        (layout.truncated == 0 && fits_response_with_secret(catalog, message, key)).then_some(Self::OtherResponse)
+        let fits_other = || {
+            fits_response_with_secret(catalog, message, key)
+                || !is_response_of_log(layout, frame) && fits_response_of_log(catalog, message)
+        };
+        (layout.truncated == 0 && fits_other()).then_some(Self::OtherResponse)
     }
 
     /// Looks for evidence in bytes of a request that belong to no known field.

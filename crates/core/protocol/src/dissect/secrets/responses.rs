@@ -5,6 +5,7 @@ use memchr::memmem;
 
 use super::lookalike::{find_broker_token, starts_with_broker_token};
 use super::shapes::{MIN_DIGEST, is_exact_with_secret, without_size};
+use crate::dissect::metadata_log::{can_carry_log, starts_with_log};
 use crate::dissect::primitive::primitive;
 use crate::dissect::skip::{after_outline, after_tagged_fields};
 use crate::dissect::{MessageLayout, Value};
@@ -34,11 +35,29 @@ pub(super) fn fits_response_with_secret(catalog: &Catalog, message: &[u8], own: 
     others.any(|plan| has_secret_as(catalog, plan, message))
 }
 
-fn has_secret_as(catalog: &Catalog, plan: &Plan, message: &[u8]) -> bool {
-    let after_id = message.get(size_of::<i32>()..);
-    let Some(body) = (if plan.flexible { after_id.and_then(after_tagged_fields) } else { after_id }) else {
-        return false;
+/// Whether a message, without its size, is exactly a response for the metadata log.
+pub fn fits_response_of_log(catalog: &Catalog, message: &[u8]) -> bool {
+    let plans = |key| {
+        let known = catalog.api_versions(key, Side::Response);
+        (known.first..=known.last).filter_map(move |version| catalog.api_plan(key, Side::Response, version))
     };
+    let fits =
+        |plan: &Plan| body_of(plan, message).and_then(|body| after_outline(plan, body)).is_some_and(<[u8]>::is_empty);
+    starts_with_log(message)
+        && [ApiKey::FETCH, ApiKey::FETCH_SNAPSHOT]
+            .into_iter()
+            .flat_map(plans)
+            .any(|plan| can_carry_log(plan) && fits(plan))
+}
+
+/// What follows the header of a response.
+fn body_of<'b>(plan: &Plan, message: &'b [u8]) -> Option<&'b [u8]> {
+    let after_id = message.get(size_of::<i32>()..)?;
+    if plan.flexible { after_tagged_fields(after_id) } else { Some(after_id) }
+}
+
+fn has_secret_as(catalog: &Catalog, plan: &Plan, message: &[u8]) -> bool {
+    let Some(body) = body_of(plan, message) else { return false };
     // Too many responses are some numbers and a byte array, so for these two its contents decide.
     match plan.api_key.map(ApiKey) {
         Some(ApiKey::SASL_AUTHENTICATE) => secret_bytes(plan, body).is_some_and(may_be_token),
@@ -91,7 +110,7 @@ fn starts_with_token_owner(bytes: &[u8]) -> bool {
 }
 
 /// Whether the name of a sensitive configuration is followed by a value. Brokers usually send null.
-fn has_sensitive_configuration(bytes: &[u8]) -> bool {
+pub(in crate::dissect) fn has_sensitive_configuration(bytes: &[u8]) -> bool {
     /// The length of a value takes two bytes at most, and a mistake may add some.
     const MAX_GAP: usize = 7;
     const MIN_VALUE: usize = 4;

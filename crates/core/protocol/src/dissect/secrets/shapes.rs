@@ -23,7 +23,7 @@ pub(super) const MIN_DIGEST: u32 = 16;
 
 /// The header and body of a frame.
 #[inline]
-pub(super) fn without_size<'b>(layout: &MessageLayout<'_>, frame: &'b [u8]) -> &'b [u8] {
+pub(in crate::dissect) fn without_size<'b>(layout: &MessageLayout<'_>, frame: &'b [u8]) -> &'b [u8] {
     if layout.has_size && !layout.marks.has(Marks::UNSIZED) {
         frame.get(SIZE_LENGTH..).unwrap_or_default()
     } else {

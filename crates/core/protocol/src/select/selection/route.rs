@@ -86,7 +86,7 @@ impl<'p, T: Clone> MessageRoute<'p, T> {
         consumer: &mut impl FieldConsumer<'p, T>,
     ) -> bool {
         let options = consumer.options();
-        if may_hold_secrets(layout) || options.is_some_and(|options| self.needs_decoder(options)) {
+        if may_hold_secrets(layout, frame) || options.is_some_and(|options| self.needs_decoder(options)) {
             return false;
         }
         let Some(body) = complete_body(layout, frame) else { return false };

@@ -5,7 +5,7 @@ use kafkascope_protocol::protocol::{ApiKey, Side};
 
 use super::{Frame, IdSource, Identity, KafkaConnection};
 use crate::conversation::clusters::Sighting;
-use crate::conversation::in_flight::InFlightRequest;
+use crate::conversation::in_flight::{InFlightRequest, ReadsMetadataLog};
 use crate::conversation::shared::Shared;
 use crate::conversation::topics::Lesson;
 
@@ -62,7 +62,7 @@ impl KafkaConnection {
             if topics.needs_brokers() && broker_learner.wants(&self.leader_trials, layout.side, ApiKey(key)) {
                 broker_learner.learn(topics, &mut self.leader_trials, &sighting(), cluster);
             }
-            let may_be_log = request.is_some_and(|request| request.reads_metadata_log);
+            let may_be_log = request.is_some_and(|request| request.reads_metadata_log != ReadsMetadataLog::No);
             let lesson =
                 Lesson { layout, frame: frame.bytes, time: frame.time, connection, broker: server.ip(), may_be_log };
             let version = topics.version();

@@ -13,7 +13,7 @@ use crate::conversation::client_id::StoredId;
 use crate::conversation::context::{has_replica_id, leading_int};
 use crate::conversation::detect::Detection;
 use crate::conversation::fetch_sessions::{Fetch, FetchedTopics};
-use crate::conversation::in_flight::{Call, InFlightRequest, Unpairable};
+use crate::conversation::in_flight::{Call, InFlightRequest, ReadsMetadataLog, Unpairable};
 use crate::conversation::is_placeholder;
 use crate::conversation::message::{MessageKind, Unanswered};
 use crate::conversation::shared::{MessageSink, Shared};
@@ -127,19 +127,23 @@ impl KafkaConnection {
         }
         let (known, mut wait) = self.context.request(shared.next_index(), (key, version), &fit.layout, frame.bytes);
         (fit.layout.context, fit.layout.marks) = (known, fit.layout.marks.with(Marks::REPLICATION, is_replication));
-        let reads_metadata_log = match fetched {
+        let names_log = match fetched {
             Some(fetched) => {
                 fit.layout.context.session_topics = fetched.list;
                 if fetched.has_metadata_log && wait.is_none() {
                     // Controllers wait for the first record, although these fetches ask for no minimum.
                     wait = Wait::for_data(leading_int(&fit.layout, frame.bytes, "MaxWaitMs"), Some(1));
                 }
-                frame.gap > 0 || fetched.has_metadata_log
+                fetched.has_metadata_log
             }
-            None => {
-                key == ApiKey::FETCH_SNAPSHOT
-                    && (frame.gap > 0 || names_metadata_log(catalog, &fit.layout, frame.bytes))
-            }
+            None => key == ApiKey::FETCH_SNAPSHOT && names_metadata_log(catalog, &fit.layout, frame.bytes),
+        };
+        let reads_metadata_log = if names_log {
+            ReadsMetadataLog::Yes
+        } else if frame.gap > 0 && matches!(key, ApiKey::FETCH | ApiKey::FETCH_SNAPSHOT) {
+            ReadsMetadataLog::Unknown
+        } else {
+            ReadsMetadataLog::No
         };
         self.backlogs.is_read_committed = self.context.is_read_committed;
         let wait = wait.map(|wait| Wait { is_caught_up: self.backlogs.is_caught_up && wait.min_bytes > 0, ..wait });
@@ -250,7 +254,7 @@ impl KafkaConnection {
             subjects: None,
             tag: shared.await_response(self.connection.id, index),
             wait: None,
-            reads_metadata_log: false,
+            reads_metadata_log: ReadsMetadataLog::No,
             is_replication: false,
             // Brokers don't answer the last token of GSSAPI.
             is_answer_optional: &*known.mechanism == "GSSAPI",

@@ -11,7 +11,7 @@ use kafkascope_protocol::wire::frame::correlation_id;
 use super::secrets::{is_broker_token, seal_misplaced_token};
 use super::{FirstRequest, Frame, IdSource, Identity, KafkaConnection, Position, header_only};
 use crate::conversation::context::has_replica_id;
-use crate::conversation::in_flight::{Call, InFlightRequest};
+use crate::conversation::in_flight::{Call, InFlightRequest, ReadsMetadataLog};
 use crate::conversation::message::{AnsweredRequest, MessageKind};
 use crate::conversation::search::{MAX_STEP, step};
 use crate::conversation::shared::{MessageSink, Shared};
@@ -157,7 +157,10 @@ impl KafkaConnection {
         frame.cut_masked_end(shared, Side::Response, (key, version));
         let mut fit = fit_response(shared.catalog, key, version, frame.bytes, true, frame.missing());
         fit.layout.context = request.known;
-        fit.layout.marks = frame.marks.with(Marks::REPLICATION, request.is_replication);
+        fit.layout.marks = frame
+            .marks
+            .with(Marks::REPLICATION, request.is_replication)
+            .with(Marks::METADATA_LOG, request.reads_metadata_log == ReadsMetadataLog::Yes);
         seal_misplaced_token(shared.catalog, &mut fit.layout, frame.bytes);
         if let Some(subjects) = request.subjects.filter(|_| !frame.resynced) {
             let outline = shared.outliner.read(&fit.layout, frame.bytes, Depth::Subjects);
