@@ -57,7 +57,7 @@ jobs:
           grep -qE '^[^<>]+ <[^<>@ ]+@[^<>@ ]+>$' <<<"$DEBIAN_MAINTAINER" ||
             fail "the repository needs the variable DEBIAN_MAINTAINER, in the form NAME <MAIL ADDRESS>"
       - name: Build each crate from its package
-        run: cargo package --locked --workspace --exclude 'kafkascope-*test*' --exclude kafkascope-benches
+        run: cargo package --locked --workspace --exclude kafkascope-testing --exclude kafkascope-benches
       # One file serves all targets, so the tool is only built here.
       - name: Collect the licenses of the dependencies
         run: .ci/notices

@@ -18,8 +18,7 @@ SAMPLE_SIZE = 25
 
 
 def run_tests(name: str, **variables: str) -> int:
-    # With a test of the root package, Cargo reuses the dependencies of `cargo test`.
-    command = ["cargo", "test", "-q", "--test", "library", "--test", "protocol", name]
+    command = ["cargo", "test", "-q", "--lib", name]
     return run_in_foreground([*command, "--", "--nocapture"], {**os.environ, **variables})
 
 

@@ -2,8 +2,7 @@
 
 use std::{env, fmt::Write, fs, io, path::Path};
 
-/// The build script of `tests/unit` calls this too, after it has changed to the folder of this crate.
-pub(crate) fn main() -> io::Result<()> {
+fn main() -> io::Result<()> {
     let schemas = env::current_dir()?.join("schemas");
     let out = env::var("OUT_DIR").unwrap_or_default();
     for folder in ["messages", "layouts"] {
