@@ -18,11 +18,12 @@ from pathlib import Path
 TSHARK = {
     "list": "-Y kafka",
     "show": "-V -O kafka -Y kafka",
+    "show --packet 1-": "-V",
     "check": "-q -z expert",
     "export": "-T json -J kafka -Y kafka",
 }
 TASKS = {
-    **{f"`{name}`": name for name in ("list", "show", "check", "stats", "export")},
+    **{f"`{name}`": name for name in ("list", "show", "show --packet 1-", "check", "stats", "export")},
     **{f"Parquet, {name}": f"export --table {name} --format parquet" for name in ("messages", "exchanges", "records")},
     "`slice`": "slice",
 }

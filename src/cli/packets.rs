@@ -31,6 +31,12 @@ use super::{interruption, reading, summary, topics};
 const CHUNK: usize = 8192;
 /// More threads would read rows faster than one can write them.
 const MAX_READERS: NonZeroUsize = NonZeroUsize::new(3).unwrap();
+/// Each of these threads keeps the trees of the messages that are under way.
+const MAX_DISSECTORS: NonZeroUsize = NonZeroUsize::new(4).unwrap();
+/// The bytes of packets that a thread dissects at once. Their text is five times as large.
+const RUN_SIZE: usize = 512 << 10;
+/// The tree of a packet has about as much text as the dump of this many bytes.
+const TREE_SIZE: usize = 800;
 
 /// The rows of a chunk, unless one can't be read.
 #[derive(Default)]
@@ -48,17 +54,45 @@ impl ReadRows {
     }
 }
 
+/// The text of some packets, up to the first one that can't be read.
+#[derive(Default)]
+struct RenderedPackets {
+    text: Vec<u8>,
+    has_withheld: bool,
+    error: Option<IndexError>,
+}
+
+type Render<'r> = &'r (dyn Fn(&mut Vec<u8>, &DecodedPacket) + Sync);
+
+impl RenderedPackets {
+    fn fill(&mut self, numbers: &[u64], dissector: &mut PacketDissector<'_, '_>, render: Render<'_>) {
+        self.text.clear();
+        let mut add = |number: &u64| {
+            let packet = dissector.packet(*number)?;
+            self.has_withheld |= !packet.withheld.is_empty();
+            render(&mut self.text, &packet);
+            Ok(())
+        };
+        self.error = numbers.iter().try_for_each(&mut add).err();
+    }
+}
+
 pub(super) fn list(arguments: &PacketsArgs, context: &Context) -> anyhow::Result<End> {
     run(&[], context, |index, selected, options, out| {
         let mut list = PacketList::new(arguments.format, options, index.status().first.unwrap_or_default());
         let read = |numbers: &Vec<u64>, rows: &mut ReadRows| *rows = ReadRows::of(index, numbers);
-        fill_in_order(index.jobs().min(MAX_READERS), selected, read, |ReadRows { rows, error }| {
-            if let Some(error) = error.take() {
-                return Err(error.into());
-            }
-            out.write_all(&list.lines(rows))?;
-            anyhow::Ok(out.flush()?)
-        })?;
+        fill_in_order(
+            index.jobs().min(MAX_READERS),
+            selected,
+            || read,
+            |ReadRows { rows, error }| {
+                if let Some(error) = error.take() {
+                    return Err(error.into());
+                }
+                out.write_all(&list.lines(rows))?;
+                anyhow::Ok(out.flush()?)
+            },
+        )?;
         let note = "windows with ? are unscaled, because the handshake wasn't captured";
         Ok(list.lacks_scale.then_some(note))
     })
@@ -66,20 +100,25 @@ pub(super) fn list(arguments: &PacketsArgs, context: &Context) -> anyhow::Result
 
 pub(super) fn show(arguments: &ShowArgs, context: &Context) -> anyhow::Result<End> {
     let zone = &context.output.style.zone;
-    let render: &dyn Fn(&DecodedPacket) -> Vec<u8> = match arguments.format {
-        ShowFormat::Text => &|packet| tree::text(packet, zone),
-        ShowFormat::Dump => &|packet| tree::dump(packet, zone).into_bytes(),
+    let render: Render<'_> = match arguments.format {
+        ShowFormat::Text => &|out, packet| tree::text(out, packet, zone),
+        ShowFormat::Dump => &|out, packet| tree::dump(out, packet, zone),
         ShowFormat::Json => &tree::json,
         _ => bail!("--packet has the formats text, dump and json"),
     };
     run(&arguments.packet, context, |index, selected, options, out| {
-        let (mut dissector, mut has_withheld) = (PacketDissector::new(index, options.decoding), false);
-        for number in selected.flatten() {
-            let packet = dissector.packet(number)?;
-            has_withheld |= !packet.withheld.is_empty();
-            out.write_all(&render(&packet))?;
+        let runs = selected.flat_map(|numbers| index.packet_runs(&numbers, RUN_SIZE, TREE_SIZE));
+        let new_fill = || {
+            let mut dissector = PacketDissector::new(index, options.decoding);
+            move |numbers: &Vec<u64>, packets: &mut RenderedPackets| packets.fill(numbers, &mut dissector, render)
+        };
+        let mut has_withheld = false;
+        fill_in_order(index.jobs().min(MAX_DISSECTORS), runs, new_fill, |packets| {
+            has_withheld |= packets.has_withheld;
+            out.write_all(&packets.text)?;
             out.flush()?;
-        }
+            packets.error.take().map_or(Ok(()), |error| Err(anyhow::Error::from(error)))
+        })?;
         Ok(has_withheld.then_some("bytes shown as ** may be secret; use --show-secrets to see them"))
     })
 }

@@ -3,7 +3,7 @@
 use kafkascope::encode::{Record, RecordBatch};
 use kafkascope::protocol::Side;
 use kafkascope_testing::capture::Capture;
-use kafkascope_testing::{project_path, report};
+use kafkascope_testing::{hex, project_path, report};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
@@ -87,6 +87,27 @@ fn large_frames_keep_their_contents() {
         let bodies = table.lines().map(|row| parse(parse(row)["request_body"].as_str().unwrap()));
         assert!(bodies.eq(json.lines().map(|line| parse(line)["body"].take())), "{jobs}");
     }
+}
+
+/// Threads take runs of packets, so several of them have parts of one message.
+#[test]
+fn packets_keep_their_order_and_their_bytes() {
+    let record =
+        |number: usize| Record { value: Some(format!("<{number:05}>").repeat(100).into()), ..Record::default() };
+    let stream: Vec<u8> =
+        [1, 1500, 2, 900, 1].into_iter().flat_map(|count| produce((0..count).map(record).collect())).collect();
+    let file = capture_of(&stream, 9001);
+    let show = |format, jobs| {
+        stdout(&["show", "--packet", "1-", "--format", format, "-j", jobs, file.path().to_str().unwrap()])
+    };
+    let payloads = |packets: Vec<Vec<u8>>| packets.iter().flat_map(|bytes| &bytes[40..]).copied().collect::<Vec<u8>>();
+
+    let from_json = json_lines(show("json", "4")).iter().map(|packet| hex(packet["bytes"].as_str().unwrap())).collect();
+    assert!(payloads(from_json) == stream);
+    let dump = show("dump", "4");
+    let bytes_of = |packet: &str| packet.lines().skip(1).flat_map(|row| hex(&row[6..54])).collect();
+    assert!(payloads(dump.split_terminator("\n\n").map(bytes_of).collect()) == stream);
+    assert!(show("text", "4") == show("text", "1"));
 }
 
 fn values_in(node: &Value, found: &mut Vec<(u64, String)>) {

@@ -123,11 +123,16 @@ fn consumes_in_order_up_to_the_first_error_with_few_results_ahead() {
         let (taken, mut squares) = (Cell::new(0), Vec::new());
         let items = (1..=1000).inspect(|item| taken.set(*item));
         let square = |item: &usize, result: &mut usize| *result = item * item;
-        let outcome = fill_in_order(NonZeroUsize::new(jobs).unwrap(), items, square, |square| {
-            squares.push(*square);
-            assert!(taken.get() <= squares.len() + jobs + 1);
-            if *square == 250_000 { Err("enough") } else { Ok(()) }
-        });
+        let outcome = fill_in_order(
+            NonZeroUsize::new(jobs).unwrap(),
+            items,
+            || square,
+            |square| {
+                squares.push(*square);
+                assert!(taken.get() <= squares.len() + jobs + 1);
+                if *square == 250_000 { Err("enough") } else { Ok(()) }
+            },
+        );
         assert_eq!(outcome, Err("enough"));
         assert!(squares.into_iter().eq((1..=500).map(|item| item * item)));
     }
@@ -140,7 +145,7 @@ fn ends_with_the_items() {
         let outcome: Result<(), ()> = fill_in_order(
             NonZeroUsize::new(2).unwrap(),
             0..count,
-            |item, result: &mut u32| *result = *item,
+            || |item: &u32, result: &mut u32| *result = *item,
             |result| {
                 results.push(*result);
                 Ok(())

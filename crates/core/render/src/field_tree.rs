@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kafkascope_base::bits::MaskText;
 use kafkascope_protocol::dissect::{Node, NodeKind, Span};
 
 use crate::tree_formatter::{NodeLine, TreeFormatter};
@@ -18,7 +19,7 @@ pub trait FieldTree {
     fn fill_line(&self, line: &mut NodeLine, node: u32);
 
     /// The bits that a node with [`Role::Bits`] stands for, such as `.... ..1.`.
-    fn mask(&self, _node: u32) -> Option<String> {
+    fn mask(&self, _node: u32) -> Option<MaskText> {
         None
     }
 
@@ -79,7 +80,7 @@ impl<T: FieldTree> FieldTree for Arc<T> {
         T::fill_line(self, line, node);
     }
 
-    fn mask(&self, node: u32) -> Option<String> {
+    fn mask(&self, node: u32) -> Option<MaskText> {
         T::mask(self, node)
     }
 }

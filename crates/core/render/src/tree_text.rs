@@ -79,8 +79,8 @@ impl TreeWriter {
             let NodeLine { name, value, note, .. } = &self.line;
             match node.role {
                 Role::Field | Role::Fault => push_field(out, &self.line, node.role == Role::Fault, node.span),
-                Role::Bits => out.extend(format!("{} = {name}: {value}", tree.mask(index).unwrap_or_default()).bytes()),
-                Role::Derived => out.extend(format!("[{name}: {value}]").bytes()),
+                Role::Bits => push_all(out, [&tree.mask(index).unwrap_or_default(), " = ", name, ": ", value]),
+                Role::Derived => push_all(out, ["[", name, ": ", value, "]"]),
             }
             if let Some(width) = self.width
                 && columns(&String::from_utf8_lossy(out.split_at(start).1)) + 1 + columns(note) > width
@@ -123,6 +123,13 @@ impl TreeWriter {
             out.extend_from_slice(&guides);
             out.extend_from_slice(line.as_bytes());
         }
+    }
+}
+
+#[inline]
+fn push_all<const N: usize>(out: &mut Vec<u8>, texts: [&str; N]) {
+    for text in texts {
+        out.extend_from_slice(text.as_bytes());
     }
 }
 

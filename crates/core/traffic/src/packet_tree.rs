@@ -21,6 +21,7 @@ mod tests;
 use std::borrow::Cow;
 use std::ops::Range;
 
+use compact_str::CompactString;
 use kafkascope_base::units::byte_count;
 
 use self::builder::Builder;
@@ -31,6 +32,8 @@ use crate::capture::LinkType;
 const TCP_PAYLOAD: &str = "tcp.payload";
 /// The name of the group with the packet that an ICMP error is about.
 const QUOTED: &str = "Quoted packet";
+/// The options of TCP aren't as deep.
+const USUAL_DEPTH: usize = 8;
 
 /// The fields of a packet. Its leaves cover the captured bytes without gaps or overlaps, however damaged they are.
 /// Only [`Kind::Bits`] and [`Kind::Derived`] share the bytes of their parent.
@@ -51,8 +54,9 @@ pub struct Node {
     pub name: Cow<'static, str>,
     /// Wireshark's name, such as `tcp.seq`; empty if there is none.
     pub field: &'static str,
-    /// The value, such as `6 (TCP)`, or of a group a summary. Text from the wire is escaped.
-    pub value: String,
+    /// The value, such as `6 (TCP)`, or of a group a summary. Text from the wire is escaped. Most values are short
+    /// enough to need no memory of their own.
+    pub value: CompactString,
     /// Its bytes in the packet.
     pub bytes: Range<u32>,
     /// The root is its own parent.
@@ -116,9 +120,9 @@ impl PacketTree {
         if let Some(root) = tree.nodes.first_mut() {
             root.value = match root.bytes.end {
                 captured if captured < original_length => {
-                    format!("{}, {captured} captured", byte_count(original_length))
+                    format!("{}, {captured} captured", byte_count(original_length)).into()
                 }
-                captured => byte_count(captured),
+                captured => byte_count(captured).into(),
             };
         }
         tree.link_nodes();
@@ -162,7 +166,7 @@ impl PacketTree {
 
     /// Sets the parents and descendants from the depths.
     fn link_nodes(&mut self) {
-        let mut ancestors: Vec<u32> = Vec::new();
+        let mut ancestors: Vec<u32> = Vec::with_capacity(USUAL_DEPTH);
         for (index, node) in (0..).zip(&mut self.nodes) {
             ancestors.truncate(node.depth.into());
             (node.parent, node.descendants) = (ancestors.last().copied().unwrap_or(0), 0);

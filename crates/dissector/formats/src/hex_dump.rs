@@ -1,7 +1,10 @@
 //! Hex dumps, with the region of each byte below it.
 
 use std::fmt::Write;
+use std::io;
+use std::sync::LazyLock;
 
+use kafkascope_base::text::hex_digit;
 use kafkascope_render::regions::{Region, RegionRun};
 
 use super::colors::Colors;
@@ -18,23 +21,55 @@ pub fn write_hex(out: &mut String, frame: &[u8]) {
     }
 }
 
-/// The rows of a dump like that of `tshark -x`: offset, bytes and text. Withheld bytes are `**`.
-pub fn dump_rows(bytes: &[u8], is_withheld: impl Fn(u32) -> bool) -> impl Iterator<Item = String> {
-    let digits = format!("{:04x}", bytes.len().saturating_sub(1)).len();
-    bytes.chunks(ROW).zip((0..).step_by(ROW)).map(move |(row, start)| {
-        let (mut hex, mut text) = (String::new(), String::new());
-        for (byte, at) in row.iter().zip(start..) {
-            if is_withheld(at) {
-                hex.push_str("** ");
-                text.push('*');
-            } else {
-                // Writing into a string cannot fail.
-                let _ = write!(hex, "{byte:02x} ");
-                text.push(if matches!(byte, b' '..=b'~') { char::from(*byte) } else { '.' });
-            }
-        }
-        format!("{start:0digits$x}  {hex:width$}  {text}", width = ROW * 3)
+/// How a dump shows a byte.
+#[derive(Clone, Copy, Default)]
+struct DumpedByte {
+    /// Two digits and a space.
+    hex: [u8; 3],
+    text: u8,
+}
+
+static DUMPED_BYTES: LazyLock<[DumpedByte; 256]> = LazyLock::new(|| {
+    std::array::from_fn(|byte| {
+        let byte = byte as u8;
+        let text = if matches!(byte, b' '..=b'~') { byte } else { b'.' };
+        DumpedByte { hex: [hex_digit(byte >> 4), hex_digit(byte), b' '], text }
     })
+});
+
+/// Writes a dump like that of `tshark -x`: offset, bytes and text. Withheld bytes are `**`.
+pub fn write_dump(
+    out: &mut (impl io::Write + ?Sized),
+    bytes: &[u8],
+    is_withheld: impl Fn(u32) -> bool,
+) -> io::Result<()> {
+    const WITHHELD: DumpedByte = DumpedByte { hex: *b"** ", text: b'*' };
+    // The columns of a line. Its offset is aligned to the right, and the unused places before it aren't written.
+    const OFFSET_END: usize = 8;
+    const HEX: usize = OFFSET_END + 2;
+    const TEXT: usize = HEX + 3 * ROW + 2;
+
+    let last_offset = bytes.len().saturating_sub(1) as u32;
+    let digits = (u32::BITS - last_offset.leading_zeros()).div_ceil(4).max(4) as usize;
+    let dumped_bytes = &*DUMPED_BYTES;
+    for (row, start) in bytes.chunks(ROW).zip((0_u32..).step_by(ROW)) {
+        let mut line = [b' '; TEXT + ROW + 1];
+        let (offset, columns) = line.split_at_mut(HEX);
+        let (hex, text) = columns.split_at_mut(TEXT - HEX);
+        for (pair, byte) in offset.as_chunks_mut().0.iter_mut().zip(start.to_be_bytes()) {
+            *pair = [hex_digit(byte >> 4), hex_digit(byte)];
+        }
+        let cells = hex.as_chunks_mut().0.iter_mut().zip(text.iter_mut());
+        for (position, ((hex, text), byte)) in cells.zip(row).enumerate() {
+            let shown = dumped_bytes.get(usize::from(*byte)).filter(|_| !is_withheld(start + position as u32));
+            DumpedByte { hex: *hex, text: *text } = *shown.unwrap_or(&WITHHELD);
+        }
+        if let Some(end) = text.get_mut(row.len()) {
+            *end = b'\n';
+        }
+        out.write_all(line.get(OFFSET_END - digits..=TEXT + row.len()).unwrap_or_default())?;
+    }
+    Ok(())
 }
 
 /// Returns the legend of [`write_annotated_hex`] in lines of at most `width` columns.

@@ -44,11 +44,16 @@ pub(crate) trait NodeFormat: Clone + Sync {
             text.clear();
             self.clone().write_nodes(text, formatter, nodes.clone(), &mut |_| {});
         };
-        let Ok(()) = fill_in_order::<_, _, Infallible>(jobs, slices, write_slice, |text| {
-            out.extend_from_slice(text);
-            flush(out);
-            Ok(())
-        });
+        let Ok(()) = fill_in_order::<_, _, _, Infallible>(
+            jobs,
+            slices,
+            || write_slice,
+            |text| {
+                out.extend_from_slice(text);
+                flush(out);
+                Ok(())
+            },
+        );
     }
 }
 

@@ -6,6 +6,7 @@ mod cursor;
 mod dissector;
 mod fields;
 mod finder;
+mod kept;
 mod log;
 mod parts;
 mod read;
@@ -124,6 +125,24 @@ impl<'p> MessageIndex<'p> {
         let mut buffer = PacketBuffer::sequential();
         let mut finder = MessageFinder::default();
         numbers.iter().map(|number| self.read_row(*number, &mut buffer, &mut finder).map(|read| read.row)).collect()
+    }
+
+    /// Splits ascending numbers into runs of packets that have about `size` captured bytes. `overhead` is added for each.
+    pub fn packet_runs(&self, numbers: &[u64], size: usize, overhead: usize) -> Vec<Vec<u64>> {
+        let mut buffer = PacketBuffer::default();
+        let (mut runs, mut run, mut run_size) = (Vec::new(), Vec::new(), 0);
+        for number in numbers {
+            run.push(*number);
+            run_size += overhead + buffer.stored(self, *number).map_or(0, |packet| packet.length as usize);
+            if run_size >= size {
+                runs.push(std::mem::take(&mut run));
+                run_size = 0;
+            }
+        }
+        if !run.is_empty() {
+            runs.push(run);
+        }
+        runs
     }
 
     /// Reads and dissects a packet.

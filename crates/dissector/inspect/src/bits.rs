@@ -110,7 +110,7 @@ fn container_bits(fields: &[BitField], number: u64, size: usize) -> Vec<Bits> {
     let all_bytes = number.to_be_bytes();
     let (_, bytes) = all_bytes.split_at(all_bytes.len().saturating_sub(size));
     let bits = |field: &BitField| Bits {
-        mask: mask_text(bytes, field.mask),
+        mask: mask_text(bytes, field.mask).to_string(),
         name: field.name.to_owned(),
         value: field.text(number),
         about: field.about.to_owned(),
@@ -136,7 +136,7 @@ impl Split<'_> {
         let number = self.bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
         self.used |= mask;
         self.bits.push(Bits {
-            mask: mask_text(self.bytes, mask),
+            mask: mask_text(self.bytes, mask).to_string(),
             name: name.to_owned(),
             value: value((number & mask) >> mask.trailing_zeros()),
             about: about.to_owned(),

@@ -6,7 +6,7 @@ use kafkascope_base::units::byte_count;
 use kafkascope_formats::colors::Colors;
 use kafkascope_formats::escape;
 use kafkascope_formats::format::FormatOptions;
-use kafkascope_formats::hex_dump::{dump_rows, legend_of, ruler, write_annotated_hex, write_numbered_hex};
+use kafkascope_formats::hex_dump::{legend_of, ruler, write_annotated_hex, write_dump, write_numbered_hex};
 use kafkascope_pipeline::{Input, Summary};
 use kafkascope_protocol::dissect::{NodeKind, Scope};
 use kafkascope_render::regions::{Region, RegionRun, region_of};
@@ -35,7 +35,7 @@ pub fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dy
             writeln!(out, "{separator}#{number} {}", escape::visible(&about))?;
             separator = "\n";
             let is_withheld = |at| message.node_at(buffer, at).is_none_or(|leaf| privacy.is_hidden(leaf as usize));
-            dump_rows(bytes, is_withheld).try_for_each(|row| writeln!(out, "{row}"))?;
+            write_dump(out, bytes, is_withheld)?;
         }
         out.flush()
     })

@@ -178,14 +178,19 @@ impl Snapshot {
             has_ended.store(true, atomic::Ordering::Relaxed);
             Err(rank)
         };
-        let end = fill_in_order(index.jobs().min(MAX_READERS), chunks, read, |rows| {
-            if !go_on(done) {
-                return end_with(None);
-            }
-            done += rows.len() as u64;
-            let wanted = rows.iter().find(|read| read.has_pattern || is_wanted(read.rank, &read.row));
-            wanted.map_or(Ok(()), |wanted| end_with(Some(wanted.rank)))
-        });
+        let end = fill_in_order(
+            index.jobs().min(MAX_READERS),
+            chunks,
+            || read,
+            |rows| {
+                if !go_on(done) {
+                    return end_with(None);
+                }
+                done += rows.len() as u64;
+                let wanted = rows.iter().find(|read| read.has_pattern || is_wanted(read.rank, &read.row));
+                wanted.map_or(Ok(()), |wanted| end_with(Some(wanted.rank)))
+            },
+        );
         end.err().flatten()
     }
 

@@ -15,7 +15,7 @@ fn packet(number: u64) -> Packet {
         layer,
         name: name.into(),
         field,
-        value: value.to_owned(),
+        value: value.into(),
         bytes,
         parent,
         descendants,

@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use compact_str::CompactString;
 use kafkascope_base::units::byte_count;
 
 use super::spec::{Format, Spec};
@@ -16,6 +17,8 @@ use crate::capture::ByteOrder;
 const MAX_NODES: usize = 10_000;
 /// The headers of a TCP segment have fewer.
 const USUAL_NODES: usize = 96;
+/// Their summaries are shorter.
+const USUAL_TEXT: usize = 128;
 /// The most values of one field in a summary.
 const MAX_LISTED: usize = 6;
 
@@ -40,6 +43,8 @@ pub(super) struct Builder<'a> {
     pub(super) depth: u16,
     /// That of the current group.
     pub(super) summary: Summary,
+    /// Where each value is written before it is copied into its node.
+    text: String,
 }
 
 impl<'a> Builder<'a> {
@@ -55,6 +60,7 @@ impl<'a> Builder<'a> {
             layer: Layer::Link,
             depth: 0,
             summary: &[],
+            text: String::with_capacity(USUAL_TEXT),
         }
     }
 
@@ -86,14 +92,22 @@ impl<'a> Builder<'a> {
         if !bytes.is_empty() {
             let kind = if spec.format == Format::Secret { Kind::Payload } else { Kind::Field };
             let range = self.at..self.at + bytes.len();
-            self.leaf(kind, spec.name, spec.field, spec.value(bytes, number), bytes.len());
+            let value = self.value(spec, bytes, number);
+            self.leaf(kind, spec.name, spec.field, value, bytes.len());
             self.depth += 1;
             for bit in spec.bits {
-                self.push(Kind::Bits { mask: bit.mask }, bit.name, bit.field, bit.value(bytes, number), range.clone());
+                let value = self.value(bit, bytes, number);
+                self.push(Kind::Bits { mask: bit.mask }, bit.name, bit.field, value, range.clone());
             }
             self.depth -= 1;
         }
         Some(number)
+    }
+
+    fn value(&mut self, spec: &Spec, bytes: &[u8], number: u64) -> CompactString {
+        self.text.clear();
+        spec.write_value(&mut self.text, bytes, number);
+        self.text.as_str().into()
     }
 
     pub(super) fn fields(&mut self, specs: &[Spec]) -> Option<()> {
@@ -113,7 +127,7 @@ impl<'a> Builder<'a> {
         read: impl FnOnce(&mut Self) -> Option<()>,
     ) -> Option<()> {
         let (index, outer) = (self.nodes.len(), std::mem::take(&mut self.summary));
-        self.push(Kind::Group, name, field, String::new(), self.at..self.at);
+        self.push(Kind::Group, name, field, CompactString::default(), self.at..self.at);
         self.depth += 1;
         let result = read(self);
         self.depth -= 1;
@@ -121,7 +135,9 @@ impl<'a> Builder<'a> {
         match self.nodes.get_mut(index..) {
             Some([group, below @ ..]) if !below.is_empty() => {
                 group.bytes.end = self.at as u32;
-                group.value = summarize(summary, below);
+                self.text.clear();
+                summarize(&mut self.text, summary, below);
+                group.value = self.text.as_str().into();
                 for derived in below.iter_mut().filter(|it| it.kind == Kind::Derived && it.depth == group.depth + 1) {
                     derived.bytes = group.bytes.clone();
                 }
@@ -177,7 +193,7 @@ impl<'a> Builder<'a> {
     /// Makes a payload of the rest of the structure.
     pub(super) fn payload(&mut self, name: &'static str, field: &'static str) {
         if self.at < self.end {
-            self.leaf(Kind::Payload, name, field, String::new(), self.end - self.at);
+            self.leaf(Kind::Payload, name, field, "", self.end - self.at);
         }
     }
 
@@ -189,14 +205,14 @@ impl<'a> Builder<'a> {
     pub(super) fn padding(&mut self, name: &'static str, field: &'static str) {
         match self.rest() {
             zeros @ [_, ..] if zeros.iter().all(|byte| *byte == 0) => {
-                self.leaf(Kind::Field, name, field, "zeros".into(), zeros.len());
+                self.leaf(Kind::Field, name, field, "zeros", zeros.len());
             }
             _ => self.payload(name, field),
         }
     }
 
     pub(super) fn derived(&mut self, name: &'static str, field: &'static str, value: String) {
-        self.push(Kind::Derived, name, field, value, self.at..self.at);
+        self.push(Kind::Derived, name, field, value.into(), self.at..self.at);
     }
 
     /// Adds a fault before the next byte.
@@ -207,7 +223,7 @@ impl<'a> Builder<'a> {
     /// Turns the last field into a fault.
     pub(super) fn reject(&mut self, text: String) -> Option<()> {
         let node = self.nodes.iter_mut().rfind(|node| node.kind == Kind::Field)?;
-        (node.kind, node.value) = (Kind::Fault, text);
+        (node.kind, node.value) = (Kind::Fault, text.into());
         None
     }
 
@@ -215,8 +231,15 @@ impl<'a> Builder<'a> {
         self.nodes.len() >= MAX_NODES
     }
 
-    pub(super) fn leaf(&mut self, kind: Kind, name: &'static str, field: &'static str, value: String, length: usize) {
-        self.push(kind, name, field, value, self.at..self.at + length);
+    pub(super) fn leaf(
+        &mut self,
+        kind: Kind,
+        name: &'static str,
+        field: &'static str,
+        value: impl Into<CompactString>,
+        length: usize,
+    ) {
+        self.push(kind, name, field, value.into(), self.at..self.at + length);
         self.at += length;
     }
 
@@ -231,15 +254,14 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn push(&mut self, kind: Kind, name: &'static str, field: &'static str, value: String, bytes: Range<usize>) {
+    fn push(&mut self, kind: Kind, name: &'static str, field: &'static str, value: CompactString, bytes: Range<usize>) {
         let (name, bytes) = (Cow::Borrowed(name), bytes.start as u32..bytes.end as u32);
         let (layer, depth) = (self.layer, self.depth);
         self.nodes.push(Node { kind, layer, name, field, value, bytes, parent: 0, descendants: 0, depth });
     }
 }
 
-fn summarize(summary: Summary, nodes: &[Node]) -> String {
-    let mut text = String::new();
+fn summarize(text: &mut String, summary: Summary, nodes: &[Node]) {
     for (before, field) in summary {
         let found = nodes.iter().filter(|node| {
             (node.field == *field || node.name == *field) && node.kind != Kind::Fault && !node.value.is_empty()
@@ -256,5 +278,4 @@ fn summarize(summary: Summary, nodes: &[Node]) -> String {
             text.push_str(if index == MAX_LISTED { "…" } else { value });
         }
     }
-    text
 }

@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use compact_str::CompactString;
+
 use super::builder::Builder;
 use super::{Kind, Layer, Node, PacketTree, TCP_PAYLOAD, tls};
 
@@ -75,7 +77,12 @@ impl PacketTree {
                 };
                 self.nodes.extend((at < bytes.start).then(|| other(at..bytes.start)));
                 at = bytes.end;
-                self.nodes.push(Node { kind, name: part.name.clone(), value: part.value.clone(), ..other(bytes) });
+                self.nodes.push(Node {
+                    kind,
+                    name: part.name.clone(),
+                    value: part.value.as_str().into(),
+                    ..other(bytes)
+                });
             }
             self.nodes.extend((at < end).then(|| other(at..end)));
         }
@@ -89,7 +96,7 @@ impl PacketTree {
         parent: &str,
         name: impl Into<Cow<'static, str>>,
         field: &'static str,
-        value: String,
+        value: impl Into<CompactString>,
     ) {
         let Some((index, parent)) = self.position(parent).and_then(|index| Some((index, self.nodes.get(index)?)))
         else {
@@ -99,9 +106,23 @@ impl PacketTree {
             0 => self.nodes.iter().skip(1).take_while(|node| node.kind == Kind::Derived).count(),
             _ => parent.descendants as usize,
         };
+        let (layer, bytes, depth) = (parent.layer, parent.bytes.clone(), parent.depth + 1);
+        let (name, value) = (name.into(), value.into());
         let node =
-            Node { kind: Kind::Derived, name: name.into(), field, value, depth: parent.depth + 1, ..parent.clone() };
-        self.nodes.insert(index + 1 + before, node);
-        self.link_nodes();
+            Node { kind: Kind::Derived, layer, name, field, value, bytes, parent: index as u32, descendants: 0, depth };
+        self.insert_leaf(index + 1 + before, node);
+    }
+
+    /// Inserts a node whose parent is set, and corrects the parents and descendants of the others.
+    fn insert_leaf(&mut self, position: usize, leaf: Node) {
+        for later in self.nodes.iter_mut().skip(position).filter(|later| later.parent as usize >= position) {
+            later.parent += 1;
+        }
+        let mut next = Some(leaf.parent);
+        while let Some(ancestor) = next.and_then(|index| self.nodes.get_mut(index as usize)) {
+            ancestor.descendants += 1;
+            next = (ancestor.depth > 0).then_some(ancestor.parent);
+        }
+        self.nodes.insert(position, leaf);
     }
 }

@@ -154,7 +154,7 @@ fn extension(
     b.field(&protocol("Next header", next))?;
     let total = (b.length(&field("Length", length, 1, Decimal))? + 1) * 8;
     // On the wire, it counts the units of eight bytes after the first.
-    b.nodes.last_mut()?.value = format!("{total} bytes");
+    b.nodes.last_mut()?.value = format!("{total} bytes").into();
     b.within("Extension header", total - 2, read)
 }
 

@@ -1,9 +1,10 @@
 //! The rows of the tables of fields, and how their values are printed.
 
-use std::net::IpAddr;
+use std::fmt::Write;
+use std::net::Ipv6Addr;
 
-use kafkascope_base::text::{display_text, write_hex};
-use kafkascope_base::units::byte_count;
+use kafkascope_base::text::{display_text, hex_digit, write_hex};
+use kafkascope_base::units::{integer, write_byte_count};
 
 /// A field, or some of its bits.
 #[derive(Clone, Copy)]
@@ -94,39 +95,63 @@ impl Spec {
     }
 
     /// `whole` is the number that `bytes` stand for.
-    pub(super) fn value(&self, bytes: &[u8], whole: u64) -> String {
+    pub(super) fn write_value(&self, out: &mut String, bytes: &[u8], whole: u64) {
         let number = (whole & self.mask).checked_shr(self.mask.trailing_zeros()).unwrap_or_default();
-        let text = match self.format {
-            Format::Decimal | Format::Flag => number.to_string(),
-            Format::Hex | Format::Flags => {
-                format!("0x{number:0digits$x}", digits = self.mask.count_ones().div_ceil(4) as usize)
+        match self.format {
+            Format::Decimal | Format::Flag => integer(out, number),
+            Format::Hex | Format::Flags => write_hex_number(out, number, self.mask.count_ones().div_ceil(4)),
+            Format::Size(unit) => write_byte_count(out, number.saturating_mul(unit)),
+            Format::Offset if number == 0 => out.push('0'),
+            Format::Offset => {
+                integer(out, number);
+                out.push_str(" (");
+                write_byte_count(out, number.saturating_mul(8));
+                out.push(')');
             }
-            Format::Size(unit) => byte_count(number.saturating_mul(unit)),
-            Format::Offset if number == 0 => "0".into(),
-            Format::Offset => format!("{number} ({})", byte_count(number.saturating_mul(8))),
-            Format::Bytes => hex(bytes, ""),
-            Format::Mac => hex(bytes, ":"),
-            Format::Address => match (<[u8; 4]>::try_from(bytes), <[u8; 16]>::try_from(bytes)) {
-                (Ok(address), _) => IpAddr::from(address).to_string(),
-                (_, Ok(address)) => IpAddr::from(address).to_string(),
-                _ => hex(bytes, ""),
-            },
-            Format::Text => display_text(bytes),
-            Format::Terminated => display_text(bytes.split(|byte| *byte == 0).next().unwrap_or_default()),
-            Format::Secret => String::new(),
-        };
+            Format::Bytes => write_hex_bytes(out, bytes, None),
+            Format::Mac => write_hex_bytes(out, bytes, Some(':')),
+            Format::Address => write_address(out, bytes),
+            Format::Text => out.push_str(&display_text(bytes)),
+            Format::Terminated => {
+                out.push_str(&display_text(bytes.split(|byte| *byte == 0).next().unwrap_or_default()));
+            }
+            Format::Secret => {}
+        }
         // From the lowest bit, which gives the usual `SYN, ACK`.
         let set = self.bits.iter().rev().filter(|bit| bit.format == Format::Flag && whole & bit.mask != 0);
-        let names: Vec<&str> = self.name_of(number).into_iter().chain(set.map(|bit| bit.name)).collect();
-        if names.is_empty() { text } else { format!("{text} ({})", names.join(", ")) }
+        let mut names = self.name_of(number).into_iter().chain(set.map(|bit| bit.name));
+        if let Some(first) = names.next() {
+            out.extend([" (", first]);
+            names.for_each(|name| out.extend([", ", name]));
+            out.push(')');
+        }
     }
 }
 
-fn hex(bytes: &[u8], separator: &str) -> String {
-    let mut text = String::with_capacity(bytes.len() * (2 + separator.len()));
-    for byte in bytes {
-        text.push_str(if text.is_empty() { "" } else { separator });
-        write_hex(&mut text, *byte);
+fn write_hex_number(out: &mut String, number: u64, min_digits: u32) {
+    let digits = (u64::BITS - number.leading_zeros()).div_ceil(4).max(min_digits).max(1);
+    out.push_str("0x");
+    out.extend((0..digits).rev().map(|place| char::from(hex_digit((number >> (4 * place)) as u8))));
+}
+
+fn write_hex_bytes(out: &mut String, bytes: &[u8], separator: Option<char>) {
+    for (position, byte) in bytes.iter().enumerate() {
+        out.extend(separator.filter(|_| position > 0));
+        write_hex(out, *byte);
     }
-    text
+}
+
+fn write_address(out: &mut String, bytes: &[u8]) {
+    if let [first, _, _, _] = bytes {
+        integer(out, *first);
+        for byte in bytes.iter().skip(1) {
+            out.push('.');
+            integer(out, *byte);
+        }
+    } else if let Ok(address) = <[u8; 16]>::try_from(bytes) {
+        // Writing into a string cannot fail.
+        let _ = write!(out, "{}", Ipv6Addr::from(address));
+    } else {
+        write_hex_bytes(out, bytes, None);
+    }
 }

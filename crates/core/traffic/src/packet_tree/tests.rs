@@ -36,6 +36,10 @@ fn check(tree: &PacketTree, data: &[u8]) {
     }
     assert_eq!(end as usize, data.len(), "{tree:#?}");
     assert_eq!(tree.nodes[0].descendants as usize, tree.nodes.len() - 1);
+    for (index, node) in tree.nodes.iter().enumerate() {
+        let below = tree.nodes[index + 1..].iter().take_while(|later| later.depth > node.depth);
+        assert_eq!(node.descendants as usize, below.count(), "{node:?}");
+    }
     for node in &tree.nodes[1..] {
         let parent = &tree.nodes[node.parent as usize];
         assert!(parent.bytes.start <= node.bytes.start && node.bytes.end <= parent.bytes.end, "{node:?} {parent:?}");
@@ -140,8 +144,8 @@ fn divides_payloads_and_adds_values() {
     let (end, kind) = (data.len() as u32, Kind::Message { number: 7, offset: 100 });
     // It starts in the header of the last record, which has 24 bytes of data.
     tree.divide_payload(&[Part { kind, name: "Produce".into(), value: String::new(), bytes: end - 26..end - 4 }]);
-    tree.add_derived("tcp", "Stream", "tcp.stream", "3".into());
-    tree.add_derived("frame", "Note", "", "retransmitted".into());
+    tree.add_derived("tcp", "Stream", "tcp.stream", "3");
+    tree.add_derived("frame", "Note", "", "retransmitted");
     check(&tree, &data);
     let leaves: Vec<_> = tree.leaves().map(|node| (node.kind, node.bytes.clone())).collect();
     let message = Kind::Message { number: 7, offset: 102 };

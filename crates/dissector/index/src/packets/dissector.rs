@@ -1,23 +1,21 @@
 //! Completes the tree of a packet with what its connection shows, and withholds what may be secret.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use compact_str::ToCompactString;
 use kafkascope_base::units::byte_count;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_traffic::packet_tree::{self, Kind, Layer, PacketTree};
 use rangemap::RangeSet;
 
 use super::finder::MessageFinder;
+use super::kept::KeptMessages;
 use super::parts::Part;
 use super::read::PacketBuffer;
 use super::visible::Fields;
 use super::{DecodedPacket, PacketRow};
 use crate::{IndexError, MessageBuffer, MessageIndex};
 
-/// Messages that stay decoded for the next packets: their number, and their bytes apart from the latest.
-const MAX_KEPT: usize = 1024;
-const MAX_KEPT_BYTES: usize = 32 << 20;
 /// They are computed from the payload, so they give a short secret away, and confirm the guess of a long one.
 const CHECKSUMS: [&str; 5] = ["tcp.checksum", "udp.checksum", "icmp.checksum", "icmpv6.checksum", "gre.checksum"];
 const WITHHELD: &str = "<withheld>";
@@ -32,33 +30,6 @@ pub struct PacketDissector<'i, 'p> {
     finder: MessageFinder,
     message: MessageBuffer,
     kept: KeptMessages<'p>,
-}
-
-/// Decoded messages of which other packets have parts, by their numbers.
-#[derive(Debug, Default)]
-struct KeptMessages<'p> {
-    all: BTreeMap<u64, Fields<'p>>,
-    /// The sum of their sizes.
-    size: usize,
-}
-
-impl<'p> KeptMessages<'p> {
-    fn take(&mut self, number: u64) -> Option<Fields<'p>> {
-        let fields = self.all.remove(&number)?;
-        self.size -= fields.frame.len();
-        Some(fields)
-    }
-
-    /// Adds a message. If there is no room, those that are farthest from it leave.
-    fn add(&mut self, fields: Fields<'p>) {
-        while self.all.len() >= MAX_KEPT || self.size > MAX_KEPT_BYTES {
-            let ends = self.all.keys().next().into_iter().chain(self.all.keys().next_back());
-            let Some(&farthest) = ends.max_by_key(|number| number.abs_diff(fields.number)) else { break };
-            self.take(farthest);
-        }
-        self.size += fields.frame.len();
-        self.all.insert(fields.number, fields);
-    }
 }
 
 impl<'i, 'p> PacketDissector<'i, 'p> {
@@ -88,9 +59,7 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
                     let plain = (!read.cargo.is_tls).then_some(bytes.as_slice());
                     let (part, fields) = (Part { bytes: own, ..part.clone() }, self.fields(part.message)?);
                     parts.push(describe(&part, &fields, plain, &mut hidden));
-                    if !part.is_whole() {
-                        self.kept.add(fields);
-                    }
+                    self.kept.give_back(fields, &part);
                 }
             }
             tree.divide_payload(&parts);
@@ -107,10 +76,11 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
     }
 
     fn fields(&mut self, number: u64) -> Result<Fields<'p>, IndexError> {
-        match self.kept.take(number) {
-            Some(fields) => Ok(fields),
-            None => Ok(Fields::new(&self.index.message(number, &mut self.message)?, self.decoding)),
+        if let Some(fields) = self.kept.take(number) {
+            return Ok(fields);
         }
+        let message = self.index.message(number, &mut self.message)?;
+        Ok(Fields::new(&message, self.decoding, self.kept.spare_memory()))
     }
 }
 
@@ -185,12 +155,12 @@ fn mark_hidden(tree: &mut PacketTree, hidden: &mut RangeSet<u32>, hides_all_chec
             Kind::Payload | Kind::Message { .. } if let count @ 1.. = count_hidden(hidden, &node.bytes) => {
                 is_covered |= node.layer != Layer::Link;
                 node.value = match node.value.as_str() {
-                    "" => WITHHELD.to_owned(),
-                    value => format!("{value}; {} withheld", byte_count(count)),
+                    "" => WITHHELD.into(),
+                    value => format!("{value}; {} withheld", byte_count(count)).into(),
                 };
             }
             Kind::Field if is_covered && CHECKSUMS.contains(&node.field) => {
-                WITHHELD.clone_into(&mut node.value);
+                node.value = WITHHELD.into();
                 hide(hidden, node.bytes.clone());
             }
             _ => {}
@@ -200,7 +170,7 @@ fn mark_hidden(tree: &mut PacketTree, hidden: &mut RangeSet<u32>, hides_all_chec
 
 fn add_derived(tree: &mut PacketTree, row: &PacketRow) {
     for note in &row.notes {
-        tree.add_derived("frame", "Note", "", note.clone());
+        tree.add_derived("frame", "Note", "", note.as_str());
     }
     let Some(tcp) = &row.tcp else { return };
     if tree.find("tcp").is_none() {
@@ -208,13 +178,13 @@ fn add_derived(tree: &mut PacketTree, row: &PacketRow) {
         tree.add_derived("frame", "Reassembled segment", "", text);
         return;
     }
-    tree.add_derived("tcp", "Stream", "tcp.stream", tcp.stream.to_string());
-    tree.add_derived("tcp", "Relative sequence number", "tcp.seq", tcp.sequence.to_string());
+    tree.add_derived("tcp", "Stream", "tcp.stream", tcp.stream.to_compact_string());
+    tree.add_derived("tcp", "Relative sequence number", "tcp.seq", tcp.sequence.to_compact_string());
     if let Some(number) = tcp.acknowledgment {
-        tree.add_derived("tcp", "Relative acknowledgment number", "tcp.ack", number.to_string());
+        tree.add_derived("tcp", "Relative acknowledgment number", "tcp.ack", number.to_compact_string());
     }
     match tcp.window_scale {
         Some(_) => tree.add_derived("tcp", "Scaled window", "tcp.window_size", byte_count(tcp.window)),
-        None => tree.add_derived("tcp", "Scaled window", "", "unknown without the handshake".to_owned()),
+        None => tree.add_derived("tcp", "Scaled window", "", "unknown without the handshake"),
     }
 }

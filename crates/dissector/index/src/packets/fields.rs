@@ -1,6 +1,6 @@
 //! The tree of a packet in the form that it shares with those of messages.
 
-use kafkascope_base::bits::mask_text;
+use kafkascope_base::bits::{MaskText, mask_text};
 use kafkascope_protocol::dissect::Span;
 use kafkascope_render::field_tree::{FAULT_MARK, FieldTree, Outline, Role};
 use kafkascope_render::tree_formatter::NodeLine;
@@ -31,7 +31,7 @@ impl FieldTree for DecodedPacket {
         line.value.push_str(&node.value);
     }
 
-    fn mask(&self, node: u32) -> Option<String> {
+    fn mask(&self, node: u32) -> Option<MaskText> {
         let node = self.tree.nodes.get(node as usize)?;
         let Kind::Bits { mask } = node.kind else { return None };
         let bytes = self.bytes.get(node.bytes.start as usize..node.bytes.end as usize)?;

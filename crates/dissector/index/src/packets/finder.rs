@@ -1,7 +1,7 @@
 //! Finds the messages in a range of a stream.
 
 use std::ops::Range;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use foldhash::HashMap;
 use kafkascope_protocol::protocol::Side;
@@ -18,7 +18,7 @@ pub(super) type MessageStream = (ConnectionId, Side);
 pub(super) struct MessageFinder {
     stretches: HashMap<MessageStream, Stretch>,
     /// The name of each message type that has been looked up, keyed by the type's number.
-    names: HashMap<u32, Rc<str>>,
+    names: HashMap<u32, Arc<str>>,
 }
 
 /// All messages that have bytes in a range of a stream.
@@ -33,7 +33,7 @@ struct Stretch {
 pub(super) struct FoundMessage {
     pub(super) number: u64,
     /// Such as `Produce request`.
-    pub(super) name: Rc<str>,
+    pub(super) name: Arc<str>,
     pub(super) size: u64,
     /// They end early if the next message starts before this one should end, as after a gap of unknown length.
     pub(super) offsets: Range<u64>,
@@ -63,7 +63,7 @@ impl Stretch {
         index: &MessageIndex<'_>,
         stream: MessageStream,
         wanted: &Range<u64>,
-        names: &mut HashMap<u32, Rc<str>>,
+        names: &mut HashMap<u32, Arc<str>>,
     ) -> Self {
         let (offsets, first_of_pages) = find_pages(index, stream, wanted);
         let mut messages: Vec<FoundMessage> = Vec::new();
@@ -77,7 +77,7 @@ impl Stretch {
                 }
                 let name = names.entry(record.message_type).or_insert_with(|| type_name(index, record.message_type));
                 let offsets = start..start.saturating_add(size);
-                messages.push(FoundMessage { number: record.entry.index, name: Rc::clone(name), size, offsets });
+                messages.push(FoundMessage { number: record.entry.index, name: Arc::clone(name), size, offsets });
             }
         }
         Self { offsets, messages }
@@ -101,8 +101,8 @@ fn find_pages(index: &MessageIndex<'_>, stream: MessageStream, wanted: &Range<u6
     (covered, first_of_pages)
 }
 
-fn type_name(index: &MessageIndex<'_>, message_type: u32) -> Rc<str> {
-    let Some(found) = index.state().types.get(message_type as usize).copied() else { return Rc::default() };
+fn type_name(index: &MessageIndex<'_>, message_type: u32) -> Arc<str> {
+    let Some(found) = index.state().types.get(message_type as usize).copied() else { return Arc::default() };
     let api = found.layout.body.map_or("Kafka", |plan| &*plan.name);
     let api = api.strip_suffix("Request").or(api.strip_suffix("Response")).unwrap_or(api);
     if found.is_token { "SASL token".into() } else { format!("{api} {}", found.layout.side.as_str()).into() }

@@ -2,7 +2,7 @@
 //! reassembly has used a segment or a copy of it.
 
 use std::ops::Range;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use kafkascope_protocol::protocol::Side;
 use kafkascope_traffic::stream::{Direction, Notes};
@@ -23,7 +23,7 @@ const MAX_DISTANCE: u64 = 1 << 16;
 pub(super) struct Part {
     pub(super) message: u64,
     /// Such as `Produce request`.
-    pub(super) name: Rc<str>,
+    pub(super) name: Arc<str>,
     /// Size of the whole message.
     pub(super) size: u64,
     /// Where the first byte is in the message.
@@ -113,7 +113,7 @@ impl MessageIndex<'_> {
                 if start < end {
                     cargo.parts.push(Part {
                         message: message.number,
-                        name: Rc::clone(&message.name),
+                        name: Arc::clone(&message.name),
                         size: message.size,
                         offset: (start - message.offsets.start) as u32,
                         bytes: at(start)..at(end),

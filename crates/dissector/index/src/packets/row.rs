@@ -65,6 +65,11 @@ impl Part {
         self.bytes.len() as u64 >= self.size
     }
 
+    /// Whether it has the last byte of its message.
+    pub(super) fn is_last(&self) -> bool {
+        u64::from(self.offset) + self.bytes.len() as u64 >= self.size
+    }
+
     fn write_title(&self, out: &mut String) {
         out.push('#');
         integer(out, self.message);
@@ -146,7 +151,7 @@ impl MessageIndex<'_> {
             0 if placed.notes.has(Notes::REPORTS_GAP) => ("TCP", selective(packet, &buffer.bytes, &receiver)),
             0 if header.has(SYN) => {
                 let tree = read.tree(self, buffer)?;
-                ("TCP", tree.find("tcp.options").map(|options| options.value.clone()).unwrap_or_default())
+                ("TCP", tree.find("tcp.options").map(|options| options.value.to_string()).unwrap_or_default())
             }
             0 => ("TCP", String::new()),
             _ if placed.notes.has(Notes::KEEP_ALIVE) => ("TCP", String::new()),
@@ -252,7 +257,7 @@ fn describe_other(row: &mut PacketRow, tree: &PacketTree) {
         // The ports of a tunnel come before the addresses in it.
         let port = field(&ports).filter(|port| port.bytes.start > address.bytes.start);
         let both = address.value.parse::<IpAddr>().ok().zip(port.and_then(|port| port.value.parse::<u16>().ok()));
-        Some(both.map_or_else(|| address.value.clone(), |both| SocketAddr::from(both).to_string()))
+        Some(both.map_or_else(|| address.value.to_string(), |both| SocketAddr::from(both).to_string()))
     };
     row.source = endpoint(["eth.src", "ip.src", "ipv6.src"], ["udp.srcport", "tcp.srcport"]).unwrap_or_default();
     row.destination = endpoint(["eth.dst", "ip.dst", "ipv6.dst"], ["udp.dstport", "tcp.dstport"]).unwrap_or_default();

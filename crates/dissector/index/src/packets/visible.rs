@@ -5,16 +5,19 @@
 use std::ops::Range;
 
 use kafkascope_protocol::dissect::{
-    DecodeOptions, Node, NodeKind, Part, Scope, Tree, Value, dissect, fits_exactly, is_client_id,
+    DecodeOptions, Node, NodeKind, Part, Scope, Tree, TreeMemory, Value, dissect, fits_exactly, is_client_id,
 };
 use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_traffic::conversation::Message;
 
+use super::finder::MessageStream;
+
 /// A decoded message.
 #[derive(Debug)]
 pub(super) struct Fields<'p> {
     pub(super) number: u64,
+    pub(super) stream: MessageStream,
     pub(super) frame: Vec<u8>,
     catalog: &'p Catalog,
     tree: Tree<'p>,
@@ -23,9 +26,9 @@ pub(super) struct Fields<'p> {
 }
 
 impl<'p> Fields<'p> {
-    pub(super) fn new(message: &Message<'_, 'p>, decoding: DecodeOptions<'p>) -> Self {
+    pub(super) fn new(message: &Message<'_, 'p>, decoding: DecodeOptions<'p>, memory: TreeMemory) -> Self {
         // Schemas of keys and values change nothing about secrets, and may have to be fetched.
-        let mut tree = Tree::with_options(DecodeOptions { decoders: None, ..decoding });
+        let mut tree = Tree::reusing(memory, DecodeOptions { decoders: None, ..decoding });
         dissect(&message.layout, message.frame, &mut tree);
         let nodes = tree.nodes();
         let is_unfitting_request =
@@ -49,7 +52,12 @@ impl<'p> Fields<'p> {
         };
         let leaves = nodes.iter().enumerate().filter(|(_, it)| it.is_leaf() && it.span.buffer == 0 && it.span.len > 0);
         let leaves = leaves.map(|(index, node)| (node.span.start..node.span.end(), index, is_visible(node))).collect();
-        Self { number: message.index, frame: message.frame.to_vec(), catalog: decoding.catalog, tree, leaves }
+        let stream = (message.connection, message.side());
+        Self { number: message.index, stream, frame: message.frame.to_vec(), catalog: decoding.catalog, tree, leaves }
+    }
+
+    pub(super) fn into_memory(self) -> TreeMemory {
+        self.tree.into_memory()
     }
 
     fn leaves_in(&self, bytes: &Range<u32>) -> &[(Range<u32>, usize, bool)] {

@@ -88,7 +88,7 @@ impl Row {
             Role::Bits => BITS,
             Role::Derived => " derived",
         };
-        let mask = tree.mask(node).unwrap_or_default();
+        let mask = tree.mask(node).unwrap_or_default().to_string();
         Some(Self { mask, ..Self::new(line, span, [color, role_class].concat(), depth) })
     }
 

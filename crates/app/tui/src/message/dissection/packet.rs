@@ -1,5 +1,6 @@
 //! A packet in the panes.
 
+use kafkascope_base::bits::MaskText;
 use kafkascope_base::text::sanitize;
 use kafkascope_index::packets::DecodedPacket;
 use kafkascope_inspect::contents::Piece;
@@ -61,7 +62,7 @@ impl FieldTree for Packet {
         self.decoded.fill_line(line, node);
     }
 
-    fn mask(&self, node: u32) -> Option<String> {
+    fn mask(&self, node: u32) -> Option<MaskText> {
         if self.contains_secret(node) { None } else { self.decoded.mask(node) }
     }
 }
@@ -155,7 +156,7 @@ impl Dissection for Packet {
         let Some(node) = self.node(number) else { return Look::Field };
         match node.kind {
             Kind::Fault => Look::Fault,
-            Kind::Group => Look::Contents(vec![Piece::Value(node.value.clone())]),
+            Kind::Group => Look::Contents(vec![Piece::Value(node.value.to_string())]),
             Kind::Message { .. } => Look::Contents(vec![Piece::Value(format!("({})", node.value))]),
             _ => Look::Field,
         }
@@ -212,7 +213,7 @@ impl Dissection for Packet {
             Kind::Group => Err(format!("{name} has no value of its own; copy it as hex (h)")),
             _ if self.contains_secret(number) => Err(format!("{name} is withheld; use --show-secrets to copy it")),
             Kind::Payload | Kind::Message { .. } => Ok(self.bytes(number).to_vec()),
-            _ => Ok(node.value.clone().into_bytes()),
+            _ => Ok(node.value.as_bytes().to_vec()),
         }
     }
 

@@ -70,7 +70,7 @@ pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden:
     let line = NodeLine { name: message.name(node), ..message.line(node) };
     let name_style = theme.region(message.region(node));
     if let Some(mask) = message.mask(node) {
-        let bits = Bits { mask, name: line.name, value: line.value, about: line.note };
+        let bits = Bits { mask: mask.to_string(), name: line.name, value: line.value, about: line.note };
         return draw_bits(&bits, name_style, pen, theme);
     }
     let notes = hidden_notes(message, node, hidden);
