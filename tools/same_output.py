@@ -23,7 +23,8 @@ GROUPINGS = ["api", "client", "topic", "partition", "group", "rebalance", "error
 # The capture is appended to each. `diff` compares it with the file in the place of {first}.
 COMMANDS = [
     "list", "list --exchanges", "list -f error", "list --fields time,api,topic,partition,records.key",
-    "show", "show --format html", "show --packet 1-", "packets", "packets --format ndjson",
+    "show", "show --format html", "show --format dump", "show --packet 1-", "show --packet 1- --format json",
+    "packets", "packets --format ndjson",
     "records", "records --format ndjson",
     "export", "export --show-secrets --summary json", "export --format tree",
     "export --exchanges", "export --exchanges --format tree",
