@@ -60,6 +60,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
+use kafkascope_base::threads;
 use kafkascope_config::registry::user_info;
 
 use self::args::{Command, CommandLine};
@@ -80,7 +81,8 @@ pub fn main() -> ExitCode {
     let default_command = if terminal.is_interactive() { Command::Open } else { Command::list };
     ExitCode::from(match parser::parse(std::env::args_os(), default_command) {
         Ok(line) => {
-            let code = exit::code(run(&line, terminal));
+            let outcome = threads::catch(|| run(&line, terminal));
+            let code = exit::code(outcome.unwrap_or_else(|refused| Err(refused.into())));
             interruption::finish();
             code
         }

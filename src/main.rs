@@ -3,5 +3,6 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    kafkascope_os::process::limit_arenas();
     kafkascope::cli::main()
 }

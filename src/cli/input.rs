@@ -32,7 +32,7 @@ pub(super) struct Input {
     pub(super) files: Vec<PathBuf>,
     pub(super) follow: bool,
     /// The number of threads; none for one per core.
-    pub(super) jobs: Option<NonZeroUsize>,
+    pub(super) jobs: NonZeroUsize,
     pub(super) conversation: conversation::Options,
     pub(super) has_host_names: bool,
     pub(super) key_logs: Vec<PathBuf>,

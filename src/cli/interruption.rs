@@ -6,6 +6,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
+use kafkascope_base::threads;
 use kafkascope_os::{files, progress, signals};
 use kafkascope_traffic::capture::InputDescription;
 
@@ -69,7 +70,7 @@ fn defer_ctrl_c() -> anyhow::Result<()> {
 
     IS_DEFERRED.store(true, Ordering::Relaxed);
     let mut signals = register().context("cannot handle signals")?;
-    std::thread::spawn(move || {
+    threads::spawn(move || {
         let mut signals = signals.forever();
         let Some(first) = signals.next() else { return };
         if first == SIGINT && IS_DEFERRED.load(Ordering::Relaxed) {

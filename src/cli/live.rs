@@ -6,6 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use kafkascope_base::text::sanitize;
+use kafkascope_base::threads;
 use kafkascope_base::units::plural;
 use kafkascope_live::{
     self as live, DEFAULT_FILTER, IsOver, Listening, Live, LiveError, LiveOptions, Process, Remote, Stop,
@@ -73,7 +74,7 @@ pub(super) fn run(arguments: &LiveArgs, context: &Context) -> anyhow::Result<End
 
 /// From now on, says when the interface is down, and when it is back. The capturing program just goes silent.
 fn report_link(listening: Listening, interface: String) {
-    thread::spawn(move || {
+    threads::spawn(move || {
         loop {
             for (is_down, state) in [(true, "down"), (false, "up again")] {
                 while listening.is_down() != is_down {
@@ -148,6 +149,10 @@ impl Control for Stop {
 
     fn notes(&self) -> Vec<String> {
         Vec::from_iter(self.cause())
+    }
+
+    fn count_drops(&self) -> Option<u64> {
+        self.count_drops()
     }
 
     fn totals(&self, Totals { packets, messages }: Totals, has_json_summary: bool) -> Option<String> {

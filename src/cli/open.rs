@@ -1,12 +1,14 @@
 //! `kafkascope open`: the terminal UI.
 
+use std::io::{self, Write};
 use std::sync::mpsc::channel;
 use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
-use kafkascope_base::units::plural;
+use kafkascope_base::threads;
+use kafkascope_base::units::{self, plural};
 use kafkascope_index::MessageIndex;
 use kafkascope_inspect::pasted::{Hints, Origin};
 use kafkascope_pipeline::{Count, Summary};
@@ -18,6 +20,7 @@ use super::args::Color;
 use super::context::Context;
 use super::exit::{self, End};
 use super::input::Input;
+use super::summary;
 use super::terminal::log;
 
 pub(super) fn run(context: &Context) -> anyhow::Result<End> {
@@ -98,24 +101,24 @@ fn show(
     show_and_report(open, subject, timeouts, &|_| (), context)
 }
 
-/// Like [`show`]. After the UI has ended, `report` gets the summary of what was read.
+/// Like [`show`]. After the UI has ended, `report` gets the summary of what was read, and can add to it.
 pub(super) fn show_and_report(
     open: impl FnOnce() -> anyhow::Result<Document> + Send,
     subject: Subject,
     timeouts: Timeouts,
-    report: &dyn Fn(&Summary),
+    report: &dyn Fn(&mut Summary),
     context: &Context,
 ) -> anyhow::Result<End> {
     let options = options(subject, context)?;
     let subject = options.subject.clone();
-    let index = Arc::new(MessageIndex::new(context.input.catalog).with_jobs(context.input.jobs));
+    let index = Arc::new(MessageIndex::new(context.input.catalog).with_jobs(Some(context.input.jobs)));
     // What ends the input, or why it couldn't be opened.
     let opened = OnceLock::new();
     thread::scope(|scope| {
         let (sender, receiver) = channel();
         let opened = &opened;
-        let opening = scope.spawn(move || {
-            let document = open();
+        let opening = threads::spawn_scoped(scope, move || {
+            let document = threads::catch(open).unwrap_or_else(|refused| Err(refused.into()));
             let _ = opened.set(document.as_ref().map(|document| document.control.clone()).map_err(sentence));
             // Without a receiver, the process is about to end.
             let _ = sender.send(document);
@@ -138,7 +141,14 @@ pub(super) fn show_and_report(
         context.input.report_topics(&index.topics(), false);
         let end = outcome.and_then(|exit| end(exit, &index, &subject, context));
         if end.is_ok() {
-            report(&index.status().summary());
+            let status = index.status();
+            let stopped_early = status.stopped_early || !status.finished;
+            let mut summary = Summary { faulty: status.faulty, stopped_early, ..status.summary() };
+            report(&mut summary);
+            if context.output.style.has_json_summary {
+                // Nothing can be done about a closed standard error.
+                let _ = writeln!(io::stderr(), "{}", summary::json_of_ui(&summary));
+            }
         }
         if !have_ended || !opening.is_finished() {
             kafkascope_os::files::remove_unpublished();
@@ -201,6 +211,11 @@ fn end(exit: Exit, index: &MessageIndex<'_>, subject: &Subject, context: &Contex
     if let Some(lost) = &exit.lost {
         log(lost);
     }
+    let backlog = subject.relay.backlog();
+    if let Some(disk) = &backlog.full_disk {
+        let (missed, size) = (subject.missed(disk.refused), units::text(units::bytes, backlog.on_disk));
+        log(&format!("{missed} at the limit of {size} in TMPDIR: {}", disk.reason));
+    }
     if let evicted @ 1.. = index.status().streams.evicted {
         context.terminal.note(&plural(evicted, "idle connection(s) dropped at the limit of open connections"));
     }
@@ -213,16 +228,17 @@ fn end(exit: Exit, index: &MessageIndex<'_>, subject: &Subject, context: &Contex
         exit::check_recording(notes)?;
     }
     let mut errors = index.status().errors;
-    errors.extend(subject.recording.as_ref().and_then(|recording| recording.relay.unseen_failure()));
+    errors.extend(subject.relay.unseen_failure());
     for error in &errors {
         log(error);
     }
     if let Some(error) = exit.internal_error {
         bail!("{error}");
     }
+    let has_lost_packets = subject.recording.is_none() && backlog.missed() > 0;
     Ok(match exit.signal {
         Some(signal) => End::Signal(signal),
-        None if errors.is_empty() => End::Done,
+        None if errors.is_empty() && !has_lost_packets && !exit.has_partial_save => End::Done,
         None => End::Damaged,
     })
 }

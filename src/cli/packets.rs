@@ -152,7 +152,7 @@ fn run(
 
     let has_keys = keys.has_sources();
     let progress = context.terminal.progress(reading::progress_text(&captures, &keys));
-    let index = MessageIndex::new(options.decoding.catalog).with_jobs(input.jobs);
+    let index = MessageIndex::new(options.decoding.catalog).with_jobs(Some(input.jobs));
     let indexer = Indexer::new(&index, captures, input.conversation.clone());
     indexer.with_keys(keys).with_topics(&topics).run(&AtomicBool::new(false));
     interruption::end_of_input();

@@ -7,10 +7,10 @@ mod running;
 
 use std::io::{self, ErrorKind};
 use std::sync::mpsc::{self, Sender};
-use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
+use kafkascope_base::threads;
 use kafkascope_os::process;
 use kafkascope_proxy::Proxy;
 use kafkascope_proxy::address::Address;
@@ -144,7 +144,7 @@ fn keep_trying(
     remedy: String,
 ) -> mpsc::Receiver<anyhow::Error> {
     let (failed, failure) = mpsc::channel();
-    thread::spawn(move || {
+    threads::spawn(move || {
         let (notes, was_down) = (ending.tap.notes(), readiness.broker.is_err());
         if let Err(error) = readiness.wait(Duration::MAX) {
             // For the terminal UI, which stays open.

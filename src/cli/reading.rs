@@ -1,11 +1,9 @@
 //! Reads captures and writes their messages: `list`, `show`, `export`, and `live` without the terminal UI.
 
 use std::io::{self, Write as _};
-use std::num::NonZeroUsize;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::thread::available_parallelism;
 
 use anyhow::bail;
 use kafkascope_formats::format::{Format, FormatOptions};
@@ -165,7 +163,7 @@ fn process(
         early_damage,
         selection: Selection::new(numbers.to_vec(), input.count),
         filter: matcher.as_ref().map(Matcher::for_thread),
-        jobs: input.jobs.or_else(|| available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN),
+        jobs: input.jobs,
         on_damage: Box::new(|damage| match RecordingError::find_in(&damage.error) {
             Some(error) => log(&error.to_string()),
             None => log(&damage.to_string()),

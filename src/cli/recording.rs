@@ -43,8 +43,7 @@ pub(super) struct Recording {
 }
 
 /// The terminal UI's copy of a ring is as large as the ring, within these limits.
-/// It takes at most a quarter of the free space in `TMPDIR`. Decrypted TLS and reassembled IP fragments each have
-/// another such file.
+/// As much again may wait in it. Decrypted TLS and reassembled IP fragments each have another such file.
 const MIN_COPY: u64 = 4 << 20;
 const MAX_COPY: u64 = 1 << 30;
 

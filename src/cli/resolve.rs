@@ -131,7 +131,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     Ok(Input {
         files,
         follow: capture.follow,
-        jobs: capture.jobs,
+        jobs: kafkascope_os::process::jobs(capture.jobs),
         conversation: capture.conversation(),
         has_host_names: capture.names,
         key_logs: capture.keylog.clone(),

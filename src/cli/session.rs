@@ -8,20 +8,21 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use kafkascope_base::units::{self, plural};
+use kafkascope_base::threads;
+use kafkascope_base::units;
 use kafkascope_formats::format::Format;
 use kafkascope_formats::grouping::FieldColumns;
 use kafkascope_formats::records::{self, RecordsFormat};
 use kafkascope_formats::tables::{Precedence, Table, TableFormat, TableLayout};
 use kafkascope_formats::{exchanges, list, ndjson};
-use kafkascope_live::{Backlog, Clock, Relay, RelayOptions, RelayState};
+use kafkascope_live::{Backlog, Clock, Relay, RelayOptions, RelayState, Room};
 use kafkascope_pipeline::Summary;
 use kafkascope_protocol::values::Patience;
 use kafkascope_report::findings::Watching;
 use kafkascope_report::{describe, events};
-use kafkascope_traffic::capture::{CaptureError, Captures, OpenError, Reread};
+use kafkascope_traffic::capture::{CaptureError, Captures, OpenError, Reread, Spool};
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_tui::{Document, InputControl, RecordingInfo, Subject};
+use kafkascope_tui::{Document, InputControl, Subject};
 
 use super::args::SessionArgs;
 use super::context::Context;
@@ -36,8 +37,6 @@ use super::{check, export, filter, interruption, open};
 const TICK: Duration = Duration::from_millis(50);
 /// A source gets this long to start, even if `--duration` is shorter.
 const TIME_TO_START: Duration = Duration::from_secs(3);
-/// The terminal UI may fall this far behind before it misses packets.
-const MAX_BACKLOG: u64 = 4 << 30;
 /// Less than this is always on its way.
 const NOTABLE_BACKLOG: u64 = 1 << 20;
 
@@ -86,6 +85,11 @@ pub(super) trait Control: Clone + Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Ends it, and returns how many packets it has dropped, if it reports that apart from them.
+    fn count_drops(&self) -> Option<u64> {
+        None
+    }
+
     /// The last line of a session, if the source has one.
     fn totals(&self, read: Totals, has_json_summary: bool) -> Option<String> {
         let _ = (read, has_json_summary);
@@ -120,8 +124,16 @@ impl<C: Control> InputControl for ShownSource<C> {
     }
 
     fn close(&self) {
-        self.closing
-            .call_once(|| if self.is_recorded { complete(&self.relay, &self.control) } else { self.control.stop() });
+        self.closing.call_once(|| {
+            if self.is_recorded {
+                return complete(&self.relay, &self.control);
+            }
+            self.control.stop();
+            // The count of lost packets has to be complete.
+            if self.relay.backlog().full_disk.is_some() {
+                self.relay.wait();
+            }
+        });
     }
 
     fn backlog(&self) -> Backlog {
@@ -218,7 +230,7 @@ impl<'a> Session<'a> {
         watch(control.clone(), arguments.duration, Some(Arc::clone(&printing.is_interrupted)));
         let captures = self.open_for_printing(&subject.name, feed).map_err(anyhow::Error::from);
         let totals = Cell::new(None);
-        let end = captures.and_then(|captures| self.print(captures, printing, subject, &totals));
+        let end = captures.and_then(|captures| self.print(captures, printing, subject, &control, &totals));
         let end = match &self.recording {
             Some(recording) => end_recording(recording, &control, end)?,
             None => end?,
@@ -265,23 +277,27 @@ impl<'a> Session<'a> {
                 captures => Ok(Document::live(&name, captures, Arc::new(source))),
             }
         };
-        let recording = self.recording.as_ref();
         let subject = Subject {
-            recording: recording
-                .map(|recording| RecordingInfo { name: recording.name(), relay: recording.relay.clone() }),
+            recording: self.recording.as_ref().map(Recording::name),
+            relay: relay.clone(),
             switch: Some(switch.clone()),
             inputs: context.output.guards().inputs.iter().chain(&arguments.write).cloned().collect(),
             ..subject
         };
-        let report_totals = |summary: &Summary| {
-            if let Some(control) = started.get() {
-                for note in backlog_notes(relay.backlog()) {
-                    context.terminal.note(&note);
-                }
-                self.report_totals(control, Totals::of(summary));
+        let report_totals = |summary: &mut Summary| {
+            let Some(control) = started.get() else { return };
+            let backlog = relay.backlog();
+            for note in backlog_notes(&backlog, &subject) {
+                context.terminal.note(&note);
+            }
+            self.report_totals(control, Totals::of(summary));
+            add_reported_drops(summary, control);
+            summary.stopped_early |= backlog.missed() > 0;
+            if !is_recorded {
+                summary.drops = summary.drops.saturating_add(backlog.missed());
             }
         };
-        open::show_and_report(open, subject, Timeouts::PROGRAM, &report_totals, context)
+        open::show_and_report(open, subject.clone(), Timeouts::PROGRAM, &report_totals, context)
     }
 
     /// Starts to read a source. With a recording, it is read to its end even if this fails.
@@ -299,18 +315,24 @@ impl<'a> Session<'a> {
         Ok(captures)
     }
 
-    /// Like [`Session::open_for_printing`], but packets that can't be decoded in time wait in a temporary file.
+    /// Like [`Session::open_for_printing`], but the packets are copied to a temporary file as they arrive.
     fn open_for_ui(&self, name: &str, feed: impl Read + Send + 'static, relay: &Relay) -> Result<Captures, OpenError> {
         // Whoever asks for a ring wants to limit the use of the disk.
         let copy_limit = self.recording.as_ref().and_then(Recording::copy_limit);
-        let total = copy_limit.unwrap_or(MAX_BACKLOG);
-        let options = RelayOptions { memory: self.buffer, total, ends_with_viewer: self.recording.is_none() };
-        let relayed = relay.start_with(feed, options);
+        let ends_with_viewer = self.recording.is_none();
+        let start = |room| relay.start_with(feed, RelayOptions { room, ends_with_viewer });
+        let has_room = |spool: &Spool| spool.source(name).capacity().is_none_or(|bytes| bytes > self.buffer as u64);
         let mut captures = self.captures();
-        if let Some(bytes) = copy_limit {
-            captures.limit_spools(bytes);
+        match Spool::with_lead(copy_limit) {
+            Ok(spool) if has_room(&spool) => captures.add_copied_live(spool.source(name), start(Room::Copy(spool)))?,
+            // More packets can wait in memory than in the copy of a small ring. Without a copy, only a recording goes on.
+            _ => {
+                if let Some(bytes) = copy_limit {
+                    captures.limit_spools(bytes);
+                }
+                captures.add_live(name, start(Room::Memory(self.buffer)), Reread::Yes)?;
+            }
         }
-        captures.add_live(name, relayed, Reread::Yes)?;
         Ok(captures)
     }
 
@@ -328,6 +350,7 @@ impl<'a> Session<'a> {
         captures: Captures,
         printing: Printing,
         subject: &Subject,
+        control: &impl Control,
         totals: &Cell<Option<Totals>>,
     ) -> anyhow::Result<End> {
         let Self { arguments, context, .. } = *self;
@@ -348,6 +371,14 @@ impl<'a> Session<'a> {
             _ if arguments.describe => describe,
             _ => lines,
         };
+        let format: Write<'_> = &|input, options, out| {
+            let mut summary = format(input, options, out)?;
+            // The text has them in the totals. Asking before the end would cut a recording short.
+            if context.output.style.has_json_summary && !summary.stopped_early {
+                add_reported_drops(&mut summary, control);
+            }
+            Ok(summary)
+        };
         let beside_recording: Write<'_> = &|input, options, out| {
             let Some(recording) = recording else { return format(input, options, out) };
             // A proxy goes on when its recording has failed.
@@ -366,13 +397,18 @@ impl<'a> Session<'a> {
     }
 }
 
+/// Includes the drops that a program only reports at its end. Its packets may have some or all of them too.
+fn add_reported_drops(summary: &mut Summary, control: &impl Control) {
+    summary.drops = summary.drops.max(control.count_drops().unwrap_or(0));
+}
+
 /// Says what the terminal UI hasn't decoded because it was behind the traffic.
-fn backlog_notes(backlog: Backlog) -> Vec<String> {
+fn backlog_notes(backlog: &Backlog, subject: &Subject) -> Vec<String> {
     let size = |bytes| units::text(units::bytes, bytes);
     let mut notes = Vec::new();
     if backlog.skipped > 0 {
-        let packets = plural(backlog.skipped, "packet(s)");
-        notes.push(format!("{packets} not shown at the limit of {} behind the traffic", size(backlog.limit)));
+        let missed = subject.missed(backlog.skipped);
+        notes.push(format!("{missed} at the limit of {} behind the traffic", size(backlog.limit)));
     }
     if backlog.waiting >= NOTABLE_BACKLOG {
         notes.push(format!("the last {} of packets weren't decoded", size(backlog.waiting)));
@@ -454,7 +490,7 @@ fn watch(control: impl Control, duration: Option<Duration>, is_interrupted: Opti
         return;
     }
     let is_over = limit(duration, is_interrupted);
-    thread::spawn(move || {
+    threads::spawn(move || {
         while !is_over() {
             thread::sleep(TICK);
         }
@@ -478,9 +514,10 @@ mod tests {
     #[test]
     fn the_closing_lines_name_the_limit_and_what_was_left() {
         let backlog = Backlog { limit: 4 << 30, waiting: 1000, ..Backlog::default() };
-        assert!(backlog_notes(backlog).is_empty());
+        let subject = Subject { recording: Some("a.pcapng".to_owned()), ..Subject::default() };
+        assert!(backlog_notes(&backlog, &subject).is_empty());
         assert_eq!(
-            backlog_notes(Backlog { skipped: 7, waiting: 3 << 20, ..backlog }),
+            backlog_notes(&Backlog { skipped: 7, waiting: 3 << 20, ..backlog }, &subject),
             [
                 "7 packets not shown at the limit of 4.0 GiB behind the traffic",
                 "the last 3.0 MiB of packets weren't decoded"

@@ -39,7 +39,7 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     let has_keys = keys.has_sources();
     interruption::listen(captures.description(), input.follow)?;
     let mut output = context.output.open()?;
-    let index = MessageIndex::new(input.catalog).with_jobs(input.jobs);
+    let index = MessageIndex::new(input.catalog).with_jobs(Some(input.jobs));
     let is_indexed = Arc::new(AtomicBool::new(false));
     let is_writing = Arc::clone(&is_indexed);
     let reading_text = reading::progress_text(&captures, &keys);

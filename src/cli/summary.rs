@@ -11,6 +11,17 @@ use serde_json::{Value, json};
 
 /// The summary for programs: all counts, also if they are 0.
 pub(super) fn json(summary: &Summary) -> String {
+    json!(values(summary)).to_string()
+}
+
+/// Like [`json`]. What the terminal UI doesn't count is null.
+pub(super) fn json_of_ui(summary: &Summary) -> String {
+    let mut object = values(summary);
+    object.extend(["forwarded", "too_large"].map(|name| (name, Value::Null)));
+    json!(object).to_string()
+}
+
+fn values(summary: &Summary) -> BTreeMap<&'static str, Value> {
     let other_protocols: BTreeMap<&str, u64> = summary.other_protocols.iter().copied().collect();
     let mut object = BTreeMap::from([
         ("clock_skew_ns", json!(summary.packets.overlap.map_or(0, |overlap| overlap.skew))),
@@ -36,7 +47,7 @@ pub(super) fn json(summary: &Summary) -> String {
         .chain(unreadable_packets(summary))
         .chain(undecoded(summary));
     object.extend(counts.map(|(name, count, _)| (name, Value::from(count))));
-    json!(object).to_string()
+    object
 }
 
 /// Returns the summary, if there is anything to report. `has_keys` is true if there is a key log.

@@ -174,3 +174,42 @@ fn many_packets_name_their_messages_in_order() {
     }
     assert!(text == stdout(&["packets", "-j", "1", path]));
 }
+
+/// Runs `list` on the tour with 16 jobs, after a command of the shell.
+#[cfg(target_os = "linux")]
+fn list_after(setup: &str) -> std::process::Output {
+    let line = format!("{setup}; exec \"$0\" list -q -j 16 captures/tour.pcapng");
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", &line, env!("CARGO_BIN_EXE_kafkascope")]).current_dir(project_path("")).output().unwrap()
+}
+
+/// Whether glibc's arenas would crowd out an allocation is a matter of timing, so this looks at their limit too.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+fn many_jobs_fit_into_a_small_address_space() {
+    let expected = list_after("true");
+    for kilobytes in [300_000, 500_000, 1_000_000] {
+        assert_eq!(list_after(&format!("ulimit -v {kilobytes}")), expected, "{kilobytes} kB");
+    }
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", "ulimit -v 1048576; exec \"$0\" list -q -", env!("CARGO_BIN_EXE_kafkascope")]);
+    shell.env_remove("MALLOC_ARENA_MAX").stdin(std::process::Stdio::piped()).stderr(std::process::Stdio::null());
+    let mut waiting = shell.spawn().unwrap();
+    let variables = || std::fs::read(format!("/proc/{}/environ", waiting.id())).unwrap();
+    let has_limit = || variables().split(|byte| *byte == 0).any(|variable| variable == b"MALLOC_ARENA_MAX=4");
+    crate::live::wait_until("the limit on arenas", has_limit);
+    waiting.wait().unwrap();
+}
+
+/// The size of their stacks decides how many threads can start.
+#[cfg(target_os = "linux")]
+#[test]
+fn threads_that_cannot_start_are_done_without_or_reported() {
+    let with_stacks =
+        |megabytes: u64| list_after(&format!("ulimit -v 4000000; export RUST_MIN_STACK={}", megabytes << 20));
+    assert_eq!(with_stacks(700), list_after("true"));
+    let refused = with_stacks(8000);
+    let error = String::from_utf8(refused.stderr).unwrap();
+    assert!(error.starts_with("kafkascope: cannot start a thread: ") && error.lines().count() == 1, "{error}");
+    assert_eq!(refused.status.code(), Some(2));
+}

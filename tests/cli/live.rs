@@ -480,3 +480,35 @@ fn lists_interfaces() {
 pub(crate) fn interrupt(child: &Child) {
     kill(Pid::from_raw(child.id().cast_signed()), Signal::SIGINT).unwrap();
 }
+
+/// Linux passes each packet on loopback to a capture twice.
+#[cfg(target_os = "linux")]
+#[test]
+fn captured_and_dropped_packets_add_up() {
+    const SENT: u64 = 5000;
+    if !can_capture() {
+        return;
+    }
+    for interface in [LOOPBACK, "any"] {
+        let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        let address = socket.local_addr().unwrap();
+        let filter = format!("udp and host 127.0.0.1 and dst port {}", address.port());
+        let mut command = Command::new(env!("CARGO_BIN_EXE_kafkascope-capture"));
+        command.args(["-i", interface, "-B", "1", "-f", &filter]).stdout(Stdio::piped()).stderr(Stdio::null());
+        let mut capture = command.spawn().unwrap();
+        // The header comes when the interface is open. Then the program blocks, because nothing reads its packets.
+        let mut reader = CaptureReader::new(capture.stdout.take().unwrap()).unwrap();
+        for _ in 0..SENT {
+            socket.send_to(&[0; 1000], address).unwrap();
+        }
+        kill(Pid::from_raw(capture.id().cast_signed()), Signal::SIGINT).unwrap();
+        let mut captured = 0;
+        while reader.next().unwrap().is_some() {
+            captured += 1;
+        }
+        assert!(capture.wait().unwrap().success() && reader.drops() > SENT / 2);
+        // The buffer may fill up, or get room again, between the two copies of a packet.
+        let count = captured + reader.drops();
+        assert!(count.abs_diff(SENT) <= 5, "{interface}: {captured} captured, {} dropped", reader.drops());
+    }
+}

@@ -1,5 +1,8 @@
 //! A recording outlives its viewers. A stand-in for tcpdump passes on generated packets, so the saved bytes are known.
 
+#[cfg(target_os = "linux")]
+mod disk;
+
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::PathBuf;
@@ -204,21 +207,33 @@ fn recording_needs_no_temporary_folder() {
     assert!(!["still recording", "following", " live "].iter().any(|claim| screen.contains(claim)), "{screen}");
 }
 
-#[cfg(target_os = "linux")]
 #[test]
-fn full_temporary_folder_stops_only_the_display() {
+fn the_ui_prints_the_json_summary_for_each_kind_of_input() {
     let mut interface = Interface::new();
-    fs::create_dir(interface.path("tmp")).unwrap();
-    let mount = "mount -t tmpfs -o size=600k none tmp";
-    let probe = Command::new("unshare").args(["-rm", "sh", "-c", mount]).current_dir(interface.folder.path()).output();
-    if !probe.is_ok_and(|output| output.status.success()) {
-        return kafkascope_testing::skip("cannot mount a small file system");
+    fs::copy(kafkascope_testing::project_path("captures/tour.pcapng"), interface.path("tour")).unwrap();
+    let live = format!("{LIVE} -w a.pcapng");
+    let runs = [("./kafkascope open tour", 341), ("cat tour | ./kafkascope open -", 341), (&live, 6)];
+    for (number, (command, messages)) in runs.into_iter().enumerate() {
+        let command = format!("{command} -q --summary json 2>summary");
+        let Some(terminal) = interface.browse(&format!("summary-{number}"), &command) else { return };
+        if command.starts_with(&live) {
+            interface.send(3);
+        }
+        terminal.expect(&[&format!(" {messages} messages"), "finding"]);
+        terminal.quit();
+        let summary: serde_json::Value = serde_json::from_slice(&fs::read(interface.path("summary")).unwrap()).unwrap();
+        assert_eq!((&summary["messages"], &summary["dropped_packets"]), (&messages.into(), &0.into()), "{command}");
     }
-    let command = format!("unshare -rm sh -c '{mount} && TMPDIR=tmp exec {LIVE} -w a.pcapng'");
-    let Some(terminal) = interface.browse("full-folder", &command) else { return };
-    interface.send(200);
-    let screen = terminal.expect(&["not enough space in tmp", "TMPDIR full", "display stopped, still recording"]);
-    assert!(!["following", " live ", "damaged"].iter().any(|claim| screen.contains(claim)), "{screen}");
-    interface.send(200);
-    interface.wait_until_saved("a.pcapng");
+}
+
+#[test]
+fn the_json_summary_has_the_drops_that_tcpdump_only_prints() {
+    let mut interface = Interface::new();
+    let cat = crate::live::installed("cat").unwrap();
+    script(&interface.path("tcpdump"), &format!("{} <input; echo 7 packets dropped by kernel >&2", cat.display()));
+    let child = interface.print("--list -q --summary json");
+    interface.send(1);
+    interface.input = None;
+    let summary: serde_json::Value = serde_json::from_slice(&child.wait_with_output().unwrap().stderr).unwrap();
+    assert_eq!(summary["dropped_packets"], 7);
 }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 use kafkascope::capture::live::{EXIT_FAILED, EXIT_NOT_PERMITTED};
 use kafkascope::capture::{LinkType, Time};
 use kafkascope_base::units::plural;
+use kafkascope_traffic::capture::drops::{counts_copies, without_loopback_copies};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenInterface, WrittenPacket};
 use pcap::{Active, Capture, Error};
 
@@ -50,8 +51,9 @@ pub(crate) fn run(interface: &str, options: &Options, identity: Identity) -> Res
     crate::privileges::drop_privileges(identity)?;
     #[cfg(not(unix))]
     let _ = identity;
-    let capture = filtered(opened, options.filter.as_deref())?;
+    let capture = filtered(opened, interface, options.filter.as_deref())?;
     let mut feed = Feed::new(stdout);
+    feed.counted.has_copies = counts_copies(interface, options.filter.as_deref().unwrap_or_default());
     feed.begin(interface, options, LinkType(link_type(capture.get_datalink().0)));
     let outcome = feed.run(capture, options, &stop);
     feed.counted.report_drops();
@@ -114,12 +116,26 @@ fn open(interface: &str, options: &Options) -> Result<Capture<Active>, Failure> 
     capture.open().map_err(|error| refused(&error))
 }
 
-fn filtered(mut capture: Capture<Active>, filter: Option<&str>) -> Result<Capture<Active>, Failure> {
-    if let Some(filter) = filter {
-        capture
-            .filter(filter, true)
-            .map_err(|error| failed(format!("invalid filter {filter:?}: {}", message(&error))))?;
+fn filtered(mut capture: Capture<Active>, interface: &str, filter: Option<&str>) -> Result<Capture<Active>, Failure> {
+    // Loopback is interface 1 in each namespace. libpcap discards these packets too, but only after they have taken room
+    // in the buffer, or were counted as dropped.
+    const NO_LOOPBACK_COPIES: &str = "not (outbound and ifindex 1)";
+
+    // That filter needs the number of the interface in the link layer's header, which libpcap has since 1.10.
+    let has_numbers = cfg!(target_os = "linux")
+        && interface == "any"
+        && capture.set_datalink(pcap::Linktype(LinkType::LINUX_SLL2.0.into())).is_ok();
+    let invalid = |error| failed(format!("invalid filter {:?}: {}", filter.unwrap_or_default(), message(&error)));
+    match filter.filter(|filter| !filter.trim().is_empty()) {
+        Some(filter) if has_numbers => {
+            // Alone, because the parentheses could make it valid.
+            capture.compile(filter, true).map_err(invalid)?;
+            capture.filter(&format!("{NO_LOOPBACK_COPIES} and ({filter})"), true)
+        }
+        None if has_numbers => capture.filter(NO_LOOPBACK_COPIES, true),
+        _ => filter.map_or(Ok(()), |filter| capture.filter(filter, true)),
     }
+    .map_err(invalid)?;
     // We wait ourselves, because libpcap wouldn't notice when standard output is closed.
     capture.setnonblock().map_err(|error| failed(message(&error)))
 }
@@ -173,6 +189,8 @@ struct Feed {
 struct Counted {
     last: [u32; 3],
     sums: [u64; 3],
+    /// The kernel counts each packet twice.
+    has_copies: bool,
 }
 
 impl Counted {
@@ -183,9 +201,18 @@ impl Counted {
         }
     }
 
+    /// The packets that were received, dropped by the interface, and dropped by the system.
+    fn packets(&self) -> [u64; 3] {
+        let [received, by_interface, by_system] = self.sums;
+        if !self.has_copies {
+            return self.sums;
+        }
+        [without_loopback_copies(received), by_interface, without_loopback_copies(by_system)]
+    }
+
     /// Prints the final counts like tcpdump. A reader that has stopped early doesn't get those in the capture.
     fn report_drops(&self) {
-        let [_, by_interface, by_system] = self.sums;
+        let [_, by_interface, by_system] = self.packets();
         let mut report = plural(by_system, "packet(s) dropped by kernel\n");
         if by_interface > 0 {
             report += &plural(by_interface, "packet(s) dropped by interface\n");
@@ -286,7 +313,7 @@ impl Feed {
             self.counted.count([now.received, by_interface, now.dropped]);
         }
         let since_1970 = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-        let [received, dropped_by_interface, dropped_by_system] = self.counted.sums;
+        let [received, dropped_by_interface, dropped_by_system] = self.counted.packets();
         let time = Time::saturating_from(since_1970.as_nanos().cast_signed());
         let statistics = Statistics { time, received, dropped_by_interface, dropped_by_system };
         pcapng::statistics(&mut self.out, &statistics, RESOLUTION);

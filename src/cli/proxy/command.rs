@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{panic, thread};
 
 use anyhow::{Context as _, bail};
+use kafkascope_base::threads;
 use kafkascope_base::units;
 use kafkascope_findings::{Severity, Thresholds};
 use kafkascope_formats::format::FormatOptions;
@@ -76,17 +77,19 @@ pub(super) fn run(
     readiness::expect_client(&proxy, tap.notes(), REMEDY.to_owned());
 
     let (status, outcome) = thread::scope(|scope| {
-        let reporting = scope.spawn(|| {
+        let reporting = threads::spawn_scoped(scope, || {
             process::lower_priority();
             report.write(feed, recording.as_ref(), context)
         });
-        let status = printing_notes(&notes, || {
+        let wait = || {
             let status = signals.wait(&mut child);
             drop(folder);
             let handled = interruption::handle_signals(None);
             proxy.wait_until_idle(LAST_BYTES);
             handled.and(status.context("cannot wait for the command"))
-        });
+        };
+        // The report only ends with the tap.
+        let status = threads::catch(|| printing_notes(&notes, wait)).unwrap_or_else(|refused| Err(refused.into()));
         tap.end();
         (status, reporting.join().unwrap_or_else(|cause| panic::resume_unwind(cause)))
     });

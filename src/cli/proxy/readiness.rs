@@ -6,6 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
+use kafkascope_base::threads;
 use kafkascope_os::notes::Notes;
 use kafkascope_proxy::Proxy;
 use kafkascope_proxy::address::Address;
@@ -60,7 +61,7 @@ impl Readiness {
 /// Adds a note if no client comes for a while.
 pub(super) fn expect_client(proxy: &Proxy, notes: Arc<Notes>, remedy: String) {
     let proxy = proxy.clone();
-    thread::spawn(move || {
+    threads::spawn(move || {
         thread::sleep(CLIENT_PATIENCE);
         if !proxy.has_had_client() {
             notes.add(&format!("no client has connected yet; {remedy}"));

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::bail;
 use kafkascope_base::text::sanitize;
+use kafkascope_base::threads;
 use kafkascope_os::notes::Notes;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_proxy::client_config::ClientConfig;
@@ -58,7 +59,7 @@ pub(super) fn record(feed: &mut Feed, recording: Option<&Recording>, context: &C
 pub(super) fn printing_notes<T>(notes: &Arc<Notes>, run: impl FnOnce() -> T) -> T {
     let (running, has_ended) = mpsc::channel::<()>();
     thread::scope(|scope| {
-        scope.spawn(move || {
+        threads::spawn_scoped(scope, move || {
             let mut is_running = true;
             while is_running {
                 is_running = has_ended.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout);

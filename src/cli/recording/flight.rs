@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::thread::{Scope, ScopedJoinHandle};
 
 use kafkascope_base::text::sanitize;
+use kafkascope_base::threads;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::amount;
 use kafkascope_findings::Severity;
@@ -97,7 +98,7 @@ impl<'scope, 'env> Flight<'scope, 'env> {
         let (kept, topics, reporter) = (self.keeper.release(), round.topics.clone(), self.reporter);
         self.covered = (!kept.is_cut).then(|| incident.onset()..=round.now.after(-QUIET / 2));
         let line = format!("Kept {} in {}", amount(kept.files.len() as u64, "file"), shown(&incident));
-        self.reports.push(self.scope.spawn(move || {
+        self.reports.push(threads::spawn_scoped(self.scope, move || {
             process::lower_priority();
             reporter.write_all(&incident, &kept, &topics)
         }));

@@ -37,6 +37,8 @@ pub(super) enum Kind {
     /// Names of hosts, which are repeated in each file as far as there is room.
     Names,
     Packet,
+    /// The counts of an interface since the start of the capture.
+    Statistics,
     Other,
 }
 
@@ -119,6 +121,7 @@ impl Format {
                     _ if bytes.starts_with(&SECTION_HEADER) => Kind::Section,
                     1 => Kind::Preamble,
                     4 => Kind::Names,
+                    5 => Kind::Statistics,
                     2 | 3 | 6 => Kind::Packet,
                     _ => Kind::Other,
                 };

@@ -1,8 +1,13 @@
 //! Reads the number of dropped packets from the last messages of a capturing program.
 
-/// The packets that the system and the interface have dropped. `None` if no message says so.
-pub(super) fn count(notes: &[String]) -> Option<u64> {
-    notes.iter().filter_map(|note| of_tcpdump(note).or_else(|| of_dumpcap(note))).reduce(u64::saturating_add)
+use kafkascope_traffic::capture::drops::without_loopback_copies;
+
+/// The packets that the system and the interface have dropped. `None` if no message says so. With `has_copies`, the
+/// program has counted each packet twice.
+pub(super) fn count(notes: &[String], has_copies: bool) -> Option<u64> {
+    let counts = notes.iter().filter_map(|note| of_tcpdump(note).or_else(|| of_dumpcap(note)));
+    let count = counts.reduce(u64::saturating_add)?;
+    Some(if has_copies { without_loopback_copies(count) } else { count })
 }
 
 /// `7 packets dropped by kernel`, which `kafkascope-capture` prints too.
@@ -29,11 +34,12 @@ mod tests {
 
     #[test]
     fn reads_the_report_of_each_program() {
-        let of = |text: &str| count(&text.lines().map(str::to_owned).collect::<Vec<_>>());
+        let of = |text: &str| count(&text.lines().map(str::to_owned).collect::<Vec<_>>(), false);
         assert_eq!(of("9 packets captured\n7 packets dropped by kernel\n1 packet dropped by interface"), Some(8));
         assert_eq!(of("0 packets dropped by kernel"), Some(0));
         let dumpcap = "Packets received/dropped on interface 'a/b: lo': 10/7 (pcap:7/dumpcap:0/flushed:0/ps_ifdrop:2)";
         assert_eq!(of(dumpcap), Some(9));
         assert_eq!(of("tcpdump: listening on lo\n9 packets captured"), None);
+        assert_eq!(count(&["14 packets dropped by kernel".to_owned()], true), Some(7));
     }
 }

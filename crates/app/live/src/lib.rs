@@ -34,13 +34,16 @@ use std::time::{Duration, Instant};
 
 pub use clock::Clock;
 pub use error::{LiveError, RecordingError, is_other_source};
+use kafkascope_base::threads;
+use kafkascope_base::units::plural;
 use kafkascope_traffic::capture::LinkType;
+use kafkascope_traffic::capture::drops::counts_copies;
 use kafkascope_traffic::pcapng::{self, Resolution};
 pub use listening::Listening;
 pub use process::Process;
 use program::{Program, wait_for};
 pub use recorder::{Keeper, Kept, Recorder, Ring};
-pub use relay::{Backlog, Relay, RelayOptions, RelayState, Relayed};
+pub use relay::{Backlog, FullDisk, Relay, RelayOptions, RelayState, Relayed, Room};
 pub use remote::Remote;
 pub use switch::{Switch, Switched};
 use tool::Tool;
@@ -135,6 +138,8 @@ struct Capturing {
     /// The tool itself, or `ssh`.
     program: Program,
     is_remote: bool,
+    /// Its count of dropped packets has each of them twice.
+    counts_copies: bool,
     /// Whether it was asked to end.
     stopped: AtomicBool,
     /// Set whenever the feed had to wait for it, so that no packets were queued.
@@ -218,7 +223,7 @@ impl Live {
         let live = Self::start_any(&what, tools, options, is_over)?;
         // The capture keeps the namespace alive, so it would stay silent after the end of a container.
         let watched = Arc::downgrade(&live.capturing);
-        thread::spawn(move || {
+        threads::spawn(move || {
             while let Some(capturing) = watched.upgrade().filter(|capturing| !capturing.is_stopped()) {
                 if !process.is_running() {
                     *lock(&capturing.cause) = Some(format!("process {} has ended", process.id()));
@@ -245,7 +250,7 @@ impl Live {
         // Ctrl-c goes to the whole process group, and would end the program before it has all packets.
         let spawn = if tool.lag().is_zero() { Program::spawn } else { Program::spawn_apart };
         let (program, stdout) = spawn(&mut command, grace).map_err(|error| LiveError::cannot_run(tool, &error))?;
-        Self::open(Capturing::new(tool.clone(), program, false), stdout, options, is_over)
+        Self::open(Capturing::new(tool.clone(), program, false, options), stdout, options, is_over)
     }
 
     /// Waits until the interface is open.
@@ -338,7 +343,7 @@ impl Stop {
     pub fn count_drops(&self) -> Option<u64> {
         self.0.stop();
         self.0.program.wait();
-        drops::count(&self.0.program.notes())
+        drops::count(&self.0.program.notes(), self.0.counts_copies)
     }
 
     /// Returns tcpdump's report of dropped packets. Other programs include the numbers in their output.
@@ -346,8 +351,8 @@ impl Stop {
         if self.0.tool.reports_drops() {
             return None;
         }
-        let notes = self.0.program.notes();
-        notes.into_iter().find(|note| note.contains("dropped by") && !note.starts_with("0 "))
+        let count = drops::count(&self.0.program.notes(), self.0.counts_copies).filter(|count| *count > 0)?;
+        Some(plural(count, "packet(s) dropped by kernel"))
     }
 }
 
@@ -426,7 +431,9 @@ impl Drop for Feed {
         }
         if self.recorder.is_some() {
             let stop = Stop(self.capturing.clone());
-            thread::spawn(move || stop.drain());
+            if thread::Builder::new().spawn(move || stop.drain()).is_err() {
+                self.capturing.stop();
+            }
             // The recording must not end in the middle of a packet.
             let mut rest = vec![0; 1 << 16];
             while self.read(&mut rest).is_ok_and(|count| count > 0) {}
@@ -438,9 +445,11 @@ impl Drop for Feed {
 }
 
 impl Capturing {
-    fn new(tool: Tool, program: Program, is_remote: bool) -> Arc<Self> {
+    fn new(tool: Tool, program: Program, is_remote: bool, options: &LiveOptions) -> Arc<Self> {
+        let counts_copies = !tool.is_own() && counts_copies(&options.interface, &options.filter);
         let (stopped, is_caught_up) = (AtomicBool::new(false), AtomicBool::new(false));
-        let capturing = Arc::new(Self { tool, program, is_remote, stopped, is_caught_up, cause: Mutex::default() });
+        let capturing =
+            Arc::new(Self { tool, program, is_remote, counts_copies, stopped, is_caught_up, cause: Mutex::default() });
         let mut started = lock(&STARTED);
         started.retain(|earlier| earlier.strong_count() > 0);
         started.push(Arc::downgrade(&capturing));

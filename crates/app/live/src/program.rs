@@ -6,6 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use kafkascope_base::threads;
+
 #[cfg(unix)]
 use super::watchdog::Watchdog;
 use super::{IsOver, TICK, lock};
@@ -37,7 +39,7 @@ impl Program {
         let notes = Arc::<Mutex<Vec<String>>>::default();
         let reader = child.stderr.take().map(|stderr| {
             let notes = notes.clone();
-            thread::spawn(move || read_notes(stderr, &notes))
+            threads::spawn(move || read_notes(stderr, &notes))
         });
         let program = Self {
             child: Mutex::new(child),

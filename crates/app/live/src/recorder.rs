@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use kafkascope_os::files::{Lock, Output, Readers, Replace, folder_of};
+use kafkascope_traffic::capture::drops::CountsPerFile;
 use kafkascope_traffic::pcapng;
 use kafkascope_traffic::stream::OpenHellos;
 
@@ -55,6 +56,7 @@ struct Writer {
     /// Their bytes don't count for the size of the ring: they could leave no room for packets.
     hello_bytes: u64,
     gate: Gate,
+    counts: CountsPerFile,
     /// An incomplete block.
     pending: Vec<u8>,
 }
@@ -108,6 +110,7 @@ impl Recorder {
             seen_hellos: 0,
             hello_bytes: 0,
             gate: Gate::default(),
+            counts: CountsPerFile::default(),
             pending: Vec::new(),
         };
         writer.add_to_ring();
@@ -204,8 +207,17 @@ impl Writer {
                 from = to;
                 self.begin_next()?;
             }
+            if let (Kind::Statistics, Format::PcapNg(order)) = (kind, self.format) {
+                self.write(bytes.get(from..to).unwrap_or_default(), &ends)?;
+                ends.clear();
+                let statistics = self.counts.rewrite(block, order);
+                self.write(&statistics, &[])?;
+                to += length;
+                from = to;
+                continue;
+            }
             match kind {
-                Kind::Section => self.preamble = block.to_vec(),
+                Kind::Section => (self.preamble, self.counts) = (block.to_vec(), CountsPerFile::default()),
                 Kind::Preamble if self.preamble.len() + length <= PREAMBLE_LIMIT => {
                     self.preamble.extend_from_slice(block);
                 }
@@ -277,6 +289,7 @@ impl Writer {
             return Err(error);
         }
         (self.seen_hellos, self.hello_bytes) = (0, 0);
+        self.counts.begin_file();
         self.write_hellos()?;
         self.keeping.as_mut().map_or(Ok(()), |keeping| keeping.follow(&path, self.number))
     }

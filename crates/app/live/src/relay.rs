@@ -1,8 +1,11 @@
 //! Keeps a capture and its recording independent of their viewer.
 //!
-//! A source saves its packets while it is read. So a thread of its own reads it, and passes the packets on through a
-//! queue of limited size, which may continue in a temporary file. That thread never waits for the viewer: if the queue is
-//! full, only the viewer misses packets. If the processors are too few for both, the viewer waits.
+//! A source saves its packets while it is read. So a thread of its own reads it, and lets the packets wait for the viewer
+//! in a [`Room`]. That thread never waits for the viewer: if the room is full, only the viewer misses packets. If the
+//! processors are too few for both, the viewer waits.
+//!
+//! The terminal UI's packets wait in its own copy of the capture. They are written once, when they arrive, so a full disk
+//! can only refuse new packets, and never costs those that wait.
 //!
 //! Packets that the viewer misses can't trigger `--keep-on`, and their TLS handshakes aren't repeated in later files of
 //! a ring.
@@ -13,13 +16,12 @@ mod tests;
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
-use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::thread;
 
 use kafkascope_base::cpu_priority::CpuPriority;
-use kafkascope_traffic::capture::Source;
+use kafkascope_base::threads;
+use kafkascope_traffic::capture::{Source, Spool};
 
 use self::filler::Filler;
 use super::lock;
@@ -45,34 +47,54 @@ pub enum RelayState {
     Failed(String),
 }
 
-/// How many bytes of packets may wait for the viewer, and whether the source outlasts it.
-#[derive(Debug, Clone, Copy, Default)]
+/// Where packets wait for the viewer, and whether the source outlasts it.
+#[derive(Debug)]
 pub struct RelayOptions {
-    pub memory: usize,
-    /// If this is more, the rest waits in a temporary file. That takes at most a quarter of the free space.
-    pub total: u64,
+    pub room: Room,
     /// Nothing is recorded, so the source ends when the viewer is dropped.
     pub ends_with_viewer: bool,
 }
 
+/// Where packets wait for the viewer.
+#[derive(Debug)]
+pub enum Room {
+    /// In up to this many bytes of memory.
+    Memory(usize),
+    /// In an empty spool, from which the viewer can read them again. If it has a limit, it needs a
+    /// [lead](Spool::with_lead).
+    Copy(Spool),
+}
+
 /// How far the viewer of a [`Relay`] is behind its source.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Backlog {
     /// The bytes that were queued so far.
     pub arrived: u64,
     /// How many of them the viewer hasn't read yet.
     pub waiting: u64,
-    /// The number of waiting bytes from which on packets are skipped.
+    /// The number of waiting bytes from which on packets are skipped. Only sources with a recording have such a limit.
     pub limit: u64,
     /// The packets that the viewer has missed for that reason.
     pub skipped: u64,
     /// The size of the temporary file.
     pub on_disk: u64,
+    pub full_disk: Option<FullDisk>,
+}
+
+/// The temporary file takes no more packets. The viewer ends after those that wait, and later ones are only counted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FullDisk {
+    /// The cause and its remedy.
+    pub reason: Arc<str>,
+    /// The packets that have arrived since.
+    pub refused: u64,
 }
 
 /// The capture as the viewer gets it: whole packets may be missing.
 pub struct Relayed {
     relay: Relay,
+    /// Where the packets are, unless they wait in memory.
+    copy: Option<Source>,
     on_first_skip: Option<Box<dyn FnOnce() + Send>>,
 }
 
@@ -86,10 +108,8 @@ struct Shared {
 #[derive(Debug, Default)]
 struct Queue {
     state: RelayState,
-    /// The oldest waiting bytes.
+    /// The waiting bytes, unless they are in a copy.
     bytes: VecDeque<u8>,
-    /// The part of a temporary file that holds the bytes which follow those in memory.
-    overflow: Option<(Source, Range<u64>)>,
     backlog: Backlog,
     /// Nothing more is queued.
     is_closed: bool,
@@ -100,19 +120,23 @@ struct Queue {
 impl Relay {
     /// Starts to read a capture that is recorded. Up to `memory` bytes of packets wait for the viewer.
     pub fn start(&self, source: impl Read + Send + 'static, memory: usize) -> Relayed {
-        self.start_with(source, RelayOptions { memory, ..RelayOptions::default() })
+        self.start_with(source, RelayOptions { room: Room::Memory(memory), ends_with_viewer: false })
     }
 
     /// Like [`Relay::start`], with all options.
     pub fn start_with(&self, source: impl Read + Send + 'static, options: RelayOptions) -> Relayed {
+        let copy = if let Room::Copy(spool) = &options.room { Some(spool.source("")) } else { None };
         *self.queue() = Queue { state: RelayState::Running, ..Queue::default() };
         let (relay, filler) = (self.clone(), Filler::new(self.clone(), options));
-        thread::spawn(move || {
+        let fill = move || {
             // Others wait for the end, so they must also learn of a panic.
             let outcome = catch_unwind(AssertUnwindSafe(|| filler.run(source)));
             relay.end(outcome.unwrap_or_else(|_| Err(io::Error::other("internal error while recording"))));
-        });
-        Relayed { relay: self.clone(), on_first_skip: None }
+        };
+        if let Err(refused) = threads::catch(|| threads::spawn(fill)) {
+            self.end(Err(refused.into()));
+        }
+        Relayed { relay: self.clone(), copy, on_first_skip: None }
     }
 
     /// How far it has got.
@@ -126,7 +150,7 @@ impl Relay {
     }
 
     pub fn backlog(&self) -> Backlog {
-        self.queue().backlog
+        self.queue().backlog.clone()
     }
 
     /// Why the source has failed, unless the viewer has got that as a read error.
@@ -163,9 +187,10 @@ impl Relay {
     }
 }
 
-impl Queue {
-    fn has_overflow(&self) -> bool {
-        self.overflow.as_ref().is_some_and(|(_, unread)| !unread.is_empty())
+impl Backlog {
+    /// The packets that the viewer doesn't get, for whichever reason.
+    pub fn missed(&self) -> u64 {
+        self.skipped + self.full_disk.as_ref().map_or(0, |disk| disk.refused)
     }
 }
 
@@ -189,20 +214,17 @@ impl Read for Relayed {
         if queue.backlog.waiting == 0 {
             return queue.error.take().map_or(Ok(0), Err);
         }
-        let count = match &queue.overflow {
-            Some((file, unread)) if queue.bytes.is_empty() => {
-                let (file, offset) = (file.clone(), unread.start);
-                let most = usize::try_from(unread.end - offset).unwrap_or(usize::MAX).min(buffer.len());
+        let count = match &self.copy {
+            Some(copy) => {
+                let Backlog { arrived, waiting, .. } = queue.backlog;
+                let count = usize::try_from(waiting).unwrap_or(usize::MAX).min(copy.largest_read()).min(buffer.len());
                 // Neither the recording nor the screen must wait for the disk.
                 drop(queue);
-                file.read_at(buffer.split_at_mut(most).0, offset)?;
+                copy.read_at(buffer.split_at_mut(count).0, arrived - waiting)?;
                 queue = self.relay.queue();
-                if let Some((_, unread)) = &mut queue.overflow {
-                    unread.start += most as u64;
-                }
-                most
+                count
             }
-            _ => queue.bytes.read(buffer)?,
+            None => queue.bytes.read(buffer)?,
         };
         queue.backlog.waiting -= count as u64;
         if queue.bytes.is_empty() {
@@ -217,10 +239,5 @@ impl Drop for Relayed {
         let mut queue = self.relay.queue();
         queue.is_closed = true;
         queue.bytes = VecDeque::new();
-        queue.backlog.on_disk = 0;
-        let overflow = queue.overflow.take();
-        // Removing a large file takes a while.
-        drop(queue);
-        drop(overflow);
     }
 }

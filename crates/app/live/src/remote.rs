@@ -86,7 +86,7 @@ impl Remote {
     pub fn start_unless(self, is_over: IsOver<'_>) -> Result<Live, LiveError> {
         let command = self.command();
         let (program, stdout) = self.shell.run(&command);
-        Live::open(Capturing::new(self.tool, program, true), stdout, &self.options, is_over)
+        Live::open(Capturing::new(self.tool, program, true, &self.options), stdout, &self.options, is_over)
     }
 }
 

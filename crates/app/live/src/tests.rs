@@ -101,6 +101,26 @@ fn drops_incomplete_packet_at_the_end() {
 }
 
 #[test]
+fn each_file_of_a_ring_counts_its_own_drops() {
+    let (mut bytes, _) = pcapng_of(&[]);
+    for dropped_by_system in [5, 5, 12, 13] {
+        let packet = WrittenPacket { time: Time::default(), data: &[0; 1500], original_length: 1500, comments: &[] };
+        pcapng::packet(&mut bytes, &packet, Resolution::Nanoseconds);
+        let statistics = Statistics { dropped_by_system, ..Statistics::default() };
+        pcapng::statistics(&mut bytes, &statistics, Resolution::Nanoseconds);
+    }
+    let folder = tempfile::tempdir().unwrap();
+    record(&folder.path().join("ring.pcapng"), Some(Ring { size: 2000, files: None }), &bytes, 1000);
+    let drops = [1, 2, 3, 4].map(|number| {
+        let file = fs::File::open(folder.path().join(format!("ring_0000{number}.pcapng"))).unwrap();
+        let mut reader = CaptureReader::new(file).unwrap();
+        while reader.next().unwrap().is_some() {}
+        reader.drops()
+    });
+    assert_eq!(drops, [5, 0, 7, 1]);
+}
+
+#[test]
 fn ring_files_contain_every_packet_once() {
     let expected: Vec<(u8, usize)> =
         LENGTHS.iter().enumerate().map(|(number, length)| (number as u8, *length)).collect();

@@ -250,13 +250,11 @@ impl Output {
         };
         let mut builder = tempfile::Builder::new();
         builder.prefix(".kafkascope-");
-        // The umask applies, as to any new file.
+        // The umask applies, as to any new file. A replacement must not be readable before it has the mode of its original.
         #[cfg(unix)]
-        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(if readers == Readers::Owner {
-            0o600
-        } else {
-            0o666
-        }));
+        let mode = if readers == Readers::Owner || existing.is_some() { 0o600 } else { 0o666 };
+        #[cfg(unix)]
+        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
         // Locked, so that a signal can't end the process between the two steps.
         let mut names = temporary();
         let (file, temporary_path) = builder.tempfile_in(folder_of(&target))?.into_parts();

@@ -59,7 +59,7 @@ impl Progress {
     pub fn start(describe: impl Fn() -> String + Send + 'static) -> Self {
         let (stop, stopped) = mpsc::channel();
         terminal().last_output = Some(Instant::now());
-        let thread = thread::spawn(move || {
+        let thread = thread::Builder::new().spawn(move || {
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 let mut terminal = terminal();
                 if terminal.last_output.is_none_or(|last| last.elapsed() >= SILENCE) {
@@ -68,7 +68,8 @@ impl Progress {
             }
             terminal().draw("");
         });
-        Self(Some((stop, thread)))
+        // Without a thread, there is no line.
+        Self(thread.ok().map(|thread| (stop, thread)))
     }
 }
 

@@ -75,9 +75,10 @@ mod imp {
     use std::process::Command;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, Ordering};
-    use std::thread::{sleep, spawn};
+    use std::thread::sleep;
     use std::time::{Duration, Instant};
 
+    use kafkascope_base::threads;
     use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
     use signal_hook::flag;
     use signal_hook::iterator::Signals;
@@ -92,7 +93,7 @@ mod imp {
         if ignores_hangup() == Some(false) {
             signals.add_signal(SIGHUP)?;
         }
-        spawn(move || {
+        threads::spawn(move || {
             loop {
                 let Some(signal) = signals.wait().next() else { continue };
                 match stop.take() {

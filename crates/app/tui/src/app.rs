@@ -339,7 +339,7 @@ impl App {
             return Some("the proxy still forwards, but its traffic is no longer shown or saved".to_owned());
         }
         if let Some(recording) = &self.context.subject.recording {
-            return Some(format!("the recording to {} has ended", recording.name));
+            return Some(format!("the recording to {recording} has ended"));
         }
         (self.input.was_no_capture() && self.list.filter().text.is_some()).then(|| UNUSED_FILTER.to_owned())
     }
@@ -359,6 +359,11 @@ impl App {
     /// What is lost if the document is closed now.
     pub(crate) fn loss(&self) -> Option<String> {
         self.input.loss()
+    }
+
+    /// Whether a saved file lacks packets that the UI has missed.
+    pub(crate) fn has_partial_save(&self) -> bool {
+        self.input.saves().has_partial_file()
     }
 
     /// Ends the input. The work on it ends when the document is dropped.

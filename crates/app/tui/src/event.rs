@@ -54,6 +54,8 @@ pub struct Exit {
     pub saved: Option<String>,
     /// What a signal has cost.
     pub lost: Option<String>,
+    /// A saved file lacks packets for which the UI had no room.
+    pub has_partial_save: bool,
     /// The limits that the analysis has reached.
     pub limits: Vec<String>,
     /// The first panic of a worker.

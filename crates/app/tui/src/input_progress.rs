@@ -37,6 +37,8 @@ pub(crate) struct InputProgress {
     source: SourceState,
     rate: Option<Rate>,
     lag: Lag,
+    /// The user was told that the disk takes no more packets.
+    has_reported_disk: bool,
     repaint: Repaint,
 }
 
@@ -90,6 +92,7 @@ impl InputProgress {
             source: SourceState::read(subject, false),
             rate: None,
             lag: Lag::default(),
+            has_reported_disk: false,
             repaint: Repaint::default(),
         }
     }
@@ -141,7 +144,13 @@ impl InputProgress {
         // While a stream is paused, filters and views stand still with it.
         self.workers.announce(if self.is_stream() { self.shown().changes } else { self.latest.changes });
         self.update_rate(clock);
-        self.lag.update(self.backlog(), clock);
+        let backlog = self.backlog();
+        self.lag.update(&backlog, clock);
+        if let Some(disk) = backlog.full_disk
+            && !std::mem::replace(&mut self.has_reported_disk, true)
+        {
+            news.error = news.error.or(Some(disk.reason.to_string()));
+        }
         news.needs_repaint = self.repaint.is_due(&self.latest.status, clock);
         news
     }
@@ -325,10 +334,11 @@ impl InputProgress {
         self.index.status().input.is_transient() && !is_recorded
     }
 
-    /// Whether the UI's own copy of the input is incomplete or couldn't be created. A recording goes on without it.
+    /// Whether the input has ended with an error of the UI's own copy. A recording goes on without that.
     pub(crate) fn lacks_copy(&self) -> bool {
         let status = self.status();
-        self.index.is_out_of_space() || self.subject.recording.is_some() && status.finished && !status.opened
+        let has_failed = self.index.is_out_of_space() && self.backlog().full_disk.is_none();
+        has_failed || self.subject.recording.is_some() && status.finished && !status.opened
     }
 
     /// Whether the user has stopped the capture.

@@ -10,6 +10,7 @@
 
 use std::path::PathBuf;
 
+use kafkascope_base::units::counted;
 use kafkascope_config::Config;
 use kafkascope_live::{Listening, Relay, Switch};
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -65,8 +66,10 @@ pub struct Subject {
     pub has_keys: bool,
     /// How far the searches of that key log have got.
     pub searches: kafkascope_traffic::stream::Searches,
-    /// Set if live packets are saved.
-    pub recording: Option<RecordingInfo>,
+    /// The name of the file or ring of `-w`, which doesn't depend on the UI.
+    pub recording: Option<String>,
+    /// Reads live packets for the recording and for the UI.
+    pub relay: Relay,
     /// Stops a live capture, and starts it again.
     pub switch: Option<Switch>,
     /// Set if the packets are those of an interface.
@@ -79,13 +82,12 @@ pub struct Subject {
     pub proxy: Option<ProxyInfo>,
 }
 
-/// The recording of `-w`, which doesn't depend on the UI.
-#[derive(Debug, Clone)]
-pub struct RecordingInfo {
-    /// Name of its file or ring.
-    pub name: String,
-    /// Says whether it is running.
-    pub relay: Relay,
+impl Subject {
+    /// Says that the UI has missed some packets: `7 packets lost`, or `7 packets not shown` if the recording has them.
+    pub fn missed(&self, packets: u64) -> String {
+        let fate = if self.recording.is_some() { "not shown" } else { "lost" };
+        format!("{} {fate}", counted(packets, "packet", "packets"))
+    }
 }
 
 /// Options of the UI.

@@ -30,12 +30,15 @@ pub(crate) struct Saves {
     saved: HashMap<PathBuf, Option<Covered>>,
     /// The outcomes since a signal has taken the screen away.
     unseen: Option<Vec<Result<String, String>>>,
+    has_partial_file: bool,
 }
 
 struct Running {
     target: Target,
     stage: Stage,
     covers: Option<Covered>,
+    /// Packets that the UI has missed could belong to it.
+    is_open_ended: bool,
     progress: Progress,
     then: Option<LeaveRequest>,
 }
@@ -94,7 +97,7 @@ impl Save {
 
 impl Saves {
     pub(crate) fn new(worker: Worker<SaveJob, SaveReply>) -> Self {
-        Self { worker, running: None, saved: HashMap::new(), unseen: None }
+        Self { worker, running: None, saved: HashMap::new(), unseen: None, has_partial_file: false }
     }
 
     /// Starts a save. None may be running. `filter` has chosen the `listed` messages.
@@ -126,8 +129,9 @@ impl Saves {
         input: &InputProgress,
     ) {
         let covers = content.covers(&input.index);
+        let is_open_ended = content.is_open_ended();
         self.worker.start(SaveJob { content, target: target.clone() });
-        self.running = Some(Running { target, stage, covers, progress: Progress::default(), then });
+        self.running = Some(Running { target, stage, covers, is_open_ended, progress: Progress::default(), then });
     }
 
     /// Takes the replies of the worker, and goes on to the next stage.
@@ -162,7 +166,7 @@ impl Saves {
                 SaveReply::Done(Ok(outcome)) => {
                     self.saved.insert(running.target.real_path(), running.covers);
                     let Stage::FirstPass(format) = running.stage else {
-                        return Some(running.finish(outcome, input));
+                        return Some(self.finish(running, outcome, input));
                     };
                     input.drain();
                     running.stage = Stage::Draining { format, outcome, since: clock.now() };
@@ -173,8 +177,9 @@ impl Saves {
             Stage::Draining { format, ref outcome, since } if is_drained(input, since, clock) => {
                 if self.has_all(input) {
                     let outcome = outcome.clone();
-                    return Some(running.finish(outcome, input));
+                    return Some(self.finish(running, outcome, input));
                 }
+                running.target.make_room_for(input.index.copy_size());
                 self.write(everything(format, input), running.target.again(), Stage::LastPass, running.then, input);
             }
             Stage::Only | Stage::FirstPass(_) | Stage::LastPass if !self.worker.is_busy() => {
@@ -183,6 +188,22 @@ impl Saves {
             _ => self.running = Some(running),
         }
         None
+    }
+
+    fn finish(&mut self, running: Running, mut outcome: String, input: &InputProgress) -> Finished {
+        if running.has_drained_input() && !input.has_ended() {
+            outcome.push_str("; the input didn't end in time, so its last packets may be missing");
+        }
+        if running.is_open_ended && input.backlog().missed() > 0 {
+            outcome.push_str("; it lacks the packets for which there was no room");
+            self.has_partial_file = true;
+        }
+        Finished::Saved(outcome, running.then)
+    }
+
+    /// Whether a file lacks packets for which there was no room.
+    pub(crate) fn has_partial_file(&self) -> bool {
+        self.has_partial_file
     }
 
     /// Whether all that is worth keeping of the input so far is in a file.
@@ -244,13 +265,6 @@ impl Saves {
 impl Running {
     fn has_drained_input(&self) -> bool {
         matches!(self.stage, Stage::Draining { .. } | Stage::LastPass)
-    }
-
-    fn finish(self, mut outcome: String, input: &InputProgress) -> Finished {
-        if self.has_drained_input() && !input.has_ended() {
-            outcome.push_str("; the input didn't end in time, so its last packets may be missing");
-        }
-        Finished::Saved(outcome, self.then)
     }
 }
 

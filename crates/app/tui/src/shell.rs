@@ -6,6 +6,8 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use kafkascope_base::threads::Refused;
+
 use crate::document::FirstInput;
 use crate::event::{Effect, Event, Exit};
 use crate::jobs::task::{Host, INDEXING, OPENING, Report, Task, Wait};
@@ -122,10 +124,10 @@ impl Threads {
 
     fn run(&mut self, task: Task, post: &Post) {
         self.tasks.retain(|thread| !thread.is_finished());
-        let (host, failure) = (post.clone(), task.failure("the system has no thread for it"));
+        let (host, failure) = (post.clone(), task.failure());
         match thread::Builder::new().name(task.name.to_owned()).spawn(move || task.run(&host)) {
             Ok(thread) => self.tasks.push(thread),
-            Err(_) => post.report(failure),
+            Err(error) => post.report(failure(Refused(error))),
         }
     }
 

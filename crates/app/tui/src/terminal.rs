@@ -46,7 +46,7 @@ use crate::draw::theme::Theme;
 
 /// Prepares signal handling. Call this before starting threads.
 pub fn prepare() {
-    signals::block_suspend();
+    signals::prepare();
 }
 
 /// For fuzzing: describes the events that some reads from a terminal give, up to a pause after the last one.

@@ -240,6 +240,7 @@ impl LiveTraffic {
     fn send(&mut self, packets: usize) {
         let bytes = self.take(packets);
         self.feed.write(&bytes);
+        self.feed.count(packets as u64);
     }
 
     /// Removes the next packets. Unless they are sent, the capture has lost them.

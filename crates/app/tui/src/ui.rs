@@ -27,6 +27,8 @@ pub(crate) struct Ui {
     frames: Frames,
     /// The signal that ends the UI as soon as its saves are finished.
     ending: Option<i32>,
+    /// A save of a document that is closed by now lacks packets.
+    has_partial_save: bool,
     /// The first panic of a worker.
     pub(crate) internal_error: Option<String>,
 }
@@ -42,7 +44,16 @@ impl Ui {
         now: Instant,
     ) -> Self {
         let app = App::new(&options, theme, index, first, window, now);
-        Self { app, covered: None, options, window, frames: Frames::default(), ending: None, internal_error: None }
+        Self {
+            app,
+            covered: None,
+            options,
+            window,
+            frames: Frames::default(),
+            ending: None,
+            has_partial_save: false,
+            internal_error: None,
+        }
     }
 
     /// Handles an event. This is the only way in which the UI changes.
@@ -147,7 +158,8 @@ impl Ui {
 
     fn quit(&mut self, exit: Exit) -> Vec<Effect> {
         let limits = self.covered.as_ref().unwrap_or(&self.app).screen().tables.views().reports.limits.clone();
-        let exit = Exit { internal_error: self.internal_error.clone(), limits, ..exit };
+        let has_partial_save = self.has_partial_save || self.apps().any(|app| app.has_partial_save());
+        let exit = Exit { internal_error: self.internal_error.clone(), limits, has_partial_save, ..exit };
         self.apps().flat_map(App::close).chain([Effect::Quit(exit)]).collect()
     }
 
@@ -174,6 +186,7 @@ impl Ui {
             Next::Instead(document) => {
                 let next = self.open(*document, now);
                 let mut previous = std::mem::replace(&mut self.app, next);
+                self.has_partial_save |= previous.has_partial_save();
                 notes.extend(previous.what_ends_with_it());
                 effects.extend(previous.close());
             }

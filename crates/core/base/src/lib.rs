@@ -23,6 +23,7 @@ pub mod spread;
 pub mod suggest;
 pub mod table;
 pub mod text;
+pub mod threads;
 pub mod time;
 pub mod units;
 pub mod width;

@@ -7,6 +7,8 @@ use std::sync::mpsc::channel;
 use std::thread;
 use std::time::Duration;
 
+use crate::threads::Refused;
+
 /// Time in which a pipe or device has to deliver a small file.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -22,7 +24,7 @@ pub fn read(path: &Path, limit: u64) -> io::Result<Vec<u8>> {
     }
     let (sender, content) = channel();
     let path = path.to_owned();
-    thread::spawn(move || sender.send(read_up_to(&path, limit)));
+    thread::Builder::new().spawn(move || sender.send(read_up_to(&path, limit))).map_err(Refused)?;
     content.recv_timeout(TIMEOUT).unwrap_or_else(|_| {
         let text = format!("it isn't a regular file, and didn't end within {} s", TIMEOUT.as_secs());
         Err(io::Error::new(io::ErrorKind::TimedOut, text))

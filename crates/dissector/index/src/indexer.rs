@@ -8,6 +8,7 @@ use std::thread;
 use std::time::Duration;
 
 use foldhash::{HashMap, HashMapExt, HashSet, HashSetExt};
+use kafkascope_base::threads;
 use kafkascope_base::time::Time;
 use kafkascope_pipeline::pool::{Feeder, Pool};
 use kafkascope_pipeline::{Count, Countdown};
@@ -64,8 +65,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         state.captures = sources.len();
         state.options = options;
         // Data that the captures don't contain literally goes to temporary files, so that it can be read again.
-        // It is smaller than its packets, so it lasts as long as they do with the same limit.
-        let mut add_spool = |name| match Spool::with_limit(capacity) {
+        let mut add_spool = |name| match Spool::derived_from(&captures.sources()) {
             Ok(spool) => {
                 sources.push(spool.source(name));
                 Some((spool, sources.len() as u16 - 1))
@@ -136,7 +136,7 @@ impl<'i, 'p> Indexer<'i, 'p> {
         thread::scope(|scope| {
             let (_reading, has_ended) = channel();
             if !paces.is_empty() {
-                scope.spawn(move || publish_stall(index, &paces, &has_ended));
+                threads::spawn_scoped(scope, move || publish_stall(index, &paces, &has_ended));
             }
             pool.run((0..pool.workers()).map(worker).collect(), || self.read(stop));
         });
@@ -167,6 +167,9 @@ impl<'i, 'p> Indexer<'i, 'p> {
                 index.state_mut().status.stopped_early = true;
                 break;
             }
+        }
+        if stop.load(Ordering::Relaxed) {
+            index.state_mut().status.stopped_early = true;
         }
         self.reading.finish();
         let spans = self.reading.messages.take_spans();

@@ -31,6 +31,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
+use kafkascope_base::threads::Refused;
+
 use crate::Budget;
 use crate::inflating::{Inflating, Reservation};
 
@@ -139,7 +141,12 @@ impl<B: Default, P: Default> Pool<B, P> {
                         self.finish(turn, result, batch);
                     }
                 };
-                spawn(scope, Box::new(work));
+                match spawn(scope, Box::new(work)) {
+                    Ok(()) => {}
+                    Err(refused) if number == 1 => refused.unwind(),
+                    // The first worker takes any batch, so the others only make it faster.
+                    Err(_) => break,
+                }
             }
             feed()
         })
@@ -307,8 +314,11 @@ impl<B: Default, P: Default> Pool<B, P> {
 }
 
 /// Starting a thread takes much code, which the box keeps from being compiled for each kind of work.
-fn spawn<'scope>(scope: &'scope thread::Scope<'scope, '_>, work: Box<dyn FnOnce() + Send + 'scope>) {
-    scope.spawn(work);
+fn spawn<'scope>(
+    scope: &'scope thread::Scope<'scope, '_>,
+    work: Box<dyn FnOnce() + Send + 'scope>,
+) -> Result<(), Refused> {
+    thread::Builder::new().spawn_scoped(scope, work).map(drop).map_err(Refused)
 }
 
 /// Closes the pool when one of its threads ends, for whatever reason, so that nobody waits for that thread.

@@ -1,53 +1,46 @@
-//! The thread that reads the source of a relay, and decides where its packets wait.
+//! The thread that reads the source of a relay, and decides which packets there is room for.
 
 use std::io::{self, Read};
-use std::thread;
 
-use kafkascope_traffic::capture::Spool;
-
-use super::{Relay, RelayOptions};
+use super::{Backlog, FullDisk, Relay, RelayOptions, Room};
 use crate::blocks::{Blocks, Kind, READ_SIZE};
 
 /// A read of this size has found the pipe nearly full, so the capturing program has had to wait.
 const NEARLY_FULL: usize = READ_SIZE / 4 * 3;
 /// Further room in the queue for blocks without packets. They describe interfaces, and count what the system drops.
 const RESERVE: u64 = 1 << 20;
+/// Bytes from which a batch is stored. A disk takes all of it or nothing.
+const BATCH_SIZE: usize = 64 << 10;
 
 pub(super) struct Filler {
     relay: Relay,
     options: RelayOptions,
-    /// The temporary file for what doesn't fit into memory, and the number of bytes that were written to it.
-    spool: Option<Spool>,
-    spooled: u64,
-    /// The bytes of packets that may wait in memory and in that file together.
+    /// The bytes of packets that may wait.
     limit: u64,
     /// Packets are skipped until half of the queue is free. Many short gaps would leave few messages whole.
     is_skipping: bool,
 }
 
+/// Neighboring blocks, which are stored at once.
+#[derive(Default)]
+struct Batch {
+    length: usize,
+    packets: u64,
+}
+
 impl Filler {
     pub(super) fn new(relay: Relay, options: RelayOptions) -> Self {
-        let mut filler = Self { relay, options, spool: None, spooled: 0, limit: 0, is_skipping: false };
-        filler.start_spool();
-        filler
-    }
-
-    /// Starts with an empty temporary file. Without one, packets only wait in memory.
-    fn start_spool(&mut self) {
-        let RelayOptions { memory, total, .. } = self.options;
-        let spool = if total > memory as u64 { Spool::with_limit(Some(total + RESERVE)).ok() } else { None };
-        let room = spool.as_ref().map_or(0, capacity).saturating_sub(RESERVE);
-        self.spool = if room > memory as u64 { spool } else { None };
-        self.spooled = 0;
-        self.limit = room.max(memory as u64);
-        let mut queue = self.relay.queue();
-        queue.backlog.limit = self.limit;
-        queue.backlog.on_disk = 0;
+        let limit = match &options.room {
+            Room::Memory(bytes) => *bytes as u64,
+            Room::Copy(spool) => spool.source("").capacity().unwrap_or(u64::MAX).saturating_sub(RESERVE),
+        };
+        relay.queue().backlog.limit = limit;
+        Self { relay, options, limit, is_skipping: false }
     }
 
     pub(super) fn run(mut self, mut source: impl Read) -> io::Result<()> {
         let mut blocks = Blocks::new();
-        while !(self.options.ends_with_viewer && self.relay.queue().is_closed) {
+        while self.is_needed() {
             let count = match blocks.read_from(&mut source) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
                 read => read?,
@@ -55,9 +48,9 @@ impl Filler {
             self.relay.0.recording.update(count >= NEARLY_FULL);
             if count == 0 {
                 // The viewer reports an incomplete last block.
-                let waiting = self.relay.backlog().waiting;
-                if self.admits(Kind::Other, blocks.unconsumed().len(), waiting) {
-                    self.store(blocks.unconsumed());
+                let (length, waiting) = (blocks.unconsumed().len(), self.relay.backlog().waiting);
+                if self.admits(Kind::Other, length, waiting) {
+                    self.store(&mut blocks, &Batch { length, packets: 0 });
                 }
                 break;
             }
@@ -67,31 +60,32 @@ impl Filler {
         Ok(())
     }
 
-    /// Queues the complete blocks for which there is room. Neighbors are copied at once.
+    /// Whether the packets are still recorded, shown, or counted as lost.
+    fn is_needed(&self) -> bool {
+        let queue = self.relay.queue();
+        !self.options.ends_with_viewer || !queue.is_closed || queue.backlog.full_disk.is_some()
+    }
+
+    /// Queues the complete blocks for which there is room.
     fn add_complete(&mut self, blocks: &mut Blocks) {
-        self.free_disk();
         let mut waiting = self.relay.backlog().waiting;
-        let (mut admitted, mut skipped) = (0, 0);
-        while let Some((kind, length)) = blocks.next_after(admitted) {
-            if self.admits(kind, length, waiting) {
-                admitted += length;
+        let mut batch = Batch::default();
+        while let Some((kind, length)) = blocks.next_after(batch.length) {
+            let is_admitted = self.admits(kind, length, waiting);
+            if is_admitted {
+                batch.length += length;
+                batch.packets += u64::from(kind == Kind::Packet);
                 waiting += length as u64;
-                continue;
             }
-            self.store(blocks.consume(std::mem::take(&mut admitted)));
-            blocks.consume(length);
-            match kind {
-                Kind::Packet => skipped += 1,
-                // Later packets would be read with the wrong interfaces.
-                Kind::Section | Kind::Preamble => self.close(io::Error::other("too many interfaces to keep up with")),
-                Kind::Names | Kind::Other => {}
+            if !is_admitted || batch.length >= BATCH_SIZE {
+                self.store(blocks, &std::mem::take(&mut batch));
+            }
+            if !is_admitted {
+                blocks.consume(length);
+                self.skip(kind);
             }
         }
-        self.store(blocks.consume(admitted));
-        let mut queue = self.relay.queue();
-        if !queue.is_closed {
-            queue.backlog.skipped += skipped;
-        }
+        self.store(blocks, &batch);
     }
 
     fn admits(&mut self, kind: Kind, length: usize, waiting: u64) -> bool {
@@ -104,68 +98,60 @@ impl Filler {
         !self.is_skipping
     }
 
-    /// Adds bytes to the end of the queue.
-    fn store(&mut self, bytes: &[u8]) {
-        if bytes.is_empty() {
-            return;
-        }
-        let mut queue = self.relay.queue();
-        if queue.is_closed {
-            return;
-        }
-        let (length, needed) = (bytes.len() as u64, queue.bytes.len() + bytes.len());
-        let fits = !queue.has_overflow() && (needed <= self.options.memory || queue.bytes.is_empty());
-        if let Some(spool) = &mut self.spool
-            && !fits
-        {
-            // The viewer and the screen must not wait for the disk.
-            drop(queue);
-            let start = match spool.append(bytes) {
-                Ok(start) => start,
-                Err(error) => return self.close(error),
-            };
-            self.spooled = start + length;
-            queue = self.relay.queue();
-            let (_, unread) = queue.overflow.get_or_insert_with(|| (spool.source(""), start..start));
-            unread.end = self.spooled;
-            queue.backlog.on_disk = self.spooled.min(capacity(spool));
-        } else {
-            if needed > queue.bytes.capacity() {
-                // Doubling alone could take twice the limit.
-                let size = needed.saturating_mul(2).min(self.options.memory + RESERVE as usize).max(needed);
-                let more = size - queue.bytes.len();
-                queue.bytes.reserve_exact(more);
+    fn skip(&self, kind: Kind) {
+        let queue = &mut *self.relay.queue();
+        match (kind, &mut queue.backlog.full_disk) {
+            (Kind::Packet, Some(disk)) => disk.refused += 1,
+            _ if queue.is_closed => {}
+            (Kind::Packet, None) => queue.backlog.skipped += 1,
+            // Later packets would be read with the wrong interfaces.
+            (Kind::Section | Kind::Preamble, _) => {
+                queue.is_closed = true;
+                queue.error = Some(io::Error::other("too many interfaces to keep up with"));
             }
-            queue.bytes.extend(bytes);
+            (Kind::Names | Kind::Statistics | Kind::Other, _) => {}
         }
-        queue.backlog.arrived += length;
-        queue.backlog.waiting += length;
     }
 
-    /// Removes the temporary file if the viewer needs nothing of it any more.
-    fn free_disk(&mut self) {
+    /// Moves the first blocks to the end of the queue.
+    fn store(&mut self, blocks: &mut Blocks, batch: &Batch) {
+        let bytes = blocks.consume(batch.length);
         let mut queue = self.relay.queue();
-        if self.spooled == 0 || queue.has_overflow() && !queue.is_closed {
+        if let Some(disk) = &mut queue.backlog.full_disk {
+            disk.refused += batch.packets;
+        }
+        if queue.is_closed || bytes.is_empty() {
             return;
         }
-        // After an error, the viewer still reads what was queued before it.
-        let read = if queue.has_overflow() { None } else { queue.overflow.take() };
-        drop(queue);
-        let file = (self.spool.take(), read);
-        // Removing a large file takes too long for this thread, unless the system has no other.
-        let _ = thread::Builder::new().spawn(move || drop(file));
-        self.start_spool();
-    }
-
-    /// Lets the viewer end with an error after the bytes that are queued.
-    fn close(&self, error: io::Error) {
-        let mut queue = self.relay.queue();
-        if !std::mem::replace(&mut queue.is_closed, true) {
-            queue.error = Some(error);
+        match &mut self.options.room {
+            Room::Memory(memory) => {
+                let needed = queue.bytes.len() + bytes.len();
+                if needed > queue.bytes.capacity() {
+                    // Doubling alone could take twice the limit.
+                    let size = needed.saturating_mul(2).min(*memory + RESERVE as usize).max(needed);
+                    let more = size - queue.bytes.len();
+                    queue.bytes.reserve_exact(more);
+                }
+                queue.bytes.extend(bytes);
+            }
+            Room::Copy(spool) => {
+                let Backlog { arrived, waiting, .. } = queue.backlog;
+                // The viewer and the screen must not wait for the disk.
+                drop(queue);
+                let outcome = spool.append_ahead(bytes, waiting);
+                queue = self.relay.queue();
+                queue.backlog.on_disk = spool.size();
+                if let Err(error) = outcome {
+                    queue.is_closed = true;
+                    queue.backlog.full_disk =
+                        Some(FullDisk { reason: error.to_string().into(), refused: batch.packets });
+                    // Without a header, the viewer would take the end for an empty capture.
+                    queue.error = (arrived == 0).then_some(error);
+                    return;
+                }
+            }
         }
+        queue.backlog.arrived += bytes.len() as u64;
+        queue.backlog.waiting += bytes.len() as u64;
     }
-}
-
-fn capacity(spool: &Spool) -> u64 {
-    spool.source("").capacity().unwrap_or_default()
 }

@@ -1,12 +1,14 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::io::{self, Cursor, Read, Write};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use kafkascope_base::time::Time;
-use kafkascope_traffic::capture::{CaptureReader, LinkType};
+use kafkascope_traffic::capture::temporary::Budget;
+use kafkascope_traffic::capture::{CaptureReader, LinkType, Spool};
 use kafkascope_traffic::pcapng::{self, Resolution, Statistics, WrittenPacket};
 
-use super::{Relay, RelayOptions, RelayState};
+use super::{Relay, RelayOptions, RelayState, Room};
 
 /// Packets of 1,000 bytes with their block. The last block says that the system has dropped 7 others.
 fn capture(packets: u8) -> Vec<u8> {
@@ -22,8 +24,16 @@ fn capture(packets: u8) -> Vec<u8> {
     out
 }
 
-fn in_memory(memory: usize) -> RelayOptions {
-    RelayOptions { memory, ..RelayOptions::default() }
+fn in_copy(spool: io::Result<Spool>) -> RelayOptions {
+    RelayOptions { room: Room::Copy(spool.unwrap()), ends_with_viewer: true }
+}
+
+fn count_packets(capture: impl Read) -> u64 {
+    let (mut reader, mut count) = (CaptureReader::new(capture).unwrap(), 0);
+    while reader.next().unwrap().is_some() {
+        count += 1;
+    }
+    count
 }
 
 struct Broken;
@@ -91,7 +101,7 @@ fn bursts_wait_on_disk_and_keep_their_order() {
     let sent = capture(250).repeat(80);
     let (source, mut writer) = io::pipe().unwrap();
     let relay = Relay::default();
-    let mut relayed = relay.start_with(source, RelayOptions { total: 2 << 20, ..in_memory(20_000) });
+    let mut relayed = relay.start_with(source, in_copy(Spool::with_lead(Some(3 << 20))));
     let (mut received, mut written, mut most_on_disk) = (Vec::new(), 0, 0);
     while written < sent.len() {
         let room = (2 << 20) - (written - received.len());
@@ -111,26 +121,57 @@ fn bursts_wait_on_disk_and_keep_their_order() {
     drop(writer);
     relayed.read_to_end(&mut received).unwrap();
     assert!(received == sent);
-    assert_eq!((relay.backlog().skipped, most_on_disk), (0, 3 << 20));
+    assert_eq!((relay.backlog().skipped, most_on_disk), (0, 6 << 20));
 }
 
 #[test]
-fn packets_are_only_skipped_at_the_limit_of_the_disk() {
-    let relay = Relay::default();
-    let relayed = relay.start_with(Cursor::new(capture(100)), RelayOptions { total: 60_500, ..in_memory(10_500) });
+fn waiting_packets_never_overwrite_those_that_are_kept() {
+    let (sent, relay) = (capture(250).repeat(20), Relay::default());
+    let mut relayed = relay.start_with(Cursor::new(sent.clone()), in_copy(Spool::with_lead(Some(2 << 20))));
     relay.wait();
-    let (mut reader, mut numbers) = (CaptureReader::new(relayed).unwrap(), Vec::new());
-    while let Some(packet) = reader.next().unwrap() {
-        numbers.extend(packet.data.first().copied());
+    let (backlog, mut received) = (relay.backlog(), Vec::new());
+    relayed.read_to_end(&mut received).unwrap();
+    assert!(received[..1_000_000] == sent[..1_000_000] && received.len() <= 2 << 20);
+    assert_eq!((backlog.limit, count_packets(&received[..]) + backlog.skipped), (1 << 20, 5000));
+}
+
+#[test]
+fn waiting_packets_take_their_space_only_once() {
+    static DISK: Budget = Budget::new(|_, used| (13 << 20) - used);
+    let relay = Relay::default();
+    let relayed = relay.start_with(Cursor::new(capture(250).repeat(20)), in_copy(Spool::within(&DISK)));
+    relay.wait();
+    assert_eq!((count_packets(relayed), relay.backlog().full_disk), (5000, None));
+}
+
+#[test]
+fn full_disk_keeps_the_packets_that_wait_and_counts_all_later_ones() {
+    static FREE: AtomicU64 = AtomicU64::new(1 << 30);
+    static DISK: Budget = Budget::new(|_, _| FREE.load(Ordering::Relaxed));
+    let ((source, mut writer), relay) = (io::pipe().unwrap(), Relay::default());
+    let relayed = relay.start_with(source, in_copy(Spool::within(&DISK)));
+    let burst = capture(250).repeat(12);
+    writer.write_all(&burst).unwrap();
+    while relay.backlog().arrived < burst.len() as u64 {
+        std::thread::yield_now();
     }
-    assert_eq!(numbers, (0..60).collect::<Vec<_>>());
-    assert_eq!((relay.backlog().limit, relay.backlog().skipped, reader.drops()), (60_500, 40, 7));
+    FREE.store(0, Ordering::Relaxed);
+    writer.write_all(&burst).unwrap();
+    // The viewer ends, although the source doesn't.
+    let received = count_packets(relayed);
+    FREE.store(1 << 30, Ordering::Relaxed);
+    writer.write_all(&burst).unwrap();
+    drop(writer);
+    relay.wait();
+    let backlog = relay.backlog();
+    assert!((3000..4200).contains(&received), "{received}");
+    assert_eq!((received + backlog.missed(), backlog.skipped), (9000, 0));
 }
 
 #[test]
 fn source_without_a_recording_ends_with_its_viewer() {
     let relay = Relay::default();
-    drop(relay.start_with(io::repeat(0), RelayOptions { ends_with_viewer: true, ..in_memory(1000) }));
+    drop(relay.start_with(io::repeat(0), RelayOptions { room: Room::Memory(1000), ends_with_viewer: true }));
     relay.wait();
     assert_eq!(relay.state(), RelayState::Ended);
 }

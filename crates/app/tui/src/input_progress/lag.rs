@@ -17,7 +17,7 @@ pub(super) struct Lag {
 }
 
 impl Lag {
-    pub(super) fn update(&mut self, backlog: Backlog, clock: &Clock) {
+    pub(super) fn update(&mut self, backlog: &Backlog, clock: &Clock) {
         if backlog.waiting == 0 {
             *self = Self::default();
             return;

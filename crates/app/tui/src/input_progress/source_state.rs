@@ -14,6 +14,8 @@ pub(crate) struct SourceState {
     pub(crate) has_recording_failed: bool,
     /// Packets that have passed while the capture was stopped.
     pub(crate) discarded: u64,
+    /// Packets for which the UI had no room. They are still counted when the index has ended.
+    missed: u64,
     pub(crate) is_interface_down: bool,
 }
 
@@ -30,14 +32,14 @@ const INTERVAL: Duration = Duration::from_millis(250);
 
 impl SourceState {
     pub(super) fn read(subject: &Subject, is_interface_down: bool) -> Self {
-        let relay = subject.recording.as_ref().map(|recording| &recording.relay);
-        let recording = relay.map(kafkascope_live::Relay::state).unwrap_or_default();
+        let recording = if subject.recording.is_some() { subject.relay.state() } else { RelayState::Waiting };
         // A proxy's packets go on after their recording has failed.
         let has_proxy_failed = subject.proxy.as_ref().is_some_and(|proxy| proxy.notes.has_recording_failed());
         Self {
             has_recording_failed: has_proxy_failed || matches!(recording, RelayState::Failed(_)),
             recording,
             discarded: subject.switch.as_ref().map_or(0, Switch::discarded),
+            missed: subject.relay.backlog().missed(),
             is_interface_down,
         }
     }

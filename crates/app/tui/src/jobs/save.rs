@@ -100,6 +100,11 @@ pub(crate) struct Covered {
 }
 
 impl Content {
+    /// Whether messages that arrive later could belong to it.
+    pub(crate) fn is_open_ended(&self) -> bool {
+        matches!(self, Self::Messages(Selection::Listed(..) | Selection::Connection(_), _))
+    }
+
     /// `None` unless it has all messages so far with their fields.
     pub(crate) fn covers(&self, index: &MessageIndex<'_>) -> Option<Covered> {
         let Self::Messages(Selection::Listed(messages, None), format) = self else { return None };

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use kafkascope_base::text::sanitize;
 use kafkascope_os::files::{Output, Readers, Replace, find_same};
+use kafkascope_traffic::capture::temporary::free_space;
 
 /// A file to save to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,6 +62,19 @@ impl Target {
     /// Returns a target that may replace the capture which was just saved to this one.
     pub(crate) fn again(self) -> Self {
         Self { exists: true, replace: Replace::Captures, ..self }
+    }
+
+    /// Removes what was just saved here, if a capture of about this size only fits on the disk in its place.
+    pub(crate) fn make_room_for(&mut self, size: u64) {
+        let Ok(file) = fs::File::open(&self.path) else { return };
+        let (free, length) = (free_space(&file), file.metadata().map_or(0, |about| about.len()));
+        // A save has longer headers than the packets of pcap.
+        if free < size + size / 4 && free + length >= size {
+            // A link would lead nowhere afterwards.
+            self.path = self.real_path();
+            // If it stays, saving fails, and says why.
+            let _ = fs::remove_file(&self.path);
+        }
     }
 
     /// Opens the file. It appears under its name, or replaces the existing one, when it is published.

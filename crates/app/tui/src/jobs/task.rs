@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use kafkascope_base::threads::{self, Refused};
+
 /// The names of the tasks that can be blocked by another program.
 pub(crate) const INDEXING: &str = "reading the input";
 pub(crate) const OPENING: &str = "opening the input";
@@ -54,8 +56,9 @@ impl Task {
     /// Does the work, and reports its end or its panic.
     pub(crate) fn run(self, host: &dyn Host) {
         let Self { name, work, mailbox } = self;
-        let state = match catch_unwind(AssertUnwindSafe(|| work(host))) {
-            Ok(()) => TaskState::Done,
+        let state = match catch_unwind(AssertUnwindSafe(|| threads::catch(|| work(host)))) {
+            Ok(Ok(())) => TaskState::Done,
+            Ok(Err(refused)) => refusal(name, &refused),
             Err(panic) => {
                 let text = panic.downcast_ref::<String>().map(String::as_str);
                 failed(name, text.or(panic.downcast_ref::<&str>().copied()).unwrap_or("a panic"))
@@ -64,10 +67,15 @@ impl Task {
         host.report(Report { mailbox, state });
     }
 
-    /// The report for the case that it can't be run.
-    pub(crate) fn failure(&self, reason: &str) -> Report {
-        Report { mailbox: Arc::clone(&self.mailbox), state: failed(self.name, reason) }
+    /// The report for the case that it gets no thread.
+    pub(crate) fn failure(&self) -> impl FnOnce(Refused) -> Report + use<> {
+        let (name, mailbox) = (self.name, Arc::clone(&self.mailbox));
+        move |refused| Report { mailbox, state: refusal(name, &refused) }
     }
+}
+
+fn refusal(name: &str, refused: &Refused) -> TaskState {
+    TaskState::Failed(format!("error while {name}: {refused}"))
 }
 
 fn failed(name: &str, reason: &str) -> TaskState {

@@ -20,6 +20,8 @@ pub(crate) enum Source {
     Stopped,
     /// Another program captures, so it can't be stopped from here.
     Piped,
+    /// The UI has no room for them, while those that wait are still decoded.
+    FullDisk,
     Ended,
     /// No more messages are shown, but the recording goes on.
     OnlyRecording,
@@ -49,6 +51,7 @@ impl LiveLine {
             Source::Capturing | Source::Piped => "● capturing",
             Source::InterfaceDown => "■ interface down",
             Source::Stopped => "■ stopped",
+            Source::FullDisk => "■ TMPDIR full",
             Source::Ended => "■ ended",
             Source::OnlyRecording => "● only recording",
         };
@@ -71,7 +74,7 @@ impl LiveLine {
         let mut hints = match self.source {
             Source::Capturing | Source::InterfaceDown => vec![(Action::Stop, "stop")],
             Source::Stopped => vec![(Action::Start, "start again")],
-            Source::Piped | Source::Ended | Source::OnlyRecording => Vec::new(),
+            Source::Piped | Source::FullDisk | Source::Ended | Source::OnlyRecording => Vec::new(),
         };
         if matches!(self.display, Display::Paused(_)) {
             hints.extend([(Action::Pause, "resume"), (Action::Follow, "follow")]);

@@ -69,6 +69,7 @@ impl Screen<'_> {
             }
             _ if self.input.has_ended() && self.input.source().is_recording() => Source::OnlyRecording,
             _ if self.input.has_ended() => Source::Ended,
+            _ if self.input.backlog().full_disk.is_some() => Source::FullDisk,
             Some(_) if self.input.source().is_interface_down => Source::InterfaceDown,
             Some(_) => Source::Capturing,
             None => Source::Piped,
@@ -274,12 +275,23 @@ impl Screen<'_> {
     fn add_limits(&self, add: &mut impl FnMut(Priority, String, Style)) {
         let style = self.context.theme.heading();
         let backlog = self.input.backlog();
-        if let on_disk @ MUCH_DISK.. = self.context.index.copy_size() + backlog.on_disk {
-            add(Priority::Disk, format!("{} of packets in TMPDIR", size(on_disk)), Style::new());
+        let (subject, index) = (&self.context.subject, &self.context.index);
+        match (&backlog.full_disk, index.copy_size().max(backlog.on_disk)) {
+            (Some(disk), _) => {
+                let text = format!("{}: TMPDIR full at {}", subject.missed(disk.refused), size(backlog.on_disk));
+                add(Priority::RefusedPackets, text, self.context.theme.error());
+            }
+            _ if index.is_out_of_space() => {
+                add(Priority::FullDisk, "TMPDIR full".to_owned(), self.context.theme.error());
+            }
+            (None, on_disk @ MUCH_DISK..) => {
+                add(Priority::Disk, format!("{} of packets in TMPDIR", size(on_disk)), Style::new());
+            }
+            (None, _) => {}
         }
         if backlog.skipped > 0 {
-            let packets = counted(backlog.skipped, "packet", "packets");
-            add(Priority::LostTraffic, format!("{packets} not shown at {} behind", size(backlog.limit)), style);
+            let text = format!("{} at {} behind", subject.missed(backlog.skipped), size(backlog.limit));
+            add(Priority::LostTraffic, text, style);
         }
         for limit in &self.tables.views().reports.limits {
             add(Priority::Findings, limit.clone(), style);
@@ -300,7 +312,7 @@ impl Screen<'_> {
                 add(Priority::RecordingState, "recording stopped".to_owned(), Style::new());
             }
             (Some(recording), RelayState::Running) => {
-                add(Priority::RecordingState, format!("recording to {}", sanitize(&recording.name)), Style::new());
+                add(Priority::RecordingState, format!("recording to {}", sanitize(recording)), Style::new());
             }
             (_, RelayState::Ended) => add(Priority::RecordingState, "recording ended".to_owned(), Style::new()),
             _ => {}
@@ -318,9 +330,6 @@ impl Screen<'_> {
             && let Some(bytes) = snap_length(&status.summary())
         {
             add(Priority::SnapLength, format!("snap length {bytes}"), Style::new());
-        }
-        if self.context.index.is_out_of_space() {
-            add(Priority::FullDisk, "TMPDIR full".to_owned(), theme.error());
         }
         // These end the input with an error, but aren't damage.
         let has_failed = matches!(self.input.source().recording, RelayState::Failed(_));
@@ -371,6 +380,8 @@ enum Priority {
     Matches,
     /// What is being read, searched or saved, or that reading has stopped.
     Progress,
+    /// The disk takes no more packets.
+    RefusedPackets,
     InternalError,
 }
 

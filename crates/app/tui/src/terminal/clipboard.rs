@@ -185,7 +185,8 @@ impl Session<'_> {
     ) -> Option<T> {
         let since = Instant::now();
         let (done, transferred) = channel();
-        thread::spawn(move || done.send(transfer()));
+        // Without a thread, nothing is received.
+        let _ = thread::Builder::new().spawn(move || done.send(transfer()));
         let result = transferred.recv_timeout(self.timeout).ok().flatten();
         loop {
             match child.try_wait() {
@@ -196,7 +197,7 @@ impl Session<'_> {
         }
         let _ = child.kill();
         // Even a killed process can take long to end.
-        thread::spawn(move || child.wait());
+        let _ = thread::Builder::new().spawn(move || child.wait());
         None
     }
 }

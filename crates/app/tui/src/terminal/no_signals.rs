@@ -11,7 +11,7 @@ pub(crate) const SIGHUP: i32 = 1;
 #[derive(Clone)]
 pub(super) struct SignalHandler(Sink);
 
-pub(super) fn block_suspend() {}
+pub(super) fn prepare() {}
 
 #[allow(clippy::unused_self, clippy::unnecessary_wraps, reason = "has the same interface as with signals")]
 impl SignalHandler {

@@ -6,8 +6,10 @@
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::thread::{sleep, spawn};
+use std::thread::{Builder, sleep};
 use std::time::{Duration, Instant};
+
+use kafkascope_base::threads::Refused;
 
 use nix::sys::signal::{SigSet, Signal, killpg, raise};
 use nix::unistd::{getpgrp, tcgetpgrp};
@@ -50,8 +52,11 @@ struct State {
 /// Blocks SIGTSTP so that the UI can wait for it. Call this before starting threads, which inherit the mask.
 ///
 /// With a handler instead, the process would stop even where nothing could resume it.
-pub(super) fn block_suspend() {
+pub(super) fn prepare() {
     let _ = suspend_signal().thread_block();
+    // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, writing fails. The input is copied
+    // to a file before the UI starts.
+    let _ = signal_hook::flag::register(SIGXFSZ, Arc::default());
 }
 
 fn suspend_signal() -> SigSet {
@@ -61,8 +66,6 @@ fn suspend_signal() -> SigSet {
 impl SignalHandler {
     /// Starts handling the signals that end or suspend the UI.
     pub(super) fn start(send: Sink) -> io::Result<Self> {
-        // Without a handler, a file that exceeds `ulimit -f` ends the process. With one, saving fails.
-        signal_hook::flag::register(SIGXFSZ, Arc::default())?;
         let signals = Signals::new(ENDING)?;
         let handler = Self(Arc::new(State {
             send,
@@ -73,15 +76,16 @@ impl SignalHandler {
             has_returned: AtomicBool::new(false),
         }));
         let receiver = handler.clone();
-        spawn(move || receiver.receive(signals));
+        Builder::new().spawn(move || receiver.receive(signals)).map_err(Refused)?;
         let state = Arc::clone(&handler.0);
-        spawn(move || {
+        let wait_for_suspending = move || {
             while suspend_signal().wait().is_ok() {
                 if !state.is_stopping_job.swap(false, Ordering::Relaxed) {
                     (state.send)(Incoming::Suspend);
                 }
             }
-        });
+        };
+        Builder::new().spawn(wait_for_suspending).map_err(Refused)?;
         Ok(handler)
     }
 
@@ -155,8 +159,9 @@ impl SignalHandler {
             if wait_until(EXIT_TIMEOUT, || has_returned() || released.is_none() && self.0.released.get().is_some()) {
                 return;
             }
-            let restoring = spawn(modes::leave);
-            wait_until(RESTORE_TIMEOUT, || restoring.is_finished());
+            if let Ok(restoring) = Builder::new().spawn(modes::leave) {
+                wait_until(RESTORE_TIMEOUT, || restoring.is_finished());
+            }
         } else if signal == SIGHUP {
             // One closed terminal is reported several times: by a read, by the shell and by the kernel.
             sleep(HANGUP_TIMEOUT);

@@ -11,6 +11,8 @@ use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Duration;
 
+use kafkascope_base::threads::Refused;
+
 use nix::errno::Errno;
 use nix::libc::{O_NOCTTY, O_NONBLOCK};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -39,13 +41,14 @@ impl Keyboard {
         let terminal = open()?;
         let (stop_request, stop) = io::pipe()?;
         let (has_stopped, stopped) = channel();
-        thread::Builder::new().name("keyboard".to_owned()).spawn(move || {
+        let listen = move || {
             let outcome = read(&terminal, &stop_request, &send);
             let _ = has_stopped.send(());
             if outcome.is_err() {
                 on_closed();
             }
-        })?;
+        };
+        thread::Builder::new().name("keyboard".to_owned()).spawn(listen).map_err(Refused)?;
         Ok(Self { stop, stopped })
     }
 }

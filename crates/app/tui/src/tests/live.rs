@@ -191,9 +191,37 @@ fn the_header_names_the_disk_and_the_limit_of_the_backlog() {
     let mut captures = Captures::new();
     captures.add_live("test", fs::File::open(production()).unwrap(), Reread::Yes).unwrap();
     let first = FirstInput::Open(Document::live("test", Ok(captures), Arc::new(Overrun)));
-    let mut ui = TestUi::start(&options(), first, (160, 35), MONOCHROME);
+    let mut options = options();
+    options.subject.recording = Some("ring.pcapng".to_owned());
+    let mut ui = TestUi::start(&options, first, (160, 35), MONOCHROME);
     ui.settle();
     ui.assert_shown(&["3.0 GiB of packets in TMPDIR", "7 packets not shown at 4.0 GiB behind"]);
+}
+
+#[test]
+fn a_full_disk_is_reported_at_once_and_the_waiting_packets_are_saved() {
+    for (recording, words) in [(None, "30 packets lost"), (Some("all.pcapng"), "30 packets not shown")] {
+        let (mut traffic, mut options) = (LiveTraffic::new(&production()), options());
+        options.subject.recording = recording.map(str::to_owned);
+        traffic.send(100);
+        let (mut ui, folder) = (traffic.ui(&options, (80, 24)), tempfile::tempdir().unwrap());
+        let path = folder.path().join("saved");
+        ui.settle();
+        traffic.feed.fall_behind();
+        traffic.send(150);
+        traffic.feed.run_out_of_space();
+        traffic.send(30);
+        ui.wait(Duration::from_secs(1));
+        ui.draw();
+        assert!(ui.app.input().backlog().waiting > 0);
+        ui.assert_shown(&[&format!("{words}: TMPDIR full at "), "not enough space", "■ TMPDIR full"]);
+        ui.press_with(&format!("s a w u {}", name(&path)), |ui| while ui.step() {});
+        ui.settle();
+        assert_eq!(read(catalog(), &path).packet_count(), 250);
+        assert!(ui.notice().ends_with("it lacks the packets for which there was no room"), "{}", ui.notice());
+        ui.press("q");
+        assert!(ui.exit.take().unwrap().has_partial_save);
+    }
 }
 
 #[test]

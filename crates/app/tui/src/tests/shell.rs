@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use kafkascope_config::keys::Key;
-use kafkascope_live::Backlog;
+use kafkascope_live::{Backlog, FullDisk};
 use kafkascope_traffic::capture::{Captures, Reread};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -387,8 +387,7 @@ struct Written {
     /// Reading stops here until time passes, as if decoding were slower than the traffic.
     decoded_until: Option<usize>,
     has_ended: bool,
-    /// What reading ends with.
-    error: Option<io::Error>,
+    full_disk: Option<FullDisk>,
 }
 
 /// How fast a feed that has fallen behind is read. A burst takes longer than any timeout of the UI.
@@ -408,6 +407,13 @@ impl Feed {
         }
     }
 
+    /// Counts written packets as lost if the disk is full.
+    pub(super) fn count(&self, packets: u64) {
+        if let Some(disk) = &mut self.0.lock().unwrap().full_disk {
+            disk.refused = disk.refused.saturating_add(packets);
+        }
+    }
+
     /// Until it has caught up, reading only advances as time passes.
     pub(super) fn fall_behind(&self) {
         let mut written = self.0.lock().unwrap();
@@ -422,11 +428,11 @@ impl Feed {
         written.decoded_until.is_some()
     }
 
-    /// Ends it as a copy does for which the folder for temporary files has no more room.
+    /// Ends it after the bytes that wait, and counts later packets, as a relay does whose disk is full.
     pub(super) fn run_out_of_space(&self) {
         let mut written = self.0.lock().unwrap();
         if !std::mem::replace(&mut written.has_ended, true) {
-            written.error = Some(io::ErrorKind::StorageFull.into());
+            written.full_disk = Some(FullDisk { reason: "not enough space".into(), refused: 0 });
         }
     }
 
@@ -469,7 +475,13 @@ impl InputControl for Feed {
     fn backlog(&self) -> Backlog {
         let written = self.0.lock().unwrap();
         let (arrived, read) = (written.bytes.len() as u64, written.read as u64);
-        Backlog { arrived, waiting: arrived - read, ..Backlog::default() }
+        Backlog {
+            arrived,
+            waiting: arrived - read,
+            on_disk: arrived,
+            full_disk: written.full_disk.clone(),
+            ..Backlog::default()
+        }
     }
 }
 
@@ -481,6 +493,6 @@ impl Read for Feed {
         let most = if written.read == 0 { 4 } else { buffer.len() };
         let count = (&written.bytes[written.read..written.readable()]).read(&mut buffer[..most])?;
         written.read += count;
-        written.error.take_if(|_| count == 0).map_or(Ok(count), Err)
+        Ok(count)
     }
 }

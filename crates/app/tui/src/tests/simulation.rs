@@ -118,6 +118,8 @@ struct Promise {
     numbers: Vec<u64>,
     /// The bytes that had been sent by then, if it has to have all their messages.
     sent: Option<usize>,
+    /// The packets that a full disk had refused by then.
+    lost_before: u64,
     /// The user has cancelled this save, or it has waited for one that has failed.
     may_be_missing: bool,
 }
@@ -182,8 +184,8 @@ impl<'l> Session<'l> {
                 self.log.push("a packet is lost".to_owned());
                 self.traffic.take(1);
             }
-            345..348 => self.ui.wait(Duration::from_secs(self.random.u64(1..5))),
-            348 => {
+            345..347 => self.ui.wait(Duration::from_secs(self.random.u64(1..5))),
+            347 | 348 => {
                 self.log.push("TMPDIR is full".to_owned());
                 self.traffic.feed.run_out_of_space();
             }
@@ -400,7 +402,8 @@ impl<'l> Session<'l> {
                 let sent = is_all.then(|| self.traffic.feed.len());
                 // It is dropped if the save before it fails.
                 let may_be_missing = self.unfinished_saves().iter().any(|path| path.ends_with(MISSING));
-                self.promises.push(Promise { path: path.clone(), wish, numbers, sent, may_be_missing });
+                let lost_before = self.traffic.feed.backlog().missed();
+                self.promises.push(Promise { path: path.clone(), wish, numbers, sent, lost_before, may_be_missing });
             }
         }
         self.log.push(path.display().to_string());
@@ -475,6 +478,8 @@ impl<'l> Session<'l> {
                 let (file, sent) = (read(catalog(), &promise.path), self.traffic.index_of_first(usize::MAX));
                 let counts = |index: &Index| (index.packet_count(), index.len());
                 assert_eq!(counts(&file), counts(&sent), "the last save lacks packets or messages that were sent");
+                let is_partial = self.ui.exit.as_ref().is_none_or(|exit| exit.has_partial_save);
+                assert!(is_partial || promise.lost_before == 0, "the last save seems to be complete");
             }
             for message in promise.sent.map(|sent| self.complete_messages(sent)).unwrap_or_default() {
                 assert!(saved.iter().any(|it| it.message == message), "a save lacks {message:?}: {promise:?}");

@@ -4,6 +4,8 @@ use std::io::{self, Cursor, Read};
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::{mem, thread};
 
+use kafkascope_base::threads::Refused;
+
 use super::container::Input;
 
 const CHUNK: usize = 128 << 10;
@@ -26,8 +28,10 @@ impl ReadAhead {
 
 impl Read for ReadAhead {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.direct.take_if(|left| *left == 0).is_some() {
-            let rest = read_in_background(mem::replace(&mut self.reader, Box::new(io::empty())));
+        // Without a thread, reading only takes longer.
+        if self.direct.take_if(|left| *left == 0).is_some()
+            && let Ok(rest) = read_in_background(&mut self.reader)
+        {
             self.reader = Box::new(Chunks { current: Cursor::default(), error: None, rest });
         }
         let count = self.reader.read(buffer)?;
@@ -36,10 +40,13 @@ impl Read for ReadAhead {
     }
 }
 
-/// Reads up to the end or an error. Unlike a read, receiving can time out.
-pub(super) fn read_in_background(mut reader: Input) -> Receiver<io::Result<Vec<u8>>> {
+/// Takes a reader, and reads up to the end or an error. Unlike a read, receiving can time out. The reader stays where it
+/// is if there is no thread for it.
+pub(super) fn read_in_background(reader: &mut Input) -> Result<Receiver<io::Result<Vec<u8>>>, Refused> {
     let (sender, receiver) = sync_channel(BACKLOG);
-    thread::spawn(move || {
+    let (hand_over, handed_over) = sync_channel::<Input>(1);
+    let read = move || {
+        let Ok(mut reader) = handed_over.recv() else { return };
         let mut buffer = vec![0; CHUNK];
         loop {
             let chunk = match reader.read(&mut buffer) {
@@ -52,8 +59,11 @@ pub(super) fn read_in_background(mut reader: Input) -> Receiver<io::Result<Vec<u
                 return;
             }
         }
-    });
-    receiver
+    };
+    thread::Builder::new().spawn(read).map_err(Refused)?;
+    // The thread waits for this.
+    let _ = hand_over.send(mem::replace(reader, Box::new(io::empty())));
+    Ok(receiver)
 }
 
 /// The receiving end of [`read_in_background`].

@@ -360,6 +360,18 @@ impl Captures {
         self.add_arriving(name, Box::new(reader), Arrival::Live, reread)
     }
 
+    /// As [`Captures::add_live`], for a reader whose bytes can be read again from `copy`, at the same offsets.
+    #[doc(hidden)]
+    pub fn add_copied_live(&mut self, copy: Source, reader: impl Read + Send + 'static) -> Result<(), OpenError> {
+        self.log = DecisionLog::of_main_pass();
+        self.length = None;
+        self.add(copy, Previewable::new(Box::new(reader)), None)?;
+        if let Some(input) = self.inputs.last_mut() {
+            input.arrival = Arrival::Live;
+        }
+        Ok(())
+    }
+
     fn add_arriving(
         &mut self,
         name: &str,

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use kafkascope_base::time::Time;
 
 use super::bytes::{ByteOrder, padded};
+use super::drops::Drops;
 use super::extras::{Extra, Extras};
 use super::own_comments::{PLACEHOLDER_COMMENT, RECORDS_NOT_LOGGED_COMMENT, SYNTHETIC_COMMENT, parse_topics};
 use super::packet::{Options, PacketRange};
@@ -83,8 +84,7 @@ struct Interface {
     link: LinkType,
     snap_length: u32,
     clock: Clock,
-    /// Packets dropped since the start of the capture, from the latest statistics.
-    drops: u64,
+    drops: Drops,
     id: InterfaceId,
 }
 
@@ -162,9 +162,9 @@ impl PcapNg {
         }
     }
 
-    /// Packets dropped during the capture: the latest count of each interface.
+    /// Packets dropped during the capture, on all interfaces.
     pub(super) fn drops(&self) -> u64 {
-        let drops = self.interfaces.iter().map(|interface| interface.drops);
+        let drops = self.interfaces.iter().map(|interface| interface.drops.total());
         drops.fold(self.drops_before, u64::saturating_add)
     }
 
@@ -182,6 +182,9 @@ impl PcapNg {
             match block.kind {
                 ENHANCED_PACKET | PACKET | SIMPLE_PACKET => {
                     let mut range = self.packet(&block, body, packet)?;
+                    if block.kind == PACKET {
+                        self.count_obsolete_drops(body, &range);
+                    }
                     if !range.options.is_empty() {
                         self.read_packet_options(body, &mut range);
                     }
@@ -210,6 +213,8 @@ impl PcapNg {
     }
 
     fn read_packet_options(&mut self, body: &[u8], range: &mut PacketRange) {
+        const DROP_COUNT: u16 = 4;
+
         let options = body.get(range.options.start - BLOCK_HEADER..).unwrap_or_default();
         for (code, value) in (Options { options, order: self.order }) {
             match code {
@@ -218,6 +223,11 @@ impl PcapNg {
                     range.interface_id = InterfaceId::RECORDS_NOT_LOGGED;
                 }
                 COMMENT => self.note(Extra::PacketComments),
+                // A slice has their sum in its statistics.
+                DROP_COUNT if let Some(&count) = value.as_array() => {
+                    self.count_drops_before(range, self.order.u64(count));
+                    self.note(Extra::PacketOptions);
+                }
                 // A slice of packets keeps their direction.
                 PacketDirection::OPTION
                     if self.order.words(value).is_some_and(|[flags]| flags & !PacketDirection::BITS == 0) => {}
@@ -363,6 +373,7 @@ impl PcapNg {
         const NAME: u16 = 2;
         const DESCRIPTION: u16 = 3;
         const TIME_RESOLUTION: u16 = 9;
+        const FILTER: u16 = 11;
         const TIME_OFFSET: u16 = 14;
 
         if self.has_skipped {
@@ -374,7 +385,7 @@ impl PcapNg {
             return Err(CaptureError::BlockLength { offset: block.offset, block: block.kind, length: block.length });
         }
         let mut clock = Clock { resolution: 6, offset_seconds: 0 };
-        let (mut name, mut description) = (&[][..], &[][..]);
+        let [mut name, mut description, mut filter] = [&[][..]; 3];
         for (code, value) in (Options { options: body.get(8..).unwrap_or_default(), order: self.order }) {
             if !matches!(code, TIME_RESOLUTION | TIME_OFFSET) {
                 self.note(Extra::HostDetails);
@@ -382,6 +393,7 @@ impl PcapNg {
             match (code, value) {
                 (NAME, value) => name = value,
                 (DESCRIPTION, value) => description = value,
+                (FILTER, value) => filter = value,
                 (TIME_RESOLUTION, &[resolution]) => clock.resolution = resolution,
                 (TIME_OFFSET, value) => {
                     let seconds = value.as_array().map(|&seconds| self.order.i64(seconds));
@@ -399,7 +411,13 @@ impl PcapNg {
             Some((names, capture)) => names.add_interface(capture, number, name, description),
             None => InterfaceId::NONE,
         };
-        self.interfaces.push(Interface { link: LinkType(link), snap_length, clock, drops: 0, id });
+        self.interfaces.push(Interface {
+            link: LinkType(link),
+            snap_length,
+            clock,
+            drops: Drops::of_interface(name, filter),
+            id,
+        });
         Ok(())
     }
 
@@ -449,20 +467,29 @@ impl PcapNg {
         self.processes.get(options.process_index()?)
     }
 
-    /// Reads an interface statistics block. Counts start with the capture, so the latest ones replace earlier ones.
+    /// Reads an interface statistics block.
     #[cold]
     fn count_drops(&mut self, body: &[u8]) {
-        const DROPPED_BY_INTERFACE: u16 = 5;
-        const DROPPED_BY_SYSTEM: u16 = 7;
+        let [interface] = self.order.words(body).unwrap_or_default();
+        if let Some(interface) = self.interfaces.get_mut(interface as usize) {
+            interface.drops.read_statistics(body, self.order);
+        }
+    }
 
-        let order = self.order;
-        let [interface] = order.words(body).unwrap_or_default();
-        let Some(interface) = self.interfaces.get_mut(interface as usize) else { return };
-        // Options follow the interface and an eight-byte time.
-        let options = Options { options: body.get(12..).unwrap_or_default(), order };
-        let counts = options.filter(|(code, _)| matches!(*code, DROPPED_BY_INTERFACE | DROPPED_BY_SYSTEM));
-        let counts = counts.filter_map(|(_, value)| value.as_array().map(|&count| order.u64(count)));
-        interface.drops = counts.fold(0, u64::saturating_add);
+    /// Reads the 16 bits that follow the interface in an obsolete packet block. All ones mean that the count is unknown.
+    #[cold]
+    fn count_obsolete_drops(&mut self, body: &[u8], packet: &PacketRange) {
+        if let &[_, _, a, b, ..] = body
+            && [a, b] != [0xff; 2]
+        {
+            self.count_drops_before(packet, self.order.u16([a, b]).into());
+        }
+    }
+
+    fn count_drops_before(&mut self, packet: &PacketRange, count: u64) {
+        if let Some(interface) = self.interfaces.get_mut((packet.interface - self.interfaces_before) as usize) {
+            interface.drops.add_before_packet(count);
+        }
     }
 
     /// Finds the packet in the body of one of the three packet blocks.

@@ -46,8 +46,8 @@ impl Previewable {
     pub(super) fn preview(&mut self, limit: usize) -> Option<Preview> {
         let mut bytes = self.consumed.take()?;
         let consumed = bytes.len();
-        let reader = std::mem::replace(&mut self.reader, Waitable::new(Box::new(io::empty())));
-        let chunks = read_in_background(Box::new(reader));
+        let mut reader: Input = Box::new(std::mem::replace(&mut self.reader, Waitable::new(Box::new(io::empty()))));
+        let chunks = read_in_background(&mut reader).unwrap_or_else(|refused| refused.unwind());
         let deadline = Instant::now() + PATIENCE;
         let mut error = None;
         while bytes.len() < limit

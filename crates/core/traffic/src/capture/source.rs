@@ -14,6 +14,7 @@ use super::Location;
 use super::copies::FileCopy;
 use super::file::{CaptureFile, FileState};
 use super::positioned::{read_some_at, read_up_to, write_some_at};
+use super::temporary::{BUDGET, Budget, Share, private_file};
 
 /// An input that several threads can read at any position.
 #[derive(Clone, Debug)]
@@ -152,7 +153,14 @@ impl Source {
 
     /// For a [spool with a limit](Spool::with_limit), how many of its latest bytes can be read.
     pub fn capacity(&self) -> Option<u64> {
-        self.extent()?.capacity
+        let extent = self.extent()?;
+        Some(extent.capacity? - extent.lead)
+    }
+
+    /// The most bytes that the first reader of a spool should take at once. More would let the writer overwrite packets
+    /// that are still in use.
+    pub fn largest_read(&self) -> usize {
+        self.capacity().and_then(|capacity| usize::try_from(capacity / 16).ok()).unwrap_or(usize::MAX)
     }
 
     /// Whether it is a spool that lacks bytes because the folder for temporary files was full.
@@ -218,22 +226,23 @@ impl FileReader {
 
 /// A temporary file for data that exists in no other file: piped, decompressed, decrypted or reassembled.
 ///
-/// It has no name, so the system removes it when the process ends. It never uses more than half of the space for
-/// temporary files: an endless pipe or a small file that decompresses to terabytes must not fill a disk.
+/// All spools share [one budget](super::temporary).
 #[derive(Debug)]
 pub struct Spool {
     file: Arc<File>,
     length: u64,
-    /// Length from which to check the free space again.
+    /// Length beyond which the budget is checked again.
     next_check: u64,
-    free_space: fn(&File) -> u64,
     extent: Arc<Extent>,
 }
 
-/// Bytes between checks of the free space.
-const CHECK_EVERY: u64 = 16 << 20;
+/// Bytes between checks of the budget.
+const CHECK_EVERY: u64 = 1 << 20;
 /// A spool with a limit tries to hold this much, however little space there is.
 const MIN_CAPACITY: u64 = 64 << 10;
+/// A spool with a limit gets its part of the budget at once. The parts are for packets that were read, packets that wait,
+/// decrypted TLS, and reassembled IP fragments.
+const PARTS: u64 = 4;
 
 impl Spool {
     /// Creates an empty spool in the folder for temporary files.
@@ -244,16 +253,49 @@ impl Spool {
         Self::with_limit(None)
     }
 
-    /// As [`Spool::new`]. With a limit, it only keeps that many of the latest bytes, and at most a quarter of the space
+    /// As [`Spool::new`]. With a limit, it only keeps that many of the latest bytes, and at most an eighth of the space
     /// that is free now. Offsets keep counting.
     ///
     /// # Errors
     /// When the file can't be created.
     pub fn with_limit(limit: Option<u64>) -> io::Result<Self> {
-        let file = Arc::new(tempfile::tempfile()?);
-        let capacity = limit.map(|limit| limit.min(free_space(&file) / 4).max(MIN_CAPACITY));
-        let next_check = if capacity.is_some() { u64::MAX } else { CHECK_EVERY };
-        Ok(Self { file, length: 0, next_check, free_space, extent: Arc::new(Extent::new(capacity)) })
+        Self::create(&BUDGET, limit, false)
+    }
+
+    /// As [`Spool::with_limit`], for a writer that may be ahead of the reader by as many bytes as are kept behind it.
+    #[doc(hidden)]
+    pub fn with_lead(limit: Option<u64>) -> io::Result<Self> {
+        Self::create(&BUDGET, limit, true)
+    }
+
+    /// As [`Spool::new`], with another budget than that of the process, as for a simulated disk.
+    #[doc(hidden)]
+    pub fn within(budget: &'static Budget) -> io::Result<Self> {
+        Self::create(budget, None, false)
+    }
+
+    /// Creates a spool for data that is derived from these captures. That is smaller than its packets, so it lasts as
+    /// long as they do with the same limit.
+    #[doc(hidden)]
+    pub fn derived_from(captures: &[Source]) -> io::Result<Self> {
+        let mut spool = Self::new()?;
+        if let Some(capacity) = captures.iter().find_map(Source::capacity) {
+            spool.extent = Arc::new(Extent::new(Some(capacity), 0, Share::new(&BUDGET)));
+        }
+        // The budget ends such captures instead, so that the packets that it has let in can be decoded.
+        if captures.iter().all(|capture| capture.extent().is_some()) {
+            spool.next_check = u64::MAX;
+        }
+        Ok(spool)
+    }
+
+    fn create(budget: &'static Budget, limit: Option<u64>, has_lead: bool) -> io::Result<Self> {
+        let (file, share) = (private_file()?, Share::new(budget));
+        let kept = limit.map(|limit| limit.min(share.room(&file) / PARTS).max(MIN_CAPACITY));
+        let lead = if has_lead { kept.unwrap_or(0) } else { 0 };
+        let extent = Extent::new(kept.map(|kept| kept + lead), lead, share);
+        let next_check = if limit.is_some() { u64::MAX } else { CHECK_EVERY };
+        Ok(Self { file: Arc::new(file), length: 0, next_check, extent: Arc::new(extent) })
     }
 
     /// Appends bytes and returns their offset.
@@ -261,17 +303,38 @@ impl Spool {
     /// # Errors
     /// When writing fails or takes too much space. The next bytes then get the same offset.
     pub fn append(&mut self, bytes: &[u8]) -> io::Result<u64> {
-        if self.length >= self.next_check {
-            if (self.free_space)(&self.file) < self.length {
-                return Err(self.run_out_of_space());
-            }
-            self.next_check = self.length + CHECK_EVERY;
-        }
+        self.append_ahead(bytes, 0)
+    }
+
+    /// As [`Spool::append`], while the last `unread` bytes still wait to be decoded. This leaves room for what will be
+    /// derived from them.
+    #[doc(hidden)]
+    pub fn append_ahead(&mut self, bytes: &[u8], unread: u64) -> io::Result<u64> {
         let start = self.length;
         let end = start + bytes.len() as u64;
+        if end > self.next_check {
+            let needed = bytes.len() as u64 + CHECK_EVERY + self.expected_in_others(unread);
+            if self.extent.share.room(&self.file) < needed {
+                return Err(self.run_out_of_space(&io::ErrorKind::StorageFull.into()));
+            }
+            self.next_check = end + CHECK_EVERY;
+        }
         self.extent.write(start..end, || self.write_all_at(bytes, start))?;
         self.length = end;
         Ok(start)
+    }
+
+    /// What unread bytes will add to the other spools, if they are like those that were read.
+    fn expected_in_others(&self, unread: u64) -> u64 {
+        let read = self.length.saturating_sub(unread).max(1);
+        let derived = self.extent.share.others().min(read);
+        (u128::from(unread) * u128::from(derived) / u128::from(read)) as u64
+    }
+
+    /// The size of its file.
+    #[doc(hidden)]
+    pub fn size(&self) -> u64 {
+        self.extent.share.size()
     }
 
     fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
@@ -282,16 +345,26 @@ impl Spool {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
                 Ok(count) => done += count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(self.run_out_of_space()),
+                Err(error) if is_lack_of_space(&error) => return Err(self.run_out_of_space(&error)),
                 Err(error) => return Err(error),
             }
         }
         Ok(())
     }
 
-    fn run_out_of_space(&self) -> io::Error {
+    /// Notes that bytes were refused, and returns an error that says what to do.
+    fn run_out_of_space(&self, cause: &io::Error) -> io::Error {
         self.extent.is_out_of_space.store(true, Ordering::Relaxed);
-        no_temporary_space()
+        let folder = std::env::temp_dir();
+        let folder = folder.display();
+        let text = match cause.kind() {
+            io::ErrorKind::QuotaExceeded => format!("your quota in {folder} is used up; set TMPDIR to another disk"),
+            io::ErrorKind::FileTooLarge => {
+                format!("a file in {folder} can't be any larger; check `ulimit -f` and TMPDIR")
+            }
+            _ => format!("not enough space in {folder}; set TMPDIR to a folder on a larger disk"),
+        };
+        io::Error::new(cause.kind(), text)
     }
 
     /// Appends bytes to a spool, if there is one, and returns their location. The number is that of its source.
@@ -311,60 +384,80 @@ impl Spool {
 pub(super) struct Spooled<R> {
     reader: R,
     spool: Spool,
+    largest_read: usize,
 }
 
 impl<R> Spooled<R> {
     pub(super) fn new(reader: R, spool: Spool) -> Self {
-        Self { reader, spool }
+        Self { reader, largest_read: spool.source("").largest_read(), spool }
     }
 }
 
 impl<R: Read> Read for Spooled<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        // What is read ahead must not overwrite the packets that are still in use.
-        let most = self.spool.extent.capacity.map_or(u64::MAX, |capacity| capacity / 16).min(buffer.len() as u64);
-        let count = self.reader.read(buffer.get_mut(..most as usize).unwrap_or_default())?;
+        let most = self.largest_read.min(buffer.len());
+        let count = self.reader.read(buffer.get_mut(..most).unwrap_or_default())?;
         self.spool.append(buffer.get(..count).unwrap_or_default())?;
         Ok(count)
     }
 }
 
-fn no_temporary_space() -> io::Error {
-    let folder = std::env::temp_dir();
-    let text = format!("not enough space in {}; set TMPDIR to a folder on a larger disk", folder.display());
-    io::Error::new(io::ErrorKind::StorageFull, text)
-}
-
-/// Bytes that are free on the disk of a file.
-#[cfg(unix)]
-fn free_space(file: &File) -> u64 {
-    // Block counts have other types on other systems.
-    #[allow(clippy::useless_conversion, clippy::allow_attributes, reason = "their types differ between systems")]
-    let free = |about: nix::sys::statvfs::Statvfs| {
-        u64::from(about.blocks_available()).saturating_mul(u64::from(about.fragment_size()))
-    };
-    nix::sys::statvfs::fstatvfs(file).map_or(u64::MAX, free)
-}
-
-#[cfg(not(unix))]
-fn free_space(_: &File) -> u64 {
-    u64::MAX
+fn is_lack_of_space(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const MIB: u64 = 1 << 20;
+
+    /// The budget on a disk of 32 MiB, which is 15.5 MiB.
+    fn small_disk() -> &'static Budget {
+        Box::leak(Box::new(Budget::new(|_, used| 32 * MIB - used)))
+    }
+
+    /// Appends until the spool refuses, while all but `read` bytes wait. Returns its length.
+    fn fill(spool: &mut Spool, read: u64) -> u64 {
+        let mut append = |_| spool.append_ahead(&vec![0; 1 << 16], spool.length.saturating_sub(read)).err();
+        let error = (0..1000).find_map(&mut append).unwrap();
+        assert!(error.to_string().contains("set TMPDIR") && spool.source("").is_out_of_space(), "{error}");
+        spool.length
+    }
+
     #[test]
-    fn spool_leaves_half_of_the_space_free() {
-        let mut spool = Spool { free_space: |_| 40 << 20, ..Spool::new().unwrap() };
-        let chunk = vec![0; 1 << 20];
-        let error = (0..100).find_map(|_| spool.append(&chunk).err()).unwrap();
-        assert!(error.to_string().contains("set TMPDIR"), "{error}");
-        // The space is checked every 16 MiB.
-        assert_eq!(spool.length, 48 << 20);
-        assert!(free_space(&spool.file) > 0);
-        assert!(spool.source("").is_out_of_space());
+    fn spools_share_less_than_half_of_the_space() {
+        let budget = small_disk();
+        let [mut first, mut second, mut third] = [(); 3].map(|()| Spool::within(budget).unwrap());
+        first.append(&vec![0; 10 << 20]).unwrap();
+        assert!((4 * MIB..=11 * MIB / 2).contains(&fill(&mut second, u64::MAX)));
+        drop((first, second));
+        assert!((14 * MIB..=31 * MIB / 2).contains(&fill(&mut third, u64::MAX)));
+    }
+
+    #[test]
+    fn unread_bytes_leave_room_for_their_plaintext() {
+        let budget = small_disk();
+        let [mut packets, mut plaintext] = [(); 2].map(|()| Spool::within(budget).unwrap());
+        plaintext.append(&vec![0; 1 << 20]).unwrap();
+        // Half as much again is needed, so two thirds of the budget are for packets.
+        assert!((9 * MIB..=11 * MIB).contains(&fill(&mut packets, 2 * MIB)));
+    }
+
+    #[test]
+    fn the_spools_of_a_ring_fit_into_the_budget() {
+        let copy = Spool::create(small_disk(), Some(1 << 30), true).unwrap();
+        let kept = copy.source("").capacity().unwrap();
+        let derived = Spool::derived_from(&[copy.source("")]).unwrap();
+        assert_eq!((copy.extent.capacity, derived.extent.capacity), (Some(2 * kept), Some(kept)));
+        assert_eq!(4 * kept, 31 * MIB / 2);
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn only_the_owner_can_read_a_spool() {
+        use std::os::unix::fs::MetadataExt;
+        assert_eq!(Spool::new().unwrap().file.metadata().unwrap().mode() & 0o777, 0o600);
     }
 
     #[test]

@@ -329,6 +329,49 @@ fn reads_pcapng_sections_interfaces_clocks_and_comments() {
 }
 
 #[test]
+fn counts_each_drop_once_however_it_is_reported() {
+    fn drops(file: &PcapNgFile) -> u64 {
+        let mut reader = CaptureReader::new(&file.bytes[..]).unwrap();
+        while reader.peek_time().unwrap().is_some() {
+            reader.next().unwrap();
+        }
+        reader.drops()
+    }
+    // epb_dropcount is option 4.
+    let after_drops = |file: &mut PcapNgFile, interface, count: u64| {
+        file.enhanced(interface, 0, b"a", &[(4, &count.to_le_bytes())]);
+    };
+    let statistics = |file: &mut PcapNgFile, interface, options: &[(u16, &[u8])]| {
+        let mut body = [file.word(interface), [0; 4], [0; 4]].concat();
+        body.extend(options.iter().flat_map(|(code, value)| file.option(*code, value)));
+        file.block(5, &body);
+    };
+    let mut file = PcapNgFile::new();
+    file.section(false).interface(1, 0, &[(2, b"eth0")]).interface(1, 0, &[(2, b"lo")]);
+    after_drops(&mut file, 0, 3);
+    after_drops(&mut file, 0, 4);
+    assert_eq!(drops(&file), 7);
+    // Statistics repeat them, and know of two more before the next packet does.
+    statistics(&mut file, 0, &[(7, &9_u64.to_le_bytes())]);
+    statistics(&mut file, 0, &[(4, &99_u64.to_le_bytes())]);
+    assert_eq!(drops(&file), 9);
+    after_drops(&mut file, 0, 2);
+    assert_eq!(drops(&file), 9);
+    // Obsolete Packet Blocks, with 5 drops and with an unknown number.
+    for count in [[5, 0], [0xff, 0xff]] {
+        file.block(2, &[&[0, 0], &count[..], &[0; 16]].concat());
+    }
+    assert_eq!(drops(&file), 14);
+    statistics(&mut file, 1, &[(5, &200_u64.to_le_bytes())]);
+    assert_eq!(drops(&file), 214);
+    statistics(&mut file, 1, &[(1, b"Counters provided by dumpcap"), (5, &200_u64.to_le_bytes())]);
+    assert_eq!(drops(&file), 114);
+    file.section(false).interface(1, 0, &[]);
+    after_drops(&mut file, 0, 1000);
+    assert_eq!(drops(&file), 1114);
+}
+
+#[test]
 fn sums_latest_drops_of_all_interfaces() {
     // isb_ifdrop is option 5, isb_osdrop option 7; isb_ifrecv (4) and others aren't about drops.
     let statistics = |file: &mut PcapNgFile, interface: u32, counts: &[(u16, u64)]| {

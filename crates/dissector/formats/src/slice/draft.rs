@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, Seek, Write};
 use std::sync::Arc;
 
+use kafkascope_traffic::capture::temporary::private_file;
+
 /// Bytes that are collected for one write.
 const BUFFER: usize = 256 << 10;
 
@@ -29,7 +31,7 @@ impl<'a> Draft<'a> {
     pub(super) fn new(target: Target<'a>) -> io::Result<Self> {
         let mut draft = Self::unchecked(target);
         if draft.target.unpublished.is_none() {
-            draft.temporary = Some(tempfile::tempfile().map_err(|error| temporary_error(&error))?);
+            draft.temporary = Some(private_file().map_err(|error| temporary_error(&error))?);
         }
         Ok(draft)
     }

@@ -15,6 +15,7 @@ use std::thread::{self, JoinHandle};
 use std::{mem, panic};
 
 use bytes::Bytes;
+use kafkascope_base::threads::Refused;
 use kafkascope_document::ColumnType;
 use parquet::basic::{LogicalType, Repetition, TimeUnit, Type as PhysicalType};
 use parquet::column::writer::ColumnCloseResult;
@@ -188,7 +189,7 @@ impl ParquetWriter {
         if size > room {
             return self.write(encode(), out);
         }
-        self.encoders.push_back((size, thread::Builder::new().spawn(encode)?));
+        self.encoders.push_back((size, thread::Builder::new().spawn(encode).map_err(Refused)?));
         Ok(())
     }
 

@@ -4,11 +4,16 @@ use std::io;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use crate::capture::temporary::Share;
+
 /// What the writer of a spool shares with its readers. Offsets count all bytes that were ever appended.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Extent {
     /// The largest size of the file, which isn't 0.
     pub(super) capacity: Option<u64>,
+    /// The part of the capacity for bytes that are written, but weren't read yet.
+    pub(super) lead: u64,
+    pub(super) share: Share,
     /// Bytes before this offset may have been overwritten.
     start: AtomicU64,
     end: AtomicU64,
@@ -17,8 +22,9 @@ pub(super) struct Extent {
 }
 
 impl Extent {
-    pub(super) fn new(capacity: Option<u64>) -> Self {
-        Self { capacity, ..Self::default() }
+    pub(super) fn new(capacity: Option<u64>, lead: u64, share: Share) -> Self {
+        let (start, end, is_out_of_space) = Default::default();
+        Self { capacity, lead, share, start, end, is_out_of_space }
     }
 
     /// Where the byte at an offset is in the file, and how many of `length` bytes follow it there.
@@ -35,6 +41,7 @@ impl Extent {
         }
         write()?;
         self.end.store(offsets.end, Ordering::SeqCst);
+        self.share.grow_to(offsets.end.min(self.capacity.unwrap_or(u64::MAX)));
         Ok(())
     }
 
