@@ -4,6 +4,7 @@ use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{io, mem, panic, thread};
 
+use kafkascope_base::threads::Refused;
 use kafkascope_base::time::Time;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::stream::{Spans, Transport};
@@ -24,8 +25,9 @@ pub fn run_relayed<'p, R: Report<'p> + Send>(input: Input<'_, 'p>, report: &mut 
     let shared = &Mutex::new(&mut *report);
     let summary = thread::scope(|scope| {
         let ((deliveries, delivered), (returned, spare)) = (sync_channel(BACKLOG), channel());
-        let merging =
-            thread::Builder::new().name("models".to_owned()).spawn_scoped(scope, move || -> io::Result<()> {
+        let merging = thread::Builder::new()
+            .name("models".to_owned())
+            .spawn_scoped(scope, move || -> io::Result<()> {
                 for Delivery { transports, mut part } in delivered {
                     let mut report = lock(shared);
                     transports.into_iter().try_for_each(|transport| report.transport(transport))?;
@@ -34,7 +36,8 @@ pub fn run_relayed<'p, R: Report<'p> + Send>(input: Input<'_, 'p>, report: &mut 
                     let _ = returned.send(part);
                 }
                 Ok(())
-            })?;
+            })
+            .map_err(Refused)?;
         let summary = run(input, &mut Relay { report: shared, transports: Vec::new(), deliveries, spare });
         // If merging failed, that is the cause.
         merging.join().unwrap_or_else(|cause| panic::resume_unwind(cause)).and(summary)
