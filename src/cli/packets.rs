@@ -31,8 +31,11 @@ use super::{interruption, reading, summary, topics};
 const CHUNK: usize = 8192;
 /// More threads would read rows faster than one can write them.
 const MAX_READERS: NonZeroUsize = NonZeroUsize::new(3).unwrap();
-/// Each of these threads keeps the trees of the messages that are under way.
-const MAX_DISSECTORS: NonZeroUsize = NonZeroUsize::new(4).unwrap();
+/// More threads would dissect packets faster than one can write them.
+const MAX_DISSECTORS: usize = 4;
+/// Each of these threads has the whole tree of a message while it has some of its packets. So the largest message, times
+/// their number, has at most this size.
+const MESSAGES_AT_ONCE: u64 = 8 << 20;
 /// The bytes of packets that a thread dissects at once. Their text is five times as large.
 const RUN_SIZE: usize = 512 << 10;
 /// The tree of a packet has about as much text as the dump of this many bytes.
@@ -113,7 +116,7 @@ pub(super) fn show(arguments: &ShowArgs, context: &Context) -> anyhow::Result<En
             move |numbers: &Vec<u64>, packets: &mut RenderedPackets| packets.fill(numbers, &mut dissector, render)
         };
         let mut has_withheld = false;
-        fill_in_order(index.jobs().min(MAX_DISSECTORS), runs, new_fill, |packets| {
+        fill_in_order(dissector_count(index), runs, new_fill, |packets| {
             has_withheld |= packets.has_withheld;
             out.write_all(&packets.text)?;
             out.flush()?;
@@ -121,6 +124,13 @@ pub(super) fn show(arguments: &ShowArgs, context: &Context) -> anyhow::Result<En
         })?;
         Ok(has_withheld.then_some("bytes shown as ** may be secret; use --show-secrets to see them"))
     })
+}
+
+fn dissector_count(index: &MessageIndex<'_>) -> NonZeroUsize {
+    let sizes = (1..=index.len()).filter_map(|number| index.entry(number)).map(|entry| entry.size);
+    let with_room = MESSAGES_AT_ONCE / sizes.max().unwrap_or(0).max(1);
+    let count = index.jobs().get().min(MAX_DISSECTORS).min(with_room as usize);
+    NonZeroUsize::new(count).unwrap_or(NonZeroUsize::MIN)
 }
 
 /// Indexes the captures, and passes the numbers of the selected packets to `write`, which may return a note.

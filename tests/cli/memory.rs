@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use assert_cmd::cargo::cargo_bin;
 use kafkascope::encode::Record;
+use kafkascope::protocol::Side;
+use kafkascope_testing::capture::Capture;
 use kafkascope_testing::report;
 
 use crate::jobs::{capture_of, produce};
@@ -113,4 +115,19 @@ fn more_threads_add_little_memory_to_any_output() {
     }
     report(&problems);
     assert!(tried > 30, "only {tried} outputs");
+}
+
+/// The tree of such a message takes 10 MB, and its last packet is often another thread's.
+#[test]
+fn the_trees_of_packets_keep_no_message_that_has_ended() {
+    let request = produce(vec![Record { value: Some("twelve bytes".into()), ..Record::default() }; 15_000]);
+    let mut capture = Capture::new(&[]);
+    for _ in 0..40 {
+        request.chunks(30_000).for_each(|payload| capture.push(Side::Request, payload, &[]));
+        capture.reconnect();
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, capture.bytes).unwrap();
+    let peak = peak_megabytes("show --packet 1-", "2", file.path()).unwrap();
+    assert!(peak < 200, "{peak} MB");
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use compact_str::ToCompactString;
 use kafkascope_base::units::byte_count;
-use kafkascope_protocol::dissect::DecodeOptions;
+use kafkascope_protocol::dissect::{DecodeOptions, TreeMemory};
 use kafkascope_traffic::packet_tree::{self, Kind, Layer, PacketTree};
 use rangemap::RangeSet;
 
@@ -30,12 +30,15 @@ pub struct PacketDissector<'i, 'p> {
     finder: MessageFinder,
     message: MessageBuffer,
     kept: KeptMessages<'p>,
+    /// That of the last message which was in a single packet.
+    memory: TreeMemory,
 }
 
 impl<'i, 'p> PacketDissector<'i, 'p> {
     pub fn new(index: &'i MessageIndex<'p>, decoding: DecodeOptions<'p>) -> Self {
         let (buffer, message) = (PacketBuffer::sequential(), MessageBuffer::sequential());
-        Self { index, decoding, buffer, finder: MessageFinder::default(), message, kept: KeptMessages::default() }
+        let (finder, kept, memory) = Default::default();
+        Self { index, decoding, buffer, finder, message, kept, memory }
     }
 
     /// As [`MessageIndex::packet`].
@@ -57,9 +60,8 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
                 let own = at(part.bytes.start)..at(part.bytes.end);
                 if !own.is_empty() {
                     let plain = (!read.cargo.is_tls).then_some(bytes.as_slice());
-                    let (part, fields) = (Part { bytes: own, ..part.clone() }, self.fields(part.message)?);
-                    parts.push(describe(&part, &fields, plain, &mut hidden));
-                    self.kept.give_back(fields, &part);
+                    let part = Part { bytes: own, ..part.clone() };
+                    parts.push(self.describe(&part, number, plain, &mut hidden)?);
                 }
             }
             tree.divide_payload(&parts);
@@ -75,12 +77,29 @@ impl<'i, 'p> PacketDissector<'i, 'p> {
         Ok(DecodedPacket { row: read.row, bytes, withheld, tree, file_offset: Some(read.packet.place.offset) })
     }
 
-    fn fields(&mut self, number: u64) -> Result<Fields<'p>, IndexError> {
-        if let Some(fields) = self.kept.take(number) {
-            return Ok(fields);
+    /// Calls [`describe`] with the message of a part in a packet.
+    fn describe(
+        &mut self,
+        part: &Part,
+        packet: u64,
+        plain: Option<&[u8]>,
+        hidden: &mut RangeSet<u32>,
+    ) -> Result<packet_tree::Part, IndexError> {
+        if let Some(fields) = self.kept.get(part.message) {
+            return Ok(describe(part, fields, plain, hidden));
         }
-        let message = self.index.message(number, &mut self.message)?;
-        Ok(Fields::new(&message, self.decoding, self.kept.spare_memory()))
+        let message = self.index.message(part.message, &mut self.message)?;
+        if part.is_whole() {
+            let fields = Fields::new(&message, self.decoding, std::mem::take(&mut self.memory));
+            let described = describe(part, &fields, plain, hidden);
+            self.memory = fields.into_memory();
+            return Ok(described);
+        }
+        self.kept.advance_to(packet);
+        let fields = Fields::new(&message, self.decoding, TreeMemory::default());
+        let described = describe(part, &fields, plain, hidden);
+        self.kept.add(fields, packet);
+        Ok(described)
     }
 }
 

@@ -65,11 +65,6 @@ impl Part {
         self.bytes.len() as u64 >= self.size
     }
 
-    /// Whether it has the last byte of its message.
-    pub(super) fn is_last(&self) -> bool {
-        u64::from(self.offset) + self.bytes.len() as u64 >= self.size
-    }
-
     fn write_title(&self, out: &mut String) {
         out.push('#');
         integer(out, self.message);

@@ -11,13 +11,12 @@ use kafkascope_protocol::protocol::{Catalog, Side};
 use kafkascope_render::tree_formatter::TreeFormatter;
 use kafkascope_traffic::conversation::Message;
 
-use super::finder::MessageStream;
-
 /// A decoded message.
 #[derive(Debug)]
 pub(super) struct Fields<'p> {
     pub(super) number: u64,
-    pub(super) stream: MessageStream,
+    /// The last packet from which the message has bytes.
+    pub(super) last_packet: u64,
     pub(super) frame: Vec<u8>,
     catalog: &'p Catalog,
     tree: Tree<'p>,
@@ -52,8 +51,15 @@ impl<'p> Fields<'p> {
         };
         let leaves = nodes.iter().enumerate().filter(|(_, it)| it.is_leaf() && it.span.buffer == 0 && it.span.len > 0);
         let leaves = leaves.map(|(index, node)| (node.span.start..node.span.end(), index, is_visible(node))).collect();
-        let stream = (message.connection, message.side());
-        Self { number: message.index, stream, frame: message.frame.to_vec(), catalog: decoding.catalog, tree, leaves }
+        let last_packet = message.packets.iter().copied().max().unwrap_or(0);
+        Self {
+            number: message.index,
+            last_packet,
+            frame: message.frame.to_vec(),
+            catalog: decoding.catalog,
+            tree,
+            leaves,
+        }
     }
 
     pub(super) fn into_memory(self) -> TreeMemory {
