@@ -419,6 +419,31 @@ fn twins_have_the_same_explanation() {
     assert!(problems.is_empty(), "{} differ:\n{}", problems.len(), problems.join("\n"));
 }
 
+/// The JSON of `explain` has all undecoded bytes, so it differs if they have a secret.
+#[test]
+fn pasted_parts_of_the_metadata_log_have_no_password() {
+    let explained = |bytes: &[u8], options: &[&str]| {
+        let digits = bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
+        crate::stdout(&[&["explain", "--format", "json", &digits], options].concat())
+    };
+    let batches = twins::SECRETS.map(responses::metadata_batch);
+    let fetch = responses::sound().into_iter().find(|twins| twins.own == ("Fetch", 17)).unwrap().frames;
+    let changed = |twins: &[Vec<u8>; 2], at: usize, byte: u8| {
+        twins.clone().map(|mut bytes| {
+            bytes[at] = byte;
+            bytes
+        })
+    };
+    for (mistake, [one, other]) in [
+        ("a batch without its last byte", batches.clone().map(|batch| batch[..batch.len() - 1].to_vec())),
+        ("a batch that is shorter than its length", changed(&batches, 10, 1)),
+        ("a correlation id that passes for Fetch v3", changed(&fetch, 5, 1)),
+    ] {
+        assert_eq!(explained(&one, &[]), explained(&other, &[]), "{mistake}");
+        assert_ne!(explained(&one, &["--show-secrets"]), explained(&other, &["--show-secrets"]), "{mistake}");
+    }
+}
+
 /// Its claims are shown, so it has no twin. But with their bytes, the token could be used as it is.
 #[test]
 fn no_output_has_the_bytes_of_an_unsigned_jwt() {

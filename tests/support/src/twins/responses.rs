@@ -71,7 +71,7 @@ fn metadata_topic(version: i16, partitions: &Value) -> Value {
 }
 
 /// A batch of the metadata log: a `NoOpRecord`, a `ConfigRecord` with a password, and a `UserScramCredentialRecord`.
-fn metadata_batch(secret: &str) -> Vec<u8> {
+pub fn metadata_batch(secret: &str) -> Vec<u8> {
     // With these endings, both secrets have the same CRC-32C. That of a batch isn't withheld.
     let secret = format!("{secret}{}", if secret == SECRETS[0] { "Q8jV3x" } else { "bvliRd" });
     let compact = |text: &str| [&[text.len() as u8 + 1], text.as_bytes()].concat();

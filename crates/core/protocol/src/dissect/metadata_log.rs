@@ -9,8 +9,8 @@ use super::secrets::shapes::without_size;
 use super::topics::CLUSTER_METADATA;
 use super::walk::{MessageLayout, Walker};
 use super::{
-    DecodeOptions, Marks, Member, NullVisitor, SecretAccess, Span, Value, Visitor, dissect_payload, dissect_records,
-    payload_plan,
+    DecodeOptions, Marks, Member, NullVisitor, Part, SecretAccess, Span, Value, Visitor, dissect_payload,
+    dissect_records, payload_plan,
 };
 use crate::protocol::{Catalog, Plan, SchemaKind, Side};
 
@@ -80,6 +80,11 @@ impl<'p> Visitor<'p> for Finder<'p> {
 
     fn options(&self) -> Option<DecodeOptions<'p>> {
         Some(self.options)
+    }
+
+    fn part(&mut self, part: Part<'_>, _: Span) {
+        // An incomplete last batch is no fault, and has no values.
+        self.has_found |= matches!(part, Part::Partial(bytes) if has_sensitive_configuration(bytes));
     }
 
     fn value(&mut self, _: Member<'p>, value: Value<'_>, _: Span) {

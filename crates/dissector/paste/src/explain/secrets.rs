@@ -126,8 +126,7 @@ fn withhold_misread_response<'p>(
 
 /// The reading as a request, if the bytes are rather a response with a secret.
 fn seal_supposed_request<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], framings: &[Framing]) -> Option<Reading<'p>> {
-    let is_of_log = |start| bytes.get(start..).is_some_and(|message| fits_response_of_log(layouts.catalog(), message));
-    if !is_of_log(0) && !is_of_log(SIZE_LENGTH) {
+    if !is_response_of_log(layouts.catalog(), bytes) {
         explain_response_with_secret(layouts, bytes, &Hint::None, framings)?;
     }
     let mut reading = requests(layouts.catalog(), bytes, *framings.first()?).into_iter().next()?;
@@ -135,6 +134,14 @@ fn seal_supposed_request<'p>(layouts: &ResponseLayouts<'p>, bytes: &[u8], framin
     // The secret may be in the place of the client id.
     SecretEvidence::FalseHeader.seal(&mut fit.layout);
     Some(reading)
+}
+
+/// Whether the bytes are exactly a response for the metadata log, with or without its size.
+fn is_response_of_log(catalog: &Catalog, bytes: &[u8]) -> bool {
+    [0, SIZE_LENGTH]
+        .into_iter()
+        .filter_map(|start| bytes.get(start..))
+        .any(|message| fits_response_of_log(catalog, message))
 }
 
 /// The reading that the hint or a request states, if there is evidence that the bytes answer another request.
@@ -171,6 +178,11 @@ fn seal_other_response<'p>(
 
 /// Whether the bytes resemble a response with a secret, and the guess is neither such a response nor better than that.
 fn may_show_secret(catalog: &Catalog, bytes: &[u8], framings: &[Framing], guess: &Explained<'_>) -> bool {
+    // A large correlation id passes for the API and the version of a request.
+    let is_request = matches!(guess.finding, Finding::Message { fit, .. } if fit.layout.side == Side::Request);
+    if is_request && is_response_of_log(catalog, bytes) {
+        return true;
+    }
     if !resembles_response_with_secret(bytes) || matches!(identify_protocol(bytes), Some(OtherProtocol::RecordBatch(_)))
     {
         return false;
