@@ -70,6 +70,7 @@ pub(super) fn run(
     for warning in warnings {
         log(&format!("warning: {warning}"));
     }
+    kafkascope_os::process::restore_environment(&mut command);
     let mut child = command.spawn().with_context(|| format!("cannot run {}", command.get_program().display()))?;
     // Only now, because the command would inherit it.
     process::raise_file_limit();

@@ -4,6 +4,10 @@ use std::num::NonZeroUsize;
 
 /// The address space that each job may need for its stack and its buffers, with a margin for large messages.
 const SPACE_PER_JOB: u64 = 64 << 20;
+/// glibc's limit on the number of arenas.
+const ARENA_LIMIT: &str = "MALLOC_ARENA_MAX";
+/// Says that [`limit_arenas`] has set that. glibc removes its own variable if the file of the program gives it privileges.
+const RESTARTED: &str = "KAFKASCOPE_RESTARTED";
 
 /// Starts the program anew if `ulimit -v` is set, with a limit on glibc's arenas. Call it before anything else.
 ///
@@ -15,20 +19,24 @@ pub fn limit_arenas() {
         use std::env;
         use std::os::unix::process::CommandExt;
 
-        const VARIABLE: &str = "MALLOC_ARENA_MAX";
-        /// glibc removes its own variable if the file of the program gives it privileges.
-        const RESTARTED: &str = "KAFKASCOPE_RESTARTED";
         const ARENA_SIZE: u64 = 64 << 20;
 
         let Some(space) = address_space() else { return };
-        if env::var_os(VARIABLE).is_some() || env::var_os(RESTARTED).is_some() {
+        if env::var_os(ARENA_LIMIT).is_some() || env::var_os(RESTARTED).is_some() {
             return;
         }
         let (Ok(program), mut arguments) = (env::current_exe(), env::args_os()) else { return };
         let arenas = (space / 4 / ARENA_SIZE).max(1);
         let mut command = std::process::Command::new(program);
         command.arg0(arguments.next().unwrap_or_default()).args(arguments);
-        let _ = command.env(VARIABLE, arenas.to_string()).env(RESTARTED, "1").exec();
+        let _ = command.env(ARENA_LIMIT, arenas.to_string()).env(RESTARTED, "1").exec();
+    }
+}
+
+/// Keeps the variables of [`limit_arenas`] from a user's command, whose allocator they would change.
+pub fn restore_environment(command: &mut std::process::Command) {
+    if std::env::var_os(RESTARTED).is_some() {
+        command.env_remove(ARENA_LIMIT).env_remove(RESTARTED);
     }
 }
 
