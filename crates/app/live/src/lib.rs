@@ -352,7 +352,7 @@ impl Stop {
             return None;
         }
         let count = drops::count(&self.0.program.notes(), self.0.counts_copies).filter(|count| *count > 0)?;
-        Some(plural(count, "packet(s) dropped by kernel"))
+        Some(plural(count, "packet(s) dropped by kernel or interface"))
     }
 }
 
