@@ -23,7 +23,8 @@
 //!   [inflates without asking](kafkascope_protocol::dissect::with_inflate_room).
 //!
 //! When it is done, the same holds for the next one. As soon as the feeder or a worker ends, the pool is closed, and drops
-//! the batches that no worker has taken.
+//! the batches that no worker has taken. The others are finished first, so the end can take as long as one look-ahead, which
+//! has a [limit](kafkascope_traffic::topic_sources::MAX_AHEAD).
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
