@@ -76,7 +76,7 @@ impl Rereading<'_> {
     fn matches(&self, near: &Filter, selected: Selected, context: &Context) -> Option<bool> {
         let input = &context.input;
         let mut filter = input.filter_options.with(Some(near.clone()))?;
-        if selected != Selected::Exchanges && filter.conditions_from(Source::Exchange) != 0 {
+        if selected != Selected::Exchanges && !filter.conditions_from(Source::Exchange).is_empty() {
             return None;
         }
         let mut captures = self.open()?;

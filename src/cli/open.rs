@@ -197,7 +197,7 @@ fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> 
 /// Where `--count` ends the input.
 fn count(input: &Input) -> anyhow::Result<Option<Count<'static>>> {
     let Some(messages) = input.count else { return Ok(None) };
-    if input.filter.as_ref().is_some_and(|filter| filter.conditions_from(Source::Exchange) != 0) {
+    if input.filter.as_ref().is_some_and(|filter| !filter.conditions_from(Source::Exchange).is_empty()) {
         bail!("the terminal UI can't count exchanges; use --count with `kafkascope list --exchanges`");
     }
     Ok(Some(Count { messages, filter: input.filter.clone(), decoding: input.decoding }))

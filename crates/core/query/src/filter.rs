@@ -2,8 +2,8 @@
 //!
 //! docs/filter.md defines what a filter selects, and tests/cli/selection/reference.rs says the same in plain code.
 //!
-//! A [`Filter`] is an expression over conditions such as `latency > 100ms`. Their results are bits, so that they can be
-//! evaluated in stages, and on several threads. [`Filter::matches`] decides on these bits and, where conditions have to
+//! A [`Filter`] is an expression over conditions such as `latency > 100ms`. Their results are sets, so that they can be
+//! evaluated in stages, and on several threads. [`Filter::matches`] decides on these sets and, where conditions have to
 //! be met by the same topic, partition or record, on the [`Elements`] that meet them. Its callers only differ in what
 //! they hand to it:
 //!
@@ -36,6 +36,7 @@ pub mod record;
 pub(crate) mod record_reader;
 mod role;
 mod rows;
+mod set;
 mod sides;
 mod time;
 mod time_bounds;
@@ -62,6 +63,7 @@ pub use packets::StreamFacts;
 pub use parser::{SPECIAL, literal, pattern_of, quote};
 pub use role::{BatchRole, Candidate, Reading, Role, Topic, sasl_user, topic_in};
 pub use rows::{RowBits, RowFilter, RowValues};
+pub use set::{ConditionSet, Conditions};
 pub use time::TimeRange;
 pub use value::{Pattern, Value};
 
@@ -72,6 +74,7 @@ use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 
 use self::binding::Binding;
+use self::elements::Counts;
 use self::key::KeyMeaning;
 use self::value::Names;
 use crate::zone::Zone;
@@ -85,16 +88,16 @@ pub struct Filter {
     pub conditions: Vec<Condition>,
     /// Only a filter that was parsed for a table can have these.
     pub on_columns: Option<ColumnFilter>,
-    /// Conditions on fields in records and payloads, as bits.
-    in_contents: u64,
-    /// Conditions on names that the messages with records, or their partners, also have outside of them, as bits.
-    beside_records: u64,
-    /// Conditions on fields that no request has, as bits.
-    only_in_responses: u64,
-    /// Conditions on fields that the body of a request may have, as bits. Its response may inherit them.
-    pub inheritable: u64,
-    /// Conditions on a name that can mean several fields, as bits.
-    ambiguous: u64,
+    /// Conditions on fields in records and payloads.
+    in_contents: ConditionSet,
+    /// Conditions on names that the messages with records, or their partners, also have outside of them.
+    beside_records: ConditionSet,
+    /// Conditions on fields that no request has.
+    only_in_responses: ConditionSet,
+    /// Conditions on fields that the body of a request may have. Its response may inherit them.
+    pub inheritable: ConditionSet,
+    /// Conditions on a name that can mean several fields.
+    ambiguous: ConditionSet,
     binding: Binding,
     /// Other conditions for places in the text, in case that nothing matches.
     near: Vec<(Range<usize>, String)>,
@@ -139,18 +142,8 @@ impl Operator {
     }
 }
 
-/// All conditions of a filter, as bits.
-pub const ALL_CONDITIONS: u64 = u64::MAX;
-
 /// Maximum number of conditions that can be typed. [`Filter::and`] can add a few more, up to 64.
 pub(crate) const MAX_CONDITIONS: usize = 60;
-
-/// Which conditions were evaluated and which are met. Bits are positions in [`Filter::conditions`].
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Conditions {
-    pub evaluated: u64,
-    pub met: u64,
-}
 
 /// How the conditions of a filter are combined.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -170,16 +163,17 @@ impl Filter {
             *condition.field.own() == Field::Topic
                 && !condition.values.iter().any(|value| matches!(value, Value::TopicId(_)))
         };
-        let evaluated = self
-            .bits(|condition| by_name(condition) || *condition.field.own() == Field::Partition && partition.is_some());
-        let met = self.bits(|condition| {
+        let evaluated = self.select(|condition| {
+            by_name(condition) || *condition.field.own() == Field::Partition && partition.is_some()
+        });
+        let met = self.select(|condition| {
             if *condition.field.own() == Field::Topic {
                 condition.accepts_text(topic)
             } else {
                 partition.is_some_and(|number| condition.accepts_number(number))
             }
         });
-        self.expression.evaluate(Conditions { evaluated, met: met & evaluated })
+        self.expression.evaluate(Conditions { evaluated, met }.only(evaluated))
     }
 
     /// Parses a filter. Times are in `zone`, unless they have an offset.
@@ -217,7 +211,7 @@ impl Filter {
             if is_or { format!("({}) {}", self.text, other.text) } else { format!("{} {}", self.text, other.text) }
                 .into();
         let first = self.conditions.len();
-        dev_assert!(first + other.conditions.len() <= 64);
+        dev_assert!(first + other.conditions.len() <= ConditionSet::CAPACITY);
         self.conditions.extend(other.conditions);
         for mut key in other.keys {
             if let KeyMeaning::ApiOfMessages { number, .. } = &mut key {
@@ -225,11 +219,11 @@ impl Filter {
             }
             self.keys.push(key);
         }
-        self.in_contents |= other.in_contents << first;
-        self.beside_records |= other.beside_records << first;
-        self.only_in_responses |= other.only_in_responses << first;
-        self.inheritable |= other.inheritable << first;
-        self.ambiguous |= other.ambiguous << first;
+        self.in_contents.insert_all(other.in_contents.after(first));
+        self.beside_records.insert_all(other.beside_records.after(first));
+        self.only_in_responses.insert_all(other.only_in_responses.after(first));
+        self.inheritable.insert_all(other.inheritable.after(first));
+        self.ambiguous.insert_all(other.ambiguous.after(first));
         // Their places have moved.
         self.near.clear();
         self.expression =
@@ -248,7 +242,7 @@ impl Filter {
                 && let Some(condition) = self.conditions.get_mut(*number)
             {
                 condition.clone_from(of_record);
-                self.in_contents |= 1 << number;
+                self.in_contents.insert(*number as u8);
             }
         }
         self.binding = Binding::new(&self.expression, &self.conditions);
@@ -257,13 +251,13 @@ impl Filter {
 
     /// The fields by which a response may match, although only its request has them.
     pub fn inheritable_fields(&self) -> Vec<Field> {
-        let inheritable = (0..).zip(&self.conditions).filter(|(number, _)| self.inheritable & 1 << number != 0);
+        let inheritable = (0..).zip(&self.conditions).filter(|(number, _)| self.inheritable.contains(*number));
         inheritable.map(|(_, condition)| condition.field.clone()).collect()
     }
 
     /// Whether it searches for a text, which selects more among records than among messages.
     pub fn searches_text(&self) -> bool {
-        self.conditions_on(&Field::Line) != 0
+        !self.conditions_on(&Field::Line).is_empty()
     }
 
     /// Says what may have been meant otherwise: words that became a text search without being quoted, and fields
@@ -289,7 +283,7 @@ impl Filter {
 
     /// Whether a condition is about the keys or values of records.
     pub fn looks_into_records(&self) -> bool {
-        self.bits(|condition| matches!(&condition.field, Field::Path(path) if record::split_path(path).is_some())) != 0
+        self.has(|condition| matches!(&condition.field, Field::Path(path) if record::split_path(path).is_some()))
     }
 
     /// Says why it may have missed messages, if it asks for a topic by a name that may be that of an id.
@@ -302,11 +296,10 @@ impl Filter {
             _ => true,
         };
         let has_name = |condition: &Condition| condition.values.iter().any(lacks_id);
-        (self.bits(|condition| condition.field == Field::Topic && has_name(condition)) != 0 && names.unnamed() > 0)
-            .then_some(
-                "some topics are only known by id; for names, save the output of `kafka-topics --describe` and add \
+        (self.has(|condition| condition.field == Field::Topic && has_name(condition)) && names.unnamed() > 0).then_some(
+            "some topics are only known by id; for names, save the output of `kafka-topics --describe` and add \
              --topics FILE",
-            )
+        )
     }
 
     /// Whether it may select other messages if the capture isn't read ahead.
@@ -325,7 +318,7 @@ impl Filter {
     /// If it asks for faults: how to decode records, so that the lines of the selected messages have all of theirs.
     pub fn record_check<'p>(&self, decoding: DecodeOptions<'p>) -> Option<DecodeOptions<'p>> {
         // Keys and values don't make a message malformed, so no registry needs to be asked.
-        (self.conditions_on(&Field::Fault) != 0).then_some(DecodeOptions { decoders: None, ..decoding })
+        self.has(|condition| condition.field == Field::Fault).then_some(DecodeOptions { decoders: None, ..decoding })
     }
 
     /// Whether the filter only selects clients: it matches all of their messages or none.
@@ -334,107 +327,133 @@ impl Filter {
     }
 
     /// Whether a message is in the part of the capture that the filter selects by time or number.
-    pub fn is_in_range(&self, Conditions { evaluated, met }: Conditions) -> bool {
-        let range = self.range();
-        self.evaluate(Conditions { evaluated: evaluated & range, met: met & range }) != Some(false)
+    pub fn is_in_range(&self, conditions: Conditions) -> bool {
+        self.evaluate(conditions.only(self.range())) != Some(false)
     }
 
     /// Whether it may select only a part of the capture by time or number.
     pub fn has_range(&self) -> bool {
-        self.range() != 0
+        !self.range().is_empty()
     }
 
     /// Whether it selects by nothing else than time or number.
     pub fn is_range(&self) -> bool {
-        self.range() == self.bits(|_| true)
+        self.range() == self.select(|_| true)
     }
 
     /// Whether the user decides about forwarded messages, which counts otherwise leave out.
     pub fn names_legs(&self) -> bool {
-        self.bits(|condition| condition.field.tells_legs_apart()) != 0
+        self.has(|condition| condition.field.tells_legs_apart())
     }
 
-    fn range(&self) -> u64 {
-        self.bits(|condition| matches!(condition.field.own(), Field::Time | Field::Index | Field::Packet))
+    fn range(&self) -> ConditionSet {
+        self.select(|condition| matches!(condition.field.own(), Field::Time | Field::Index | Field::Packet))
     }
 
-    /// The conditions on a field, as bits.
-    pub fn conditions_on(&self, field: &Field) -> u64 {
-        self.bits(|condition| condition.field == *field)
+    /// The conditions on a field.
+    pub fn conditions_on(&self, field: &Field) -> ConditionSet {
+        self.select(|condition| condition.field == *field)
     }
 
-    /// The conditions whose fields come from a source, as bits.
-    pub fn conditions_from(&self, source: Source) -> u64 {
-        self.bits(|condition| condition.field.source() == source)
+    /// The conditions whose fields come from a source.
+    pub fn conditions_from(&self, source: Source) -> ConditionSet {
+        self.select(|condition| condition.field.source() == source)
     }
 
-    /// Selects conditions, as bits.
-    pub fn bits(&self, is_selected: impl Fn(&Condition) -> bool) -> u64 {
-        bits(&self.conditions, is_selected)
+    /// Some of its conditions.
+    pub fn select(&self, is_selected: impl Fn(&Condition) -> bool) -> ConditionSet {
+        ConditionSet::of(&self.conditions, is_selected)
+    }
+
+    fn has(&self, is_wanted: impl Fn(&Condition) -> bool) -> bool {
+        self.conditions.iter().any(is_wanted)
     }
 
     /// Whether a message matches. `None` if that depends on conditions that weren't evaluated yet, or on which of its
     /// elements meet them.
     pub fn evaluate(&self, conditions: Conditions) -> Option<bool> {
-        self.expression.evaluate(self.binding.loosen(conditions))
+        let Binding { bound, counts, .. } = self.binding;
+        self.expression.evaluate(conditions.without(bound.intersection(conditions.met).union(counts)))
     }
 
-    /// Whether a message, an exchange or a row matches, given the results of all conditions. `elements` say where those
-    /// in `located` are met. The others hold for all of its parts.
-    pub fn matches<'e>(
+    /// Whether a message or an exchange matches, given the results of all conditions and the elements that meet them.
+    pub fn matches<'e>(&self, conditions: Conditions, elements: impl IntoIterator<Item = &'e Elements>) -> bool {
+        self.evaluate(conditions).unwrap_or_else(|| {
+            let tree = self.tree(conditions.met, self.binding.bound, elements);
+            self.binding.matches(&self.expression, &tree)
+        })
+    }
+
+    /// Like [`Filter::matches`], for a row. What is `inside` of it says where the conditions in `located` are met. The
+    /// others hold for all of its parts.
+    fn matches_row(
         &self,
         conditions: Conditions,
-        located: u64,
-        elements: impl IntoIterator<Item = &'e Elements>,
+        counts: Counts,
+        located: ConditionSet,
+        inside: Option<&Elements>,
     ) -> bool {
-        let located = located & self.binding.bound;
-        let undecided = located & (conditions.met | self.binding.counts);
-        if let Some(result) = self.expression.evaluate(conditions.without(undecided)) {
-            return result;
-        }
-        self.binding.matches(&self.tree(conditions.met, located, elements))
+        let located = located.intersection(self.binding.bound);
+        self.expression.evaluate(conditions.without(located.union(self.binding.counts))).unwrap_or_else(|| {
+            let mut tree = Tree::new(inside, located, self.binding.topics);
+            tree.finish(conditions.met.without(self.binding.counts), counts, |_| ConditionSet::EMPTY);
+            self.binding.matches(&self.expression, &tree)
+        })
     }
 
     /// Whether all conditions were evaluated.
     pub fn is_complete(&self, conditions: Conditions) -> bool {
-        conditions.evaluated.trailing_ones() as usize >= self.conditions.len()
+        conditions.evaluated.contains_all(ConditionSet::first(self.conditions.len()))
     }
 
     /// Merges the elements for which the conditions in `placed` were evaluated. Others in `met` apply to all of them.
-    fn tree<'e>(&self, met: u64, placed: u64, elements: impl IntoIterator<Item = &'e Elements>) -> Tree {
-        let mut tree = Tree::new(elements, placed, self.binding.topics);
-        self.binding.finish(&mut tree, &self.conditions, met, placed);
+    fn tree<'e>(
+        &self,
+        met: ConditionSet,
+        placed: ConditionSet,
+        elements: impl IntoIterator<Item = &'e Elements>,
+    ) -> Tree {
+        let Binding { counts, topics, .. } = self.binding;
+        let mut tree = Tree::new(elements, placed.without(counts), topics);
+        let of_message = Counts { message: met.intersection(counts), ..Counts::default() };
+        tree.finish(met.without(counts), of_message, |records| {
+            if counts.is_empty() {
+                return counts;
+            }
+            self.select(|condition| condition.accepts_count(records.cast_signed())).intersection(counts)
+        });
         tree
     }
 }
 
-fn bits(conditions: &[Condition], is_selected: impl Fn(&Condition) -> bool) -> u64 {
-    let selected = conditions.iter().enumerate().filter(|(_, condition)| is_selected(condition));
-    selected.fold(0, |bits, (number, _)| bits | 1 << number)
-}
-
-impl Conditions {
-    /// The results for conditions that are met. Nothing is known about the others.
-    #[inline]
-    pub fn all_met(met: u64) -> Self {
-        Self { evaluated: met, met }
-    }
-
-    /// Keeps the results of some conditions.
-    #[inline]
-    #[must_use]
-    pub fn only(self, kept: u64) -> Self {
-        self.without(!kept)
-    }
-
-    /// Forgets the results of some conditions.
-    #[inline]
-    fn without(self, open: u64) -> Self {
-        Self { evaluated: self.evaluated & !open, met: self.met & !open }
-    }
-}
-
 impl Expression {
+    fn operands(&self) -> &[Self] {
+        match self {
+            Self::Condition(_) => &[],
+            Self::Not(inner) => std::slice::from_ref(inner),
+            Self::And(operands) | Self::Or(operands) => operands,
+        }
+    }
+
+    /// All conditions in it.
+    fn conditions(&self) -> ConditionSet {
+        if let Self::Condition(number) = self {
+            return ConditionSet::one(*number);
+        }
+        self.operands().iter().fold(ConditionSet::EMPTY, |all, operand| all.union(operand.conditions()))
+    }
+
+    /// Its conditions outside of negations.
+    fn plain_conditions(&self) -> ConditionSet {
+        match self {
+            Self::Condition(number) => ConditionSet::one(*number),
+            Self::Not(_) => ConditionSet::EMPTY,
+            Self::And(operands) | Self::Or(operands) => {
+                operands.iter().fold(ConditionSet::EMPTY, |all, operand| all.union(operand.plain_conditions()))
+            }
+        }
+    }
+
     /// Gives all conditions other numbers.
     fn renumbered(self, new: &dyn Fn(u8) -> u8) -> Self {
         let all = |operands: Vec<Self>| operands.into_iter().map(|operand| operand.renumbered(new)).collect();
@@ -460,22 +479,11 @@ impl Expression {
             result
         };
         match self {
-            Self::Condition(number) => {
-                let bit = 1 << number;
-                (conditions.evaluated & bit != 0).then_some(conditions.met & bit != 0)
-            }
+            Self::Condition(number) if conditions.evaluated.contains(*number) => Some(conditions.met.contains(*number)),
+            Self::Condition(_) => None,
             Self::Not(inner) => inner.evaluate(conditions).map(|value| !value),
             Self::And(operands) => all(operands, false),
             Self::Or(operands) => all(operands, true),
         }
-    }
-}
-
-impl std::ops::BitOr for Conditions {
-    type Output = Self;
-
-    /// Combines the results for a request and its response: one of them has to meet a condition.
-    fn bitor(self, other: Self) -> Self {
-        Self { evaluated: self.evaluated | other.evaluated, met: self.met | other.met }
     }
 }

@@ -94,7 +94,7 @@ fn find<'p>(
     let is_cancelled = || cancelled.load(Ordering::Relaxed);
     let exchanges = Exchanges::default();
     // Any message can contain the user or software of its connection.
-    let can_skip = matcher.filter().conditions_from(Source::Connection) == 0;
+    let can_skip = matcher.filter().conditions_from(Source::Connection).is_empty();
     let needs_resends = filter.needs_resends();
     let mut report = FilterReport { matcher, index, filter, exchanges, listener, matches: Matches::default() };
     let mut unreadable = 0;
@@ -170,8 +170,8 @@ fn is_excluded(filter: &Filter, entry: &Entry, needs_resends: bool) -> bool {
         _ => None,
     };
     let conditions = Conditions {
-        evaluated: filter.bits(|condition| known(&condition.field).is_some() && !condition.has_text()),
-        met: filter.bits(|condition| known(&condition.field).is_some_and(|value| condition.accepts_number(value))),
+        evaluated: filter.select(|condition| known(&condition.field).is_some() && !condition.has_text()),
+        met: filter.select(|condition| known(&condition.field).is_some_and(|value| condition.accepts_number(value))),
     };
     filter.evaluate(conditions) == Some(false)
 }
@@ -264,9 +264,11 @@ impl<'p> Renderer<'p> for FilterRenderer<'_, 'p> {
         let (mut conditions, elements) = self.matcher.all(message);
         // The list also shows these.
         let filter = self.matcher.filter();
-        if filter.conditions_on(&Field::Line) & !conditions.met != 0 {
+        if !conditions.met.contains_all(filter.conditions_on(&Field::Line)) {
             let text = comments(message.index, self.index).to_lowercase();
-            conditions.met |= filter.bits(|condition| condition.field == Field::Line && condition.is_in(&text));
+            conditions
+                .met
+                .insert_all(filter.select(|condition| condition.field == Field::Line && condition.is_in(&text)));
         }
         let mut link = self.links.read(message);
         (link.conditions, link.elements) = (conditions, elements);

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::exchange::has_acks_0;
-use kafkascope_query::filter::{Conditions, ConnectionConditions, Field, Known, Matcher, OfRequest, RecordSearch};
+use kafkascope_query::filter::{
+    ConditionSet, Conditions, ConnectionConditions, Field, Known, Matcher, OfRequest, RecordSearch,
+};
 use kafkascope_traffic::conversation::{Message, MessageKind};
 
 /// Evaluates conditions that depend on earlier messages: on the request of a response, and on the user and software of
@@ -12,9 +14,9 @@ use kafkascope_traffic::conversation::{Message, MessageKind};
 pub(super) struct Tracker<'p> {
     pub(super) matcher: Matcher<'p>,
     /// Conditions on requests that may also apply to their responses.
-    inheritable: u64,
+    inheritable: ConditionSet,
     /// Conditions that have the same result for a request and its response.
-    shared: u64,
+    shared: ConditionSet,
     connections: ConnectionConditions,
     /// Inherited conditions that the last message meets, if it's a request.
     pub(super) tag: u64,
@@ -81,7 +83,7 @@ impl<'p> Tracker<'p> {
         let connections = ConnectionConditions::new(filter);
         Self {
             inheritable: filter.inheritable,
-            shared: filter.bits(|condition| is_shared(&condition.field)) | connections.bits,
+            shared: filter.select(|condition| is_shared(&condition.field)).union(connections.all),
             connections,
             tag: 0,
             requests: PendingRequests::default(),
@@ -93,17 +95,17 @@ impl<'p> Tracker<'p> {
     /// Evaluates conditions that are cheap or needed for later messages.
     pub(super) fn message(&mut self, message: &Message<'_, 'p>) -> Known {
         let mut conditions = self.matcher.envelope(message);
-        if self.connections.bits != 0 && is_introduction(message) {
-            conditions = conditions | self.matcher.evaluate(message, self.connections.bits);
+        if !self.connections.all.is_empty() && is_introduction(message) {
+            conditions = conditions | self.matcher.evaluate(message, self.connections.all);
         }
         self.connections.apply(message.connection, &mut conditions);
         let mut known = Known { conditions, request: None, is_left_out: false };
-        if self.inheritable == 0 {
+        if self.inheritable.is_empty() {
             return known;
         }
         self.tag = 0;
         if let Some(request) = message.request {
-            known.conditions = conditions | Conditions::all_met(request.tag);
+            known.conditions = conditions | Conditions::all_met(ConditionSet::from_tag(request.tag));
             known.request = self.requests.take(request.request);
         } else if message.side() == Side::Request && self.may_match(conditions.only(self.shared)) {
             self.request(message, &mut known);
@@ -114,13 +116,13 @@ impl<'p> Tracker<'p> {
     /// Evaluates the conditions that the response to a request inherits, and keeps the results for it.
     fn request(&mut self, message: &Message<'_, 'p>, known: &mut Known) {
         let inherited = self.matcher.inherited(message);
-        if inherited.in_body | inherited.in_records == 0 {
+        if inherited.in_body.union(inherited.in_records).is_empty() {
             return;
         }
         let (own, elements) = self.matcher.with_elements(message, inherited.in_body);
-        self.tag = own.met;
+        self.tag = own.met.to_tag();
         known.conditions = known.conditions | own;
-        let needs_records = inherited.in_records != 0 && self.may_match_response(known.conditions, own);
+        let needs_records = !inherited.in_records.is_empty() && self.may_match_response(known.conditions, own);
         let is_worth_keeping = needs_records || !elements.is_empty();
         // Nothing would ever end the wait for a response that isn't requested.
         if !is_worth_keeping || has_acks_0(message) {

@@ -168,7 +168,9 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
 
     /// This precedes all other work on a batch, because the workers of later batches may wait for the results.
     fn search_records(&mut self, batch: &Batch<'p>) {
-        let Some(filter) = self.filter.as_mut().filter(|filter| filter.filter().inheritable != 0) else { return };
+        let Some(filter) = self.filter.as_mut().filter(|filter| !filter.filter().inheritable.is_empty()) else {
+            return;
+        };
         for (request, known) in batch.searched_requests() {
             filter.search_records(&request, known);
         }

@@ -1,7 +1,7 @@
 //! Selects exchanges: a condition is met if the request or the response meets it.
 
 use super::{Exchange, Link};
-use crate::filter::{ALL_CONDITIONS, Conditions, ConnectionConditions, ExchangeFacts, Field, Filter, Getter};
+use crate::filter::{ConditionSet, Conditions, ConnectionConditions, ExchangeFacts, Field, Filter, Getter};
 
 /// Evaluates a filter on exchanges whose links have the conditions of their messages.
 #[derive(Debug)]
@@ -9,14 +9,14 @@ pub struct ExchangeFilter<'f> {
     filter: &'f Filter,
     flags: Vec<FlagCondition>,
     /// Conditions that select one message of an exchange.
-    separate: u64,
+    separate: ConditionSet,
     connections: ConnectionConditions,
 }
 
 /// A condition on the exchange itself, such as `unanswered`.
 #[derive(Debug)]
 struct FlagCondition {
-    bit: u64,
+    number: u8,
     is_met: fn(ExchangeFacts) -> bool,
 }
 
@@ -25,13 +25,13 @@ impl<'f> ExchangeFilter<'f> {
         let mut flags = Vec::new();
         for (number, condition) in filter.conditions.iter().enumerate() {
             if let Getter::Exchange(is_met) = condition.field.getter() {
-                flags.push(FlagCondition { bit: 1 << number, is_met });
+                flags.push(FlagCondition { number: number as u8, is_met });
             }
         }
         Self {
             filter,
             flags,
-            separate: filter.bits(|condition| {
+            separate: filter.select(|condition| {
                 matches!(condition.field, Field::Side | Field::Index | Field::Packet | Field::Wireshark(_))
             }),
             connections: ConnectionConditions::new(filter),
@@ -41,7 +41,7 @@ impl<'f> ExchangeFilter<'f> {
     /// Applies conditions on the time to each message alone. Otherwise, a range matches all exchanges that overlap it.
     #[must_use]
     pub fn with_separate_times(self) -> Self {
-        Self { separate: self.separate | self.filter.conditions_on(&Field::Time), ..self }
+        Self { separate: self.separate.union(self.filter.conditions_on(&Field::Time)), ..self }
     }
 
     /// Whether the result depends on resends.
@@ -58,7 +58,7 @@ impl<'f> ExchangeFilter<'f> {
     pub fn matches_already(&self, request: &Link) -> bool {
         let Link { conditions, elements, .. } = request;
         self.filter.evaluate(*conditions) == Some(true)
-            || self.filter.is_complete(*conditions) && self.filter.matches(*conditions, ALL_CONDITIONS, [elements])
+            || self.filter.is_complete(*conditions) && self.filter.matches(*conditions, [elements])
     }
 
     pub fn matches<T>(&self, exchange: &Exchange<T>) -> bool {
@@ -68,21 +68,21 @@ impl<'f> ExchangeFilter<'f> {
     /// Whether one message of an exchange matches: conditions on its type and number apply to it alone.
     pub fn matches_half<T>(&self, exchange: &Exchange<T>, half: &Link) -> bool {
         let both = self.conditions(exchange);
-        let met = both.met & !self.separate | half.conditions.met & self.separate;
+        let met = both.met.without(self.separate).union(half.conditions.met.intersection(self.separate));
         self.matches_with(exchange, Conditions { met, ..both })
     }
 
     fn matches_with<T>(&self, exchange: &Exchange<T>, conditions: Conditions) -> bool {
-        self.filter.matches(conditions, ALL_CONDITIONS, exchange.halves().map(|half| &half.link.elements))
+        self.filter.matches(conditions, exchange.halves().map(|half| &half.link.elements))
     }
 
     fn conditions<T>(&self, exchange: &Exchange<T>) -> Conditions {
         let facts = exchange.facts();
         let mut own = Conditions::default();
         for flag in &self.flags {
-            own.evaluated |= flag.bit;
+            own.evaluated.insert(flag.number);
             if (flag.is_met)(facts) {
-                own.met |= flag.bit;
+                own.met.insert(flag.number);
             }
         }
         exchange.halves().fold(own, |all, half| all | half.link.conditions)

@@ -5,7 +5,7 @@ use kafkascope_traffic::conversation::Item;
 use kafkascope_traffic::stream::ConnectionId;
 
 use super::*;
-use crate::filter::{Conditions, Elements, Filter};
+use crate::filter::{ConditionSet, Conditions, Elements, Filter};
 use crate::zone::Zone;
 
 /// Messages are a millisecond apart.
@@ -188,7 +188,10 @@ fn filters_combine_both_halves() {
     ] {
         let filter = Filter::parse(text, &catalog, &Zone::utc()).unwrap();
         let [request, response] = [(Side::Request, 1), (Side::Response, 2)].map(|(side, met)| {
-            let link = Link { conditions: Conditions { evaluated: u64::MAX, met }, ..link(met, side, None) };
+            let link = Link {
+                conditions: Conditions { evaluated: ConditionSet::ALL, met: ConditionSet::from_tag(met) },
+                ..link(met, side, None)
+            };
             Some(Half { link, data: (), size: 0 })
         });
         let exchange = Exchange::new(request.map(Box::new), response.map(Box::new), Outcome::Answered);

@@ -1,6 +1,6 @@
 //! Conditions on the columns that only a table has, such as `outcome` or `aborted`. The table evaluates them on its rows.
 
-use super::{Condition, Conditions, Expression, Field, FieldType};
+use super::{Condition, ConditionSet, Conditions, Expression, Field, FieldType};
 
 /// In a parsed expression, the conditions on columns have their numbers from here on.
 pub(super) const FIRST_NUMBER: u8 = 64;
@@ -53,7 +53,7 @@ impl ColumnFilter {
 
     /// Whether a row matches. `is_met` gets the position of a column in [`ColumnFilter::columns`], and a test for its value.
     pub fn matches(&self, is_met: impl Fn(usize, &dyn Fn(ColumnValue<'_>) -> bool) -> bool) -> bool {
-        let mut met = 0;
+        let mut met = ConditionSet::EMPTY;
         for (position, (_, condition)) in self.conditions.iter().enumerate() {
             let accepts = |value: ColumnValue<'_>| match value {
                 ColumnValue::Null => false,
@@ -61,9 +61,11 @@ impl ColumnFilter {
                 ColumnValue::Number(number) => condition.accepts_number(number),
                 ColumnValue::Text(text) => condition.accepts_text(text.as_bytes()),
             };
-            met |= u64::from(is_met(position, &accepts)) << position;
+            if is_met(position, &accepts) {
+                met.insert(position as u8);
+            }
         }
-        self.expression.evaluate(Conditions { evaluated: u64::MAX, met }) == Some(true)
+        self.expression.evaluate(Conditions { evaluated: ConditionSet::ALL, met }) == Some(true)
     }
 }
 

@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 
 use kafkascope_traffic::stream::ConnectionId;
 
-use super::{Conditions, Filter, Source};
+use super::{ConditionSet, Conditions, Filter, Source};
 
 /// Remembers which conditions hold for a connection. They apply to all messages after the one that meets them.
 #[derive(Debug)]
 pub struct ConnectionConditions {
-    /// The conditions, as bits.
-    pub bits: u64,
-    met: BTreeMap<ConnectionId, u64>,
+    pub all: ConditionSet,
+    met: BTreeMap<ConnectionId, ConditionSet>,
 }
 
 /// Maximum number of connections to remember.
@@ -19,22 +18,22 @@ const MAX_CONNECTIONS: usize = 1 << 16;
 
 impl ConnectionConditions {
     pub fn new(filter: &Filter) -> Self {
-        Self { bits: filter.conditions_from(Source::Connection), met: BTreeMap::new() }
+        Self { all: filter.conditions_from(Source::Connection), met: BTreeMap::new() }
     }
 
     /// Adds the conditions that earlier messages of the connection have met to those of a message.
     pub fn apply(&mut self, connection: ConnectionId, conditions: &mut Conditions) {
-        if self.bits == 0 {
+        if self.all.is_empty() {
             return;
         }
-        let before = self.met.get(&connection).copied().unwrap_or(0);
-        let met = before | conditions.met & self.bits;
+        let before = self.met.get(&connection).copied().unwrap_or_default();
+        let met = before.union(conditions.met.intersection(self.all));
         if met != before {
             self.met.insert(connection, met);
             if self.met.len() > MAX_CONNECTIONS {
                 self.met.pop_first();
             }
         }
-        *conditions = *conditions | Conditions { evaluated: self.bits, met };
+        *conditions = *conditions | Conditions { evaluated: self.all, met };
     }
 }

@@ -15,7 +15,7 @@ use super::evaluation::Evaluation;
 use super::field::{Field, Getter, RecordGetter};
 use super::record::{self, RecordHead};
 use super::role::sasl_user;
-use super::{Condition, Operator};
+use super::{Condition, ConditionSet, Operator};
 
 /// Decodes a whole message. Stops as soon as all wanted conditions are met.
 #[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
@@ -27,7 +27,7 @@ pub struct Contents<'m, 'p> {
     has_named_headers: bool,
     measures_records: bool,
     /// Conditions on the value of the current header of a record, by its name.
-    on_header: u64,
+    on_header: ConditionSet,
     /// The latest payload.
     payload: Option<&'p Plan>,
     /// Conditions on keys and values.
@@ -56,14 +56,14 @@ impl<'m, 'p> Contents<'m, 'p> {
             cursor: Cursor::default(),
             in_batch: false,
             in_legacy_record: false,
-            on_header: 0,
+            on_header: ConditionSet::EMPTY,
             payload: None,
             size: None,
         }
     }
 
     /// The conditions that are met so far. Those of a record are found by restoring them after it.
-    pub fn met(&mut self) -> &mut u64 {
+    pub fn met(&mut self) -> &mut ConditionSet {
         &mut self.evaluation.met
     }
 
@@ -94,7 +94,7 @@ impl<'m, 'p> Contents<'m, 'p> {
     /// The element that a scope is, if any. What is in a key or value belongs to its record.
     fn element(&self, scope: &Scope<'p>) -> Option<Kind> {
         match scope {
-            _ if self.evaluation.placed == 0 => None,
+            _ if self.evaluation.placed.is_empty() => None,
             Scope::Batch(Member::Element(_, position), _, Nesting::TopLevel) => Some(Kind::Batch(*position)),
             Scope::Batch(..) | Scope::LegacyRecord => Some(Kind::Item),
             Scope::Struct(Member::Element(..), _) if self.in_batch => {
@@ -113,12 +113,12 @@ impl<'m, 'p> Contents<'m, 'p> {
         if let ("key", Value::Bytes(Some(name))) = (key, value) {
             let is_named =
                 |condition: &Condition| matches!(&condition.field, Field::Header(own) if own.as_bytes() == name);
-            self.on_header = super::bits(conditions, is_named);
-        } else if key == "value" && named != 0 {
+            self.on_header = ConditionSet::of(conditions, is_named);
+        } else if key == "value" && !named.is_empty() {
             // They are about the record, so that several of them can be met together. Nothing follows in the header.
             self.evaluation.end();
             self.each(|evaluation, _, number, _| {
-                evaluation.note(number, named & 1 << number != 0, |condition| match value {
+                evaluation.note(number, named.contains(number), |condition| match value {
                     Value::Bytes(Some(bytes)) if let Some(scalar) = scalar => {
                         accepts_digits(condition, scalar.as_bytes()) || condition.accepts_text(bytes)
                     }
@@ -240,8 +240,8 @@ fn each<'m, 'p>(
     evaluation: &mut Evaluation<'m, 'p>,
     mut evaluate: impl FnMut(&mut Evaluation<'m, 'p>, u8, &'m Condition),
 ) {
-    for (number, condition) in (0..).zip(evaluation.conditions) {
-        if evaluation.open() & 1 << number != 0 {
+    for number in evaluation.open().numbers() {
+        if let Some(condition) = evaluation.conditions.get(usize::from(number)) {
             evaluate(evaluation, number, condition);
         }
     }
@@ -356,7 +356,7 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn is_full(&self) -> bool {
-        self.evaluation.open() == 0
+        self.evaluation.open().is_empty()
     }
 
     fn fault(&mut self, fault: &Fault) {

@@ -24,7 +24,7 @@ pub struct Target {
 impl Target {
     /// The targets of the conditions that an evaluation wants.
     pub(super) fn all(evaluation: &Evaluation<'_, '_>) -> Vec<Self> {
-        let wanted = (0..).zip(evaluation.conditions).filter(|(number, _)| evaluation.wanted & 1 << number != 0);
+        let wanted = (0..).zip(evaluation.conditions).filter(|(number, _)| evaluation.wanted.contains(*number));
         wanted.filter_map(|(number, condition)| Self::new(number, &condition.field)).collect()
     }
 

@@ -8,6 +8,8 @@ use foldhash::HashMap;
 use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::TopicId;
 
+use super::ConditionSet;
+
 /// The structs of a message that meet bound conditions, and those around them, in wire order.
 #[derive(Debug, Clone, Default)]
 pub struct Elements {
@@ -24,7 +26,7 @@ struct Element {
     kind: Kind,
     topic: TopicKey,
     partition: Option<i64>,
-    met: u64,
+    met: ConditionSet,
     records: u64,
 }
 
@@ -86,7 +88,9 @@ impl Elements {
             let is_same = |other: &[Element]| other.iter().map(|one| one.met).eq(own.iter().map(|one| one.met));
             siblings.chunk_by(|_, next| next.parent != element.parent).any(is_same)
         };
-        if element.met == 0 && element.records == 0 && inner.is_empty() || element.kind == Kind::Item && is_repeated() {
+        if element.met.is_empty() && element.records == 0 && inner.is_empty()
+            || element.kind == Kind::Item && is_repeated()
+        {
             self.list.truncate(start as usize);
         }
     }
@@ -105,8 +109,8 @@ impl Elements {
         self.change(|element| element.partition = Some(partition));
     }
 
-    pub(super) fn add_met(&mut self, met: u64) {
-        self.change(|element| element.met |= met);
+    pub(super) fn add_met(&mut self, met: ConditionSet) {
+        self.change(|element| element.met.insert_all(met));
     }
 
     pub(super) fn add_records(&mut self, count: u64) {
@@ -118,36 +122,72 @@ impl Elements {
 #[derive(Debug)]
 pub struct Tree {
     /// The message comes first, and each node after its parent.
-    pub(super) nodes: Vec<Node>,
+    nodes: Vec<Node>,
     children: HashMap<(usize, Child), usize>,
     /// See [`Tree::decide_once`].
-    decisions: RefCell<HashMap<(usize, u64), bool>>,
+    decisions: RefCell<HashMap<(usize, ConditionSet), bool>>,
     /// See [`Elements::is_counted`].
-    pub(super) is_counted: bool,
+    is_counted: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Node {
-    pub(super) parent: usize,
+    parent: usize,
     /// These link the children of a node. [`ROOT`] stands for none.
     last_child: usize,
     previous_sibling: usize,
-    pub(super) level: Level,
+    level: Level,
     /// Conditions that the node itself meets.
-    pub(super) own: u64,
+    pub(super) own: ConditionSet,
     /// Conditions that it or a node above it meets.
-    pub(super) above: u64,
+    pub(super) above: ConditionSet,
     /// Conditions that it or a node below it meets.
-    below: u64,
+    below: ConditionSet,
     /// Number of records in it.
-    pub(super) records: u64,
+    records: u64,
+    pub(super) counts: Counts,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+impl Node {
+    /// The conditions that it meets, or a node above or below it.
+    pub(super) fn in_or_around(&self) -> ConditionSet {
+        self.above.union(self.below)
+    }
+}
+
+/// The kinds of nodes, from the largest to the smallest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Level {
+    Message,
     Topic,
     Partition,
     Other,
+}
+
+impl Level {
+    /// The levels with counts from this one to a smaller one.
+    pub(super) fn through(self, last: Self) -> &'static [Self] {
+        const COUNTED: &[Level] = &[Level::Message, Level::Topic, Level::Partition];
+        COUNTED.get(self as usize..=last as usize).unwrap_or_default()
+    }
+}
+
+/// The conditions on the number of records that are met by the message, the topic and the partition of a node.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Counts {
+    pub(super) message: ConditionSet,
+    pub(super) topic: ConditionSet,
+    pub(super) partition: ConditionSet,
+}
+
+impl Counts {
+    pub(super) fn of(&self, level: Level) -> ConditionSet {
+        match level {
+            Level::Message => self.message,
+            Level::Topic => self.topic,
+            Level::Partition | Level::Other => self.partition,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -157,14 +197,18 @@ enum Child {
     Other(Kind),
 }
 
-const ROOT: usize = 0;
+pub(super) const ROOT: usize = 0;
 
 impl Tree {
     /// Merges elements, with the conditions in `placed`. `on_topics` are those on the field `topic`.
-    pub(super) fn new<'e>(parts: impl IntoIterator<Item = &'e Elements>, placed: u64, on_topics: u64) -> Self {
+    pub(super) fn new<'e>(
+        parts: impl IntoIterator<Item = &'e Elements>,
+        placed: ConditionSet,
+        on_topics: ConditionSet,
+    ) -> Self {
         let mut tree =
             Self { nodes: Vec::new(), children: HashMap::default(), decisions: RefCell::default(), is_counted: false };
-        tree.add(ROOT, Level::Other);
+        tree.add(ROOT, Level::Message);
         // The node of each element.
         let mut nodes = Vec::new();
         for part in parts {
@@ -172,13 +216,17 @@ impl Tree {
             tree.is_counted |= part.is_counted;
             for element in &part.list {
                 let parent = element.parent.and_then(|parent| nodes.get(parent as usize)).copied().unwrap_or(ROOT);
-                nodes.push(tree.merge(parent, &Element { met: element.met & placed, ..*element }, on_topics));
+                nodes.push(tree.merge(
+                    parent,
+                    &Element { met: element.met.intersection(placed), ..*element },
+                    on_topics,
+                ));
             }
         }
         tree
     }
 
-    fn merge(&mut self, mut at: usize, element: &Element, on_topics: u64) -> usize {
+    fn merge(&mut self, mut at: usize, element: &Element, on_topics: ConditionSet) -> usize {
         let mut met = element.met;
         if element.topic != TopicKey::default() {
             at = self.topic(element.topic).unwrap_or_else(|| self.add(ROOT, Level::Topic));
@@ -186,8 +234,8 @@ impl Tree {
                 self.children.entry((ROOT, Child::Topic(hash))).or_insert(at);
             }
             // One struct can have both a topic and a partition.
-            self.note(at, met & on_topics, 0);
-            met &= !on_topics;
+            self.note(at, met.intersection(on_topics), 0);
+            met = met.without(on_topics);
         }
         at = match (element.kind, element.partition) {
             (Kind::Struct, None) => at,
@@ -213,17 +261,27 @@ impl Tree {
         let position = self.nodes.len();
         let previous_sibling =
             self.nodes.get_mut(parent).map_or(ROOT, |parent| std::mem::replace(&mut parent.last_child, position));
-        let last_child = ROOT;
-        self.nodes.push(Node { parent, last_child, previous_sibling, level, own: 0, above: 0, below: 0, records: 0 });
+        self.nodes.push(Node {
+            parent,
+            last_child: ROOT,
+            previous_sibling,
+            level,
+            own: ConditionSet::EMPTY,
+            above: ConditionSet::EMPTY,
+            below: ConditionSet::EMPTY,
+            records: 0,
+            counts: Counts::default(),
+        });
         position
     }
 
     /// Adds conditions to a node, and records to it and those above it.
-    fn note(&mut self, mut at: usize, met: u64, records: u64) {
+    fn note(&mut self, mut at: usize, met: ConditionSet, records: u64) {
         let mut own = met;
         while let Some(node) = self.nodes.get_mut(at) {
-            node.own |= std::mem::take(&mut own);
-            node.below |= met;
+            node.own.insert_all(own);
+            own = ConditionSet::EMPTY;
+            node.below.insert_all(met);
             node.records = node.records.saturating_add(records);
             if at == ROOT {
                 break;
@@ -232,22 +290,44 @@ impl Tree {
         }
     }
 
-    /// The conditions that any element meets.
-    pub(super) fn met(&self) -> u64 {
-        self.nodes.first().map_or(0, |root| root.below)
-    }
-
-    /// Adds the conditions that the message as a whole meets, and those that `counted` finds for each node.
-    pub(super) fn finish(&mut self, whole: u64, counted: impl Fn(&Node) -> u64) {
-        self.note(ROOT, whole, 0);
+    /// Completes it with the conditions that are `met`. One whose element isn't known applies to all of them. `counted`
+    /// finds the conditions that a number of records meets, and `counts` are those of what is around the tree.
+    pub(super) fn finish(&mut self, met: ConditionSet, counts: Counts, counted: impl Fn(u64) -> ConditionSet) {
+        let in_elements = self.node(ROOT).map_or(ConditionSet::EMPTY, |root| root.below);
+        self.note(ROOT, met.without(in_elements), 0);
         for position in 0..self.nodes.len() {
-            let parent = self.nodes.get(position).and_then(|node| self.nodes.get(node.parent));
-            let above = parent.map_or(0, |parent| parent.above);
+            let Some(node) = self.node(position) else { break };
+            let (above, mut counts) = match self.node(node.parent) {
+                Some(parent) if position != ROOT => (parent.above.union(node.own), parent.counts),
+                _ => (node.own, counts),
+            };
+            match node.level {
+                _ if node.records == 0 && !self.is_counted => {}
+                Level::Topic => counts.topic = counted(node.records),
+                Level::Partition => counts.partition = counted(node.records),
+                Level::Message | Level::Other => {}
+            }
             if let Some(node) = self.nodes.get_mut(position) {
-                node.own |= counted(node);
-                node.above = above | node.own;
+                (node.above, node.counts) = (above, counts);
             }
         }
+    }
+
+    #[inline]
+    pub(super) fn node(&self, position: usize) -> Option<&Node> {
+        self.nodes.get(position)
+    }
+
+    /// The positions of the nodes right below one.
+    pub(super) fn children(&self, parent: usize) -> impl Iterator<Item = usize> {
+        let mut next = self.node(parent).map_or(ROOT, |parent| parent.last_child);
+        std::iter::from_fn(move || {
+            if next == ROOT {
+                return None;
+            }
+            let sibling = self.node(next)?.previous_sibling;
+            Some(std::mem::replace(&mut next, sibling))
+        })
     }
 
     /// What is met in and around a partition, or around a topic.
@@ -256,8 +336,8 @@ impl Tree {
         let partition = topic.zip(partition).and_then(|(topic, at)| self.children.get(&(topic, Child::Partition(at))));
         let position = partition.copied().or(topic).unwrap_or(ROOT);
         let Some(node) = self.nodes.get(position) else { return Surroundings::default() };
-        let inside = if partition.is_some() { node.below & !node.above } else { 0 };
-        Surroundings { around: node.above, inside, position }
+        let inside = if partition.is_some() { node.below.without(node.above) } else { ConditionSet::EMPTY };
+        Surroundings { around: node.above, inside, counts: node.counts, position }
     }
 
     /// Decides on a partition that meets the conditions in `met`, by the batches, records and offsets in it. The result
@@ -265,36 +345,35 @@ impl Tree {
     pub(super) fn decide_once(
         &self,
         partition: Surroundings,
-        met: u64,
+        met: ConditionSet,
         decide: impl FnOnce(&Elements) -> bool,
     ) -> bool {
         *self.decisions.borrow_mut().entry((partition.position, met)).or_insert_with(|| {
             let mut inside = Elements::default();
-            self.add_children(partition.position, &mut inside);
+            if !partition.inside.is_empty() {
+                self.add_children(partition.position, &mut inside);
+            }
             decide(&inside)
         })
     }
 
     fn add_children(&self, parent: usize, elements: &mut Elements) {
-        let mut next = self.nodes.get(parent).map_or(ROOT, |parent| parent.last_child);
-        while next != ROOT
-            && let Some(child) = self.nodes.get(next)
-        {
+        for child in self.children(parent) {
             elements.enter(Kind::Item);
-            elements.add_met(child.own);
-            self.add_children(next, elements);
+            elements.add_met(self.node(child).map_or(ConditionSet::EMPTY, |child| child.own));
+            self.add_children(child, elements);
             elements.leave();
-            next = child.previous_sibling;
         }
     }
 }
 
-/// The conditions that a partition meets, as bits.
+/// The conditions that a partition meets.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Surroundings {
     /// The conditions that are met by the partition itself, by its topic, or by the message as a whole.
-    pub(super) around: u64,
+    pub(super) around: ConditionSet,
     /// The conditions that are only met by a batch, a record or an offset in the partition.
-    pub(super) inside: u64,
+    pub(super) inside: ConditionSet,
+    pub(super) counts: Counts,
     position: usize,
 }

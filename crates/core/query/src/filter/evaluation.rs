@@ -6,21 +6,21 @@ use kafkascope_protocol::dissect::{
 use kafkascope_protocol::protocol::{Field, FieldRole, Meaning, Plan};
 use kafkascope_protocol::select::{FieldConsumer, FieldPath, FieldValue, ScopeId, Selection};
 
-use super::Condition;
 use super::cursor::Cursor;
 use super::elements::{Elements, Kind};
 use super::field::Getter;
 use super::meanings::Meanings;
 use super::role::{BatchRole, Candidate, Reading, Role, Topic, topic_in};
 use super::topic::Topics;
+use super::{Condition, ConditionSet};
 use crate::filter;
 
 /// The fields of a message version that conditions refer to.
 #[derive(Debug)]
 pub(super) struct Program<'p> {
     pub(super) selection: Selection<'p, Target>,
-    /// Conditions with fields in this version, as bits.
-    pub(super) selected: u64,
+    /// Conditions with fields in this version.
+    pub(super) selected: ConditionSet,
     /// Whether the message can contain records or payloads.
     pub(super) has_contents: bool,
     pub(super) has_payloads: bool,
@@ -37,16 +37,16 @@ pub(super) struct Target {
 
 impl<'p> Program<'p> {
     /// Also selects what tells the elements apart that meet the conditions in `placed`.
-    pub(super) fn new(plan: &'p Plan, conditions: &[Condition], placed: u64) -> Self {
+    pub(super) fn new(plan: &'p Plan, conditions: &[Condition], placed: ConditionSet) -> Self {
         let has_payloads = plan.fields().iter().any(|field| field.role == FieldRole::Payload);
         let has_contents = plan.has_records() || has_payloads;
-        let (mut selection, mut selected) = (Selection::new(plan), 0);
+        let (mut selection, mut selected) = (Selection::new(plan), ConditionSet::EMPTY);
         FieldPath::for_each(plan, |path, field, ty| {
             for (number, condition) in (0..).zip(conditions) {
                 let role = condition.field.role_of(&Candidate { plan, field, ty, keys: &path.keys });
                 let target = role.map(|role| Target { condition: number, role, meaning: field.meaning });
                 if target.and_then(|target| selection.select(ScopeId::TOP, path, target)).is_some() {
-                    selected |= 1 << number;
+                    selected.insert(number);
                 }
             }
         });
@@ -54,12 +54,12 @@ impl<'p> Program<'p> {
             if matches!(condition.field.getter(), Getter::ErrorCodes)
                 && selection.select_errors(Target { condition: number, role: Role::Error, meaning: None })
             {
-                selected |= 1 << number;
+                selected.insert(number);
             }
         }
-        if selected & placed != 0 {
-            let on_topics = super::bits(conditions, |condition| condition.field == filter::Field::Topic);
-            let needs_partitions = selected & placed & !on_topics != 0;
+        if selected.intersects(placed) {
+            let on_topics = ConditionSet::of(conditions, |condition| condition.field == filter::Field::Topic);
+            let needs_partitions = selected.without(on_topics).intersects(placed);
             FieldPath::for_each(plan, |path, field, _| {
                 let is_needed = match field.meaning {
                     Some(Meaning::Partition) => needs_partitions,
@@ -75,24 +75,24 @@ impl<'p> Program<'p> {
     }
 }
 
-/// Evaluates conditions on a message. Sets of conditions are bits.
+/// Evaluates conditions on a message.
 #[derive(Debug)]
 pub(super) struct Evaluation<'m, 'p> {
     pub(super) conditions: &'m [Condition],
     pub(super) decoding: DecodeOptions<'p>,
     pub(super) topics: Topics<'m>,
     /// Conditions to evaluate.
-    pub(super) wanted: u64,
-    pub(super) met: u64,
+    pub(super) wanted: ConditionSet,
+    pub(super) met: ConditionSet,
     /// The wanted conditions that are evaluated for each element, not only until one meets them.
-    pub(super) placed: u64,
+    pub(super) placed: ConditionSet,
     pub(super) elements: Elements,
     /// Conditions on offsets that are left to the evaluation of each record from the start.
-    pub(super) by_record: u64,
+    pub(super) by_record: ConditionSet,
     /// Further conditions that are left to it, because the header of a batch doesn't say which offsets the batch has.
-    deferred: u64,
+    deferred: ConditionSet,
     /// Conditions whose field the message has.
-    pub(super) present: u64,
+    pub(super) present: ConditionSet,
     /// Number of records, if there are any records fields.
     records: Option<u64>,
     /// The condition that adds them up.
@@ -108,20 +108,20 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         conditions: &'m [Condition],
         decoding: DecodeOptions<'p>,
         topics: Topics<'m>,
-        wanted: u64,
-        placed: u64,
+        wanted: ConditionSet,
+        placed: ConditionSet,
     ) -> Self {
         Self {
             conditions,
             decoding,
             topics,
             wanted,
-            met: 0,
-            placed: placed & wanted,
+            met: ConditionSet::EMPTY,
+            placed: placed.intersection(wanted),
             elements: Elements::default(),
-            by_record: 0,
-            deferred: 0,
-            present: 0,
+            by_record: ConditionSet::EMPTY,
+            deferred: ConditionSet::EMPTY,
+            present: ConditionSet::EMPTY,
             records: None,
             counting: None,
             software: Vec::new(),
@@ -131,26 +131,26 @@ impl<'m, 'p> Evaluation<'m, 'p> {
 
     /// The conditions that still have to be evaluated.
     #[inline]
-    pub(super) fn open(&self) -> u64 {
-        self.wanted & !self.met | self.placed
+    pub(super) fn open(&self) -> ConditionSet {
+        self.wanted.without(self.met).union(self.placed)
     }
 
     /// The conditions that the headers of batches don't decide.
-    pub(super) fn left_to_records(&self) -> u64 {
-        self.by_record | self.deferred
+    pub(super) fn left_to_records(&self) -> ConditionSet {
+        self.by_record.union(self.deferred)
     }
 
     /// An element starts.
     #[inline]
     pub(super) fn begin(&mut self, kind: Kind) {
-        if self.placed != 0 {
+        if !self.placed.is_empty() {
             self.elements.enter(kind);
         }
     }
 
     #[inline]
     pub(super) fn end(&mut self) {
-        if self.placed != 0 {
+        if !self.placed.is_empty() {
             self.elements.leave();
         }
     }
@@ -164,7 +164,7 @@ impl<'m, 'p> Evaluation<'m, 'p> {
         evaluate: impl FnOnce(&mut Self),
     ) {
         let is_place =
-            self.placed != 0 && matches!(meaning, Some(Meaning::Topic | Meaning::TopicId | Meaning::Partition));
+            !self.placed.is_empty() && matches!(meaning, Some(Meaning::Topic | Meaning::TopicId | Meaning::Partition));
         let is_element = is_place && member.field().is_none();
         if is_element {
             self.begin(Kind::Struct);
@@ -181,15 +181,13 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     }
 
     /// Evaluates conditions on a topic that the message doesn't name.
-    pub(super) fn note_session_topic(&mut self, on_topics: u64, shown: &[u8]) {
+    pub(super) fn note_session_topic(&mut self, on_topics: ConditionSet, shown: &[u8]) {
         let (topics, topic) = (self.topics, Topic::Name(shown));
         self.begin(Kind::Struct);
-        let mut open = on_topics & self.open();
-        while open != 0 {
-            self.note(open.trailing_zeros() as u8, true, |condition| topics.accepts(condition, topic));
-            open &= open - 1;
+        for number in on_topics.intersection(self.open()).numbers() {
+            self.note(number, true, |condition| topics.accepts(condition, topic));
         }
-        if self.placed != 0 {
+        if !self.placed.is_empty() {
             self.elements.set_topic(topics.key(topic));
         }
         self.end();
@@ -213,15 +211,14 @@ impl<'m, 'p> Evaluation<'m, 'p> {
 
     /// Evaluates a condition on a value. Values such as -1 can mean that the field is absent.
     pub(super) fn note(&mut self, number: u8, is_present: bool, accepts: impl FnOnce(&Condition) -> bool) {
-        let bit = 1 << number;
-        if !is_present || self.open() & bit == 0 {
+        if !is_present || !self.open().contains(number) {
             return;
         }
-        self.present |= bit;
+        self.present.insert(number);
         if self.conditions.get(usize::from(number)).is_some_and(accepts) {
-            self.met |= bit;
-            if self.placed & bit != 0 {
-                self.elements.add_met(bit);
+            self.met.insert(number);
+            if self.placed.contains(number) {
+                self.elements.add_met(ConditionSet::one(number));
             }
         }
     }
@@ -260,9 +257,9 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     #[inline]
     pub(super) fn note_meaning(&mut self, number: u8, cursor: &Cursor<'_>, key: Option<&str>) {
         if let Some(meanings) = &mut self.meanings
-            && self.met & 1 << number != 0
+            && self.met.contains(number)
         {
-            self.met &= !(1 << number);
+            self.met = self.met.without(ConditionSet::one(number));
             meanings.add(cursor.keys().iter().copied().chain(key));
         }
     }
@@ -306,7 +303,7 @@ impl<'m, 'p> Evaluation<'m, 'p> {
     }
 
     fn note_offsets(&mut self, number: u8, first: i64, last: i64) {
-        if self.placed & 1 << number == 0 {
+        if !self.placed.contains(number) {
             return self.note(number, true, |condition| condition.accepts_range(first, last));
         }
         // One offset has to meet all conditions. Their results only change next to the numbers that they name.
@@ -362,7 +359,6 @@ impl<'m, 'p> Evaluation<'m, 'p> {
 
     fn value(&mut self, number: u8, role: Role, member: Member<'p>, value: Value<'_>) {
         let Some(reading) = role.read(value) else { return };
-        let bit = 1 << number;
         match reading {
             Reading::Any => self.note_any(number, member, value),
             Reading::Plain => self.note_plain(number, value),
@@ -382,12 +378,12 @@ impl<'m, 'p> Evaluation<'m, 'p> {
                 self.note(number, !version.is_empty(), |condition| condition.accepts_text(&text));
             }
             Reading::Batches(BatchRole::Offsets, records)
-                if self.left_to_records() & bit != 0 || !has_each_offset(records) =>
+                if self.left_to_records().contains(number) || !has_each_offset(records) =>
             {
-                self.deferred |= bit;
+                self.deferred.insert(number);
             }
             // Records are counted per topic or partition, never per batch.
-            Reading::Batches(role, records) if self.placed & bit != 0 && role != BatchRole::RecordCount => {
+            Reading::Batches(role, records) if self.placed.contains(number) && role != BatchRole::RecordCount => {
                 self.batches(number, role, records);
             }
             Reading::Batches(role, records) => self.records(number, role, records),
@@ -407,7 +403,7 @@ fn has_each_offset(records: &[u8]) -> bool {
 impl<'p> FieldConsumer<'p, Target> for Evaluation<'_, 'p> {
     fn field(&mut self, target: &Target, member: Member<'p>, value: FieldValue<'_>, _: Span) {
         let Target { condition: number, role, meaning } = *target;
-        if self.open() & 1 << number == 0 && role != Role::Place {
+        if !self.open().contains(number) && role != Role::Place {
             return;
         }
         let value = match value {

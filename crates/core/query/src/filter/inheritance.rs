@@ -9,46 +9,47 @@ use std::sync::{Arc, OnceLock};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Plan, Side};
 use kafkascope_protocol::select::FieldPath;
 
-use super::{Candidate, Conditions, Elements, Filter};
+use super::{Candidate, ConditionSet, Conditions, Elements, Filter};
 
-/// What one version of an API's requests passes on to their responses. Sets of conditions are bits.
+/// What one version of an API's requests passes on to their responses.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Inherited {
     /// Conditions that are quickly evaluated.
-    pub in_body: u64,
+    pub in_body: ConditionSet,
     /// Conditions for which batches may have to be decompressed.
-    pub in_records: u64,
+    pub in_records: ConditionSet,
     /// Conditions on fields of the request that aren't passed on, because the response has such a field itself.
-    pub(super) shadowed: u64,
+    pub(super) shadowed: ConditionSet,
 }
 
 impl Inherited {
     pub(super) fn new(filter: &Filter, request: &Plan, catalog: &Catalog) -> Self {
         let response = request.api_key.and_then(|key| catalog.api_plan(ApiKey(key), Side::Response, request.version));
-        let subjects = filter.bits(|condition| condition.field.extent().is_subject());
-        let of_response = response.map_or(0, |response| in_schema(filter, response)) & !subjects;
+        let subjects = filter.select(|condition| condition.field.extent().is_subject());
+        let of_response = response.map(|response| in_schema(filter, response)).unwrap_or_default().without(subjects);
         let of_request = in_schema(filter, request);
         let mut in_body = of_request;
         if request.has_payloads() {
-            in_body |= filter.in_contents | filter.bits(|condition| condition.field.extent().is_place());
+            in_body
+                .insert_all(filter.in_contents.union(filter.select(|condition| condition.field.extent().is_place())));
         }
-        let in_records = if request.has_records() { filter.in_contents } else { 0 };
-        let passed = filter.inheritable & !of_response;
+        let in_records = if request.has_records() { filter.in_contents } else { ConditionSet::EMPTY };
+        let passed = filter.inheritable.without(of_response);
         Self {
-            in_body: passed & in_body & !in_records,
+            in_body: passed.intersection(in_body).without(in_records),
             // The response to a request with records has none that could be selected.
-            in_records: if filter.is_for_records { 0 } else { passed & in_records },
-            shadowed: filter.inheritable & of_request & of_response,
+            in_records: if filter.is_for_records { ConditionSet::EMPTY } else { passed.intersection(in_records) },
+            shadowed: filter.inheritable.intersection(of_request).intersection(of_response),
         }
     }
 }
 
 /// The conditions on fields that a version of a message has.
-fn in_schema(filter: &Filter, plan: &Plan) -> u64 {
-    let mut found = 0;
+fn in_schema(filter: &Filter, plan: &Plan) -> ConditionSet {
+    let mut found = ConditionSet::EMPTY;
     FieldPath::for_each(plan, |path, field, ty| {
         let candidate = Candidate { plan, field, ty, keys: &path.keys };
-        found |= filter.bits(|condition| condition.field.role_of(&candidate).is_some());
+        found.insert_all(filter.select(|condition| condition.field.role_of(&candidate).is_some()));
     });
     found
 }
@@ -78,7 +79,7 @@ pub struct OfRequest {
 /// result. That only happens when nothing more is written.
 #[derive(Debug)]
 pub struct RecordSearch {
-    pub(super) wanted: u64,
+    pub(super) wanted: ConditionSet,
     pub(super) result: Arc<OnceLock<(Conditions, Elements)>>,
     /// The message that has this handle.
     side: Side,
@@ -86,7 +87,7 @@ pub struct RecordSearch {
 
 impl RecordSearch {
     /// The handle of the request.
-    pub fn new(wanted: u64) -> Self {
+    pub fn new(wanted: ConditionSet) -> Self {
         Self { wanted, result: Arc::default(), side: Side::Request }
     }
 

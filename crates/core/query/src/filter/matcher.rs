@@ -1,7 +1,7 @@
 //! Evaluates filters on messages, in stages from cheap to expensive.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kafkascope_protocol::dissect::{DecodeOptions, NullVisitor, Visitor, dissect};
@@ -17,7 +17,7 @@ use super::record_reader::{self, Decoding};
 use super::topic::Topics;
 use super::wireshark::bytes;
 use super::{
-    ALL_CONDITIONS, Condition, Conditions, Elements, Field, Filter, Inherited, Known, Operator, RowBits, RowFilter,
+    Condition, ConditionSet, Conditions, Elements, Field, Filter, Inherited, Known, Operator, RowBits, RowFilter,
     Source, Tree,
 };
 use crate::row::RowBuilder;
@@ -29,74 +29,77 @@ pub struct Matcher<'p> {
     decoding: DecodeOptions<'p>,
     /// Which fields to read: for a message as a whole, and for each of its elements.
     programs: [PlanMap<'p, Program<'p>>; 2],
-    /// The conditions for which it finds the elements that meet them, as bits.
-    located: u64,
+    /// The conditions for which it finds the elements that meet them.
+    located: ConditionSet,
     inherited: PlanMap<'p, Inherited>,
     rows: RowBuilder<'p>,
-    /// Conditions by the stage that evaluates them, as bits.
+    /// Conditions by the stage that evaluates them.
     stages: Stages,
     findings: Arc<Findings>,
-    /// Conditions that this thread has added to `findings.present` and `findings.skipped`.
-    added: (u64, u64),
+    /// What this thread has added to [`Findings::excused`].
+    excused: ConditionSet,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct Stages {
-    envelope: u64,
-    body: u64,
+    envelope: ConditionSet,
+    body: ConditionSet,
     /// The conditions in `body` that may need more than the fields of the message's schema, such as records.
-    contents: u64,
+    contents: ConditionSet,
     /// The conditions in `body` on topics, and those on topics or partitions.
-    topics: u64,
-    places: u64,
+    topics: ConditionSet,
+    places: ConditionSet,
+    /// The bound conditions on the field `offset`.
+    offsets: ConditionSet,
     /// The conditions in `body` that search the bytes of the message.
-    bytes: u64,
+    bytes: ConditionSet,
     /// The conditions in `body` on faults.
-    faults: u64,
+    faults: ConditionSet,
     /// The conditions in `body` on fields that only responses have.
-    in_responses: u64,
-    line: u64,
+    in_responses: ConditionSet,
+    line: ConditionSet,
 }
 
 /// Shared by all threads, to explain what has matched, or why nothing has.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     has_matched: AtomicBool,
-    /// Conditions whose fields occurred in a message, as bits.
-    present: AtomicU64,
-    /// Conditions that weren't evaluated for all messages, because others already decided the result.
-    skipped: AtomicU64,
+    /// Conditions whose fields occurred in a message, or that weren't evaluated for all messages because others had
+    /// decided the result.
+    excused: Mutex<ConditionSet>,
     /// [`Inherited::shadowed`] for the APIs that have any, by their names.
-    shadowed: Mutex<BTreeMap<String, u64>>,
+    shadowed: Mutex<BTreeMap<String, ConditionSet>>,
     meanings: Mutex<Meanings>,
 }
 
-/// What is to be found out about a message. Sets of conditions are bits.
+/// What is to be found out about a message.
 #[derive(Debug, Clone, Copy)]
 struct Question {
-    wanted: u64,
+    wanted: ConditionSet,
     /// The wanted conditions whose elements are needed.
-    placed: u64,
+    placed: ConditionSet,
     /// The wanted conditions that are only evaluated outside of batches.
-    without_records: u64,
+    without_records: ConditionSet,
 }
 
 impl<'p> Matcher<'p> {
     /// Creates a matcher. Secrets are compared only if `decoding` shows them.
     pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
-        let line = filter.conditions_on(&Field::Line) | filter.conditions_on(&Field::Summary);
-        let body = filter.conditions_from(Source::Body) | filter.conditions_from(Source::Connection);
+        let line = filter.select(|condition| matches!(condition.field, Field::Line | Field::Summary));
+        let body = filter.conditions_from(Source::Body).union(filter.conditions_from(Source::Connection));
         let stages = Stages {
             envelope: filter.conditions_from(Source::Envelope),
-            body: body & !line,
-            contents: filter.bits(|condition| matches!(condition.field.getter(), Getter::Faults | Getter::SaslUser))
-                | filter.in_contents,
+            body: body.without(line),
+            contents: filter
+                .select(|condition| matches!(condition.field.getter(), Getter::Faults | Getter::SaslUser))
+                .union(filter.in_contents),
             topics: filter.conditions_on(&Field::Topic),
-            places: filter.bits(|condition| condition.field.extent().is_place()),
+            offsets: filter.conditions_on(&Field::Offset).intersection(filter.binding.bound),
+            places: filter.select(|condition| condition.field.extent().is_place()),
             bytes: filter
-                .bits(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message())),
+                .select(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message())),
             faults: filter.conditions_on(&Field::Fault),
-            in_responses: body & filter.only_in_responses,
+            in_responses: body.intersection(filter.only_in_responses),
             line,
         };
         Self {
@@ -108,7 +111,7 @@ impl<'p> Matcher<'p> {
             inherited: PlanMap::default(),
             stages,
             findings: Arc::default(),
-            added: (0, 0),
+            excused: ConditionSet::EMPTY,
         }
     }
 
@@ -122,7 +125,7 @@ impl<'p> Matcher<'p> {
     /// A matcher that also finds what [`Matcher::partitions`] needs.
     #[must_use]
     pub fn with_rows(self, rows: RowBits) -> Self {
-        Self { located: self.located | rows.located(), programs: Default::default(), ..self }
+        Self { located: self.located.union(rows.located()), programs: Default::default(), ..self }
     }
 
     /// A matcher for [`Filter::for_records`].
@@ -144,21 +147,22 @@ impl<'p> Matcher<'p> {
     /// Whether the filter asks for faults, and a message has one.
     #[inline]
     pub fn finds_fault(&mut self, message: &Message<'_, 'p>) -> bool {
-        self.stages.faults != 0 && self.evaluate(message, self.stages.faults).met != 0
+        !self.stages.faults.is_empty() && !self.evaluate(message, self.stages.faults).met.is_empty()
     }
 
     /// Evaluates the conditions that don't need the body, which is cheap.
     pub fn envelope(&self, message: &Message<'_, 'p>) -> Conditions {
-        let mut met = 0;
-        for (number, condition) in self.filter.conditions.iter().enumerate() {
-            let bit = 1 << number;
-            if self.stages.envelope & bit != 0 && self.is_met(condition, message) {
-                met |= bit;
+        let mut met = ConditionSet::EMPTY;
+        for number in self.stages.envelope.numbers() {
+            if let Some(condition) = self.filter.conditions.get(usize::from(number))
+                && self.is_met(condition, message)
+            {
+                met.insert(number);
             }
         }
         // No request has to be decoded for these.
-        let absent = if message.side() == Side::Request { self.stages.in_responses } else { 0 };
-        Conditions { evaluated: self.stages.envelope | absent, met }
+        let absent = if message.side() == Side::Request { self.stages.in_responses } else { ConditionSet::EMPTY };
+        Conditions { evaluated: self.stages.envelope.union(absent), met }
     }
 
     /// The conditions that a request passes on to its response.
@@ -166,10 +170,10 @@ impl<'p> Matcher<'p> {
         let Some(plan) = request.layout.body else { return Inherited::default() };
         *self.inherited.get_or_insert_with(plan, || {
             let inherited = Inherited::new(&self.filter, plan, self.decoding.catalog);
-            if inherited.shadowed != 0 {
+            if !inherited.shadowed.is_empty() {
                 let api = plan.name.trim_end_matches("Request").to_owned();
                 let mut shadowed = self.findings.shadowed.lock().unwrap_or_else(PoisonError::into_inner);
-                *shadowed.entry(api).or_default() |= inherited.shadowed;
+                shadowed.entry(api).or_default().insert_all(inherited.shadowed);
             }
             inherited
         })
@@ -233,18 +237,19 @@ impl<'p> Matcher<'p> {
     pub fn matches_after(&mut self, message: &Message<'_, 'p>, known: &Known, mut conditions: Conditions) -> bool {
         let mut result = self.filter.evaluate(conditions);
         for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
-            if result.is_none() && stage & !conditions.evaluated != 0 {
-                conditions = conditions | self.evaluate(message, stage & !conditions.evaluated);
+            if result.is_none() && !conditions.evaluated.contains_all(stage) {
+                conditions = conditions | self.evaluate(message, stage.without(conditions.evaluated));
                 result = self.filter.evaluate(conditions);
             }
         }
         self.skip(conditions);
         let matches = result.unwrap_or_else(|| {
             let binding = &self.filter.binding;
-            let searched = known.record_search().map_or(0, |search| search.wanted);
-            let (_, own) = self.with_elements(message, binding.bound & conditions.met & !searched | binding.counts);
+            let searched = known.record_search().map_or(ConditionSet::EMPTY, |search| search.wanted);
+            let wanted = binding.bound.intersection(conditions.met).without(searched).union(binding.counts);
+            let (_, own) = self.with_elements(message, wanted);
             let elements = [Some(&own), known.in_request_body(), known.in_request_records()].into_iter().flatten();
-            self.filter.is_complete(conditions) && self.filter.matches(conditions, ALL_CONDITIONS, elements)
+            self.filter.is_complete(conditions) && self.filter.matches(conditions, elements)
         });
         if matches {
             self.note_match();
@@ -255,18 +260,19 @@ impl<'p> Matcher<'p> {
 
     /// Notes which fields meet those of some conditions whose names can mean several.
     #[inline]
-    fn note_meanings(&self, message: &Message<'_, 'p>, conditions: u64) {
-        if conditions & self.filter.ambiguous != 0 {
-            self.find_meanings(message, conditions & self.filter.ambiguous);
+    fn note_meanings(&self, message: &Message<'_, 'p>, conditions: ConditionSet) {
+        if conditions.intersects(self.filter.ambiguous) {
+            self.find_meanings(message, conditions.intersection(self.filter.ambiguous));
         }
     }
 
     #[cold]
-    fn find_meanings(&self, message: &Message<'_, 'p>, wanted: u64) {
-        let internal_only = wanted & self.filter.in_contents == 0;
+    fn find_meanings(&self, message: &Message<'_, 'p>, wanted: ConditionSet) {
+        let internal_only = !wanted.intersects(self.filter.in_contents);
         // Without decoders, no key or value is counted as undecodable a second time.
         let decoding = DecodeOptions { internal_only, decoders: None, ..self.decoding.with_topics(message.topics) };
-        let mut evaluation = Evaluation::new(&self.filter.conditions, decoding, Topics::of(message), wanted, 0);
+        let mut evaluation =
+            Evaluation::new(&self.filter.conditions, decoding, Topics::of(message), wanted, ConditionSet::EMPTY);
         evaluation.meanings = Some(Meanings::default());
         let mut contents = Contents::new(evaluation);
         dissect::<dyn Visitor>(&message.layout, message.frame, &mut contents);
@@ -300,18 +306,18 @@ impl<'p> Matcher<'p> {
             if self.filter.expression.evaluate(rows.loosen(known)) == Some(false) {
                 break;
             }
-            known = known | self.evaluate(message, stage & !known.evaluated & !rows.contents);
+            known = known | self.evaluate(message, stage.without(known.evaluated).without(rows.contents));
         }
         self.skip(known);
-        if self.filter.ambiguous != 0 && self.filter.expression.evaluate(rows.loosen(known)) != Some(false) {
-            self.note_meanings(message, known.met | rows.contents);
+        if !self.filter.ambiguous.is_empty() && self.filter.expression.evaluate(rows.loosen(known)) != Some(false) {
+            self.note_meanings(message, known.met.union(rows.contents));
         }
         known
     }
 
     /// Whether a record of a message matches because of the words in it. The message itself doesn't match then.
     pub fn finds_words_in_records(&mut self, message: &Message<'_, 'p>, known: &Known, rows: RowBits) -> bool {
-        if !self.filter.is_for_records || self.stages.line == 0 {
+        if !self.filter.is_for_records || self.stages.line.is_empty() {
             return false;
         }
         let conditions = self.for_rows(message, known.conditions, rows);
@@ -332,20 +338,20 @@ impl<'p> Matcher<'p> {
         rows: RowBits,
     ) -> Option<Tree> {
         // Each record decides on `rows.contents`, so these weren't evaluated for the message.
-        let mut wanted = rows.around & (conditions.met | rows.contents | rows.counts);
-        if wanted == 0 || self.filter.expression.evaluate(rows.loosen(conditions)) == Some(false) {
+        let mut wanted = rows.around.intersection(conditions.met.union(rows.contents).union(rows.counts));
+        if wanted.is_empty() || self.filter.expression.evaluate(rows.loosen(conditions)) == Some(false) {
             return None;
         }
-        if rows.counts != 0 {
+        if !rows.counts.is_empty() {
             // Otherwise, a partition without records would be no element.
-            wanted |= rows.place & conditions.met;
+            wanted.insert_all(rows.place.intersection(conditions.met));
         }
         let mut own = Elements::default();
         let question = Question { wanted, placed: wanted, without_records: rows.contents };
         let mut met = self.answer(message, question, &mut own).met;
         if message.side() == Side::Response {
             // It may have inherited them.
-            met |= conditions.met & wanted;
+            met.insert_all(conditions.met.intersection(wanted));
         }
         // The rows of a request must not match by each other's records.
         let has_records = message.layout.body.is_some_and(Plan::has_records);
@@ -355,40 +361,46 @@ impl<'p> Matcher<'p> {
 
     /// Notes that only the conditions in `known` are evaluated for a message.
     pub fn skip(&mut self, known: Conditions) {
-        self.add_findings(0, self.stages.body & !known.evaluated);
+        self.excuse(self.stages.body.without(known.evaluated));
     }
 
     /// Evaluates all conditions that can be evaluated on a single message, for combining them with those of the other
     /// half of its exchange.
     pub fn all(&mut self, message: &Message<'_, 'p>) -> (Conditions, Elements) {
         let Stages { envelope, body, line, .. } = self.stages;
-        let (conditions, elements) = self.with_elements(message, envelope | body | line);
+        let (conditions, elements) = self.with_elements(message, envelope.union(body).union(line));
         self.note_meanings(message, conditions.met);
         (conditions, elements)
     }
 
     /// Evaluates the wanted conditions, and finds the elements that meet those of them that are located.
-    pub fn with_elements(&mut self, message: &Message<'_, 'p>, wanted: u64) -> (Conditions, Elements) {
+    pub fn with_elements(&mut self, message: &Message<'_, 'p>, wanted: ConditionSet) -> (Conditions, Elements) {
         let mut elements = Elements::default();
-        let question = Question { wanted, placed: wanted & self.located, without_records: 0 };
+        let question =
+            Question { wanted, placed: wanted.intersection(self.located), without_records: ConditionSet::EMPTY };
         (self.answer(message, question, &mut elements), elements)
     }
 
     /// Evaluates the wanted conditions.
-    pub fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: u64) -> Conditions {
-        self.answer(message, Question { wanted, placed: 0, without_records: 0 }, &mut Elements::default())
+    pub fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: ConditionSet) -> Conditions {
+        self.answer(
+            message,
+            Question { wanted, placed: ConditionSet::EMPTY, without_records: ConditionSet::EMPTY },
+            &mut Elements::default(),
+        )
     }
 
     fn answer(&mut self, message: &Message<'_, 'p>, question: Question, elements: &mut Elements) -> Conditions {
         let wanted = question.wanted;
-        let mut met = 0;
-        if wanted & self.stages.envelope != 0 {
-            met |= self.envelope(message).met & wanted;
+        let mut met = ConditionSet::EMPTY;
+        if wanted.intersects(self.stages.envelope) {
+            met.insert_all(self.envelope(message).met.intersection(wanted));
         }
-        if wanted & self.stages.body != 0 {
-            met |= self.decode(message, Question { wanted: wanted & self.stages.body, ..question }, elements);
+        if wanted.intersects(self.stages.body) {
+            let in_body = Question { wanted: wanted.intersection(self.stages.body), ..question };
+            met.insert_all(self.decode(message, in_body, elements));
         }
-        if wanted & self.stages.line != 0 {
+        if wanted.intersects(self.stages.line) {
             let row = self.rows.row(message);
             let line = row.searchable();
             let is_met = |condition: &Condition| match condition.field {
@@ -396,37 +408,37 @@ impl<'p> Matcher<'p> {
                 Field::Summary => condition.accepts_text(row.whole_summary().as_bytes()),
                 _ => false,
             };
-            met |= self.filter.bits(is_met) & wanted;
+            met.insert_all(self.filter.select(is_met).intersection(wanted));
         }
         Conditions { evaluated: wanted, met }
     }
 
     /// Returns those of the wanted conditions that the body meets. Adds the elements that are asked for.
-    fn decode(&mut self, message: &Message<'_, 'p>, question: Question, elements: &mut Elements) -> u64 {
+    fn decode(&mut self, message: &Message<'_, 'p>, question: Question, elements: &mut Elements) -> ConditionSet {
         let Question { wanted, placed, without_records } = question;
         let Self { filter, decoding, programs: [whole, each], stages, located, .. } = self;
         let topics = Topics::of(message);
         let mut evaluation = Evaluation::new(&filter.conditions, *decoding, topics, wanted, placed);
-        let mut contents = stages.contents & wanted & !without_records;
+        let mut contents = stages.contents.intersection(wanted).without(without_records);
         if let Some(plan) = message.layout.body {
-            let (programs, located) = if placed == 0 { (whole, 0) } else { (each, *located) };
+            let (programs, located) = if placed.is_empty() { (whole, ConditionSet::EMPTY) } else { (each, *located) };
             let program = programs.get_or_insert_with(plan, || Program::new(plan, &filter.conditions, located));
             if !program.has_contents {
-                contents &= !filter.in_contents;
+                contents = contents.without(filter.in_contents);
             }
-            if contents & placed != 0 && plan.has_records() && message.side() == Side::Response {
-                evaluation.by_record = placed & filter.binding.offsets;
+            if contents.intersects(placed) && plan.has_records() && message.side() == Side::Response {
+                evaluation.by_record = placed.intersection(stages.offsets);
             }
             if program.has_payloads {
-                contents |= wanted & stages.places;
+                contents.insert_all(wanted.intersection(stages.places));
             }
-            if program.selected & wanted != 0 {
+            if program.selected.intersects(wanted) {
                 program.selection.read((&message.layout, message.frame), u64::MAX, &mut evaluation);
                 let is_intact = || dissect(&message.layout, message.frame, &mut NullVisitor).is_exact();
                 let has_all_records = message.missing == 0 && !message.lacks_records();
                 evaluation.finish(|| plan.has_records() && has_all_records && is_intact());
             }
-            contents |= evaluation.left_to_records();
+            contents.insert_all(evaluation.left_to_records());
         }
         if message.has_error_token() {
             for (number, condition) in (0..).zip(&filter.conditions) {
@@ -434,41 +446,41 @@ impl<'p> Matcher<'p> {
                 evaluation.note(number, condition.field == Field::Error, |_| condition.operator == Operator::Exists);
             }
         }
-        if stages.topics & evaluation.open() != 0
+        if stages.topics.intersects(evaluation.open())
             && let Some(session) = message.session_topics()
         {
             session.iter().for_each(|topic| evaluation.note_session_topic(stages.topics, topic.as_bytes()));
         }
         let (mut met, mut present) = (evaluation.met, evaluation.present);
-        contents &= evaluation.open();
+        contents = contents.intersection(evaluation.open());
         *elements = evaluation.elements;
-        if contents != 0 {
+        if !contents.is_empty() {
             let decoding = decoding.with_topics(message.topics);
             let mut evaluation = Evaluation::new(&filter.conditions, decoding, topics, contents, placed);
             evaluation.elements = std::mem::take(elements);
             let mut contents = Contents::new(evaluation);
             dissect::<dyn Visitor>(&message.layout, message.frame, &mut contents);
-            met |= contents.evaluation.met;
-            present |= contents.evaluation.present;
+            met.insert_all(contents.evaluation.met);
+            present.insert_all(contents.evaluation.present);
             *elements = contents.take_elements();
         }
-        if wanted & stages.bytes != 0 {
-            for (number, condition) in filter.conditions.iter().enumerate() {
-                if wanted & stages.bytes & 1 << number != 0 && bytes::is_met(condition, message, *decoding) {
-                    met |= 1 << number;
+        if wanted.intersects(stages.bytes) {
+            for (number, condition) in (0..).zip(&filter.conditions) {
+                if wanted.intersection(stages.bytes).contains(number) && bytes::is_met(condition, message, *decoding) {
+                    met.insert(number);
                 }
             }
-            present |= stages.bytes;
+            present.insert_all(stages.bytes);
         }
-        self.add_findings(present, 0);
+        self.excuse(present);
         met
     }
 
-    fn add_findings(&mut self, present: u64, skipped: u64) {
-        if (present & !self.added.0) | (skipped & !self.added.1) != 0 {
-            self.added = (self.added.0 | present, self.added.1 | skipped);
-            self.findings.present.fetch_or(present, Ordering::Relaxed);
-            self.findings.skipped.fetch_or(skipped, Ordering::Relaxed);
+    /// Notes that some conditions don't explain why nothing matches.
+    fn excuse(&mut self, conditions: ConditionSet) {
+        if !self.excused.contains_all(conditions) {
+            self.excused.insert_all(conditions);
+            self.findings.excused.lock().unwrap_or_else(PoisonError::into_inner).insert_all(conditions);
         }
     }
 
@@ -477,11 +489,10 @@ impl<'p> Matcher<'p> {
         if self.findings.has_matched.load(Ordering::Relaxed) {
             return None;
         }
-        let known = self.findings.present.load(Ordering::Relaxed) | self.findings.skipped.load(Ordering::Relaxed);
-        let absent = self.stages.body & !known;
-        let conditions = self.filter.conditions.iter().enumerate();
-        let mut names: Vec<String> = conditions
-            .filter(|(number, _)| absent & 1 << number != 0)
+        let absent = self.stages.body.without(*self.findings.excused.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut names: Vec<String> = (0..)
+            .zip(&self.filter.conditions)
+            .filter(|(number, _)| absent.contains(*number))
             .map(|(_, condition)| condition.field.to_string())
             .collect();
         names.dedup();

@@ -27,14 +27,14 @@ impl Filter {
     pub fn stream_conditions(&self, facts: &StreamFacts<'_>) -> [Conditions; 2] {
         let [one, other] = facts.ends;
         [[one, other], [other, one]].map(|ends| Conditions {
-            evaluated: self.bits(|condition| is_met(condition, facts, ends).is_some()),
-            met: self.bits(|condition| is_met(condition, facts, ends) == Some(true)),
+            evaluated: self.select(|condition| is_met(condition, facts, ends).is_some()),
+            met: self.select(|condition| is_met(condition, facts, ends) == Some(true)),
         })
     }
 
     /// Evaluates the conditions on the time of a packet.
     pub fn time_conditions(&self, time: Time) -> Conditions {
-        let met = self.bits(|condition| condition.field == Field::Time && condition.accepts_time(time, &self.zone));
+        let met = self.select(|condition| condition.field == Field::Time && condition.accepts_time(time, &self.zone));
         Conditions { evaluated: self.conditions_on(&Field::Time), met }
     }
 }

@@ -33,7 +33,9 @@ use super::key::KeyMeaning;
 use super::value::{Names, Pattern, Value, convert};
 use super::wireshark::hints;
 use super::words::{self, After, is_lookalike};
-use super::{ColumnName, Condition, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup, near};
+use super::{
+    ColumnName, Condition, ConditionSet, Expression, Filter, FilterError, MAX_CONDITIONS, Operator, lookup, near,
+};
 
 /// Characters that end a word, apart from spaces.
 pub const SPECIAL: &str = "(){},\"'=<>!&|";
@@ -126,11 +128,11 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         binding: Binding::new(&expression, &parser.conditions),
         expression,
         conditions: parser.conditions,
-        in_contents: 0,
-        beside_records: 0,
-        only_in_responses: 0,
-        inheritable: 0,
-        ambiguous: 0,
+        in_contents: ConditionSet::EMPTY,
+        beside_records: ConditionSet::EMPTY,
+        only_in_responses: ConditionSet::EMPTY,
+        inheritable: ConditionSet::EMPTY,
+        ambiguous: ConditionSet::EMPTY,
         near: parser.near,
         searched: parser.searched,
         notes: parser.notes,
@@ -138,16 +140,16 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         is_for_records: false,
         zone: zone.clone(),
     };
-    filter.in_contents = filter.bits(|condition| condition.field.is_in_contents(catalog));
-    filter.beside_records = filter.bits(|condition| match &condition.field {
-        Field::Path(path) => filter.in_contents != 0 && paths::is_beside_records(path, catalog),
+    filter.in_contents = filter.select(|condition| condition.field.is_in_contents(catalog));
+    filter.beside_records = filter.select(|condition| match &condition.field {
+        Field::Path(path) => !filter.in_contents.is_empty() && paths::is_beside_records(path, catalog),
         _ => false,
     });
     filter.only_in_responses =
-        filter.bits(|condition| condition.field.is_only_in_responses(catalog)) & !filter.in_contents;
-    filter.inheritable = filter.bits(|condition| condition.field.is_in_body()) & !filter.only_in_responses;
+        filter.select(|condition| condition.field.is_only_in_responses(catalog)).without(filter.in_contents);
+    filter.inheritable = filter.select(|condition| condition.field.is_in_body()).without(filter.only_in_responses);
     filter.ambiguous =
-        filter.bits(|condition| matches!(&condition.field, Field::Path(path) if paths::is_ambiguous(path, catalog)));
+        filter.select(|condition| matches!(&condition.field, Field::Path(path) if paths::is_ambiguous(path, catalog)));
     Ok(filter)
 }
 

@@ -16,6 +16,7 @@ use kafkascope_render::json;
 use kafkascope_render::json::JsonWriter;
 use kafkascope_traffic::conversation::Message;
 
+use super::ConditionSet;
 use super::record::{RecordHead, part_of};
 use super::rows::{RowFilter, RowValues};
 use crate::batch::history::History;
@@ -62,7 +63,7 @@ pub fn read<'m, 'p>(
         selection: Selection {
             filter: Some(filter).filter(|filter| !filter.accepts_all()),
             contents: filter.contents(options),
-            outside_of_record: 0,
+            outside_of_record: ConditionSet::EMPTY,
             has_selected: false,
         },
         found,
@@ -117,28 +118,29 @@ struct Selection<'m, 'p> {
     filter: Option<RowFilter<'m>>,
     contents: Option<super::Contents<'m, 'p>>,
     /// The conditions on contents that the header of the current batch meets.
-    outside_of_record: u64,
+    outside_of_record: ConditionSet,
     /// A record of the current batch was selected.
     has_selected: bool,
 }
 
 impl Selection<'_, '_> {
-    fn met(&mut self) -> u64 {
-        self.contents.as_mut().map_or(0, |contents| *contents.met())
+    fn met(&mut self) -> ConditionSet {
+        self.contents.as_mut().map_or(ConditionSet::EMPTY, |contents| *contents.met())
     }
 
     /// Forgets the conditions that were met so far, because they may be about another partition.
     fn start_batch(&mut self) {
         if let Some(contents) = &mut self.contents {
-            *contents.met() = 0;
+            *contents.met() = ConditionSet::EMPTY;
         }
         self.has_selected = false;
     }
 
     /// Decides on a record, or a batch without any, and forgets the conditions that it has met. `words` are the
     /// conditions on text that it meets.
-    fn accepts(&mut self, batch: &Batch, offset: Option<i64>, words: u64, outside: u64) -> bool {
-        let contents = self.contents.as_mut().map_or(0, |contents| std::mem::replace(contents.met(), outside));
+    fn accepts(&mut self, batch: &Batch, offset: Option<i64>, words: ConditionSet, outside: ConditionSet) -> bool {
+        let contents =
+            self.contents.as_mut().map_or(ConditionSet::EMPTY, |contents| std::mem::replace(contents.met(), outside));
         let headers = self.contents.as_mut().map(super::Contents::take_elements);
         self.filter.is_none_or(|filter| {
             filter.accepts(&RowValues {
@@ -267,7 +269,7 @@ impl<'p> Reader<'_, '_, 'p> {
     fn end_record(&mut self) {
         self.batch.records += 1;
         let searchable = || text::searchable(self.options.catalog, self.history, &self.batch, &self.record);
-        let words = self.selection.filter.map_or(0, |filter| filter.words_in(searchable));
+        let words = self.selection.filter.map_or(ConditionSet::EMPTY, |filter| filter.words_in(searchable));
         if self.selection.accepts(&self.batch, self.record.offset, words, self.selection.outside_of_record) {
             self.selection.has_selected = true;
             (self.found)(Found::Record(&self.batch, &self.record, &self.tallies));
@@ -367,7 +369,8 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         }
         if let Scope::Batch(_, _, Nesting::TopLevel) = scope {
             let selection = &mut self.selection;
-            let is_accepted = selection.accepts(&self.batch, self.batch.base_offset, 0, 0);
+            let is_accepted =
+                selection.accepts(&self.batch, self.batch.base_offset, ConditionSet::EMPTY, ConditionSet::EMPTY);
             if selection.has_selected || is_accepted && self.batch.records == 0 {
                 (self.found)(Found::Batch(&self.batch));
             }

@@ -13,51 +13,51 @@ use super::evaluation::Evaluation;
 use super::field::{BatchValue, Extent};
 use super::role::Topic;
 use super::topic::Topics;
-use super::{Condition, Conditions, Elements, Field, Filter, Tree};
+use super::{Condition, ConditionSet, Conditions, Elements, Field, Filter, Tree};
 
-/// The conditions of a filter that differ between the rows of a message, as bits.
+/// The conditions of a filter that differ between the rows of a message.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct RowBits {
     /// On topics and partitions.
-    pub(super) place: u64,
+    pub(super) place: ConditionSet,
     /// On producer ids and codecs.
-    batch: u64,
+    batch: ConditionSet,
     /// The conditions on codecs that accept `none`. A transaction marker meets them, even if its message doesn't.
-    of_markers: u64,
+    of_markers: ConditionSet,
     /// On offsets. Those that name a path are in `contents` too.
-    offset: u64,
+    offset: ConditionSet,
     /// On errors, if the rows are records. Like its offset, a produced record gets its error from the response.
-    error: u64,
+    error: ConditionSet,
     /// On keys, values, headers and other fields in batches.
-    pub(super) contents: u64,
+    pub(super) contents: ConditionSet,
     /// Those in `contents` that have to be met by the same header.
-    headers: u64,
+    headers: ConditionSet,
     /// On fields outside of batches, such as errors. A row meets them if its partition, its topic or its message as a
     /// whole does. A name can be both here and in `contents`.
-    pub(super) around: u64,
+    pub(super) around: ConditionSet,
     /// The conditions on the number of records in a topic or partition. They are in `around` too.
-    pub(super) counts: u64,
+    pub(super) counts: ConditionSet,
     /// On text. A record meets them if its own line has the text, or that of its message.
-    words: u64,
+    words: ConditionSet,
 }
 
 impl RowBits {
     pub fn new(filter: &Filter) -> Self {
-        let offset = filter.bits(is_on_offset);
-        let headers = filter.bits(is_on_any_header) & filter.binding.bound;
-        let on_fields = filter.bits(|condition| condition.field.extent() == Extent::AnyElement);
-        let only_in_batches = filter.in_contents & !filter.beside_records;
+        let offset = filter.select(is_on_offset);
+        let headers = filter.select(is_on_any_header).intersection(filter.binding.bound);
+        let on_fields = filter.select(|condition| condition.field.extent() == Extent::AnyElement);
+        let only_in_batches = filter.in_contents.without(filter.beside_records);
         Self {
-            place: filter.bits(|condition| condition.field.own().extent().is_place()),
-            batch: filter.bits(|condition| matches!(condition.field.own().extent(), Extent::Batch(_))),
-            of_markers: filter.bits(|condition| condition.field == Field::Codec && condition.accepts_number(0)),
+            place: filter.select(|condition| condition.field.own().extent().is_place()),
+            batch: filter.select(|condition| matches!(condition.field.own().extent(), Extent::Batch(_))),
+            of_markers: filter.select(|condition| condition.field == Field::Codec && condition.accepts_number(0)),
             offset,
-            error: 0,
-            contents: filter.in_contents & !filter.bits(|condition| *condition.field.own() == Field::Offset),
-            headers: if headers.count_ones() > 1 { headers } else { 0 },
-            around: on_fields & !only_in_batches | filter.binding.counts,
+            error: ConditionSet::EMPTY,
+            contents: filter.in_contents.without(filter.select(|condition| *condition.field.own() == Field::Offset)),
+            headers: if headers.has_several() { headers } else { ConditionSet::EMPTY },
+            around: on_fields.without(only_in_batches).union(filter.binding.counts),
             counts: filter.binding.counts,
-            words: if filter.is_for_records { filter.conditions_on(&Field::Line) } else { 0 },
+            words: if filter.is_for_records { filter.conditions_on(&Field::Line) } else { ConditionSet::EMPTY },
         }
     }
 
@@ -76,25 +76,32 @@ impl RowBits {
     }
 
     /// The conditions whose elements the rows of any message may ask for.
-    pub(super) fn located(self) -> u64 {
-        self.around | self.batch | self.offset | self.contents
+    pub(super) fn located(self) -> ConditionSet {
+        self.around.union(self.batch).union(self.offset).union(self.contents)
+    }
+
+    /// The conditions on values that each record has for itself, or from its batch.
+    fn of_records(self) -> ConditionSet {
+        self.batch.union(self.offset).union(self.error).union(self.contents)
     }
 
     /// Whether some records of a partition may match, and others not.
     pub fn selects_records(self) -> bool {
-        self.batch | self.offset | self.error | self.contents | self.words != 0
+        !self.of_records().union(self.words).is_empty()
     }
 
     pub fn needs_offsets(self) -> bool {
-        self.offset != 0
+        !self.offset.is_empty()
     }
 
     /// What the conditions of a message say about all of its rows. A row can't meet what its message doesn't, except for
     /// the offset and the error that the broker answers with, the codec of a marker, and words.
     pub fn loosen(self, message: Conditions) -> Conditions {
-        let may_miss = (self.place | self.batch | self.contents | self.around) & message.met;
-        let may_add = self.offset | self.error | self.of_markers | self.words & !message.met;
-        message.without(may_miss | may_add | self.counts)
+        let in_parts = self.place.union(self.batch).union(self.contents).union(self.around);
+        let may_miss = in_parts.intersection(message.met);
+        let from_broker = self.offset.union(self.error);
+        let may_add = from_broker.union(self.of_markers).union(self.words.without(message.met));
+        message.without(may_miss.union(may_add).union(self.counts))
     }
 }
 
@@ -127,11 +134,11 @@ pub struct RowValues<'v> {
     /// The code with which the broker refused it.
     pub error: Option<i64>,
     /// The conditions on contents that it meets.
-    pub contents: u64,
+    pub contents: ConditionSet,
     /// Which of its headers meet them.
     pub headers: Option<&'v Elements>,
     /// The result of `RowFilter::words_in`.
-    pub words: u64,
+    pub words: ConditionSet,
 }
 
 impl<'v> RowValues<'v> {
@@ -162,7 +169,7 @@ impl<'f> RowFilter<'f> {
     /// For a message of an exchange that the filter has selected. Only the values of the rows themselves decide.
     pub fn within_selected(filter: &'f Filter, message: &Message<'f, '_>) -> Self {
         let mut bits = RowBits::new(filter).of(message);
-        bits.contents &= !bits.around;
+        bits.contents = bits.contents.without(bits.around);
         Self::new(filter, bits, message, Conditions::default())
     }
 
@@ -189,24 +196,24 @@ impl<'f> RowFilter<'f> {
     }
 
     /// The words that the line of the message doesn't have, so that each record decides.
-    fn open_words(&self) -> u64 {
-        self.bits.words & !self.message.met
+    fn open_words(&self) -> ConditionSet {
+        self.bits.words.without(self.message.met)
     }
 
     /// Whether the text of each record has to be searched.
     pub(crate) fn searches_records(&self) -> bool {
-        self.open_words() != 0
+        !self.open_words().is_empty()
     }
 
     /// The conditions on text that a record meets. Its `text` is only made if it is needed.
     #[inline]
-    pub(crate) fn words_in(&self, text: impl FnOnce() -> String) -> u64 {
+    pub(crate) fn words_in(&self, text: impl FnOnce() -> String) -> ConditionSet {
         match self.filter {
             Some((filter, _)) if self.searches_records() => {
                 let text = text();
-                filter.bits(|condition| condition.field == Field::Line && condition.is_in(&text))
+                filter.select(|condition| condition.field == Field::Line && condition.is_in(&text))
             }
-            _ => 0,
+            _ => ConditionSet::EMPTY,
         }
     }
 
@@ -225,34 +232,35 @@ impl<'f> RowFilter<'f> {
         if let Some(tree) = self.partitions {
             partition =
                 tree.surroundings(row.topic().map(|topic| topics.key(topic)).unwrap_or_default(), row.partition);
-            let met = (partition.around | partition.inside) & self.bits.around;
+            let met = partition.around.union(partition.inside).intersection(self.bits.around);
             of_row = of_row | Conditions { evaluated: self.bits.around, met };
         }
         let conditions = of_row | self.message.without(of_row.evaluated);
         if !filter.is_complete(conditions) {
-            return filter.expression.evaluate(conditions) != Some(false);
+            return filter.expression.evaluate(conditions.without(self.bits.counts)) != Some(false);
         }
         // It takes two conditions to tell the parts of a row apart.
-        let in_headers = row.contents & self.bits.headers;
-        if in_headers.count_ones() > 1 {
-            return filter.matches(conditions, in_headers, row.headers);
+        let in_headers = row.contents.intersection(self.bits.headers);
+        if in_headers.has_several() {
+            return filter.matches_row(conditions, partition.counts, in_headers, row.headers);
         }
-        let in_partition = partition.inside & self.bits.around;
+        let in_partition = partition.inside.intersection(self.bits.around);
         match self.partitions {
-            Some(tree) if in_partition.count_ones() > 1 => {
-                tree.decide_once(partition, conditions.met, |inside| filter.matches(conditions, in_partition, [inside]))
+            Some(tree) if in_partition.has_several() || !self.bits.counts.is_empty() => {
+                tree.decide_once(partition, conditions.met, |inside| {
+                    filter.matches_row(conditions, partition.counts, in_partition, Some(inside))
+                })
             }
-            _ => filter.matches(conditions, 0, None),
+            _ => filter.expression.evaluate(conditions) == Some(true),
         }
     }
 
     /// Evaluates the conditions on the values that a row has itself.
     #[inline]
     fn own_conditions(&self, filter: &Filter, topics: Topics<'_>, row: &RowValues<'_>) -> Conditions {
-        let RowBits { place, batch, offset, error, contents, .. } = self.bits;
         let number =
             |condition: &Condition, number: Option<i64>| number.is_some_and(|number| condition.accepts_number(number));
-        let met = filter.bits(|condition| match condition.field.own().extent() {
+        let met = filter.select(|condition| match condition.field.own().extent() {
             // Wireshark doesn't know the names of ids.
             Extent::Topic if condition.field != Field::Topic && row.topic_id.is_some() => false,
             Extent::Topic => row.topic().is_some_and(|topic| topics.accepts(condition, topic)),
@@ -266,14 +274,15 @@ impl<'f> RowFilter<'f> {
                 *condition.field.own() == Field::Offset && number(condition, row.offset)
             }
         });
-        let evaluated = place | batch | offset | error | contents | self.open_words();
-        Conditions { evaluated, met: (met | row.contents & contents | row.words) & evaluated }
+        let evaluated = self.bits.place.union(self.bits.of_records()).union(self.open_words());
+        let met = met.union(row.contents.intersection(self.bits.contents)).union(row.words);
+        Conditions { evaluated, met: met.intersection(evaluated) }
     }
 
     /// A visitor that evaluates the conditions on contents, if there are any.
     pub fn contents<'p>(&self, decoding: DecodeOptions<'p>) -> Option<Contents<'f, 'p>> {
         let RowBits { contents, headers, .. } = self.bits;
-        if contents == 0 {
+        if contents.is_empty() {
             return None;
         }
         let (filter, topics) = self.filter?;

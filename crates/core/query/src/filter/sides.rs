@@ -2,7 +2,7 @@
 
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
-use super::{ALL_CONDITIONS, Conditions, Field, Filter};
+use super::{ConditionSet, Conditions, Field, Filter};
 
 const EXCHANGES: &str = "`kafkascope list --exchanges`";
 
@@ -10,9 +10,9 @@ impl Filter {
     /// The results of the conditions on `type`, and of those on fields that a message in this direction never has.
     pub fn conditions_of_side(&self, side: Side) -> Conditions {
         let on_side = self.conditions_on(&Field::Side);
-        let accepting = self.bits(|condition| condition.accepts_number((side == Side::Response).into()));
-        let absent = if side == Side::Request { self.only_in_responses } else { 0 };
-        Conditions { evaluated: on_side | absent, met: on_side & accepting }
+        let accepting = self.select(|condition| condition.accepts_number((side == Side::Response).into()));
+        let absent = if side == Side::Request { self.only_in_responses } else { ConditionSet::EMPTY };
+        Conditions { evaluated: on_side.union(absent), met: on_side.intersection(accepting) }
     }
 
     fn may_select(&self, side: Side) -> bool {
@@ -21,29 +21,30 @@ impl Filter {
 
     /// Says what differs from the result for exchanges, if users are likely to expect that one.
     pub fn note_on_sides(&self) -> Option<String> {
-        let [plain, negated] = self.expression.conditions();
+        let plain = self.expression.plain_conditions();
+        let negated = self.expression.conditions().without(plain);
         if self.may_select(Side::Request) {
-            let field = self.first_field(negated & self.only_in_responses)?;
+            let field = self.first_field(negated.intersection(self.only_in_responses))?;
             let alternative = if self.may_select(Side::Response) { "add `response`, or " } else { "" };
             return Some(format!(
                 "a request never has {field}, so requests are selected whatever their responses have; {alternative}use \
                  {EXCHANGES}"
             ));
         }
-        let field = self.first_field(plain & self.only_in_responses)?;
+        let field = self.first_field(plain.intersection(self.only_in_responses))?;
         if !self.may_select(Side::Response) {
             return Some(format!("a request never has {field}; {EXCHANGES} joins requests with their responses"));
         }
         // With `response`, the user has said whose they are.
-        if self.conditions_on(&Field::Side) != 0 {
+        if !self.conditions_on(&Field::Side).is_empty() {
             return None;
         }
-        let field = self.first_field(self.bits(|condition| matches!(condition.field, Field::Size | Field::Fault)))?;
+        let field = self.first_field(self.select(|condition| matches!(condition.field, Field::Size | Field::Fault)))?;
         Some(format!("{field} is that of the response here; {EXCHANGES} also tries that of its request"))
     }
 
     /// Says that conditions weren't tried on the requests of an API, if the filter only asks for responses.
-    pub(super) fn note_on_shadowed_fields(&self, api: &str, conditions: u64) -> Option<String> {
+    pub(super) fn note_on_shadowed_fields(&self, api: &str, conditions: ConditionSet) -> Option<String> {
         if self.may_select(Side::Request) {
             return None;
         }
@@ -53,7 +54,7 @@ impl Filter {
 
     /// Says that a filter for records has a field that produced ones lack.
     pub(super) fn note_on_produced_records(&self) -> Option<String> {
-        let field = self.field_of_produce_responses(!self.conditions_on(&Field::Error))?;
+        let field = self.field_of_produce_responses(ConditionSet::ALL.without(self.conditions_on(&Field::Error)))?;
         Some(format!("only fetched records can match {field}, because produced ones are in requests"))
     }
 
@@ -62,22 +63,22 @@ impl Filter {
         if self.may_select(Side::Request) {
             return None;
         }
-        let field = self.field_of_produce_responses(ALL_CONDITIONS)?;
+        let field = self.field_of_produce_responses(ConditionSet::ALL)?;
         Some(format!("Produced records aren't counted, because they are in requests, which never have {field}"))
     }
 
     /// A field in some conditions that only responses have, unless the filter leaves out Produce anyway.
-    fn field_of_produce_responses(&self, conditions: u64) -> Option<&Field> {
+    fn field_of_produce_responses(&self, conditions: ConditionSet) -> Option<&Field> {
         let on_api = self.conditions_on(&Field::Api);
-        let met = on_api & self.bits(|condition| condition.accepts_number(ApiKey::PRODUCE.0.into()));
+        let met = self.select(|condition| condition.accepts_number(ApiKey::PRODUCE.0.into())).intersection(on_api);
         if self.evaluate(Conditions { evaluated: on_api, met }) == Some(false) {
             return None;
         }
-        self.first_field(conditions & self.only_in_responses)
+        self.first_field(conditions.intersection(self.only_in_responses))
     }
 
     /// The field of the first of some conditions.
-    fn first_field(&self, conditions: u64) -> Option<&Field> {
-        self.conditions.get(conditions.trailing_zeros() as usize).map(|condition| &condition.field)
+    fn first_field(&self, conditions: ConditionSet) -> Option<&Field> {
+        self.conditions.get(usize::from(conditions.numbers().next()?)).map(|condition| &condition.field)
     }
 }

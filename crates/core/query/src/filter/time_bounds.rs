@@ -46,13 +46,16 @@ fn wrap_at_midnight(expression: &Expression, conditions: &mut [Condition]) {
             Expression::Not(operand) => wrap_at_midnight(operand, conditions),
         }
     }
-    let bound = |is_lower| required.iter().find_map(|at| Some((*at, daily_bound(conditions.get(*at)?, is_lower)?)));
-    let (Some(lower), Some(upper)) = (bound(true), bound(false)) else { return };
-    let origin = lower.1.start;
-    if upper.1.start + upper.1.length > origin {
+    let bounds = |is_lower| -> Vec<(usize, TimeRange)> {
+        required.iter().filter_map(|at| Some((*at, daily_bound(conditions.get(*at)?, is_lower)?))).collect()
+    };
+    // All bounds are moved, so that neither their order nor a repetition matters.
+    let (lower, upper) = (bounds(true), bounds(false));
+    let Some(origin) = lower.iter().map(|(_, time)| time.start).min() else { return };
+    if upper.is_empty() || upper.iter().any(|(_, time)| time.start + time.length > origin) {
         return;
     }
-    for (at, time) in [lower, upper] {
+    for (at, time) in lower.into_iter().chain(upper) {
         if let Some(condition) = conditions.get_mut(at) {
             let start = (time.start - origin).rem_euclid(DAY);
             condition.values = vec![Value::Time(TimeRange { start, origin: Origin::Daily(origin), ..time })];
@@ -65,8 +68,8 @@ mod tests {
     use kafkascope_protocol::protocol::Catalog;
 
     use super::*;
-    use crate::filter::Conditions;
     use crate::filter::time::tests::time;
+    use crate::filter::{ConditionSet, Conditions};
     use crate::zone::Zone;
 
     /// The hours that a filter selects in a capture with a message at each of these hours after a midnight.
@@ -74,8 +77,10 @@ mod tests {
         let (zone, at) = (Zone::utc(), |hour: i64| time("2026-11-29T00:00:00Z").after(hour * DAY / 24));
         let mut filter = Filter::parse(text, &Catalog::builtin(), &zone).unwrap();
         filter.resolve_times(at(*hours.start()), &|time| (!is_live).then_some(at(*hours.end()) >= time));
-        let met = |hour| filter.bits(|condition| condition.accepts_time(at(hour), &zone));
-        hours.filter(|hour| filter.evaluate(Conditions { evaluated: !0, met: met(*hour) }).unwrap()).collect()
+        let met = |hour| filter.select(|condition| condition.accepts_time(at(hour), &zone));
+        hours
+            .filter(|hour| filter.evaluate(Conditions { evaluated: ConditionSet::ALL, met: met(*hour) }).unwrap())
+            .collect()
     }
 
     #[test]
@@ -88,6 +93,8 @@ mod tests {
             ("time < 23:00", &[22]),
             ("time < 05:00", &[22, 23, 24, 25, 26]),
             ("time >= 23:00 time < 01:00", &[23, 24]),
+            ("time >= 23:00 time < 01:00 time >= 23:00", &[23, 24]),
+            ("time < 02:00 time >= 22:00 time < 01:00 time >= 23:00", &[23, 24]),
             ("time > 23:00 time <= 01:00", &[24, 25]),
             ("time >= 23:00 or time < 01:00", &[23, 24]),
             ("not (time >= 23:00 time < 01:00)", &[22, 25, 26]),

@@ -41,7 +41,8 @@ impl RecordRows {
         // Records have no previous message.
         let time = if list.time == TimeFormat::Delta { TimeFormat::Relative } else { list.time };
         // If the filter names the partition, the client says more.
-        let has_one = context.filter.parsed.as_ref().is_some_and(|filter| filter.conditions_on(&Field::Partition) != 0);
+        let has_one =
+            context.filter.parsed.as_ref().is_some_and(|filter| !filter.conditions_on(&Field::Partition).is_empty());
         let columns = vec![
             Column::new("Time", Right, 3),
             Column::new("Role", Left, 0),

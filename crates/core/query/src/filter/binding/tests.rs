@@ -1,7 +1,7 @@
 use kafkascope_protocol::protocol::Catalog;
 
 use crate::filter::elements::{Kind, TopicKey};
-use crate::filter::{ALL_CONDITIONS, Condition, Conditions, Elements, Field, Filter};
+use crate::filter::{Condition, ConditionSet, Conditions, Elements, Field, Filter};
 use crate::zone::Zone;
 
 /// A topic, a partition, its error code and its number of records.
@@ -9,26 +9,27 @@ type Partition = (&'static str, i64, i64, u64);
 
 /// What the conditions of a filter say about a message with these partitions.
 fn evaluate(filter: &Filter, partitions: &[Partition]) -> (Conditions, Elements) {
-    let (mut elements, mut met) = (Elements::default(), 0);
+    let (mut elements, mut met) = (Elements::default(), ConditionSet::EMPTY);
     for &(topic, partition, error, records) in partitions {
-        let own = filter.bits(|condition| match condition.field {
+        let own = filter.select(|condition| match condition.field {
             Field::Topic => condition.accepts_text(topic.as_bytes()),
             Field::Partition => condition.accepts_number(partition),
             Field::Error => error != 0 && condition.accepts_number(error),
             _ => false,
         });
-        met |= own;
+        met.insert_all(own);
         elements.enter(Kind::Struct);
         elements.set_topic(TopicKey::new(Some(topic.as_bytes()), None));
         elements.set_partition(partition);
-        elements.add_met(own & filter.binding.bound);
+        elements.add_met(own.intersection(filter.binding.bound));
         elements.add_records(records);
         elements.leave();
     }
+    elements.is_counted = true;
     let sum = partitions.iter().map(|partition| partition.3).sum::<u64>().cast_signed();
-    met |= filter.bits(|one: &Condition| one.field == Field::Records && sum > 0 && one.accepts_number(sum));
-    met |= filter.conditions_on(&Field::Tls);
-    (Conditions { evaluated: u64::MAX, met }, elements)
+    met.insert_all(filter.select(|one: &Condition| one.field == Field::Records && one.accepts_count(sum)));
+    met.insert_all(filter.conditions_on(&Field::Tls));
+    (Conditions { evaluated: ConditionSet::ALL, met }, elements)
 }
 
 #[test]
@@ -40,8 +41,12 @@ fn conditions_are_about_the_same_element() {
         "topic=a topic=b",
         "topic=a topic=b partition=2",
         "topic=a partition=1 partition=2",
-        "(topic=a partition=1) (topic=b partition=4)",
-        "topic=a partition=1 topic=b partition=4",
+        "(topic=a partition=1) or (topic=b partition=1)",
+        "topic=b topic!=d partition=4",
+        "topic=a not (topic=d or error)",
+        "records>8 (partition=1 or topic=b)",
+        "records=14 (partition=1 or tls)",
+        "topic=a records<6",
         "topic in {a, b} error",
         "topic=a (partition=4 or tls)",
         "topic=a not error",
@@ -64,6 +69,12 @@ fn conditions_are_about_the_same_element() {
         "topic=a partition=1 partition=4",
         "(topic=a partition=4) (topic=b partition=1)",
         "topic=a (partition=4 or error)",
+        "(topic=a partition=1) (topic=b partition=4)",
+        "topic=a partition=1 topic=b partition=4",
+        "topic=a topic!=b partition=1",
+        "partition=1 partition!=4 topic=a",
+        "records>9 (partition=1 or topic=b)",
+        "records<6",
         "topic=b not error",
         "topic=a topic!=b",
         "topic=a partition=1 partition!=2",
@@ -78,7 +89,7 @@ fn conditions_are_about_the_same_element() {
         for text in texts {
             let filter = Filter::parse(text, &catalog, &Zone::utc()).unwrap();
             let (conditions, elements) = evaluate(&filter, &message);
-            assert_eq!(filter.matches(conditions, ALL_CONDITIONS, [&elements]), expected, "{text}");
+            assert_eq!(filter.matches(conditions, [&elements]), expected, "{text}");
         }
     }
 }
@@ -108,15 +119,45 @@ fn shortcuts_agree_with_trees() {
                 |_| (["a", "b", "c"][random.usize(..3)], random.i64(0..3), random.i64(0..3), random.u64(..3));
             let message: Vec<Partition> = (0..count).map(partition).collect();
             let (conditions, elements) = evaluate(&filter, &message);
-            let matches = filter.matches(conditions, ALL_CONDITIONS, [&elements]);
-            if filter.binding.bound != 0 {
-                let tree = filter.tree(conditions.met, filter.binding.bound, [&elements]);
-                assert_eq!(filter.binding.matches(&tree), matches, "{text} {message:?}");
-            }
+            let matches = filter.matches(conditions, [&elements]);
+            // Binding all conditions must not change the result.
+            let mut strict = filter.clone();
+            strict.binding.bound = ConditionSet::ALL;
+            strict.binding.counts = filter.conditions_on(&Field::Records);
+            let (all, elements) = evaluate(&strict, &message);
+            let tree = strict.tree(all.met, ConditionSet::ALL, [&elements]);
+            assert_eq!(strict.binding.matches(&strict.expression, &tree), matches, "{text} {message:?}");
             // With a single partition, there is nothing to tell apart.
             if count == 1 {
                 assert_eq!(filter.expression.evaluate(conditions), Some(matches), "{text} {message:?}");
             }
+        }
+    }
+}
+
+/// Each has hundreds of millions of lists, and only its last conditions rule them out.
+#[test]
+fn many_ors_are_not_multiplied_out() {
+    let message: Vec<Partition> = (0..60).map(|number| (["a", "b"][number as usize % 2], number, 6, 1)).collect();
+    let ors = |or: &dyn Fn(i64) -> String| (0..26).map(or).collect::<Vec<_>>().join(" ");
+    let bounds = ors(&|number| format!("(partition>{number} or partition>={number})"));
+    let values = ors(&|number| format!("(partition={} or partition={})", 4 * (number % 15), 4 * (number % 15) + 2));
+    let catalog = Catalog::builtin();
+    for (ors, rest, expected) in [
+        (&bounds, "not error", false),
+        (&bounds, "records=30", false),
+        (&bounds, "(partition<3 or not error)", false),
+        (&bounds, "(topic=a or topic=c) (topic=b or topic=d) (partition=58 or partition=59)", false),
+        (&bounds, "topic=b error", true),
+        (&values, "not error", false),
+        (&values, "(topic=b or records>1)", false),
+        (&values, "(topic=b or topic=a) partition!=1", false),
+        (&values, "(topic=b or topic=a) error", true),
+    ] {
+        for text in [format!("{ors} {rest}"), format!("{rest} {ors}")] {
+            let filter = Filter::parse(&text, &catalog, &Zone::utc()).unwrap();
+            let (conditions, elements) = evaluate(&filter, &message);
+            assert_eq!(filter.matches(conditions, [&elements]), expected, "{text}");
         }
     }
 }
@@ -127,10 +168,10 @@ fn keeps_one_of_similar_records() {
     elements.enter(Kind::Batch(0));
     for record in 0..100_000 {
         elements.enter(Kind::Item);
-        elements.add_met(record % 4);
+        elements.add_met(ConditionSet::from_tag(record % 4));
         for header in 0..record % 3 {
             elements.enter(Kind::Item);
-            elements.add_met(4 << header);
+            elements.add_met(ConditionSet::one(2 + header as u8));
             elements.leave();
         }
         elements.leave();
