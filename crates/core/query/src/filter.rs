@@ -32,6 +32,7 @@ mod meanings;
 mod near;
 mod packets;
 mod parser;
+mod printed;
 pub mod record;
 pub(crate) mod record_reader;
 mod role;

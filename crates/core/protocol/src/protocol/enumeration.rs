@@ -147,6 +147,12 @@ impl Enumerations {
         Some(text)
     }
 
+    /// The enumerations of all fields with a name, in any message.
+    pub fn of_name(&self, name: &str) -> impl Iterator<Item = &Enumeration> {
+        let has_name = move |key: &str| key.split(':').next().and_then(|path| path.rsplit('.').next()) == Some(name);
+        self.fields.iter().filter(move |(key, _)| has_name(key)).filter_map(|(_, id)| self.get(*id))
+    }
+
     /// The enumeration that a field uses: looked up by path (`Message.Field.Field`), then by name and type.
     pub fn of_field(&self, path: &str, name: &str, ty: &TypeName) -> Option<EnumerationId> {
         let mut element = ty;

@@ -48,23 +48,16 @@ impl Condition {
     }
 
     pub(super) fn accepts_float(&self, number: f64) -> bool {
-        #[allow(clippy::cast_precision_loss, reason = "values of quotas are small")]
-        let order = |expected: i64| number.partial_cmp(&(expected as f64));
-        let accepts = |expected: i64| match (self.operator, order(expected)) {
-            (Operator::Equal, Some(order)) => order.is_eq(),
-            (Operator::Less, Some(order)) => order.is_lt(),
-            (Operator::LessOrEqual, Some(order)) => order.is_le(),
-            (Operator::Greater, Some(order)) => order.is_gt(),
-            (Operator::GreaterOrEqual, Some(order)) => order.is_ge(),
-            _ => false,
-        };
-        self.accepts(|value| matches!(value, Value::Any(_, Some(expected)) if accepts(*expected)))
-            || self.accepts_text(format!("{number:?}").as_bytes())
+        super::datum::accepts_digits(self, format!("{number:?}").as_bytes())
     }
 
     pub(super) fn accepts_text(&self, text: &[u8]) -> bool {
         self.accepts(|value| match value {
             Value::Text(pattern) | Value::Any(pattern, _) => self.compares_text() && pattern.matches(text),
+            // As with the list of its numbers, which are texts too.
+            Value::Range(low, high) => str::from_utf8(text).is_ok_and(|text| {
+                text.parse().is_ok_and(|number: i64| (*low..=*high).contains(&number) && number.to_string() == text)
+            }),
             _ => false,
         })
     }

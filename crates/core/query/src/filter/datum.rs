@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use kafkascope_base::quantity::DURATIONS;
 use kafkascope_protocol::datum::{Container, Forms, Name, Scalar, Sink};
 use kafkascope_protocol::values::framing::RecordPart;
@@ -258,7 +260,7 @@ fn accepts(condition: &Condition, scalar: Scalar<'_>) -> bool {
         Scalar::Text(text) | Scalar::Formatted(text, None) => accepts_text(condition, text),
         // Trees show the number beside the text, so either may be typed.
         Scalar::Formatted(text, Some(number)) => {
-            let is_number = literals(condition).any(is_number_of_time);
+            let is_number = literals(condition).any(is_number_of_time) || condition.numbers().next().is_some();
             if is_number { condition.accepts_number(number) } else { accepts_text(condition, text) }
         }
         Scalar::Symbol(name, number) => {
@@ -271,7 +273,13 @@ fn accepts(condition: &Condition, scalar: Scalar<'_>) -> bool {
             let order = |literal| Some(nanoseconds(text)?.cmp(&nanoseconds(literal)?));
             condition.accepts_text(text) || literals(condition).any(|own| accepts_order(condition.operator, order(own)))
         }
-        Scalar::Bytes(bytes) | Scalar::Base64(bytes) => condition.accepts_text(bytes),
+        // JSON has them in base64, even if they are text.
+        Scalar::Bytes(bytes) | Scalar::Base64(bytes) => {
+            condition.accepts_text(bytes)
+                || literals(condition).any(|literal| {
+                    condition.operator == Operator::Equal && STANDARD.decode(literal).is_ok_and(|meant| meant == bytes)
+                })
+        }
     }
 }
 
@@ -280,6 +288,10 @@ pub(super) fn accepts_digits(condition: &Condition, digits: &[u8]) -> bool {
     let order = |literal: &[u8]| Some(Decimal::parse(digits)?.compare(&Decimal::parse(literal)?));
     let is_integer = |value: &Value| match value {
         Value::Any(_, Some(number)) => accepts_order(condition.operator, order(number.to_string().as_bytes())),
+        Value::Range(low, high) => {
+            order(low.to_string().as_bytes()).is_some_and(Ordering::is_ge)
+                && order(high.to_string().as_bytes()).is_some_and(Ordering::is_le)
+        }
         _ => false,
     };
     literals(condition).any(|literal| accepts_order(condition.operator, order(literal)))

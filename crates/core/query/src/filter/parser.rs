@@ -11,12 +11,12 @@
 //! `10.0.0.7:9092`, is a condition by itself.
 
 mod columns;
+mod values;
 
 use std::mem;
 use std::net::SocketAddr;
 use std::ops::Range;
 
-use kafkascope_base::quantity::{DURATIONS, SIZES};
 use kafkascope_base::text::is_unsafe;
 use nom::branch::alt;
 use nom::bytes::complete::{escaped_transform, is_not, tag, take_till, take_while1};
@@ -254,7 +254,11 @@ fn word(word: &str) -> Token<'_> {
 
 /// Writes a text as a value in a filter, with quotes if it needs them.
 pub fn literal(text: &str) -> String {
-    if matches!(token(text), Ok(("", Token::Word(_)))) && !text.starts_with('~') {
+    if matches!(token(text), Ok(("", Token::Word(_))))
+        && !text.starts_with('~')
+        && !text.contains('\\')
+        && !text.contains("..")
+    {
         text.to_owned()
     } else {
         quote(text)
@@ -515,7 +519,7 @@ impl<'t> Parser<'t> {
             loop {
                 match self.range(name, ty)? {
                     Some(range) => values.push(range),
-                    None => values.extend(self.value(name, ty, operator)?),
+                    None => values.extend(self.value(name, &field, ty, operator)?),
                 }
                 if self.accept(&Token::CloseSet) {
                     break;
@@ -535,7 +539,7 @@ impl<'t> Parser<'t> {
             }
         } else {
             let text = self.peek_text().unwrap_or_default().to_owned();
-            values = self.value(name, ty, operator)?;
+            values = self.value(name, &field, ty, operator)?;
             if !is_negated && foreign.is_none() {
                 self.add_near(place.start, near::of_comparison(name, &field, operator, &text));
             }
@@ -574,101 +578,6 @@ impl<'t> Parser<'t> {
             Some(number) => Ok(Expression::Condition(number as u8)),
             None => self.condition(Condition { field, operator: Operator::Exists, values: Vec::new() }, place),
         }
-    }
-
-    /// `1..5` or `1 .. 5` in a set, if that is next. In a text, dots are just characters.
-    fn range(&mut self, name: &str, ty: FieldType) -> Result<Option<Value>, FilterError> {
-        let (first, last, tokens) = match self.tokens.get(self.next..).unwrap_or_default() {
-            _ if matches!(ty, FieldType::Text | FieldType::Topic | FieldType::Any | FieldType::Datum) => {
-                return Ok(None);
-            }
-            [(Token::Word(first), _), (Token::Word(".."), _), (Token::Word(last), _), ..] => (*first, *last, 3),
-            [(Token::Word(word), _), ..] if let Some((first, last)) = word.split_once("..") => (first, last, 1),
-            _ => return Ok(None),
-        };
-        let end = |text| self.convert(name, ty, Operator::Equal, text, None).map_err(|message| self.error(message));
-        let range = match (&*end(first)?, &*end(last)?) {
-            (
-                [Value::Number(first) | Value::Any(_, Some(first))],
-                [Value::Number(last) | Value::Any(_, Some(last))],
-            ) => (first <= last).then_some(Value::Range(*first, *last)),
-            ([Value::Time(first)], [Value::Time(last)]) => first.through(*last).map(Value::Time),
-            ([Value::Address(_)], _) => return Err(self.error("use a network such as 10.0.0.0/28".to_owned())),
-            _ => None,
-        };
-        let range = range.ok_or_else(|| self.error("expected a rising range such as 1..5".to_owned()))?;
-        self.next += tokens;
-        Ok(Some(range))
-    }
-
-    fn convert(
-        &self,
-        name: &str,
-        ty: FieldType,
-        operator: Operator,
-        text: &str,
-        quoted: Option<&str>,
-    ) -> Result<Vec<Value>, String> {
-        match wireshark::find(name) {
-            Some(field) => field.values(text, quoted, operator, self.names),
-            None => convert(text, ty, operator, self.names),
-        }
-    }
-
-    /// The next value as it is between Wireshark's double quotes, with its escapes.
-    fn quoted_source(&self) -> Option<String> {
-        let source = |token| self.text.get(self.place(token));
-        let (prefix, quoted) = source(self.next)?.strip_suffix('"')?.split_once('"')?;
-        // Wireshark has no `=`, so `*` keeps our meaning after it.
-        let is_pattern = source(self.next - 1) == Some("=") && quoted.contains('*');
-        (!is_pattern).then(|| if prefix == "r" { quoted.replace('\\', r"\\") } else { quoted.to_owned() })
-    }
-
-    fn value(&mut self, name: &str, ty: FieldType, operator: Operator) -> Result<Vec<Value>, FilterError> {
-        let is_foreign = wireshark::find(name).is_some();
-        if is_foreign && self.is_before_wireshark_field() {
-            return Err(self.error("two fields can't be compared; give a value, or quote this text".to_owned()));
-        }
-        let quoted = self.quoted_source();
-        if is_foreign
-            && operator == Operator::Equal
-            && ty == FieldType::Text
-            && quoted.as_ref().is_some_and(|it| it.contains('*'))
-        {
-            self.note(format!("as in Wireshark, * is no wildcard in {name} == \"…\"; use matches"));
-        }
-        // Spaces may separate the values of a set.
-        let is_listed = is_foreign && self.tokens.get(self.next - 1).is_some_and(|(it, _)| it.comparison().is_none());
-        let mut literal = self.literal()?;
-        let units = match ty {
-            FieldType::Size => Some(SIZES),
-            FieldType::Duration | FieldType::DurationInMilliseconds | FieldType::Milliseconds | FieldType::Time => {
-                Some(DURATIONS)
-            }
-            _ => None,
-        };
-        // A unit, or a smaller amount: `1 min 30 s`.
-        while let (Some(units), Some(Token::Word(word))) = (&units, self.peek()) {
-            let continues = if literal.ends_with(|c: char| c.is_ascii_digit()) {
-                units.factor(word).is_some()
-            } else {
-                word.bytes().all(|digit| digit.is_ascii_digit()) || units.parse(word, None).is_some()
-            };
-            if !continues {
-                break;
-            }
-            literal += word;
-            self.next += 1;
-        }
-        if literal.ends_with(|c: char| c.is_ascii_digit()) && units.is_some() {
-            self.after = After::Quantity;
-        } else if let Some(Token::Word(word)) = self.peek().filter(|_| literal.parse::<i64>().is_ok())
-            && (SIZES.factor(word).or(DURATIONS.factor(word)).is_some() || word.parse::<u64>().is_ok() && !is_listed)
-        {
-            return Err(self.error("expected a single number without a unit".to_owned()));
-        }
-        let values = self.convert(name, ty, operator, &literal, quoted.as_deref());
-        values.map_err(|message| self.error_at(self.place(self.next - 1), message))
     }
 
     /// The text of a value.

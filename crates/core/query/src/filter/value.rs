@@ -45,8 +45,13 @@ pub struct AddressRange {
     port: Option<u16>,
 }
 
+/// What `*` stands for. Keys and values needn't be UTF-8.
+pub(super) const ANY_BYTES: &str = "(?s-u:.)*";
+
 /// Maximum size of a compiled regular expression, in bytes.
 const MAX_REGEX: usize = 1 << 20;
+
+pub(super) const EXPECTED_TIMESTAMP: &str = "expected milliseconds since 1970, or a time such as 2026-11-29T18:49:31Z";
 
 /// Context for parsing values.
 #[derive(Clone, Copy)]
@@ -109,7 +114,7 @@ impl Pattern {
             Operator::Matches => text.to_owned(),
             Operator::Contains => regex::escape(text),
             _ if !text.contains('*') && !ignores_case => return Ok(Self::Exact(text.as_bytes().into())),
-            _ => format!("^{}$", text.split('*').map(regex::escape).collect::<Vec<_>>().join("(?s:.)*")),
+            _ => format!("^{}$", text.split('*').map(regex::escape).collect::<Vec<_>>().join(ANY_BYTES)),
         };
         let source = if ignores_case { format!("(?i){source}") } else { source };
         let regex = RegexBuilder::new(&source).size_limit(MAX_REGEX).dfa_size_limit(MAX_REGEX).build();
@@ -159,23 +164,17 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
             let id = parse_id(text).filter(|_| operator == Operator::Equal).map(Value::TopicId);
             Ok([Value::Text(Pattern::parse(text, operator, false)?)].into_iter().chain(id).collect())
         }
-        FieldType::Any if operator.is_ordering() && integer(text).is_none() => Err("expected a number".to_owned()),
-        FieldType::Any | FieldType::Datum => {
-            Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))])
+        FieldType::Any | FieldType::Integer if operator.is_ordering() && integer(text).is_none() => {
+            Err("expected a number".to_owned())
         }
-        FieldType::Integer => {
-            let pattern = Pattern::parse(text, operator, true)?;
-            let mut codes = names.catalog.enumerations().iter().flat_map(|enumeration| enumeration.codes.iter());
-            if number().is_none() && !codes.any(|code| pattern.matches(code.name.as_bytes())) {
-                return Err("expected a number, or the name of a code".to_owned());
-            }
-            convert(text, FieldType::Any, operator, names)
+        // The parser asks the schemas what else the field can hold.
+        FieldType::Any | FieldType::Integer | FieldType::Datum => {
+            Ok(vec![Value::Any(Pattern::parse(text, operator, false)?, integer(text))])
         }
         // Numbers are milliseconds, however many digits they have.
         FieldType::Timestamp => match TimeRange::parse(text, names.zone).filter(|_| integer(text).is_none()) {
             Some(time) => Ok(vec![Value::Time(time)]),
-            None => convert(text, FieldType::Any, operator, names)
-                .map_err(|_| "expected milliseconds since 1970, or a time such as 2026-11-29T18:49:31Z".to_owned()),
+            None => convert(text, FieldType::Any, operator, names).map_err(|_| EXPECTED_TIMESTAMP.to_owned()),
         },
         FieldType::Milliseconds => {
             let time = DURATIONS.parse(text, None).map(|time| Value::Number(time / Time::MILLISECOND));
@@ -242,7 +241,7 @@ fn codes<'n>(
     known: impl Iterator<Item = (i64, &'n str)> + Clone,
     what: &str,
 ) -> Result<Vec<Value>, String> {
-    if let Some(code) = integer(text) {
+    if let Some(code) = integer(text).filter(|_| !matches!(operator, Operator::Contains | Operator::Matches)) {
         return Ok(vec![Value::Number(code)]);
     }
     let pattern = Pattern::parse(text, operator, true)?;

@@ -138,7 +138,8 @@ fn shortcuts_agree_with_trees() {
 /// Each has hundreds of millions of lists, and only its last conditions rule them out.
 #[test]
 fn many_ors_are_not_multiplied_out() {
-    let message: Vec<Partition> = (0..60).map(|number| (["a", "b"][number as usize % 2], number, 6, 1)).collect();
+    let message: Vec<Partition> =
+        (0..60).map(|number| (if number % 2 == 0 { "a" } else { "b" }, number, 6, 1)).collect();
     let ors = |or: &dyn Fn(i64) -> String| (0..26).map(or).collect::<Vec<_>>().join(" ");
     let bounds = ors(&|number| format!("(partition>{number} or partition>={number})"));
     let values = ors(&|number| format!("(partition={} or partition={})", 4 * (number % 15), 4 * (number % 15) + 2));

@@ -6,7 +6,8 @@ use kafkascope_protocol::protocol::{Catalog, Primitive, Schema, SchemaField, Sch
 use kafkascope_protocol::select::FieldPath;
 
 use super::FieldType;
-use crate::filter::record;
+use crate::filter::value::EXPECTED_TIMESTAMP;
+use crate::filter::{Operator, Pattern, record};
 
 fn is_message(schema: &Schema) -> bool {
     matches!(schema.kind, SchemaKind::Request | SchemaKind::Response)
@@ -72,6 +73,81 @@ pub(in crate::filter) fn type_of(path: &FieldPath, catalog: &Catalog) -> FieldTy
         key if key.ends_with("Bytes") => FieldType::Size,
         _ => FieldType::Integer,
     }
+}
+
+/// What filters compare a field of a schema with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// Also the length of an array of structs.
+    Integer,
+    Float,
+    Flag,
+    Text,
+    /// A struct can only be null.
+    Struct,
+}
+
+impl Kind {
+    fn of(ty: &TypeName) -> Self {
+        use Primitive::{Bool, Bytes, Double, Float64, Json, Jwt, Oid, Raw, Records, SaslName, Text, Uuid};
+        match ty {
+            TypeName::Array(element) if matches!(**element, TypeName::Struct(_)) => Self::Integer,
+            TypeName::Array(element) => Self::of(element),
+            TypeName::Struct(_) => Self::Struct,
+            TypeName::Primitive(Bool) => Self::Flag,
+            TypeName::Primitive(Float64 | Double) => Self::Float,
+            TypeName::Primitive(
+                Primitive::String | Bytes | Raw | Records | Uuid | Text | SaslName | Json | Jwt | Oid,
+            ) => Self::Text,
+            TypeName::Primitive(_) => Self::Integer,
+        }
+    }
+}
+
+/// Why no field with this path can ever meet a comparison with a value: its text, its pattern, and its number.
+pub(in crate::filter) fn misfit(
+    path: &FieldPath,
+    operator: Operator,
+    (text, pattern, number): (&str, &Pattern, Option<i64>),
+    catalog: &Catalog,
+) -> Option<String> {
+    let is_equality = operator == Operator::Equal;
+    if is_equality && number.is_some() {
+        return None;
+    }
+    // Paths can continue in payloads, so only the last key is compared.
+    let key = path.keys.last()?;
+    let last = FieldPath { keys: vec![key.clone()], ..FieldPath::default() };
+    let any = |is_suitable: &dyn Fn(&SchemaField) -> bool| {
+        catalog.schemas().any(|schema| has_path(schema, &last, is_suitable))
+    };
+    let has_code = |field: &SchemaField| {
+        let mut codes = catalog.enumerations().of_name(&field.name).flat_map(|enumeration| &enumeration.codes);
+        codes.any(|code| code.name.eq_ignore_ascii_case(text) || pattern.matches(code.name.as_bytes()))
+    };
+    let fits = |field: &SchemaField| match Kind::of(&field.ty) {
+        kind if operator.is_ordering() => !matches!(kind, Kind::Text | Kind::Struct),
+        _ if is_equality && text == "null" && !field.nullable.is_empty() => true,
+        Kind::Text => true,
+        Kind::Integer => has_code(field),
+        Kind::Float => !is_equality || text.parse::<f64>().is_ok(),
+        Kind::Flag => is_equality && ["true", "false"].iter().any(|flag| flag.eq_ignore_ascii_case(text)),
+        Kind::Struct => false,
+    };
+    if any(&fits) {
+        return None;
+    }
+    let has = |kind: Kind| any(&|field| Kind::of(&field.ty) == kind);
+    let has_codes = any(&|field| catalog.enumerations().of_name(&field.name).next().is_some());
+    Some(match operator {
+        _ if has(Kind::Text) => format!("{key} is text; use =, contains or matches"),
+        _ if has(Kind::Flag) => "expected = true or = false".to_owned(),
+        _ if !has(Kind::Integer) && !has(Kind::Float) => format!("{key} is a struct; name one of its fields"),
+        Operator::Equal if type_of(path, catalog) == FieldType::Timestamp => EXPECTED_TIMESTAMP.to_owned(),
+        Operator::Equal if has_codes => "expected a number, or the name of one of its codes".to_owned(),
+        Operator::Equal => "expected a number".to_owned(),
+        _ => format!("{key} is a number; use =, <, > or a range such as `in {{1..5}}`"),
+    })
 }
 
 /// Whether a field with this path can be in records or payloads.

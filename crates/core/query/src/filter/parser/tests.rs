@@ -1,6 +1,7 @@
 use kafkascope_protocol::protocol::Catalog;
 
 use super::*;
+use crate::filter::Conditions;
 use crate::zone::Zone;
 
 fn parse(text: &str) -> Result<Filter, FilterError> {
@@ -56,6 +57,15 @@ fn reports_where_the_error_is() {
         ("minBytes = abc", 11..14, "expected a size"),
         ("leaderId = abc", 11..14, "expected a number"),
         ("errorCode = UNSUPORTED_VERSION", 12..30, "unknown error; did you mean UNSUPPORTED_VERSION"),
+        ("replicaNodes = abc", 15..18, "expected a number"),
+        ("leaderEpoch = gzip", 14..18, "expected a number"),
+        ("leaderEpoch contains 1", 21..22, "leaderEpoch is a number"),
+        ("records.offset = 1*", 17..19, "expected a number"),
+        ("records.timestamp = soon", 20..24, "expected milliseconds since 1970"),
+        ("allowAutoTopicCreation = yes", 25..28, "expected = true or = false"),
+        ("transactionalId > 5", 18..19, "transactionalId is text"),
+        ("value.total in {1.5..3}", 16..22, "a range needs whole numbers"),
+        ("replicaNodes in {3..1}", 17..21, "expected a rising range"),
         ("topic > a", 6..7, "topic doesn't support this operator"),
         ("client = 10.0.0", 9..15, "expected an address"),
     ] {
@@ -90,14 +100,17 @@ fn means_what_was_meant() {
     let meaning = |text: &str| {
         let filter = parse(text).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(filter.note(), None);
-        let results: Vec<_> =
-            (0..4).map(|met| filter.evaluate(super::super::Conditions { evaluated: 3, met })).collect();
+        let results: Vec<_> = (0..4)
+            .map(|met| {
+                filter.evaluate(Conditions { evaluated: ConditionSet::first(2), met: ConditionSet::from_tag(met) })
+            })
+            .collect();
         format!("{:?} {results:?}", filter.conditions)
     };
     for (typed, meant) in [
         ("tcp.port==9092 && kafka", "tcp.port==9092"),
         ("any kafka.api_key in {0 010 3 .. 5}", "kafka.api_key in {0, 8, 3..5}"),
-        ("topic not in {a..b}", "topic != a..b"),
+        ("topic not in {'a..b'}", "topic != 'a..b'"),
         (r#"frame contains "a\x00\n\377""#, "frame contains 61:00:0a:ff"),
         (r#"frame matches r"\xff\d""#, r#"frame matches "\\xff\\d""#),
         ("kafka.member_id = \"a*\"", "kafka.member_id == a*"),

@@ -1,10 +1,9 @@
 //! Values as Wireshark reads them. What it would refuse, such as `20kB`, is read as for our own fields.
 
-use std::fmt::Write;
-
 use super::super::value::{Names, convert};
 use super::super::{FieldType, Operator, Pattern, TimeRange, Value, WiresharkField};
 use crate::filter::field::wireshark::{Clock, Kind};
+use crate::filter::printed::regex_of;
 use crate::zone::Zone;
 
 impl WiresharkField {
@@ -42,24 +41,15 @@ impl WiresharkField {
             (Operator::Matches, bytes) => {
                 let mut source = String::from(if is_binary { "(?i-u)" } else { "(?i)" });
                 for chunk in bytes.as_deref().unwrap_or(text.as_bytes()).utf8_chunks() {
-                    source.extend([chunk.valid(), &escaped(chunk.invalid())]);
+                    source.extend([chunk.valid(), &regex_of(chunk.invalid())]);
                 }
                 Pattern::parse(&source, operator, false)
             }
-            (Operator::Contains, Some(bytes)) => Pattern::parse(&escaped(&bytes), Operator::Matches, false),
+            (Operator::Contains, Some(bytes)) => Pattern::parse(&regex_of(&bytes), Operator::Matches, false),
             (_, Some(bytes)) => Ok(Pattern::Exact(bytes.into())),
             (_, None) => Pattern::parse(text, operator, false),
         }
     }
-}
-
-/// A regular expression for exactly these bytes.
-fn escaped(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut source, byte| {
-        // Writing into a string cannot fail.
-        let _ = write!(source, r"(?-u:\x{byte:02x})");
-        source
-    })
 }
 
 /// Resolves the escapes of C. Other backslashes stay, for regular expressions, and so does that of `\b`.

@@ -1,0 +1,157 @@
+//! The values in a condition, converted to the type of their field.
+
+use kafkascope_base::quantity::{DURATIONS, SIZES};
+
+use super::{Parser, Token};
+use crate::filter::field::{paths, wireshark};
+use crate::filter::value::convert;
+use crate::filter::words::After;
+use crate::filter::{Field, FieldType, FilterError, Operator, Pattern, Value, printed};
+
+impl Parser<'_> {
+    /// `1..5` or `1 .. 5` in a set, if that is next. In a text, dots are just characters.
+    pub(super) fn range(&mut self, name: &str, ty: FieldType) -> Result<Option<Value>, FilterError> {
+        let (first, last, tokens) = match self.tokens.get(self.next..).unwrap_or_default() {
+            _ if matches!(ty, FieldType::Text | FieldType::Topic) => {
+                return Ok(None);
+            }
+            [(Token::Word(first), _), (Token::Word(".."), _), (Token::Word(last), _), ..] => (*first, *last, 3),
+            [(Token::Word(word), _), ..] if let Some((first, last)) = word.split_once("..") => (first, last, 1),
+            _ => return Ok(None),
+        };
+        let is_numeric = |end: &str| end.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit());
+        if matches!(ty, FieldType::Any | FieldType::Datum) && !is_numeric(first) && !is_numeric(last) {
+            return Ok(None);
+        }
+        let end = |text| self.convert(name, ty, Operator::Equal, text, None).map_err(|message| self.error(message));
+        let range = match (&*end(first)?, &*end(last)?) {
+            (
+                [Value::Number(first) | Value::Any(_, Some(first))],
+                [Value::Number(last) | Value::Any(_, Some(last))],
+            ) => (first <= last).then_some(Value::Range(*first, *last)),
+            ([Value::Time(first)], [Value::Time(last)]) => first.through(*last).map(Value::Time),
+            ([Value::Address(_)], _) => return Err(self.error("use a network such as 10.0.0.0/28".to_owned())),
+            ([Value::Any(..)], _) => {
+                let problem = "a range needs whole numbers, as in 1..5; use >= and <=, or quote a text";
+                return Err(self.error(problem.to_owned()));
+            }
+            _ => None,
+        };
+        let range = range.ok_or_else(|| self.error("expected a rising range such as 1..5".to_owned()))?;
+        self.next += tokens;
+        Ok(Some(range))
+    }
+
+    fn convert(
+        &self,
+        name: &str,
+        ty: FieldType,
+        operator: Operator,
+        text: &str,
+        quoted: Option<&str>,
+    ) -> Result<Vec<Value>, String> {
+        match wireshark::find(name) {
+            Some(field) => field.values(text, quoted, operator, self.names),
+            None => convert(text, ty, operator, self.names),
+        }
+    }
+
+    /// The next value as it is between Wireshark's double quotes, with its escapes.
+    fn quoted_source(&self) -> Option<String> {
+        let source = |token| self.text.get(self.place(token));
+        let (prefix, quoted) = source(self.next)?.strip_suffix('"')?.split_once('"')?;
+        // Wireshark has no `=`, so `*` keeps our meaning after it.
+        let is_pattern = source(self.next - 1) == Some("=") && quoted.contains('*');
+        (!is_pattern).then(|| if prefix == "r" { quoted.replace('\\', r"\\") } else { quoted.to_owned() })
+    }
+
+    pub(super) fn value(
+        &mut self,
+        name: &str,
+        field: &Field,
+        ty: FieldType,
+        operator: Operator,
+    ) -> Result<Vec<Value>, FilterError> {
+        let is_foreign = wireshark::find(name).is_some();
+        if is_foreign && self.is_before_wireshark_field() {
+            return Err(self.error("two fields can't be compared; give a value, or quote this text".to_owned()));
+        }
+        let quoted = self.quoted_source();
+        if is_foreign
+            && operator == Operator::Equal
+            && ty == FieldType::Text
+            && quoted.as_ref().is_some_and(|it| it.contains('*'))
+        {
+            self.note(format!("as in Wireshark, * is no wildcard in {name} == \"…\"; use matches"));
+        }
+        // Spaces may separate the values of a set.
+        let is_listed = is_foreign && self.tokens.get(self.next - 1).is_some_and(|(it, _)| it.comparison().is_none());
+        let first_token = self.next;
+        let mut literal = self.literal()?;
+        let units = match ty {
+            FieldType::Size => Some(SIZES),
+            FieldType::Duration | FieldType::DurationInMilliseconds | FieldType::Milliseconds | FieldType::Time => {
+                Some(DURATIONS)
+            }
+            _ => None,
+        };
+        // A unit, or a smaller amount: `1 min 30 s`.
+        while let (Some(units), Some(Token::Word(word))) = (&units, self.peek()) {
+            let continues = if literal.ends_with(|c: char| c.is_ascii_digit()) {
+                units.factor(word).is_some()
+            } else {
+                word.bytes().all(|digit| digit.is_ascii_digit()) || units.parse(word, None).is_some()
+            };
+            if !continues {
+                break;
+            }
+            literal += word;
+            self.next += 1;
+        }
+        if literal.ends_with(|c: char| c.is_ascii_digit()) && units.is_some() {
+            self.after = After::Quantity;
+        } else if let Some(Token::Word(word)) = self.peek().filter(|_| literal.parse::<i64>().is_ok())
+            && (SIZES.factor(word).or(DURATIONS.factor(word)).is_some() || word.parse::<u64>().is_ok() && !is_listed)
+        {
+            return Err(self.error("expected a single number without a unit".to_owned()));
+        }
+        let mut values = self.convert(name, ty, operator, &literal, quoted.as_deref());
+        if let (Field::Path(path), Ok([Value::Any(pattern, number)])) = (field, values.as_deref())
+            && ty != FieldType::Datum
+            && let Some(problem) = paths::misfit(path, operator, (&literal, pattern, *number), self.names.catalog)
+        {
+            values = Err(problem);
+        }
+        let mut values = values.map_err(|message| self.error_at(self.place(self.next - 1), message))?;
+        if !is_foreign && matches!(ty, FieldType::Text | FieldType::Topic | FieldType::Any | FieldType::Datum) {
+            self.read_as_text(first_token, ty, operator, &mut values);
+        }
+        Ok(values)
+    }
+
+    /// Adds what else the text in a token may stand for, and says if it looks like a range.
+    fn read_as_text(&mut self, token: usize, ty: FieldType, operator: Operator, values: &mut Vec<Value>) {
+        let Some(text) = self.tokens.get(token).and_then(|(token, _)| token.text()).map(str::to_owned) else { return };
+        let source = self.text.get(self.place(token)).unwrap_or_default();
+        let is_quoted = source != text;
+        if operator == Operator::Equal {
+            if !is_quoted && text.split_once("..").is_some_and(|(first, last)| !first.is_empty() && !last.is_empty()) {
+                self.note(format!(
+                    "{text} is compared as text; a range has numbers and braces, as in `partition in {{1..5}}`"
+                ));
+            }
+            // `records` prints a tombstone as null, and this text in quotes.
+            if is_quoted && text == "null" && ty == FieldType::Datum {
+                *values = vec![Value::Text(Pattern::Exact(text.as_bytes().into()))];
+            }
+            if matches!(ty, FieldType::Any | FieldType::Datum) {
+                values.extend(printed::as_binary(&text).into_iter().map(Value::Text));
+            }
+        }
+        // Other quotes have no escapes.
+        let between = |quote: char| source.strip_prefix(quote)?.strip_suffix(quote);
+        if let Some(source) = if is_quoted { between('"').or(between('\'')) } else { Some(source) } {
+            values.extend(printed::with_escapes(source, &text, operator).map(Value::Text));
+        }
+    }
+}
