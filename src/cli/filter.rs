@@ -138,6 +138,7 @@ Conditions:
   Compare with = < <= > >=, contains, matches, or `in {a, b}` and `in {1..5}`. A name alone asks for any value.
   a!=b means `not a=b`, so it also matches where the field is absent. Combine conditions with not, and, or and
   parentheses; `and` precedes `or`, and can be left out.
+  A time stands for a period: time>10:00 starts at 10:01, and time>=10:00 includes that minute.
 
 What a filter selects:
   A response also has the fields of its request's body, unless its own schema has a field of that name. Its topics,
@@ -149,7 +150,8 @@ What a filter selects:
   A row for a record, batch, partition or topic has the fields of its message, without those of the other rows.
     A produced record also has the offset and the error that the broker gave it, but nothing else of the response.
   With `and`, one topic, partition, batch, record or header must meet all conditions: topic=a partition=4 is
-    partition 4 of a.
+    partition 4 of a. Several values of one field must each meet the rest. A negation or a count of records is about
+    the smallest part that the filter names: topic=a not error is about all of a.
 
 Examples:
   api=Produce latency>100ms

@@ -15,7 +15,7 @@ use kafkascope_index::matching::matching;
 use kafkascope_index::packets::{DecodedPacket, PacketDissector, PacketRow, PacketSelection};
 use kafkascope_index::{IndexError, Indexer, MessageIndex};
 use kafkascope_os::signals;
-use kafkascope_pipeline::{Numbers, fill_in_order};
+use kafkascope_pipeline::{Numbers, Summary, fill_in_order};
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Reread;
 use kafkascope_traffic::topic_sources::learning_brokers_on_demand;
@@ -166,7 +166,9 @@ fn run(
     let indexer = Indexer::new(&index, captures, input.conversation.clone());
     indexer.with_keys(keys).with_topics(&topics).run(&AtomicBool::new(false));
     interruption::end_of_input();
-    let matches = filter.clone().map(|filter| matching(&index, options.decoding, filter)).unwrap_or_default();
+    let mut counting = filter.clone();
+    let omissions = counting.as_mut().map(Filter::count_omissions);
+    let matches = counting.map(|filter| matching(&index, options.decoding, filter)).unwrap_or_default();
     drop(progress);
     let (status, count) = (index.status(), index.packet_count());
     for error in &status.errors {
@@ -188,14 +190,16 @@ fn run(
 
     let _complete = signals::defer();
     let is_json = context.output.style.has_json_summary;
-    let text = summary::text(&status.summary(), has_keys).filter(|_| !is_json);
+    let omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
+    let totals = Summary { omissions, ..status.summary() };
+    let text = summary::text(&totals, has_keys).filter(|_| !is_json);
     let no_match = (written == 0 && filter.is_some()).then_some("no connection matches the filter");
-    for text in text.as_deref().into_iter().chain(note).chain(no_match) {
+    for text in text.as_deref().into_iter().chain(note).chain(no_match).chain(omissions.note_on_period().as_deref()) {
         context.terminal.note(text);
     }
     if is_json {
         // Nothing can be done about a closed standard error.
-        let _ = writeln!(io::stderr(), "{}", summary::json(&status.summary()));
+        let _ = writeln!(io::stderr(), "{}", summary::json(&totals));
     }
     for range in numbers {
         require_packet(&index, *range)?;

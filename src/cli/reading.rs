@@ -128,6 +128,7 @@ fn process(
     let decoding = DecodeOptions { decoders: Some(decoders), ..input.decoding };
     let format_options = FormatOptions { is_live: grows, ..output.style.format_options(decoding) };
     let mut filter = filter_for(traits, context)?;
+    let omissions = filter.as_mut().map(Filter::count_omissions);
     let selects_messages = !traits.has_exchanges && !traits.selects_records && !traits.counts_records;
     let on_sides = if selects_messages { filter.as_ref().and_then(Filter::note_on_sides) } else { None };
     for note in filter.as_ref().and_then(Filter::note).iter().chain(&on_sides) {
@@ -171,11 +172,12 @@ fn process(
         ..all
     };
     let messages = Input::Captures(Box::new(selected));
-    let summary = match &mut writer {
+    let mut summary = match &mut writer {
         Some(writer) => format(messages, &format_options, &mut signals::WholeMessages::new(writer))?,
         None => format(messages, &format_options, &mut io::sink())?,
     };
     drop(progress);
+    summary.omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
     // The remaining work takes no time, so it needn't be interrupted.
     let _complete = signals::defer();
     let is_json = output.style.has_json_summary;
@@ -190,7 +192,9 @@ fn process(
     if selects_messages && on_sides.is_none() {
         meanings.extend(matcher.as_ref().and_then(Matcher::note_on_shadowed_fields));
     }
-    let on_results = summary.empty_fields.iter().chain(&summary.uncounted_rows);
+    let on_period = summary.omissions.note_on_period();
+    let on_results =
+        summary.empty_fields.iter().chain(&summary.uncounted_rows).chain(&summary.column_words).chain(&on_period);
     for text in text.iter().chain(&no_match).chain(&meanings).chain(on_results).chain(&look_ahead) {
         terminal.note(&format!("{prefix}{text}"));
     }

@@ -14,6 +14,7 @@ use kafkascope_findings::Severity;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_live::{Keeper, Recorder, Relay, Relayed, Ring, Switch};
 use kafkascope_pipeline::{Input, Summary};
+use kafkascope_query::filter::OmissionCounter;
 use kafkascope_report::findings::{self, Watching};
 use kafkascope_traffic::stream::OpenHellos;
 
@@ -101,6 +102,15 @@ impl Recording {
             return relayed;
         }
         relayed.on_first_skip(|| log("the output can't keep up and skips packets; -w isn't affected"))
+    }
+
+    /// Says that the recording has more than was shown. `omissions` are those of the filter, if they were counted.
+    pub(super) fn note_filter(omissions: Option<&OmissionCounter>, context: &Context) {
+        if context.input.filter.is_some() && omissions.is_none_or(OmissionCounter::has_rejected) {
+            context.terminal.note(
+                "-w has saved all traffic, also what the filter left out; `kafkascope slice -f` saves a part of it",
+            );
+        }
     }
 
     /// Adds the packets that only the viewer has missed to its summary, because its results lack them.

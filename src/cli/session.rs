@@ -290,6 +290,9 @@ impl<'a> Session<'a> {
             for note in backlog_notes(&backlog, &subject) {
                 context.terminal.note(&note);
             }
+            if is_recorded {
+                Recording::note_filter(None, context);
+            }
             self.report_totals(control, Totals::of(summary));
             add_reported_drops(summary, control);
             summary.stopped_early |= backlog.missed() > 0;
@@ -384,8 +387,10 @@ impl<'a> Session<'a> {
             // A proxy goes on when its recording has failed.
             let has_failed = || subject.proxy.as_ref().is_some_and(|proxy| proxy.notes.has_recording_failed());
             let is_recording = || recording.relay.is_running() && !has_failed();
+            let omissions = input.omissions();
             let mut summary = recording.outlast_output(out, &is_recording, |out| format(input, options, out))?;
             recording.count_skipped(&mut summary, context);
+            Recording::note_filter(omissions.as_deref(), context);
             Ok(summary)
         };
         let counting: Write<'_> = &|input, options, out| {

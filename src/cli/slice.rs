@@ -21,14 +21,15 @@ use super::context::Context;
 use super::exit::End;
 use super::input::Input;
 use super::terminal::log;
-use super::{interruption, reading, topics};
+use super::{interruption, reading, summary, topics};
 
 pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<End> {
     let input = &context.input;
     if input.follow {
         bail!("a slice needs a complete capture; --follow can't be used");
     }
-    let filter = input.filter.clone();
+    let mut filter = input.filter.clone();
+    let omissions = filter.as_mut().map(Filter::count_omissions);
     if let Some(note) = filter.as_ref().and_then(Filter::note) {
         context.terminal.note(&note);
     }
@@ -65,6 +66,12 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
         context.terminal.note(&plural(loss.count, loss.text));
     }
 
+    // These come first, because they may be why there is nothing to save.
+    let omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
+    for note in omissions.notes() {
+        context.terminal.note(&note);
+    }
+
     let slicer = Slicer { index: &index, decoding, level: arguments.redact, go_on: &|_, _| true };
     let target = Target { unpublished: output.draft(), out: &mut output };
     let saved = if arguments.packets {
@@ -77,8 +84,12 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     output.publish()?;
     context.input.report_topics(&topics, false);
     if context.output.style.has_json_summary {
+        let mut json = saved.json(&index);
+        if let Some(object) = json.as_object_mut() {
+            object.extend(summary::unsearched(omissions, 0).map(|(key, count)| (key.to_owned(), count.into())));
+        }
         // Nothing can be done about a closed standard error.
-        let _ = writeln!(std::io::stderr(), "{}", saved.json(&index));
+        let _ = writeln!(std::io::stderr(), "{json}");
     } else if saved.omissions.withheld.truncated.is_empty() {
         context.terminal.note(&saved.report);
     } else {

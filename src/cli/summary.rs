@@ -6,6 +6,7 @@ use std::time::Duration;
 use kafkascope_base::units::plural;
 use kafkascope_formats::capture_notes::{self, Count, counted, unreadable_packets};
 use kafkascope_pipeline::Summary;
+use kafkascope_query::filter::Omissions;
 use kafkascope_traffic::capture::Overlap;
 use serde_json::{Value, json};
 
@@ -17,7 +18,8 @@ pub(super) fn json(summary: &Summary) -> String {
 /// Like [`json`]. What the terminal UI doesn't count is null.
 pub(super) fn json_of_ui(summary: &Summary) -> String {
     let mut object = values(summary);
-    object.extend(["forwarded", "too_large"].map(|name| (name, Value::Null)));
+    object.insert("forwarded", Value::Null);
+    object.extend(unsearched(Omissions::default(), 0).map(|(name, _)| (name, Value::Null)));
     json!(object).to_string()
 }
 
@@ -47,7 +49,19 @@ fn values(summary: &Summary) -> BTreeMap<&'static str, Value> {
         .chain(unreadable_packets(summary))
         .chain(undecoded(summary));
     object.extend(counts.map(|(name, count, _)| (name, Value::from(count))));
+    object.extend(unsearched(summary.omissions, summary.limited).map(|(name, count)| (name, Value::from(count))));
     object
+}
+
+/// The messages whose records the filter couldn't search, with their keys in JSON. The `limited` ones were too large for
+/// the filter or for the output.
+pub(super) fn unsearched(omissions: Omissions, limited: u64) -> [(&'static str, u64); 4] {
+    [
+        ("too_large", omissions.too_large.max(limited)),
+        ("records_encrypted", omissions.encrypted),
+        ("records_damaged", omissions.damaged),
+        ("records_not_captured", omissions.not_captured),
+    ]
 }
 
 /// Returns the summary, if there is anything to report. `has_keys` is true if there is a key log.
@@ -55,6 +69,7 @@ pub(super) fn text(summary: &Summary, has_keys: bool) -> Option<String> {
     let faults = counted(&faults(summary));
     // Other counts would mislead if only a part of the capture was read.
     let mut notes = if summary.stopped_early { faults } else { all_notes(summary, has_keys, faults) };
+    notes.extend(summary.omissions.note_on_records());
     notes.extend(merging_notes(summary));
     let unsearched = "malformed message(s) not searched for a repair (`show -m` searches any one)";
     notes.extend(counted(&[("", summary.unsearched, unsearched)]));
@@ -101,9 +116,11 @@ fn merging_notes(summary: &Summary) -> Vec<String> {
 }
 
 fn faults(summary: &Summary) -> [Count<'static>; 2] {
+    // The note on the filter has these.
+    let limited = if summary.limited > summary.omissions.too_large { summary.limited } else { 0 };
     [
         ("faulty", summary.faulty, "message(s) with faults"),
-        ("too_large", summary.limited, "message(s) too large to decode completely"),
+        ("too_large", limited, "message(s) too large to decode completely"),
     ]
 }
 

@@ -185,9 +185,11 @@ impl Report {
                 ..options.clone()
             };
             let mut text = Vec::new();
+            let omissions = input.omissions();
             let mut summary = findings::write(input, &check, &options, &mut text)?;
             if let Some(recording) = recording {
                 recording.count_skipped(&mut summary, context);
+                Recording::note_filter(omissions.as_deref(), context);
             }
             drops.set(summary.drops);
             let written = if context.output.is_named() { out.write_all(&text) } else { io::stderr().write_all(&text) };

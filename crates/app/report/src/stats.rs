@@ -78,6 +78,7 @@ impl<'p> Printer<'_, 'p> {
             Source { always_names_cluster: !is_text, ..Source::new(&analysis, options.decoding, &options.zone) };
         let Some(mut table) = view.table(&source) else {
             overview::write(&source, &summary, self.format, options, self.out)?;
+            summary.uncounted_rows = self.unless_in_text(source.note_on_records);
             return Ok(summary);
         };
         if matches!(view, StatsView::Intervals(_)) && is_text && !table.is_empty() {
@@ -86,6 +87,11 @@ impl<'p> Printer<'_, 'p> {
         }
         if let Some(column) = self.query.sort {
             sort(&mut table, column);
+        }
+        if table.columns.iter().any(|column| column.heading.key.starts_with("records")) {
+            let is_in_table = source.note_on_records.as_ref().is_some_and(|note| table.notes.contains(note));
+            let note = source.note_on_records.clone();
+            summary.uncounted_rows = if is_in_table { self.unless_in_text(note) } else { note };
         }
         let total = table.len();
         if total > 0 && matches!(view, StatsView::Table(StatsTable::Topic | StatsTable::Partition)) {
@@ -101,7 +107,14 @@ impl<'p> Printer<'_, 'p> {
 
     fn grouping(&mut self, input: Input<'_, 'p>, grouping: &Grouping) -> io::Result<Summary> {
         let mut grouped = Grouped::new(grouping, self.options.decoding, input.filter().map(Matcher::filter));
+        let filter = input.filter().map(|matcher| matcher.filter().clone());
         let mut summary = pipeline::run_relayed(input, &mut grouped)?;
+        summary.uncounted_rows = filter.and_then(|filter| {
+            if grouping.counts_records() {
+                return filter.note_on_listed_records();
+            }
+            filter.note_on_counted_records().or_else(|| filter.note_on_counted_bytes())
+        });
         summary.limits.extend(grouped.limits());
         let (mut table, total) = grouped.top_rows(self.query.top);
         let approximation = grouped.approximation();
@@ -121,6 +134,11 @@ impl<'p> Printer<'_, 'p> {
         }
         self.table(table, grouping.unit(), approximation)?;
         Ok(summary)
+    }
+
+    /// The formats for people have the notes of their tables, and the others need them on standard error.
+    fn unless_in_text(&self, note: Option<String>) -> Option<String> {
+        note.filter(|_| matches!(self.format, StatsFormat::Json | StatsFormat::Csv))
     }
 
     /// Writes a single table. People also get the `note` and, if the table is empty, are told which `contents` it lacks.

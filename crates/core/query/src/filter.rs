@@ -30,6 +30,7 @@ pub mod lookup;
 mod matcher;
 mod meanings;
 mod near;
+mod omissions;
 mod packets;
 mod parser;
 mod printed;
@@ -46,7 +47,7 @@ mod value;
 mod wireshark;
 mod words;
 
-pub use columns::{ColumnFilter, ColumnName, ColumnValue};
+pub use columns::{ColumnFilter, ColumnName, ColumnValue, Word};
 pub use connections::ConnectionConditions;
 pub use contents::Contents;
 pub use cursor::Cursor;
@@ -59,7 +60,8 @@ pub use field::{
     Getter, RecordGetter, Source, UNKNOWN, WiresharkField, entity_field, find as find_field, is_header_name,
 };
 pub use inheritance::{Inherited, Known, OfRequest, RecordSearch};
-pub use matcher::Matcher;
+pub use matcher::{Matcher, Verdict};
+pub use omissions::{OmissionCounter, Omissions, Unsearched};
 pub use packets::StreamFacts;
 pub use parser::{SPECIAL, literal, pattern_of, quote};
 pub use role::{BatchRole, Candidate, Reading, Role, Topic, sasl_user, topic_in};
@@ -69,6 +71,7 @@ pub use time::TimeRange;
 pub use value::{Pattern, Value};
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use kafkascope_base::dev_assert;
 use kafkascope_protocol::dissect::{DecodeOptions, TopicNames};
@@ -112,6 +115,9 @@ pub struct Filter {
     is_for_records: bool,
     /// Time zone of times of day.
     zone: Zone,
+    omissions: Option<Arc<OmissionCounter>>,
+    /// The bare words that `and` joins to the rest. A table may have a column with that name.
+    pub words: Vec<Word>,
 }
 
 /// A comparison of a field with values, such as `api == "Produce"`.

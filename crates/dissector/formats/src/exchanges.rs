@@ -92,6 +92,9 @@ fn write<'p>(
         summary.unavailable = None;
     }
     summary.limits.extend(report.exchanges.exchanges.limit());
+    if let Destination::Table(table) = &report.destination {
+        summary.column_words = table.layout.notes_on_words();
+    }
     summary.no_match = matcher.as_ref().and_then(Matcher::explain_no_match).filter(|_| summary.messages.messages > 0);
     Ok(summary)
 }
@@ -150,7 +153,7 @@ impl ExchangeReport<'_, '_> {
                 (_, Listed::Comment(_)) if !self.numbers.selects_all() => false,
                 (None, _) => true,
                 (Some((matcher, filter)), Listed::Exchange(exchange))
-                    if filter.matches(exchange) && self.destination.selects(exchange) =>
+                    if self.left > 0 && filter.matches(exchange) && self.destination.selects(exchange) =>
                 {
                     matcher.note_match();
                     true

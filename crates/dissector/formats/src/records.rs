@@ -60,6 +60,7 @@ pub fn write<'p>(
     let mut report =
         RecordsReport { format, options, shows_forwarded, layout, aligner, start: Time::default(), left: count, out };
     let mut summary = pipeline::run(input, &mut report)?;
+    summary.column_words = report.layout.notes_on_words();
     if report.left == count && summary.messages.messages > 0 {
         let has_left_out_copies = summary.forwarded > 0 && !shows_forwarded;
         let hint =

@@ -104,7 +104,8 @@ pub fn write_only<'p>(
     let mut summary = pipeline::run(input, &mut report)?;
     summary.limits.extend(report.inheritance.limit());
     summary.empty_fields = report.binary.note(&report.layout);
-    let has_conditions = report.layout.conditions.is_some();
+    summary.column_words = report.layout.notes_on_words();
+    let has_conditions = report.layout.conditions.as_ref().is_some_and(conditions::RowConditions::selects_rows);
     let is_empty = !report.has_rows && summary.messages.messages > 0;
     if is_counted && summary.stopped_early && (has_conditions || is_empty) {
         summary.uncounted_rows = Some("--count counts messages, also those without a matching row".to_owned());

@@ -176,9 +176,7 @@ impl<'q, 'p> Collector<'q, 'p> {
             Unit::Partitions { .. } => matcher.filter().is_in_range(conditions),
             _ => matcher.filter().evaluate(bits.loosen(conditions)) != Some(false),
         };
-        if !is_needed {
-            matcher.skip(conditions);
-        }
+        let may_be_noted = !is_needed && matcher.leave_out(message, conditions) && is_selected && has_use;
         // Messages must be counted in order.
         if is_selected
             && is_needed
@@ -192,7 +190,8 @@ impl<'q, 'p> Collector<'q, 'p> {
         }
         // Its response may be selected for its records, which a worker has to search.
         let is_searched = known.record_search().is_some() && message.side() == Side::Request;
-        is_searched.then_some(Known { is_left_out: true, ..known })
+        let may_be_noted = may_be_noted || is_searched && is_selected;
+        (is_searched || may_be_noted).then_some(Known { is_left_out: true, may_be_noted, ..known })
     }
 
     /// `buffer` is that of a message that was kept.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kafkascope_protocol::protocol::{ApiKey, Side};
 use kafkascope_query::exchange::has_acks_0;
 use kafkascope_query::filter::{
-    ConditionSet, Conditions, ConnectionConditions, Field, Known, Matcher, OfRequest, RecordSearch,
+    ConditionSet, Conditions, ConnectionConditions, Known, Matcher, OfRequest, RecordSearch,
 };
 use kafkascope_traffic::conversation::{Message, MessageKind};
 
@@ -75,15 +75,10 @@ impl<'p> Tracker<'p> {
     /// [`Matcher::search_records`], before it evaluates the response.
     pub(super) fn new(matcher: Matcher<'p>, defers_searches: bool) -> Self {
         let filter = matcher.filter();
-        let is_shared = |field: &Field| {
-            use Field::{Address, Api, Broker, Client, ClientId, Connection, CorrelationId, Tls, Version};
-            matches!(field, Address | Api | Broker | Client | ClientId | Connection | CorrelationId | Tls | Version)
-                || matches!(field, Field::Replicated | Field::Forwarded)
-        };
         let connections = ConnectionConditions::new(filter);
         Self {
             inheritable: filter.inheritable,
-            shared: filter.select(|condition| is_shared(&condition.field)).union(connections.all),
+            shared: filter.shared_conditions(),
             connections,
             tag: 0,
             requests: PendingRequests::default(),
@@ -99,7 +94,7 @@ impl<'p> Tracker<'p> {
             conditions = conditions | self.matcher.evaluate(message, self.connections.all);
         }
         self.connections.apply(message.connection, &mut conditions);
-        let mut known = Known { conditions, request: None, is_left_out: false };
+        let mut known = Known { conditions, ..Known::default() };
         if self.inheritable.is_empty() {
             return known;
         }

@@ -35,7 +35,7 @@ pub use feed::{Feed, run_fed};
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::{FaultSummary, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
-use kafkascope_query::filter::{Matcher, RowFilter};
+use kafkascope_query::filter::{Matcher, OmissionCounter, Omissions, RowFilter};
 use kafkascope_query::history::{History, NewBatchOutcomes};
 use kafkascope_traffic::capture::{Captures, Damage, Notice, PacketCounters, PayloadCounters};
 pub use kafkascope_traffic::conversation::UNKNOWN_PROTOCOL;
@@ -230,6 +230,11 @@ impl<'p> Input<'_, 'p> {
         if let Self::Captures(input) = self { input.filter.as_ref() } else { None }
     }
 
+    /// Where the filter counts what it leaves out.
+    pub fn omissions(&self) -> Option<Arc<OmissionCounter>> {
+        self.filter()?.filter().omissions().cloned()
+    }
+
     /// Removes the filter, for reports that apply it to exchanges.
     pub fn take_filter(&mut self) -> Option<Matcher<'p>> {
         if let Self::Captures(input) = self { input.filter.take() } else { None }
@@ -362,9 +367,13 @@ pub struct Summary {
     pub unavailable: Option<String>,
     /// Why the filter matched nothing, if it didn't.
     pub no_match: Option<String>,
+    /// What the filter couldn't search. Whoever has made it count them fills this in.
+    pub omissions: Omissions,
+    /// Names the words of the filter that were searched for, although a column would have selected other rows.
+    pub column_words: Vec<String>,
     /// Names the chosen fields that had no values, or lacked some of them.
     pub empty_fields: Option<String>,
-    /// Says that a limit on the number of messages has left out rows.
+    /// Says that a limit on the number of messages, or a filter on responses, has left out rows.
     pub uncounted_rows: Option<String>,
     /// What there was too much of to keep track.
     pub limits: Vec<&'static str>,

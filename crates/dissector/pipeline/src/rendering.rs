@@ -1,12 +1,13 @@
 //! Renders messages, on the workers or on the reading thread, and merges the results into a report.
 
+use std::cell::Cell;
 use std::io;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use kafkascope_base::time::Time;
 use kafkascope_protocol::dissect::FaultSummary;
-use kafkascope_query::filter::{Known, Matcher, RowBits, RowFilter};
+use kafkascope_query::filter::{Known, Matcher, RowBits, RowFilter, Unsearched, Verdict};
 use kafkascope_query::history::History;
 use kafkascope_traffic::capture::Notice;
 use kafkascope_traffic::conversation::{Event, Item, Message};
@@ -132,35 +133,54 @@ impl<'p, R: Renderer<'p>> Worker<'p, R> {
         part: &mut R::Part,
         flush: &mut dyn FnMut(&mut R::Part),
     ) -> FaultSummary {
-        let (is_match, mut faults) = match (self.unit, &mut self.filter) {
-            (Unit::Messages, None) => return self.renderer.message(message, part, flush),
-            (Unit::Messages, Some(filter)) => {
-                if known.is_left_out || !filter.matches(message, known) {
-                    return FaultSummary::default();
+        let Some(filter) = &mut self.filter else {
+            if self.unit == Unit::Messages {
+                return self.renderer.message(message, part, flush);
+            }
+            let rows = Rows { is_match: !known.is_left_out, history, ..Rows::default() };
+            return self.renderer.rows(message, rows, part, flush);
+        };
+        let mut verdict = Verdict::default();
+        if known.may_be_noted {
+            verdict.unsearched = filter.pass_over(message, known, known.conditions_of(message.side()));
+        }
+        let mut faults = match self.unit {
+            Unit::Messages | Unit::MessagesAndRequests => {
+                if !known.is_left_out {
+                    verdict = filter.judge(message, known, known.conditions_of(message.side()));
                 }
-                (true, self.renderer.message(message, part, flush))
+                let is_match = verdict.is_match;
+                match self.unit {
+                    Unit::Messages if is_match => self.renderer.message(message, part, flush),
+                    Unit::Messages => FaultSummary::default(),
+                    _ => self.renderer.rows(message, Rows { is_match, history, ..Rows::default() }, part, flush),
+                }
             }
-            (Unit::MessagesAndRequests, filter) | (_, filter @ None) => {
-                let is_match =
-                    !known.is_left_out && filter.as_mut().is_none_or(|filter| filter.matches(message, known));
-                (is_match, self.renderer.rows(message, Rows { is_match, history, ..Rows::default() }, part, flush))
-            }
-            _ if known.is_left_out => return FaultSummary::default(),
-            (unit, Some(filter)) => {
+            _ if known.is_left_out => FaultSummary::default(),
+            unit => {
                 let bits = self.bits.of(message);
                 let conditions = filter.for_rows(message, known.conditions_of(message.side()), bits);
-                let is_match = unit != Unit::Records && filter.matches_after(message, known, conditions);
+                if unit == Unit::Records {
+                    verdict.unsearched = filter.pass_over(message, known, conditions);
+                } else {
+                    verdict = filter.judge(message, known, conditions);
+                }
                 let partitions = filter.partitions(message, known, conditions, bits);
-                let filter =
-                    RowFilter::new(filter.filter(), bits, message, conditions).with_partitions(partitions.as_ref());
-                (is_match, self.renderer.rows(message, Rows { is_match, filter, history }, part, flush))
+                let in_rows = Cell::new(None);
+                let filter = RowFilter::new(filter.filter(), bits, message, conditions);
+                let filter = filter.with_partitions(partitions.as_ref()).reporting_to(&in_rows);
+                let faults =
+                    self.renderer.rows(message, Rows { is_match: verdict.is_match, filter, history }, part, flush);
+                verdict.unsearched = verdict.unsearched.or(in_rows.get());
+                faults
             }
         };
+        if let Some(reason) = verdict.unsearched {
+            filter.count(reason);
+            faults.limited |= reason == Unsearched::TooLarge;
+        }
         // Most reports skip records, but a message that was selected for a fault counts in all of them.
-        if is_match
-            && !faults.faulty
-            && let Some(filter) = &mut self.filter
-        {
+        if verdict.is_match && !faults.faulty {
             faults.faulty = filter.finds_fault(message);
         }
         faults

@@ -1,9 +1,11 @@
 //! Filtering all messages in the background.
 
+use std::sync::Arc;
+
 use kafkascope_index::MessageIndex;
 use kafkascope_index::matching::{self, Follower, Matches};
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_query::filter::Filter;
+use kafkascope_query::filter::{Filter, OmissionCounter, Omissions};
 
 use super::messages::MessageList;
 use super::worker::{JobContext, Worker};
@@ -22,11 +24,21 @@ pub(crate) struct ActiveFilter {
     pub(crate) anchor: Option<u64>,
     /// The matches so far while messages are checked again. The list stays as it is until these have caught up.
     pub(crate) again: Option<MessageList>,
+    omissions: Arc<OmissionCounter>,
 }
 
 impl ActiveFilter {
     pub(crate) fn new(worker: Worker<Filter, Matches>) -> Self {
-        Self { worker, parsed: None, text: None, progress: 0, is_filling: false, anchor: None, again: None }
+        Self {
+            worker,
+            parsed: None,
+            text: None,
+            progress: 0,
+            is_filling: false,
+            anchor: None,
+            again: None,
+            omissions: Arc::default(),
+        }
     }
 
     /// Starts to look for the matches of another filter, or stops if there is none.
@@ -37,9 +49,20 @@ impl ActiveFilter {
         self.text = filter.as_ref().map(|filter| filter.text.to_string());
         self.parsed.clone_from(&filter);
         match filter {
-            Some(filter) => self.worker.start(filter),
+            Some(filter) => self.start(filter),
             None => self.worker.cancel(),
         }
+    }
+
+    /// Checks all messages from the first one.
+    pub(crate) fn start(&mut self, mut filter: Filter) {
+        self.omissions = filter.count_omissions();
+        self.worker.start(filter);
+    }
+
+    /// What the filter has left out so far without the user's intent.
+    pub(crate) fn omissions(&self) -> Omissions {
+        if self.parsed.is_some() { self.omissions.read() } else { Omissions::default() }
     }
 }
 

@@ -54,6 +54,7 @@ impl Screen<'_> {
         let mut parts = vec![state.to_owned()];
         parts.extend(filter.and_then(|filter| filter.topic_hint(&self.context.index.topics())).map(str::to_owned));
         parts.extend(filter.and_then(Filter::note));
+        parts.extend(self.list.filter().omissions().notes());
         if filter.is_some_and(Filter::searches_text) {
             parts.push("only :records searches the text of records".to_owned());
         }

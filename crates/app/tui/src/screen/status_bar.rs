@@ -196,6 +196,17 @@ impl Screen<'_> {
         if let Some((text, style)) = self.findings() {
             add(Priority::Findings, text, style);
         }
+        let omissions = self.list.filter().omissions();
+        if omissions.unsearched() > 0 {
+            add(
+                Priority::LostTraffic,
+                format!("{} not fully searched", counted(omissions.unsearched(), "message", "messages")),
+                theme.heading(),
+            );
+        }
+        if omissions.within_period > 0 {
+            add(Priority::Matches, format!("{} more with time>=", omissions.within_period), Style::new());
+        }
         let subflows = status.streams.subflows;
         for (priority, count, one, many) in [
             (Priority::LostTraffic, status.drops, "dropped", "dropped"),

@@ -27,6 +27,17 @@ fn lists_both_halves_of_exchanges() {
 }
 
 #[test]
+fn says_which_messages_were_not_searched() {
+    with_ui(&capture("44-snaplen96-java.pcap"), (160, 40), MONOCHROME, |ui| {
+        // It has one Produce request and one Fetch response.
+        ui.press("f \"not records.key=k\" enter");
+        assert!(ui.text().contains("2 messages not fully searched"), "{}", ui.text());
+        ui.press("f \"not topic=k\" enter");
+        assert!(!ui.text().contains("not fully searched"), "{}", ui.text());
+    });
+}
+
+#[test]
 fn invalid_filters_are_explained() {
     with_ui(&capture("tour.pcapng"), (120, 40), MONOCHROME, |ui| {
         ui.press("f \"api == Fetsh \"");

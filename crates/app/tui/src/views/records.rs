@@ -14,7 +14,7 @@ use kafkascope_index::Forgotten;
 use kafkascope_index::matching::Follower;
 use kafkascope_index::records::{self, MAX_RUNS, Runs, Update};
 use kafkascope_protocol::dissect::DecodeOptions;
-use kafkascope_query::filter::{Filter, Source};
+use kafkascope_query::filter::{Filter, OmissionCounter, Source};
 
 use self::rows::RecordRows;
 use super::{Context, Readiness, View};
@@ -58,6 +58,7 @@ struct Search {
     error: Option<String>,
     /// What the filter means among records, if it may have been meant otherwise.
     note: Option<String>,
+    omissions: Arc<OmissionCounter>,
     runs: Arc<RwLock<Runs>>,
     progress: Progress,
     /// It has reached the end of a file, or the newest message of a stream.
@@ -146,12 +147,14 @@ impl Records {
             .find(|field| field.source() == Source::Exchange)
             .map(|field| format!("{field} is a property of exchanges, so it can't select records"));
         let runs = Arc::default();
+        let mut counting = filter.cloned();
+        let omissions = counting.as_mut().map(Filter::count_omissions).unwrap_or_default();
         if error.is_none() {
-            self.finder.start((filter.cloned(), Arc::clone(&runs)));
+            self.finder.start((counting, Arc::clone(&runs)));
         }
         let note = filter.and_then(|filter| filter.clone().for_records().note());
         let filter = filter.map(|filter| filter.text.to_string());
-        self.search = Some(Search { filter, error, note, runs, ..Search::default() });
+        self.search = Some(Search { filter, error, note, omissions, runs, ..Search::default() });
     }
 }
 
@@ -226,6 +229,7 @@ impl View for Records {
             search.progress.is_limited.then(|| format!("only the first {MAX_RUNS} batches; filter to see the others")),
             (search.progress.unreadable > 0)
                 .then(|| counted(search.progress.unreadable, "unreadable message", "unreadable messages")),
+            search.omissions.read().note_on_records(),
             // Without rows, the empty table has the note.
             if self.table.len() > 0 { search.note.clone() } else { None },
         ];

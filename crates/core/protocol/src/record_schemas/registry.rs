@@ -48,6 +48,8 @@ pub struct Registered {
     pub text: String,
     /// Other schemas that it uses.
     pub references: Vec<Reference>,
+    /// A rule of its data contract encrypts all bytes after the id.
+    pub is_encrypted: bool,
 }
 
 /// A schema that another one uses.

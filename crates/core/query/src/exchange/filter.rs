@@ -10,6 +10,8 @@ pub struct ExchangeFilter<'f> {
     flags: Vec<FlagCondition>,
     /// Conditions that select one message of an exchange.
     separate: ConditionSet,
+    /// Conditions such as `time > 10:00`.
+    after_periods: ConditionSet,
     connections: ConnectionConditions,
 }
 
@@ -34,6 +36,7 @@ impl<'f> ExchangeFilter<'f> {
             separate: filter.select(|condition| {
                 matches!(condition.field, Field::Side | Field::Index | Field::Packet | Field::Wireshark(_))
             }),
+            after_periods: filter.after_periods(),
             connections: ConnectionConditions::new(filter),
         }
     }
@@ -61,15 +64,51 @@ impl<'f> ExchangeFilter<'f> {
             || self.filter.is_complete(*conditions) && self.filter.matches(*conditions, [elements])
     }
 
+    /// Call it once for each exchange, because it counts the omissions.
     pub fn matches<T>(&self, exchange: &Exchange<T>) -> bool {
-        self.matches_with(exchange, self.conditions(exchange))
+        let conditions = self.conditions(exchange);
+        for half in exchange.halves() {
+            self.count_unsearched(&half.link, conditions);
+        }
+        self.judge(exchange, conditions, None)
     }
 
-    /// Whether one message of an exchange matches: conditions on its type and number apply to it alone.
+    /// Whether one message of an exchange matches: conditions on its type and number apply to it alone. Call it once for
+    /// each message.
     pub fn matches_half<T>(&self, exchange: &Exchange<T>, half: &Link) -> bool {
         let both = self.conditions(exchange);
+        // Its records also decide on the other message.
+        self.count_unsearched(half, both.without(self.separate));
         let met = both.met.without(self.separate).union(half.conditions.met.intersection(self.separate));
-        self.matches_with(exchange, Conditions { met, ..both })
+        self.judge(exchange, Conditions { met, ..both }, Some(half))
+    }
+
+    fn count_unsearched(&self, half: &Link, conditions: Conditions) {
+        if let Some(reason) = half.elements.unsearched
+            && let Some(omissions) = self.filter.omissions()
+            && self.filter.is_in_doubt(conditions, reason)
+        {
+            omissions.add_unsearched(reason);
+        }
+    }
+
+    /// Decides on an exchange or on one `half`, and counts the messages that `time >= …` would add.
+    fn judge<T>(&self, exchange: &Exchange<T>, conditions: Conditions, half: Option<&Link>) -> bool {
+        let is_match = self.matches_with(exchange, conditions);
+        let (false, Some(omissions)) = (is_match, self.filter.omissions()) else { return is_match };
+        omissions.add_rejected();
+        if self.after_periods.is_empty() {
+            return false;
+        }
+        let periods_of = |link: &Link| self.filter.periods_with(self.after_periods, link.time);
+        let mut periods = exchange.halves().fold(ConditionSet::EMPTY, |all, half| all.union(periods_of(&half.link)));
+        if let Some(half) = half {
+            periods = periods.without(self.separate).union(periods_of(half));
+        }
+        if !periods.is_empty() && self.matches_with(exchange, conditions | Conditions::all_met(periods)) {
+            omissions.add_within_period(if half.is_some() { 1 } else { exchange.halves().count() as u64 });
+        }
+        false
     }
 
     fn matches_with<T>(&self, exchange: &Exchange<T>, conditions: Conditions) -> bool {

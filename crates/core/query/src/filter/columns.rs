@@ -12,6 +12,13 @@ pub struct ColumnName {
     pub ty: FieldType,
 }
 
+/// A word without an operator that is searched for as text, or that means the API key.
+#[derive(Debug, Clone)]
+pub struct Word {
+    pub text: String,
+    pub is_negated: bool,
+}
+
 /// The value that a row has in a column.
 #[derive(Debug, Clone, Copy)]
 pub enum ColumnValue<'v> {
@@ -70,6 +77,26 @@ impl ColumnFilter {
 }
 
 impl Expression {
+    /// Those of some words, with the numbers of their conditions, that stand where a condition on a column could.
+    pub(super) fn joined_words(&self, words: &[(usize, &str)]) -> Vec<Word> {
+        match self {
+            Self::Condition(number) => {
+                let own = words.iter().filter(|(own, _)| *own == usize::from(*number));
+                own.map(|(_, text)| Word { text: text.to_lowercase(), is_negated: false }).collect()
+            }
+            Self::And(operands) => operands.iter().flat_map(|operand| operand.joined_words(words)).collect(),
+            Self::Not(inner) => {
+                let alternatives = if let Self::Or(operands) = &**inner { operands } else { self.operands() };
+                let conditions = alternatives.iter().filter(|operand| matches!(operand, Self::Condition(_)));
+                conditions
+                    .flat_map(|operand| operand.joined_words(words))
+                    .map(|word| Word { is_negated: true, ..word })
+                    .collect()
+            }
+            Self::Or(_) => Vec::new(),
+        }
+    }
+
     /// The operands that all have to hold.
     fn into_conjuncts(self) -> Vec<Self> {
         match self {

@@ -3,9 +3,10 @@
 use kafkascope_protocol::datum;
 use kafkascope_protocol::datum::{Scalar, Sink};
 use kafkascope_protocol::dissect::{
-    DecodeOptions, DecodedValue, Fault, Format, Member, Nesting, SchemaValue, Scope, Span, Value, Visitor,
+    DecodeOptions, DecodedValue, Fault, Format, Member, Nesting, SchemaValue, Scope, Span, Value, ValueProblem, Visitor,
 };
 use kafkascope_protocol::protocol::{self, Plan};
+use kafkascope_protocol::values::FailureKind;
 use kafkascope_protocol::values::framing::{RecordPart, likely_id};
 
 use super::cursor::Cursor;
@@ -15,7 +16,7 @@ use super::evaluation::Evaluation;
 use super::field::{Field, Getter, RecordGetter};
 use super::record::{self, RecordHead};
 use super::role::sasl_user;
-use super::{Condition, ConditionSet, Operator};
+use super::{Condition, ConditionSet, Operator, Unsearched};
 
 /// Decodes a whole message. Stops as soon as all wanted conditions are met.
 #[allow(clippy::struct_excessive_bools, reason = "independent facts about the current scope")]
@@ -34,6 +35,8 @@ pub struct Contents<'m, 'p> {
     targets: Vec<Target>,
     /// The size of the current record so far.
     size: Option<i64>,
+    /// The first reason why something was skipped.
+    pub(super) unsearched: Option<Unsearched>,
 }
 
 impl<'m, 'p> Contents<'m, 'p> {
@@ -59,6 +62,7 @@ impl<'m, 'p> Contents<'m, 'p> {
             on_header: ConditionSet::EMPTY,
             payload: None,
             size: None,
+            unsearched: None,
         }
     }
 
@@ -330,6 +334,9 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
         let Some(part) = self.wanted_part(member, |_| true) else { return };
         if let Some(problem) = datum::emit(value, &mut DatumMatcher::new(&mut self.evaluation, &self.targets, part)) {
             problem.tally().add_filtered();
+            if matches!(problem, ValueProblem::Schema(_, failure) if failure.kind == FailureKind::Encrypted) {
+                self.unsearched.get_or_insert(Unsearched::Encrypted);
+            }
         } else if let Some(decoders) = value.remark().and(self.evaluation.decoding.decoders) {
             decoders.remarks().add_filtered();
         }
@@ -360,6 +367,10 @@ impl<'p> Visitor<'p> for Contents<'_, 'p> {
     }
 
     fn fault(&mut self, fault: &Fault) {
+        // The decoder also reports a limit when it stops because nothing more is wanted.
+        if !self.is_full() {
+            self.unsearched = self.unsearched.or(Unsearched::after(fault.kind));
+        }
         if fault.kind.is_mistake() {
             self.each(|evaluation, _, number, condition| {
                 evaluation.note(number, matches!(condition.field.getter(), Getter::Faults), |_| true);

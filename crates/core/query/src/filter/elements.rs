@@ -8,7 +8,7 @@ use foldhash::HashMap;
 use foldhash::quality::FixedState;
 use kafkascope_protocol::dissect::TopicId;
 
-use super::ConditionSet;
+use super::{ConditionSet, Unsearched};
 
 /// The structs of a message that meet bound conditions, and those around them, in wire order.
 #[derive(Debug, Clone, Default)]
@@ -18,6 +18,8 @@ pub struct Elements {
     open: Option<u32>,
     /// The records of the message were counted, so an element without any has 0.
     pub(super) is_counted: bool,
+    /// Why elements may be missing.
+    pub(crate) unsearched: Option<Unsearched>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]

@@ -59,8 +59,10 @@ fn in_schema(filter: &Filter, plan: &Plan) -> ConditionSet {
 pub struct Known {
     pub conditions: Conditions,
     pub request: Option<Box<OfRequest>>,
-    /// It isn't selected, and only read for what later messages inherit.
+    /// It isn't selected, and only read for what later messages inherit, or for a note.
     pub is_left_out: bool,
+    /// Although it is left out, a note may have to count it. See [`Matcher::pass_over`](super::Matcher::pass_over).
+    pub may_be_noted: bool,
 }
 
 /// What was found in the request of an exchange, besides the results in [`Known::conditions`].

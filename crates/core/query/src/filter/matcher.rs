@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use kafkascope_protocol::dissect::{DecodeOptions, NullVisitor, Visitor, dissect};
-use kafkascope_protocol::protocol::{Plan, Side};
+use kafkascope_protocol::protocol::{ApiKey, Plan, Side};
 use kafkascope_protocol::select::PlanMap;
 use kafkascope_traffic::conversation::Message;
 
+use super::binding::Binding;
 use super::contents::Contents;
 use super::evaluation::{Evaluation, Program};
 use super::field::{Ends, EnvelopeGetter, Getter, UNKNOWN};
@@ -18,8 +19,9 @@ use super::topic::Topics;
 use super::wireshark::bytes;
 use super::{
     Condition, ConditionSet, Conditions, Elements, Field, Filter, Inherited, Known, Operator, RowBits, RowFilter,
-    Source, Tree,
+    Source, Tree, Unsearched,
 };
+use crate::exchange::has_acks_0;
 use crate::row::RowBuilder;
 
 /// Evaluates a filter on one thread.
@@ -38,6 +40,16 @@ pub struct Matcher<'p> {
     findings: Arc<Findings>,
     /// What this thread has added to [`Findings::excused`].
     excused: ConditionSet,
+    /// This thread has said that a message wasn't selected.
+    has_rejected: bool,
+}
+
+/// What a filter says about a message.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Verdict {
+    pub is_match: bool,
+    /// Why it may be wrong, for the message or its response. Pass it to [`Matcher::count`].
+    pub unsearched: Option<Unsearched>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -58,6 +70,11 @@ struct Stages {
     /// The conditions in `body` on fields that only responses have.
     in_responses: ConditionSet,
     line: ConditionSet,
+    /// If omissions are counted: the conditions that records can meet, and those such as `time > 10:00`.
+    on_records: ConditionSet,
+    after_periods: ConditionSet,
+    /// If omissions are counted: the conditions that tell a response from its request.
+    on_sides: ConditionSet,
 }
 
 /// Shared by all threads, to explain what has matched, or why nothing has.
@@ -82,11 +99,19 @@ struct Question {
     without_records: ConditionSet,
 }
 
+impl Question {
+    /// Only asks whether conditions are met.
+    fn on(wanted: ConditionSet) -> Self {
+        Self { wanted, placed: ConditionSet::EMPTY, without_records: ConditionSet::EMPTY }
+    }
+}
+
 impl<'p> Matcher<'p> {
     /// Creates a matcher. Secrets are compared only if `decoding` shows them.
     pub fn new(filter: Arc<Filter>, decoding: DecodeOptions<'p>) -> Self {
         let line = filter.select(|condition| matches!(condition.field, Field::Line | Field::Summary));
         let body = filter.conditions_from(Source::Body).union(filter.conditions_from(Source::Connection));
+        let if_counted = |conditions| if filter.omissions.is_some() { conditions } else { ConditionSet::EMPTY };
         let stages = Stages {
             envelope: filter.conditions_from(Source::Envelope),
             body: body.without(line),
@@ -101,6 +126,9 @@ impl<'p> Matcher<'p> {
             faults: filter.conditions_on(&Field::Fault),
             in_responses: body.intersection(filter.only_in_responses),
             line,
+            on_records: if_counted(filter.affected_by(Unsearched::NotCaptured)),
+            after_periods: if_counted(filter.after_periods()),
+            on_sides: if_counted(filter.conditions_of_side(Side::Request).evaluated),
         };
         Self {
             rows: RowBuilder::with_options(decoding).with_record_check(filter.record_check(decoding)),
@@ -112,6 +140,7 @@ impl<'p> Matcher<'p> {
             stages,
             findings: Arc::default(),
             excused: ConditionSet::EMPTY,
+            has_rejected: false,
         }
     }
 
@@ -230,32 +259,147 @@ impl<'p> Matcher<'p> {
     /// Whether a message matches. Evaluates only conditions that are needed to decide it, apart from those that
     /// were before, and decodes only fields that the filter names.
     pub fn matches(&mut self, message: &Message<'_, 'p>, known: &Known) -> bool {
-        self.matches_after(message, known, known.conditions_of(message.side()))
+        self.decide(message, known, known.conditions_of(message.side())).0.is_match
     }
 
-    /// Like [`Matcher::matches`], if more `conditions` are known by now.
-    pub fn matches_after(&mut self, message: &Message<'_, 'p>, known: &Known, mut conditions: Conditions) -> bool {
-        let mut result = self.filter.evaluate(conditions);
+    /// Like [`Matcher::matches`], for the one time that a message counts for the notes on the result. `conditions` are
+    /// known by now.
+    pub fn judge(&mut self, message: &Message<'_, 'p>, known: &Known, conditions: Conditions) -> Verdict {
+        let (Verdict { is_match, unsearched }, conditions) = self.decide(message, known, conditions);
+        if is_match {
+            self.note_match();
+            self.note_meanings(message, conditions.met);
+            if !self.stages.on_sides.is_empty() && message.side() == Side::Response {
+                self.note_lacking_request(message, conditions);
+            }
+        } else {
+            self.reject();
+            if !self.stages.after_periods.is_empty() {
+                self.count_within_period(message, known, conditions);
+            }
+        }
+        if self.stages.on_records.is_empty() {
+            return Verdict { is_match, unsearched: None };
+        }
+        Verdict { is_match, unsearched: self.doubt(message, known, conditions, unsearched) }
+    }
+
+    /// Like [`Matcher::judge`], for a message that isn't selected as a whole.
+    pub fn pass_over(
+        &mut self,
+        message: &Message<'_, 'p>,
+        known: &Known,
+        conditions: Conditions,
+    ) -> Option<Unsearched> {
+        self.reject();
+        if !self.stages.after_periods.is_empty() {
+            self.count_within_period(message, known, conditions);
+        }
+        if self.stages.on_records.is_empty() { None } else { self.doubt(message, known, conditions, None) }
+    }
+
+    /// Notes that a message isn't selected. Returns whether [`Matcher::pass_over`] may find more to say about it.
+    pub fn leave_out(&mut self, message: &Message<'_, 'p>, known: Conditions) -> bool {
+        self.skip(known);
+        self.reject();
+        let Stages { on_records, after_periods, .. } = self.stages;
+        !on_records.is_empty() && Unsearched::in_capture(message).is_some()
+            || !after_periods.is_empty() && !self.filter.periods_with(after_periods, message.time).is_empty()
+    }
+
+    /// Counts a message whose records weren't all searched.
+    #[cold]
+    pub fn count(&self, reason: Unsearched) {
+        if let Some(omissions) = self.filter.omissions() {
+            omissions.add_unsearched(reason);
+        }
+    }
+
+    /// Evaluates further conditions until they decide.
+    fn decide(
+        &mut self,
+        message: &Message<'_, 'p>,
+        known: &Known,
+        mut conditions: Conditions,
+    ) -> (Verdict, Conditions) {
+        let (mut result, mut unsearched) = (self.filter.evaluate(conditions), None);
         for stage in [self.stages.envelope, self.stages.body, self.stages.line] {
-            if result.is_none() && !conditions.evaluated.contains_all(stage) {
-                conditions = conditions | self.evaluate(message, stage.without(conditions.evaluated));
+            if result.is_some() {
+                break;
+            }
+            if !conditions.evaluated.contains_all(stage) {
+                let mut found = Elements::default();
+                conditions =
+                    conditions | self.answer(message, Question::on(stage.without(conditions.evaluated)), &mut found);
+                unsearched = unsearched.or(found.unsearched);
                 result = self.filter.evaluate(conditions);
             }
         }
         self.skip(conditions);
-        let matches = result.unwrap_or_else(|| {
-            let binding = &self.filter.binding;
-            let searched = known.record_search().map_or(ConditionSet::EMPTY, |search| search.wanted);
-            let wanted = binding.bound.intersection(conditions.met).without(searched).union(binding.counts);
-            let (_, own) = self.with_elements(message, wanted);
-            let elements = [Some(&own), known.in_request_body(), known.in_request_records()].into_iter().flatten();
-            self.filter.is_complete(conditions) && self.filter.matches(conditions, elements)
-        });
-        if matches {
-            self.note_match();
-            self.note_meanings(message, conditions.met);
+        if let Some(is_match) = result {
+            return (Verdict { is_match, unsearched }, conditions);
         }
-        matches
+        let Binding { bound, counts, .. } = self.filter.binding;
+        let searched = known.record_search().map_or(ConditionSet::EMPTY, |search| search.wanted);
+        let (_, own) = self.with_elements(message, bound.intersection(conditions.met).without(searched).union(counts));
+        let elements = [Some(&own), known.in_request_body(), known.in_request_records()].into_iter().flatten();
+        let is_match = self.filter.is_complete(conditions) && self.filter.matches(conditions, elements);
+        (Verdict { is_match, unsearched: unsearched.or(own.unsearched) }, conditions)
+    }
+
+    /// Why records of a message weren't searched, if they might have changed the result for it or for its response.
+    fn doubt(
+        &self,
+        message: &Message<'_, 'p>,
+        known: &Known,
+        conditions: Conditions,
+        found: Option<Unsearched>,
+    ) -> Option<Unsearched> {
+        let is_request = message.side() == Side::Request;
+        let in_search = if is_request { known.in_request_records().and_then(|found| found.unsearched) } else { None };
+        let reason = Unsearched::in_capture(message).or(found).or(in_search)?;
+        let has_response = is_request && !has_acks_0(message);
+        let matters = self.filter.is_in_doubt(conditions, reason)
+            || has_response && self.filter.is_response_in_doubt(conditions, reason);
+        matters.then_some(reason)
+    }
+
+    /// Counts a message that only `time > …` keeps from being selected, if it lies within that time.
+    fn count_within_period(&mut self, message: &Message<'_, 'p>, known: &Known, conditions: Conditions) {
+        let periods = self.filter.periods_with(self.stages.after_periods, message.time);
+        if !periods.is_empty()
+            && self.decide(message, known, conditions | Conditions::all_met(periods)).0.is_match
+            && !self.decide(message, known, conditions).0.is_match
+            && let Some(omissions) = self.filter.omissions()
+        {
+            omissions.add_within_period(1);
+        }
+    }
+
+    fn reject(&mut self) {
+        if !self.has_rejected
+            && let Some(omissions) = self.filter.omissions()
+        {
+            self.has_rejected = true;
+            omissions.add_rejected();
+        }
+    }
+
+    /// Notes if the request of a selected response can't have been selected.
+    fn note_lacking_request(&self, response: &Message<'_, 'p>, conditions: Conditions) {
+        let Some(omissions) = self.filter.omissions().filter(|_| response.request.is_some()) else { return };
+        let is_produce = response.key() == Some(ApiKey::PRODUCE);
+        let flag = if is_produce { &omissions.lacks_produce_request } else { &omissions.lacks_request };
+        if flag.load(Ordering::Relaxed) {
+            return;
+        }
+        // What the response doesn't meet, it can't have inherited.
+        let unmet = self.filter.select(|condition| condition.field.extent().is_subject()).without(conditions.met);
+        let request = conditions.only(self.filter.shared_conditions().union(unmet));
+        if self.filter.evaluate(request | self.filter.conditions_of_side(Side::Request)) == Some(false) {
+            flag.store(true, Ordering::Relaxed);
+            omissions.lacks_request.store(true, Ordering::Relaxed);
+        }
     }
 
     /// Notes which fields meet those of some conditions whose names can mean several.
@@ -360,7 +504,7 @@ impl<'p> Matcher<'p> {
     }
 
     /// Notes that only the conditions in `known` are evaluated for a message.
-    pub fn skip(&mut self, known: Conditions) {
+    fn skip(&mut self, known: Conditions) {
         self.excuse(self.stages.body.without(known.evaluated));
     }
 
@@ -368,7 +512,10 @@ impl<'p> Matcher<'p> {
     /// half of its exchange.
     pub fn all(&mut self, message: &Message<'_, 'p>) -> (Conditions, Elements) {
         let Stages { envelope, body, line, .. } = self.stages;
-        let (conditions, elements) = self.with_elements(message, envelope.union(body).union(line));
+        let (conditions, mut elements) = self.with_elements(message, envelope.union(body).union(line));
+        if !self.stages.on_records.is_empty() {
+            elements.unsearched = Unsearched::in_capture(message).or(elements.unsearched);
+        }
         self.note_meanings(message, conditions.met);
         (conditions, elements)
     }
@@ -383,11 +530,7 @@ impl<'p> Matcher<'p> {
 
     /// Evaluates the wanted conditions.
     pub fn evaluate(&mut self, message: &Message<'_, 'p>, wanted: ConditionSet) -> Conditions {
-        self.answer(
-            message,
-            Question { wanted, placed: ConditionSet::EMPTY, without_records: ConditionSet::EMPTY },
-            &mut Elements::default(),
-        )
+        self.answer(message, Question::on(wanted), &mut Elements::default())
     }
 
     fn answer(&mut self, message: &Message<'_, 'p>, question: Question, elements: &mut Elements) -> Conditions {
@@ -463,6 +606,9 @@ impl<'p> Matcher<'p> {
             met.insert_all(contents.evaluation.met);
             present.insert_all(contents.evaluation.present);
             *elements = contents.take_elements();
+            if message.layout.body.is_some_and(Plan::has_records) {
+                elements.unsearched = contents.unsearched;
+            }
         }
         if wanted.intersects(stages.bytes) {
             for (number, condition) in (0..).zip(&filter.conditions) {
@@ -497,7 +643,8 @@ impl<'p> Matcher<'p> {
             .collect();
         names.dedup();
         let mut text = "no message matches the filter".to_owned();
-        if !names.is_empty() {
+        let has_searched_all = self.filter.omissions().is_none_or(|omissions| omissions.read().unsearched() == 0);
+        if !names.is_empty() && has_searched_all {
             text.extend(["; none has the field ", &names.join(" or ")]);
         }
         if let Some(requirement) = self.filter.conditions.iter().find_map(|condition| condition.field.requirement()) {

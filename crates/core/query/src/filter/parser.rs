@@ -111,6 +111,7 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         depth: 0,
         after: After::Other,
         searched: Vec::new(),
+        words: Vec::new(),
         notes: Vec::new(),
         keys: Vec::new(),
         near: Vec::new(),
@@ -138,8 +139,11 @@ pub(super) fn parse(text: &str, names: Names<'_>, columns: &[ColumnName]) -> Res
         notes: parser.notes,
         keys: parser.keys,
         is_for_records: false,
+        omissions: None,
+        words: Vec::new(),
         zone: zone.clone(),
     };
+    filter.words = filter.expression.joined_words(&parser.words);
     filter.in_contents = filter.select(|condition| condition.field.is_in_contents(catalog));
     filter.beside_records = filter.select(|condition| match &condition.field {
         Field::Path(path) => !filter.in_contents.is_empty() && paths::is_beside_records(path, catalog),
@@ -297,6 +301,8 @@ struct Parser<'t> {
     /// What the next term follows.
     after: After<'t>,
     searched: Vec<String>,
+    /// Words that may have been meant as a column, with the numbers of their conditions.
+    words: Vec<(usize, &'t str)>,
     notes: Vec<String>,
     keys: Vec<KeyMeaning>,
     near: Vec<(Range<usize>, String)>,
@@ -653,6 +659,7 @@ impl<'t> Parser<'t> {
             _ => match (field::find_alone(&lower), self.names.catalog.api_by_name(word)) {
                 (Some(info), _) => {
                     if lower == "key" {
+                        self.words.push((self.conditions.len(), word));
                         self.add_near(place.start, vec!["records.key".to_owned()]);
                     }
                     let is_flag = info.ty == FieldType::Flag || info.field == Field::Error;
@@ -674,6 +681,7 @@ impl<'t> Parser<'t> {
                 }
                 _ => {
                     self.searched.push(word.to_owned());
+                    self.words.push((self.conditions.len(), word));
                     return self.line(word, place);
                 }
             },

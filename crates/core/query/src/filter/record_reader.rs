@@ -16,9 +16,9 @@ use kafkascope_render::json;
 use kafkascope_render::json::JsonWriter;
 use kafkascope_traffic::conversation::Message;
 
-use super::ConditionSet;
 use super::record::{RecordHead, part_of};
 use super::rows::{RowFilter, RowValues};
+use super::{ConditionSet, Unsearched};
 use crate::batch::history::History;
 use crate::batch::{Batch, Decoded, Record, text};
 use crate::cell::{Contents, Header};
@@ -73,12 +73,16 @@ pub fn read<'m, 'p>(
         depth: 0,
         in_headers: false,
         faults: FaultSummary::default(),
+        unsearched: Unsearched::in_capture(message),
         decoding,
         tallies: Vec::new(),
         json: JsonWriter::new(options, &mut json),
         internal: None,
     };
     dissect::<dyn Visitor>(&message.layout, message.frame, &mut reader);
+    if let Some(reason) = reader.unsearched.or(reader.selection.contents.and_then(|contents| contents.unsearched)) {
+        filter.report(reason);
+    }
     reader.faults
 }
 
@@ -97,6 +101,7 @@ struct Reader<'r, 'm, 'p> {
     depth: u32,
     in_headers: bool,
     faults: FaultSummary,
+    unsearched: Option<Unsearched>,
     decoding: Decoding,
     /// Counters for the problems of the current record.
     tallies: Vec<&'p Tally>,
@@ -487,6 +492,7 @@ impl<'p> Visitor<'p> for Reader<'_, '_, 'p> {
         let found = FaultSummary::of(std::slice::from_ref(fault));
         self.faults.faulty |= found.faulty;
         self.faults.limited |= found.limited;
+        self.unsearched = self.unsearched.or(Unsearched::after(fault.kind));
         if matches!(fault.kind, FaultKind::Truncated { .. }) {
             return;
         }

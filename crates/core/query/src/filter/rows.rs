@@ -3,6 +3,8 @@
 //! A row is its message without the other topics, partitions, batches and records. So it meets a condition if it does so
 //! itself, or if something in it or around it does.
 
+use std::cell::Cell;
+
 use kafkascope_protocol::dissect::{DecodeOptions, TopicId};
 use kafkascope_protocol::protocol::Plan;
 use kafkascope_traffic::conversation::Message;
@@ -13,7 +15,7 @@ use super::evaluation::Evaluation;
 use super::field::{BatchValue, Extent};
 use super::role::Topic;
 use super::topic::Topics;
-use super::{Condition, ConditionSet, Conditions, Elements, Field, Filter, Tree};
+use super::{Condition, ConditionSet, Conditions, Elements, Field, Filter, Tree, Unsearched};
 
 /// The conditions of a filter that differ between the rows of a message.
 #[derive(Debug, Clone, Copy, Default)]
@@ -157,13 +159,21 @@ pub struct RowFilter<'f> {
     /// The result for all rows, if their message decides it.
     decided: Option<bool>,
     partitions: Option<&'f Tree>,
+    unsearched: Option<&'f Cell<Option<Unsearched>>>,
 }
 
 impl<'f> RowFilter<'f> {
     pub fn new(filter: &'f Filter, bits: RowBits, message: &Message<'f, '_>, known: Conditions) -> Self {
         let common = bits.loosen(known);
         let decided = filter.expression.evaluate(common);
-        Self { filter: Some((filter, Topics::of(message))), bits, message: common, decided, partitions: None }
+        Self {
+            filter: Some((filter, Topics::of(message))),
+            bits,
+            message: common,
+            decided,
+            partitions: None,
+            unsearched: None,
+        }
     }
 
     /// For a message of an exchange that the filter has selected. Only the values of the rows themselves decide.
@@ -177,6 +187,22 @@ impl<'f> RowFilter<'f> {
     #[must_use]
     pub fn with_partitions(self, partitions: Option<&'f Tree>) -> Self {
         Self { partitions, ..self }
+    }
+
+    /// Whoever reads the records says there why some of them couldn't be searched.
+    #[must_use]
+    pub fn reporting_to(self, unsearched: &'f Cell<Option<Unsearched>>) -> Self {
+        Self { unsearched: Some(unsearched), ..self }
+    }
+
+    /// Notes that some records couldn't be read, if the filter would have looked into them.
+    pub(super) fn report(&self, reason: Unsearched) {
+        if let Some(unsearched) = self.unsearched
+            && self.decided.is_none()
+            && (!self.bits.contents.is_empty() || self.searches_records())
+        {
+            unsearched.set(Some(reason));
+        }
     }
 
     pub fn bits(&self) -> RowBits {

@@ -1,8 +1,10 @@
 //! Notes for filters that may have been meant for exchanges, but select requests and responses apart.
 
+use std::sync::atomic::Ordering;
+
 use kafkascope_protocol::protocol::{ApiKey, Side};
 
-use super::{ConditionSet, Conditions, Field, Filter};
+use super::{Condition, ConditionSet, Conditions, Field, Filter, Source};
 
 const EXCHANGES: &str = "`kafkascope list --exchanges`";
 
@@ -13,6 +15,16 @@ impl Filter {
         let accepting = self.select(|condition| condition.accepts_number((side == Side::Response).into()));
         let absent = if side == Side::Request { self.only_in_responses } else { ConditionSet::EMPTY };
         Conditions { evaluated: on_side.union(absent), met: on_side.intersection(accepting) }
+    }
+
+    /// The conditions that have the same result for a request and its response.
+    pub fn shared_conditions(&self) -> ConditionSet {
+        use Field::{Address, Api, Broker, Client, ClientId, Connection, CorrelationId, Tls, Version};
+        self.select(|Condition { field, .. }| {
+            matches!(field, Address | Api | Broker | Client | ClientId | Connection | CorrelationId | Tls | Version)
+                || matches!(field, Field::Replicated | Field::Forwarded)
+                || field.source() == Source::Connection
+        })
     }
 
     fn may_select(&self, side: Side) -> bool {
@@ -58,13 +70,32 @@ impl Filter {
         Some(format!("only fetched records can match {field}, because produced ones are in requests"))
     }
 
-    /// Says that a table of topics or partitions doesn't count the records of the Produce responses that it selects.
+    /// Says that a table doesn't count the records of the Produce responses that were selected.
     pub fn note_on_counted_records(&self) -> Option<String> {
-        if self.may_select(Side::Request) {
-            return None;
+        let is_missing = self.omissions()?.lacks_produce_request.load(Ordering::Relaxed);
+        is_missing.then(|| {
+            format!("Produced records aren't counted, because they are in requests, {}", self.why_no_requests())
+        })
+    }
+
+    /// Like [`Filter::note_on_counted_records`], for a table of single records. These have the errors of their responses.
+    pub fn note_on_listed_records(&self) -> Option<String> {
+        self.note_on_counted_records().filter(|_| self.note_on_produced_records().is_some())
+    }
+
+    /// Says that a table doesn't count the bytes of the requests whose responses were selected.
+    pub fn note_on_counted_bytes(&self) -> Option<String> {
+        let is_missing = self.omissions()?.lacks_request.load(Ordering::Relaxed);
+        is_missing.then(|| {
+            format!("Bytes to brokers aren't counted, because they are in requests, {}", self.why_no_requests())
+        })
+    }
+
+    fn why_no_requests(&self) -> String {
+        match self.first_field(self.expression.plain_conditions().intersection(self.only_in_responses)) {
+            Some(field) => format!("which never have {field}"),
+            None => "which the filter doesn't select".to_owned(),
         }
-        let field = self.field_of_produce_responses(ConditionSet::ALL)?;
-        Some(format!("Produced records aren't counted, because they are in requests, which never have {field}"))
     }
 
     /// A field in some conditions that only responses have, unless the filter leaves out Produce anyway.

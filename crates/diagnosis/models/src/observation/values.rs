@@ -312,7 +312,9 @@ impl Reader<'_> {
                     batch.counts(part).apicurio += 1;
                     self.add(part, Defect::Unframed, value.span, || Detail::Apicurio);
                 }
-                FailureKind::Invalid => self.skip(Obstacle::NoSchema(escaped(&problem.to_string()))),
+                FailureKind::Invalid | FailureKind::Encrypted => {
+                    self.skip(Obstacle::NoSchema(escaped(&problem.to_string())));
+                }
                 FailureKind::Unavailable | FailureKind::Pending => {
                     self.skip(Obstacle::NoSchema(escaped(&failure.reason)));
                 }

@@ -103,9 +103,13 @@ impl TableLayout {
         if let Input::Captures(input) = input {
             self.sources = input.captures.sources().iter().map(|source| source.name().into()).collect();
         }
-        let on_columns = input.filter().and_then(|matcher| matcher.filter().on_columns.as_ref());
-        self.conditions = on_columns.map(|filter| RowConditions::new(filter, self.table));
+        self.conditions = input.filter().and_then(|matcher| RowConditions::new(matcher.filter(), self.table));
         Arc::new(self)
+    }
+
+    /// See [`RowConditions::notes_on_words`].
+    pub(crate) fn notes_on_words(&self) -> Vec<String> {
+        self.conditions.as_ref().map(RowConditions::notes_on_words).unwrap_or_default()
     }
 
     /// The columns that are written, followed by those of the conditions.

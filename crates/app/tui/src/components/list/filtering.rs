@@ -135,7 +135,7 @@ impl List {
         requests.push(InspectorRequest::DecodeAgain);
         let Some(filter) = self.filter.parsed.clone() else { return requests.and(TablesRequest::RenameTopics) };
         self.filter.again = Some(MessageList { forgotten: self.messages().forgotten, ..MessageList::of(Vec::new()) });
-        self.filter.worker.start(filter);
+        self.filter.start(filter);
         requests
     }
 

@@ -157,7 +157,12 @@ fn schema(json: &Value, text: &Value) -> Result<Registered, String> {
         Some(list) => list.as_array().and_then(|list| list.iter().map(reference).collect()),
     };
     let references = references.ok_or("a reference in the registry's entry has no name, subject or version")?;
-    Ok(Registered { ty, text, references })
+    let rules = json.pointer("/ruleSet/encodingRules").and_then(Value::as_array);
+    let is_encrypted = rules.into_iter().flatten().any(|rule| {
+        rule.get("type").and_then(Value::as_str) == Some("ENCRYPT_PAYLOAD")
+            && rule.get("disabled") != Some(&Value::Bool(true))
+    });
+    Ok(Registered { ty, text, references, is_encrypted })
 }
 
 fn reference(json: &Value) -> Option<Reference> {

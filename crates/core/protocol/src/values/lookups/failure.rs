@@ -30,6 +30,8 @@ pub enum FailureKind {
     Pending,
     /// The framing has an id that the registry's API doesn't know by that number.
     OtherFraming,
+    /// The data is encrypted, so its schema is of no use.
+    Encrypted,
 }
 
 impl Failure {

@@ -55,6 +55,9 @@ impl Fetcher {
             Some(id) => self.registry.schema(id, Some(subject).filter(|subject| !subject.is_empty())),
             None => self.registry.latest(subject),
         };
+        if found.as_ref().is_ok_and(|found| found.is_encrypted) {
+            return Err(Failure::new(FailureKind::Encrypted, "a rule of the schema encrypts the data"));
+        }
         found.and_then(|found| self.compile(found)).map_err(|error| {
             let kind = match error {
                 LookupError::Missing => FailureKind::Missing,
@@ -65,7 +68,10 @@ impl Fetcher {
         })
     }
 
-    fn compile(&mut self, Registered { ty, text, references }: Registered) -> Result<Arc<RecordSchema>, LookupError> {
+    fn compile(
+        &mut self,
+        Registered { ty, text, references, .. }: Registered,
+    ) -> Result<Arc<RecordSchema>, LookupError> {
         let has_connect_types = || text.contains("io.debezium.") || text.contains("org.apache.kafka.connect.");
         if ty == SchemaType::Json && !has_connect_types() {
             return Ok(Arc::new(RecordSchema::json()));

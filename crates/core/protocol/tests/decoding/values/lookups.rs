@@ -26,7 +26,12 @@ impl Fake {
 
 fn schema(text: &str, subject: Option<&str>) -> Registered {
     let reference = |name: &str| Reference { name: name.to_owned(), subject: name.to_owned(), version: 1 };
-    Registered { ty: SchemaType::Avro, text: text.to_owned(), references: subject.map(reference).into_iter().collect() }
+    Registered {
+        ty: SchemaType::Avro,
+        text: text.to_owned(),
+        references: subject.map(reference).into_iter().collect(),
+        is_encrypted: false,
+    }
 }
 
 impl Registry for Fake {

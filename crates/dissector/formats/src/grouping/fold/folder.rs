@@ -108,8 +108,7 @@ impl<'o, 'p> Folder<'o, 'p> {
 
     fn add(&mut self, exchange: Exchange<Said>) {
         let Some(first) = exchange.halves().next() else { return };
-        let is_match = self.filter.as_ref().is_none_or(|(_, filter)| filter.matches(&exchange));
-        let is_selected = is_match && self.left > 0;
+        let is_selected = self.left > 0 && self.filter.as_ref().is_none_or(|(_, filter)| filter.matches(&exchange));
         let Said { client_id, host, host_name, action, .. } = &first.data;
         let client = Client { id: &**client_id, host: *host, is_forwarded: first.link.is_forwarded };
         let client = if is_selected { self.clients.add(&client) } else { self.clients.add_if_roomy(&client) };

@@ -29,7 +29,9 @@ impl Registry for Schemas {
     fn schema(&self, id: SchemaId, _: Option<&str>) -> Result<Registered, LookupError> {
         let order = r#"{"type":"record","name":"Order",
             "fields":[{"name":"id","type":"long"},{"name":"paid","type":"boolean"}]}"#;
-        let avro = |text: &str| Ok(Registered { ty: SchemaType::Avro, text: text.to_owned(), references: Vec::new() });
+        let avro = |text: &str| {
+            Ok(Registered { ty: SchemaType::Avro, text: text.to_owned(), references: Vec::new(), is_encrypted: false })
+        };
         match id {
             SchemaId::Number(1) => avro(order),
             SchemaId::Number(2) => avro("{"),
