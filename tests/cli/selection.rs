@@ -4,6 +4,9 @@
 
 mod commands;
 mod drawing;
+mod laws;
+mod numbers;
+mod omissions;
 mod reference;
 mod values;
 
@@ -23,6 +26,7 @@ use kafkascope_traffic::capture::{Captures, Reread};
 use self::values::{Exchange, Message, Row};
 use crate::{json_values, stdout};
 
+const SEVERAL_TOPICS: &str = "captures/topic-ids.pcap.gz";
 const TRANSACTIONS: &str = "captures/44-java-txn.pcap";
 
 /// A capture, and the JSON of its whole exchanges.
@@ -38,8 +42,19 @@ impl Traffic {
     }
 
     fn draw_filters(&self, usual: usize) -> Vec<Filter> {
-        let draw = |seed| drawing::parse(&drawing::filter(&self.exchanges, &mut fastrand::Rng::with_seed(seed)));
+        self.draw_with(drawing::filter, usual)
+    }
+
+    fn draw_with(&self, text: fn(&[Exchange], &mut fastrand::Rng) -> String, usual: usize) -> Vec<Filter> {
+        let draw = |seed| drawing::parse(&text(&self.exchanges, &mut fastrand::Rng::with_seed(seed)));
         random_trials(0..100_000, usual).into_iter().map(draw).collect()
+    }
+
+    fn index(&self) -> MessageIndex<'static> {
+        let index = MessageIndex::new(catalog());
+        let captures = Captures::open([Path::new(&self.path)], Reread::Yes).unwrap();
+        Indexer::new(&index, captures, kafkascope::conversation::Options::default()).run(&AtomicBool::new(false));
+        index
     }
 
     /// All messages with their exchanges, in the order of the capture.
@@ -101,12 +116,13 @@ fn difference<T: Ord + std::fmt::Debug>(expected: &[T], found: &[T]) -> Option<S
 /// Many filters on the messages, exchanges and rows of one capture.
 fn compare_many(path: &str, usual: usize) {
     let traffic = Traffic::read(path);
-    let index = MessageIndex::new(catalog());
-    let captures = Captures::open([Path::new(path)], Reread::Yes).unwrap();
-    let never = AtomicBool::new(false);
-    Indexer::new(&index, captures, kafkascope::conversation::Options::default()).run(&never);
-    let (filters, mut problems, mut telling) = (traffic.draw_filters(usual), Vec::new(), 0);
-    for filter in &filters {
+    compare_filters(&traffic, &traffic.draw_filters(usual));
+}
+
+fn compare_filters(traffic: &Traffic, filters: &[Filter]) {
+    let (path, index, never) = (&traffic.path, traffic.index(), AtomicBool::new(false));
+    let (mut problems, mut telling) = (Vec::new(), 0);
+    for filter in filters {
         let capture = || Capture::open(path).unwrap().with_filter(&filter.text).unwrap();
         let messages: Vec<u64> = capture().map(|message| message.unwrap().number).collect();
         let records = capture().records().unwrap().map(Result::unwrap);
@@ -117,7 +133,7 @@ fn compare_many(path: &str, usual: usize) {
             ("messages", difference(&traffic.selected_messages(filter), &messages)),
             ("records", difference(&traffic.offsets_of_selected_records(filter), &records)),
             ("the UI's list", difference(&traffic.listed_halves(filter), &in_ui)),
-            ("partitions", commands::compare_partitions(&traffic, filter)),
+            ("partitions", commands::compare_partitions(traffic, filter)),
         ];
         for (what, difference) in differences {
             problems.extend(difference.map(|difference| format!("{path}: {}: {what}: {difference}", filter.text)));
@@ -135,7 +151,15 @@ fn filters_on_transactions_agree_with_the_reference() {
 
 #[test]
 fn filters_on_several_topics_agree_with_the_reference() {
-    compare_many("captures/topic-ids.pcap.gz", 30);
+    compare_many(SEVERAL_TOPICS, 30);
+}
+
+#[test]
+fn filters_on_parts_agree_with_the_reference() {
+    for (path, usual) in [(SEVERAL_TOPICS, 40), ("captures/many-topics.pcap.gz", 10)] {
+        let traffic = Traffic::read(path);
+        compare_filters(&traffic, &traffic.draw_with(drawing::filter_on_parts, usual));
+    }
 }
 
 #[test]

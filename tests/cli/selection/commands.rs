@@ -38,6 +38,8 @@ impl Trial<'_> {
     fn text(&self, line: &str) -> String {
         let output = self.run(line);
         assert!(output.status.success(), "{line}: {}: {}", self.filter.text, output.stderr.escape_ascii());
+        let notes = String::from_utf8(output.stderr).unwrap();
+        assert!(!notes.contains("couldn't search"), "{line}: {}: {notes}", self.filter.text);
         String::from_utf8(output.stdout).unwrap()
     }
 
@@ -168,18 +170,9 @@ impl Trial<'_> {
         difference(&connections(&listed), &connections(&printed))
     }
 
-    /// `live --ssh` gets the capture from scripts, so it needs no privileges.
     #[cfg(unix)]
     fn live(&self, option: &str) -> Vec<u64> {
-        let folder = tempfile::tempdir().unwrap();
-        let script = |name: &str, text: &str| crate::live::script(&folder.path().join(name), text);
-        script("ssh", r#"for command; do :; done; exec sh -c "$command""#);
-        script("kafkascope-capture", r#"[ "$1" = --version ] || exit 69"#);
-        script("tcpdump", r#"case $1 in --version | -d) exit;; esac; exec cat "$CAPTURE""#);
-        let mut live = kafkascope(&["live", "--ssh", "here", option, "-f", &self.filter.text]);
-        live.env("PATH", format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap()));
-        let output = live.env("CAPTURE", kafkascope_testing::project_path(&self.traffic.path)).assert().success();
-        let text = String::from_utf8(output.get_output().stdout.clone()).unwrap();
+        let text = String::from_utf8(live(&self.traffic.path, &[option, "-f", &self.filter.text]).stdout).unwrap();
         let mut numbers: Vec<u64> =
             text.lines().filter_map(|line| line.split_whitespace().next()?.parse().ok()).collect();
         // Live exchanges are printed as they end.
@@ -215,6 +208,19 @@ impl Trial<'_> {
         terminal.expect(&[&format!("/{listed} of {} ", self.traffic.messages().len())]);
         None
     }
+}
+
+/// `live --ssh` gets the capture from scripts, so it needs no privileges.
+#[cfg(unix)]
+pub(super) fn live(capture: &str, options: &[&str]) -> Output {
+    let folder = tempfile::tempdir().unwrap();
+    let script = |name: &str, text: &str| crate::live::script(&folder.path().join(name), text);
+    script("ssh", r#"for command; do :; done; exec sh -c "$command""#);
+    script("kafkascope-capture", r#"[ "$1" = --version ] || exit 69"#);
+    script("tcpdump", r#"case $1 in --version | -d) exit;; esac; exec cat "$CAPTURE""#);
+    let mut live = kafkascope(&[&["live", "--ssh", "here"], options].concat());
+    live.env("PATH", format!("{}:{}", folder.path().display(), std::env::var("PATH").unwrap()));
+    live.env("CAPTURE", kafkascope_testing::project_path(capture)).assert().success().get_output().clone()
 }
 
 fn number_after(text: &str, words: &str) -> Option<u64> {

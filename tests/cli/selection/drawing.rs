@@ -39,6 +39,39 @@ pub(super) fn filter(exchanges: &[Exchange], random: &mut Rng) -> String {
     operands.join(" and ")
 }
 
+/// Conditions on the topics, partitions and records of one exchange that has several partitions, some of them negated.
+pub(super) fn on_parts<const N: usize>(exchanges: &[Exchange], random: &mut Rng) -> [String; N] {
+    const NAMES: [&str; 9] =
+        ["topic", "topic", "partition", "partition", "partition", "records", "records.size", "offset", "error"];
+    let has_several = |exchange: &&Exchange| exchange.messages().any(|message| message.partitions.len() > 1);
+    let exchange = random.choice(exchanges.iter().filter(has_several).collect::<Vec<_>>()).unwrap();
+    let entries: Vec<&Entry> = exchange.messages().flat_map(|message| &message.entries).collect();
+    let mut condition = || {
+        let name = random.choice(NAMES)?;
+        let wanted = Name::Field(name.to_owned());
+        let value = &random.choice(entries.iter().filter(|entry| entry.name == wanted).collect::<Vec<_>>())?.value;
+        let operators: &[&str] = if value.is_i64() { &["=", "=", "!=", ">", "<="] } else { &["=", "=", "!="] };
+        (!value.is_null()).then(|| format!("{name}{}{value}", random.choice(operators).unwrap()))
+    };
+    std::array::from_fn(|_| std::iter::repeat_with(&mut condition).flatten().next().unwrap())
+}
+
+/// A filter of three to six such conditions.
+pub(super) fn filter_on_parts(exchanges: &[Exchange], random: &mut Rng) -> String {
+    let mut operands = on_parts::<6>(exchanges, random)[..random.usize(3..=6)].to_vec();
+    while let [.., left, right] = &operands[..] {
+        let joined = match random.u8(..8) {
+            0 | 1 => format!("({left} or {right})"),
+            2 => format!("{left} not ({right})"),
+            3 => format!("({left} {right})"),
+            _ => format!("{left} {right}"),
+        };
+        operands.truncate(operands.len() - 2);
+        operands.insert(random.usize(..=operands.len()), joined);
+    }
+    operands.remove(0)
+}
+
 struct Drawing<'d> {
     exchanges: &'d [Exchange],
     exchange: &'d Exchange,

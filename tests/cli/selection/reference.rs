@@ -1,232 +1,290 @@
-//! What a filter selects, computed slowly and as docs/filter.md says it. Of the program, it only uses the parser.
+//! What a filter selects, computed from `docs/filter.md` alone. It follows the steps of "The exact rule" literally and
+//! slowly, so that it doesn't share the mistakes of the program.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use kafkascope_query::filter::{Condition, Expression, Field, Filter, Operator, Value};
 use serde_json::Value as Json;
 
-use super::values::{Entry, Exchange, Message, Name, Place, Row, Step};
+use super::values::{Entry, Exchange, Message, Name, Row, Step};
 
-/// For each condition of a filter, the places that meet it. Messages, exchanges and rows only differ in these.
-type Met = Vec<Vec<Place>>;
+const WHOLE_MESSAGE: &[Step] = &[];
 
+/// Whether `list` selects `message`, which is the request or the response of `exchange`.
 pub(super) fn selects_message(filter: &Filter, exchange: &Exchange, message: &Message) -> bool {
-    matches(filter, &of_message(filter, exchange, message, &Vec::from_iter(&message.entries)))
+    judge(filter, &named_entries(filter, |field| sources(field, exchange, message)))
 }
 
-/// An exchange has the fields of both messages.
+/// Whether `list --exchanges` selects the exchange.
 pub(super) fn selects_exchange(filter: &Filter, exchange: &Exchange) -> bool {
-    let met = |condition| places(condition, exchange.messages().flat_map(|message| &message.entries));
-    matches(filter, &filter.conditions.iter().map(met).collect())
+    judge(filter, &named_entries(filter, |_| exchange.messages().collect()))
 }
 
-/// Where the messages of exchanges are listed apart, `type` and `index` choose among them.
+/// Whether `slice` and the terminal UI have `half`, one of the messages of the exchange.
 pub(super) fn lists_half(filter: &Filter, exchange: &Exchange, half: &Message) -> bool {
-    let met = |condition: &Condition| match condition.field {
-        Field::Side | Field::Index => places(condition, &half.entries),
-        _ => places(condition, exchange.messages().flat_map(|message| &message.entries)),
-    };
-    matches(filter, &filter.conditions.iter().map(met).collect())
+    let named = named_entries(filter, |field| match field {
+        Field::Side | Field::Index | Field::Packet => vec![half],
+        _ => exchange.messages().collect(),
+    });
+    judge(filter, &named)
 }
 
-/// Decides on the rows of one message. It can have hundreds, so the fields that the filter names are found only once.
-pub(super) fn row_selector(filter: &Filter, exchange: &Exchange, message: &Message) -> impl Fn(&Row) -> bool {
-    let matchers: Vec<_> = filter.conditions.iter().map(|condition| Name::matcher(&condition.field)).collect();
-    let is_named = |entry: &&Entry| matchers.iter().any(|matcher| matcher(&entry.name));
-    let named: Vec<&Entry> = message.entries.iter().filter(is_named).collect();
-    move |row| selects_row(filter, exchange, message, &named, row)
-}
-
-/// A row has the fields of its message, without those of the other rows.
-fn selects_row(filter: &Filter, exchange: &Exchange, message: &Message, entries: &[&Entry], row: &Row) -> bool {
-    let is_in_row = |place: &Place| place.starts_with(&row.place) || row.place.starts_with(place);
-    let is_replaced = |entry: &Entry| row.own.iter().any(|own| own.name == entry.name);
-    let of_parts = entries.iter().copied().filter(|entry| is_in_row(&entry.place) && !is_replaced(entry));
-    let mut met = of_message(filter, exchange, message, &of_parts.chain(&row.own).collect::<Vec<_>>());
-    for places in &mut met {
-        places.retain(is_in_row);
+/// Decides on the rows of one message: records, or partitions without records.
+pub(super) fn row_selector<'a>(
+    filter: &'a Filter,
+    exchange: &'a Exchange,
+    message: &'a Message,
+) -> impl Fn(&Row) -> bool {
+    let named = named_entries(filter, |field| sources(field, exchange, message));
+    move |row: &Row| {
+        let pairs = filter.conditions.iter().zip(&named);
+        let left: Vec<_> = pairs.map(|(condition, entries)| entries_of_row(&condition.field, entries, row)).collect();
+        judge(filter, &left)
     }
-    matches(filter, &met)
 }
 
-/// A message has its own fields. A response also has those that it inherits.
-fn of_message(filter: &Filter, exchange: &Exchange, message: &Message, own: &[&Entry]) -> Met {
-    let met = |condition: &Condition| {
-        let is_inherited = message.is_response && inherits(message, &condition.field);
-        let request = if is_inherited { exchange.request.as_ref() } else { None };
-        places(condition, own.iter().copied().chain(request.into_iter().flat_map(|request| &request.entries)))
-    };
-    filter.conditions.iter().map(met).collect()
-}
-
-fn inherits(response: &Message, field: &Field) -> bool {
-    use Field::{Acks, Codec, Group, Header, Member, Offset, Partition, Path, ProducerId, Records, Topic, Transaction};
-    match field {
+/// The messages from which `message` has the values of a field, by the table in "Requests and responses".
+fn sources<'a>(field: &Field, exchange: &'a Exchange, message: &'a Message) -> Vec<&'a Message> {
+    use Field::{Acks, Codec, Group, Header, Member, Offset, Partition, Path, ProducerId};
+    use Field::{RecordAge, RecordSize, Records, Topic, Transaction};
+    let inherits = match field {
         Topic | Partition | Group | Member | Transaction | ProducerId => true,
-        Path(_) | Header(_) | Acks | Codec | Records | Offset | Field::RecordSize | Field::RecordAge => {
-            !response.schema.iter().any(Name::matcher(field))
+        Acks | Codec | Offset | Records | RecordSize | RecordAge | Header(_) | Path(_) => {
+            !message.schema.iter().any(|name| name.is(field))
         }
-        _ => false,
-    }
-}
-
-fn places<'e>(condition: &Condition, entries: impl IntoIterator<Item = &'e Entry>) -> Vec<Place> {
-    let is_named = Name::matcher(&condition.field);
-    let meeting = entries.into_iter().filter(|entry| is_named(&entry.name) && accepts(condition, entry));
-    meeting.map(|entry| entry.place.clone()).collect()
-}
-
-fn accepts(condition: &Condition, entry: &Entry) -> bool {
-    if condition.operator == Operator::Exists {
-        return if entry.is_count { entry.value != 0 } else { !entry.value.is_null() };
-    }
-    let compare = |number: i64, expected: i64| match condition.operator {
-        Operator::Equal => number == expected,
-        Operator::Less => number < expected,
-        Operator::LessOrEqual => number <= expected,
-        Operator::Greater => number > expected,
-        Operator::GreaterOrEqual => number >= expected,
         _ => false,
     };
-    let is_ordering = compare(0, 1) || compare(1, 0);
-    condition.values.iter().any(|expected| match (&entry.value, entry.value.as_i64(), expected) {
-        (_, Some(number), Value::Number(expected) | Value::Any(_, Some(expected))) => compare(number, *expected),
-        (_, Some(number), Value::Range(low, high)) => (low..=high).contains(&&number),
-        (Json::String(text), _, Value::Text(pattern) | Value::Any(pattern, _)) => {
-            !is_ordering && pattern.matches(text.as_bytes())
+    if message.is_response && inherits { exchange.messages().collect() } else { vec![message] }
+}
+
+/// For each condition, the entries of its field.
+fn named_entries<'a>(filter: &Filter, messages: impl Fn(&Field) -> Vec<&'a Message>) -> Vec<Vec<&'a Entry>> {
+    let mut named = Vec::new();
+    for condition in &filter.conditions {
+        let is_named = Name::matcher(&condition.field);
+        let entries = messages(&condition.field).into_iter().flat_map(|message| &message.entries);
+        named.push(entries.filter(|entry| is_named(&entry.name)).collect());
+    }
+    named
+}
+
+/// A row is judged as if its message had no other rows, but `records` still counts them.
+fn entries_of_row<'a>(field: &Field, entries: &[&'a Entry], row: &'a Row) -> Vec<&'a Entry> {
+    let stays = |entry: &&Entry| match part_of(field, entry) {
+        // The offset that was asked for is no other row, but something that the partition has from the request.
+        [partition @ .., Step::FetchOffset(_)] => is_in_or_around(partition, &row.place),
+        part => *field == Field::Records || is_in_or_around(part, &row.place),
+    };
+    let left = entries.iter().copied().filter(stays).filter(|entry| row.own.iter().all(|own| own.name != entry.name));
+    left.chain(row.own.iter().filter(|own| own.name.is(field))).collect()
+}
+
+fn is_in_or_around(place: &[Step], part: &[Step]) -> bool {
+    place.starts_with(part) || part.starts_with(place)
+}
+
+fn can_be_in_any_part(field: &Field) -> bool {
+    use Field::{Codec, Error, Header, Offset, Partition, Path, ProducerId, RecordAge, RecordSize, Topic};
+    matches!(field, Topic | Partition | Offset | Error | Codec | ProducerId)
+        || matches!(field, RecordSize | RecordAge | Header(_) | Path(_))
+}
+
+fn part_of<'a>(field: &Field, entry: &'a Entry) -> &'a [Step] {
+    match (field, entry.place.as_slice()) {
+        (Field::Header(_), [record @ .., Step::Header(_)]) => record,
+        (_, place) if can_be_in_any_part(field) => place,
+        _ => WHOLE_MESSAGE,
+    }
+}
+
+/// Whether one value of a message fits the condition.
+fn fits(condition: &Condition, actual: &Json, is_count: bool) -> bool {
+    let operator = condition.operator;
+    let number = actual.as_i64().or_else(|| actual.as_bool().map(i64::from));
+    if operator == Operator::Exists {
+        return if is_count { number != Some(0) } else { !actual.is_null() };
+    }
+    let text = actual.as_str().filter(|_| !is_ordering(operator));
+    let is_keyword = operator == Operator::Equal && (actual.is_null() || actual.is_boolean());
+    condition.values.iter().any(|value| match value {
+        Value::Number(wanted) => number.is_some_and(|number| compares(number, operator, *wanted)),
+        Value::Range(low, high) => number.is_some_and(|number| (*low..=*high).contains(&number)),
+        Value::Text(pattern) => text.is_some_and(|text| pattern.matches(text.as_bytes())),
+        Value::Any(pattern, wanted) => {
+            text.is_some_and(|text| pattern.matches(text.as_bytes()))
+                || number.zip(*wanted).is_some_and(|(number, wanted)| compares(number, operator, wanted))
+                || (is_keyword && spells(&actual.to_string(), |text| pattern.matches(text.as_bytes())))
         }
-        (Json::Bool(flag), _, Value::Any(_, Some(expected))) => compare(i64::from(*flag), *expected),
-        (Json::Null | Json::Bool(_), _, Value::Any(pattern, _)) => pattern.matches(entry.value.to_string().as_bytes()),
         _ => false,
     })
 }
 
-/// The result of a filter at one place.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Holds {
-    No,
-    Yes,
-    /// Yes, because of a value at this very place.
-    Here,
+/// Whether a pattern is this very word. A pattern with `*` would also match it with one more character somewhere.
+fn spells(word: &str, pattern: impl Fn(&str) -> bool) -> bool {
+    pattern(word) && !(0..=word.len()).any(|at| pattern(&format!("{}#{}", &word[..at], &word[at..])))
 }
 
-/// A filter matches if it holds for the whole, or for a topic, partition, batch, record or header that meets a part of it.
-fn matches(filter: &Filter, met: &Met) -> bool {
-    let mut places: Vec<&Place> = met.iter().flatten().collect();
-    places.sort();
-    places.dedup();
-    let evaluation = Evaluation { conditions: &filter.conditions, met, places };
-    evaluation.holds_within(&[], |place| evaluation.holds(&filter.expression, place, 0))
+fn compares(number: i64, operator: Operator, wanted: i64) -> bool {
+    match operator {
+        Operator::Equal => number == wanted,
+        Operator::Less => number < wanted,
+        Operator::LessOrEqual => number <= wanted,
+        Operator::Greater => number > wanted,
+        Operator::GreaterOrEqual => number >= wanted,
+        Operator::Exists | Operator::Contains | Operator::Matches => false,
+    }
 }
 
-struct Evaluation<'e> {
-    conditions: &'e [Condition],
-    met: &'e Met,
-    places: Vec<&'e Place>,
+fn is_ordering(operator: Operator) -> bool {
+    matches!(operator, Operator::Less | Operator::LessOrEqual | Operator::Greater | Operator::GreaterOrEqual)
 }
 
-impl Evaluation<'_> {
-    fn holds_within(&self, outer: &[Step], holds: impl Fn(&[Step]) -> Holds) -> bool {
-        holds(outer) != Holds::No
-            || self.places.iter().any(|place| place.starts_with(outer) && holds(place) == Holds::Here)
+/// Items that are joined by `and`: the positions of conditions, and the `F` of each `not F`.
+#[derive(Default)]
+struct List<'e> {
+    conditions: Vec<usize>,
+    negations: Vec<&'e Expression>,
+}
+
+fn list_of<'e>(condition: usize) -> List<'e> {
+    List { conditions: vec![condition], negations: Vec::new() }
+}
+
+/// Joins each list on the left with each list on the right.
+fn product<'e>(left: &[List<'e>], right: &[List<'e>]) -> Vec<List<'e>> {
+    let join = |a: &List<'e>, b: &List<'e>| List {
+        conditions: a.conditions.iter().chain(&b.conditions).copied().collect(),
+        negations: a.negations.iter().chain(&b.negations).copied().collect(),
+    };
+    left.iter().flat_map(|a| right.iter().map(move |b| join(a, b))).collect()
+}
+
+/// Step 1 multiplies out `or`.
+fn multiply_out(expression: &Expression) -> Vec<List<'_>> {
+    match expression {
+        Expression::Condition(condition) => vec![list_of(usize::from(*condition))],
+        Expression::Not(negated) => vec![List { conditions: Vec::new(), negations: alternatives(negated) }],
+        Expression::Or(items) => items.iter().flat_map(multiply_out).collect(),
+        Expression::And(items) => items.iter().map(multiply_out).fold(vec![List::default()], |a, b| product(&a, &b)),
+    }
+}
+
+/// `not (a or b)` is the two items `not a` and `not b`.
+fn alternatives(negated: &Expression) -> Vec<&Expression> {
+    if let Expression::Or(items) = negated { items.iter().flat_map(alternatives).collect() } else { vec![negated] }
+}
+
+/// The positions of all conditions in an expression, also of those in negations.
+fn mentioned(expression: &Expression) -> Vec<usize> {
+    match expression {
+        Expression::Condition(condition) => vec![usize::from(*condition)],
+        Expression::Not(negated) => mentioned(negated),
+        Expression::And(items) | Expression::Or(items) => items.iter().flat_map(mentioned).collect(),
+    }
+}
+
+fn judge(filter: &Filter, named: &[Vec<&Entry>]) -> bool {
+    let mut met = BTreeMap::new();
+    for (position, condition) in filter.conditions.iter().enumerate() {
+        let fitting = named[position].iter().filter(|entry| fits(condition, &entry.value, entry.is_count));
+        met.insert(position, fitting.map(|entry| part_of(&condition.field, entry)).collect());
+    }
+    Tree { conditions: &filter.conditions, named, met }.matches(&filter.expression, WHOLE_MESSAGE)
+}
+
+/// A message, an exchange or a row, or what a negation has left of it.
+struct Tree<'a> {
+    conditions: &'a [Condition],
+    /// Nothing is taken away from these, because `records` still counts what was taken away.
+    named: &'a [Vec<&'a Entry>],
+    /// For each condition, the parts in which it is met.
+    met: BTreeMap<usize, BTreeSet<&'a [Step]>>,
+}
+
+impl Tree<'_> {
+    /// `outer` is the part that `records` is about in the outer list.
+    fn matches(&self, expression: &Expression, outer: &[Step]) -> bool {
+        let lists = multiply_out(expression);
+        lists.iter().any(|list| self.split(list).iter().all(|choice| self.any_part_passes(choice, outer)))
     }
 
-    /// `counted` is the depth of what `records` counts: 0 for the message, 1 for a topic, 2 for a partition.
-    fn holds(&self, expression: &Expression, place: &[Step], counted: usize) -> Holds {
-        match expression {
-            // A value is also one of everything in its place.
-            Expression::Condition(number) => {
-                let is_count = self.conditions[usize::from(*number)].field == Field::Records;
-                let met = self.met[usize::from(*number)].iter().filter(|met| !is_count || met.len() == counted);
-                let around = met.filter(|met| place.starts_with(met));
-                around.map(|met| if met == place { Holds::Here } else { Holds::Yes }).max().unwrap_or(Holds::No)
-            }
-            Expression::Not(inner) if self.holds_within(place, |place| self.holds(inner, place, counted)) => Holds::No,
-            Expression::Not(_) => Holds::Yes,
-            Expression::Or(operands) => self.any(operands, place, counted),
-            Expression::And(operands) if self.requires(expression, &Field::Partition) => self.all(operands, place, 2),
-            Expression::And(operands) if self.requires(expression, &Field::Topic) => {
-                self.all(operands, place, counted.max(1))
-            }
-            Expression::And(operands) => self.all(operands, place, counted),
+    fn field(&self, condition: usize) -> &Field {
+        &self.conditions[condition].field
+    }
+
+    fn is_value(&self, condition: usize) -> bool {
+        can_be_in_any_part(self.field(condition)) && !is_ordering(self.conditions[condition].operator)
+    }
+
+    /// Step 2 makes one list for every choice of one value of each field.
+    fn split<'e>(&self, list: &List<'e>) -> Vec<List<'e>> {
+        let (mut values, others): (Vec<usize>, Vec<usize>) = list.conditions.iter().partition(|&&c| self.is_value(c));
+        let mut choices = vec![List { conditions: others, negations: list.negations.clone() }];
+        while let Some(&first) = values.first() {
+            let same: Vec<_> = values.extract_if(.., |c| self.field(*c) == self.field(first)).map(list_of).collect();
+            choices = product(&choices, &same);
+        }
+        choices
+    }
+
+    /// The list matches if any part passes steps 3 and 4.
+    fn any_part_passes(&self, list: &List<'_>, outer: &[Step]) -> bool {
+        let (counts, conditions): (Vec<usize>, Vec<usize>) =
+            list.conditions.iter().partition(|&&c| *self.field(c) == Field::Records);
+        let (exceptions, negations): (Vec<&Expression>, Vec<&Expression>) =
+            list.negations.iter().copied().partition(|negated| self.is_exception(list, negated));
+        // The exceptions to step 4 don't depend on the part, so it is enough to try them once.
+        exceptions.iter().all(|negated| !self.matches(negated, outer))
+            && self.find_parts(&conditions).into_iter().any(|part| {
+                let counted = self.counted_part(list, part, outer);
+                counts.iter().all(|&count| self.count_holds(count, counted))
+                    && negations.iter().all(|negated| !self.take_away(part, negated).matches(negated, counted))
+            })
+    }
+
+    /// Step 3 finds the parts for the conditions. One must be met in the part itself, unless that is the whole message.
+    fn find_parts(&self, conditions: &[usize]) -> BTreeSet<&[Step]> {
+        let mut parts: BTreeSet<&[Step]> = conditions.iter().flat_map(|c| self.met[c].iter().copied()).collect();
+        parts.insert(WHOLE_MESSAGE);
+        parts.retain(|part| conditions.iter().all(|&c| self.is_met_in_or_around(c, part)));
+        parts
+    }
+
+    fn is_met_in_or_around(&self, condition: usize, part: &[Step]) -> bool {
+        (0..=part.len()).any(|depth| self.met[&condition].contains(&part[..depth]))
+    }
+
+    /// The part that `records` is about. Only a condition on `partition` overrides the outer list.
+    fn counted_part<'p>(&self, list: &List<'_>, part: &'p [Step], outer: &'p [Step]) -> &'p [Step] {
+        let has = |field: &Field| list.conditions.iter().any(|&c| self.field(c) == field);
+        let partition = part.iter().rposition(|step| matches!(step, Step::Partition(_)));
+        let topic = part.iter().rposition(|step| matches!(step, Step::Topic(_)));
+        match (partition, topic) {
+            (Some(depth), _) if has(&Field::Partition) => &part[..=depth],
+            (_, Some(depth)) if has(&Field::Topic) && outer.is_empty() => &part[..=depth],
+            _ => outer,
         }
     }
 
-    fn any<'o>(&self, operands: impl IntoIterator<Item = &'o Expression>, place: &[Step], counted: usize) -> Holds {
-        operands.into_iter().map(|operand| self.holds(operand, place, counted)).max().unwrap_or(Holds::No)
+    /// Where records are counted at all, a topic or partition that only the other message names has 0.
+    fn count_holds(&self, count: usize, counted: &[Step]) -> bool {
+        let entries = &self.named[count];
+        let number = entries.iter().find(|entry| entry.place == counted).map(|entry| entry.value.clone());
+        !entries.is_empty() && fits(&self.conditions[count], &number.unwrap_or_else(|| Json::from(0)), true)
     }
 
-    /// One place must meet all operands, except for different values of one field: each of these may have its own.
-    fn all(&self, operands: &[Expression], place: &[Step], counted: usize) -> Holds {
-        let groups = self.by_field(operands);
-        let together = |groups: &[Vec<&Expression>], place: &[Step]| {
-            let each: Vec<Holds> = groups.iter().map(|group| self.any(group.iter().copied(), place, counted)).collect();
-            if each.contains(&Holds::No) { Holds::No } else { each.into_iter().max().unwrap_or(Holds::Yes) }
-        };
-        let result = together(&groups, place);
-        let is_possible = |position: usize, instead: &[&Expression]| {
-            let mut changed = groups.clone();
-            changed.splice(position..=position, instead.iter().map(|operand| vec![*operand]));
-            self.holds_within(&[], |place| together(&changed, place))
-        };
-        let is_consistent = |(position, group): (usize, &Vec<&Expression>)| {
-            // `topic=a topic=b partition=0` needs that partition of each.
-            let has_each = group.len() == 1 || group.iter().all(|operand| is_possible(position, &[operand]));
-            // In `topic=a topic!=b`, the second condition is about other topics too.
-            let named: Vec<&Field> = group.iter().flat_map(|operand| self.named(operand)).collect();
-            let is_excluded = operands.iter().any(|other| self.excludes(other, &named));
-            has_each && (!is_excluded || is_possible(position, &[]))
-        };
-        if result != Holds::No && groups.iter().enumerate().all(is_consistent) { result } else { Holds::No }
-    }
-
-    /// Puts operands together that name values of the same field.
-    fn by_field<'o>(&self, operands: &'o [Expression]) -> Vec<Vec<&'o Expression>> {
-        let mut groups: Vec<Vec<&Expression>> = Vec::new();
-        for operand in operands {
-            let fields = self.named(operand);
-            let shares_field = |other: &&Expression| self.named(other).iter().any(|field| fields.contains(field));
-            let same = groups.extract_if(.., |group| group.iter().any(shares_field)).flatten();
-            let group = same.chain([operand]).collect();
-            groups.push(group);
+    /// Step 4 takes away all that is neither in the part nor around it. Only the negation's conditions are needed then.
+    fn take_away(&self, part: &[Step], negated: &Expression) -> Self {
+        let mut met = BTreeMap::new();
+        for c in mentioned(negated) {
+            met.insert(c, self.met[&c].iter().copied().filter(|place| is_in_or_around(place, part)).collect());
         }
-        groups
+        Self { conditions: self.conditions, named: self.named, met }
     }
 
-    /// The fields of which an expression names values. Bounds such as `offset>5` name none.
-    fn named(&self, expression: &Expression) -> Vec<&Field> {
-        let is_bound = |condition: &&Condition| {
-            use Operator::{Greater, GreaterOrEqual, Less, LessOrEqual};
-            matches!(condition.operator, Less | LessOrEqual | Greater | GreaterOrEqual)
-        };
-        self.on_parts(expression, false).into_iter().filter(|one| !is_bound(one)).map(|one| &one.field).collect()
-    }
-
-    fn excludes(&self, expression: &Expression, fields: &[&Field]) -> bool {
-        self.on_parts(expression, false).is_empty()
-            && self.on_parts(expression, true).iter().any(|condition| fields.contains(&&condition.field))
-    }
-
-    /// The conditions on fields that can differ within a message, with or without those in negations.
-    fn on_parts(&self, expression: &Expression, with_negated: bool) -> Vec<&Condition> {
-        match expression {
-            Expression::Condition(number) => {
-                let condition = &self.conditions[usize::from(*number)];
-                Vec::from_iter(Name::can_differ_within_message(&condition.field).then_some(condition))
-            }
-            Expression::Not(inner) if with_negated => self.on_parts(inner, true),
-            Expression::Not(_) => Vec::new(),
-            Expression::And(all) | Expression::Or(all) => {
-                all.iter().flat_map(|operand| self.on_parts(operand, with_negated)).collect()
-            }
-        }
-    }
-
-    /// Whether an expression can only hold for something that has a field.
-    fn requires(&self, expression: &Expression, field: &Field) -> bool {
-        match expression {
-            Expression::Condition(number) => self.conditions[usize::from(*number)].field == *field,
-            Expression::Not(_) => false,
-            Expression::And(operands) => operands.iter().any(|operand| self.requires(operand, field)),
-            Expression::Or(operands) => operands.iter().all(|operand| self.requires(operand, field)),
-        }
+    /// Whether the negation mentions a field of which the list has a value.
+    fn is_exception(&self, list: &List<'_>, negated: &Expression) -> bool {
+        let has_value = |field: &Field| list.conditions.iter().any(|&c| self.is_value(c) && self.field(c) == field);
+        mentioned(negated).into_iter().any(|c| has_value(self.field(c)))
     }
 }

@@ -94,12 +94,6 @@ impl Name {
             (Self::Field(name), _) => *name == field_name,
         }
     }
-
-    pub(super) fn can_differ_within_message(field: &Field) -> bool {
-        use Field::{Codec, Error, Header, Offset, Partition, Path, ProducerId, RecordAge, RecordSize, Topic};
-        matches!(field, Topic | Partition | ProducerId | Codec | Offset | Error | RecordSize | RecordAge)
-            || matches!(field, Header(_) | Path(_))
-    }
 }
 
 fn entry(name: &str, value: impl Into<Json>, place: &[Step]) -> Entry {
