@@ -6,7 +6,6 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
-use kafkascope_base::threads;
 use kafkascope_os::{files, progress, signals};
 use kafkascope_traffic::capture::InputDescription;
 
@@ -66,6 +65,7 @@ fn die_of(signal: i32) {
 #[cfg(unix)]
 fn defer_ctrl_c() -> anyhow::Result<()> {
     use anyhow::Context;
+    use kafkascope_base::threads;
     use signal_hook::consts::SIGINT;
 
     IS_DEFERRED.store(true, Ordering::Relaxed);
