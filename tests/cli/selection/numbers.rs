@@ -1,4 +1,4 @@
-//! Each operator is tried on each name that has a number in the corpus.
+//! Each operator is tried on each name that has a number in one of ten captures.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

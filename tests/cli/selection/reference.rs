@@ -104,7 +104,7 @@ fn fits(condition: &Condition, actual: &Json, is_count: bool) -> bool {
     if operator == Operator::Exists {
         return if is_count { number != Some(0) } else { !actual.is_null() };
     }
-    let text = actual.as_str().filter(|_| !is_ordering(operator));
+    let text = if is_ordering(operator) { None } else { actual.as_str() };
     let is_keyword = operator == Operator::Equal && (actual.is_null() || actual.is_boolean());
     condition.values.iter().any(|value| match value {
         Value::Number(wanted) => number.is_some_and(|number| compares(number, operator, *wanted)),

@@ -138,7 +138,7 @@ impl<'p> Printer<'_, 'p> {
 
     /// The formats for people have the notes of their tables, and the others need them on standard error.
     fn unless_in_text(&self, note: Option<String>) -> Option<String> {
-        note.filter(|_| matches!(self.format, StatsFormat::Json | StatsFormat::Csv))
+        if matches!(self.format, StatsFormat::Json | StatsFormat::Csv) { note } else { None }
     }
 
     /// Writes a single table. People also get the `note` and, if the table is empty, are told which `contents` it lacks.

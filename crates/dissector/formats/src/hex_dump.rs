@@ -61,8 +61,10 @@ pub fn write_dump(
         }
         let cells = hex.as_chunks_mut().0.iter_mut().zip(text.iter_mut());
         for (position, ((hex, text), byte)) in cells.zip(row).enumerate() {
-            let shown = dumped_bytes.get(usize::from(*byte)).filter(|_| !is_withheld(start + position as u32));
-            DumpedByte { hex: *hex, text: *text } = *shown.unwrap_or(&WITHHELD);
+            let plain = dumped_bytes.get(usize::from(*byte)).copied().unwrap_or_default();
+            let shown = if is_withheld(start + position as u32) { WITHHELD } else { plain };
+            *hex = shown.hex;
+            *text = shown.text;
         }
         if let Some(end) = text.get_mut(row.len()) {
             *end = b'\n';

@@ -24,7 +24,7 @@ pub(super) struct Binding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct OnField {
     all: ConditionSet,
-    /// Those without `<` or `>`.
+    /// The conditions that name a value, such as `topic=a`, and no bound, such as `offset>5`.
     values: ConditionSet,
 }
 

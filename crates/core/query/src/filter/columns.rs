@@ -77,7 +77,7 @@ impl ColumnFilter {
 }
 
 impl Expression {
-    /// Those of some words, with the numbers of their conditions, that stand where a condition on a column could.
+    /// Keeps the words that stand where a condition on a column could. Each comes with the number of its condition.
     pub(super) fn joined_words(&self, words: &[(usize, &str)]) -> Vec<Word> {
         match self {
             Self::Condition(number) => {

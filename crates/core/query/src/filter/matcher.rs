@@ -387,7 +387,10 @@ impl<'p> Matcher<'p> {
 
     /// Notes if the request of a selected response can't have been selected.
     fn note_lacking_request(&self, response: &Message<'_, 'p>, conditions: Conditions) {
-        let Some(omissions) = self.filter.omissions().filter(|_| response.request.is_some()) else { return };
+        if response.request.is_none() {
+            return;
+        }
+        let Some(omissions) = self.filter.omissions() else { return };
         let is_produce = response.key() == Some(ApiKey::PRODUCE);
         let flag = if is_produce { &omissions.lacks_produce_request } else { &omissions.lacks_request };
         if flag.load(Ordering::Relaxed) {

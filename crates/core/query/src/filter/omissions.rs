@@ -194,7 +194,7 @@ impl Filter {
         self.select(is_after_period).intersection(self.expression.plain_conditions())
     }
 
-    /// Those of [`Filter::after_periods`] whose period contains a time.
+    /// The conditions in [`Filter::after_periods`] whose period contains a time.
     pub(crate) fn periods_with(&self, after_periods: ConditionSet, time: Time) -> ConditionSet {
         let contains = |condition: &Condition| matches!(*condition.values, [Value::Time(period)] if period.accepts(Operator::Equal, time, &self.zone));
         self.select(contains).intersection(after_periods)

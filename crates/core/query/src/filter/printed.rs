@@ -56,7 +56,11 @@ fn from_hex(text: &str) -> Option<Vec<u8>> {
 }
 
 fn hex_number(digits: &str) -> Option<u32> {
-    u32::from_str_radix(digits, 16).ok().filter(|_| !digits.starts_with('+'))
+    // The standard library would accept a sign.
+    if digits.starts_with('+') {
+        return None;
+    }
+    u32::from_str_radix(digits, 16).ok()
 }
 
 /// Resolves the escapes of our text and of JSON. Other backslashes stay.

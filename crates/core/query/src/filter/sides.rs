@@ -80,7 +80,7 @@ impl Filter {
 
     /// Like [`Filter::note_on_counted_records`], for a table of single records. These have the errors of their responses.
     pub fn note_on_listed_records(&self) -> Option<String> {
-        self.note_on_counted_records().filter(|_| self.note_on_produced_records().is_some())
+        if self.note_on_produced_records().is_some() { self.note_on_counted_records() } else { None }
     }
 
     /// Says that a table doesn't count the bytes of the requests whose responses were selected.

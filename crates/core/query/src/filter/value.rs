@@ -241,7 +241,8 @@ fn codes<'n>(
     known: impl Iterator<Item = (i64, &'n str)> + Clone,
     what: &str,
 ) -> Result<Vec<Value>, String> {
-    if let Some(code) = integer(text).filter(|_| !matches!(operator, Operator::Contains | Operator::Matches)) {
+    let searches_names = matches!(operator, Operator::Contains | Operator::Matches);
+    if !searches_names && let Some(code) = integer(text) {
         return Ok(vec![Value::Number(code)]);
     }
     let pattern = Pattern::parse(text, operator, true)?;

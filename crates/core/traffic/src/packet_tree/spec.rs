@@ -136,7 +136,11 @@ fn write_hex_number(out: &mut String, number: u64, min_digits: u32) {
 
 fn write_hex_bytes(out: &mut String, bytes: &[u8], separator: Option<char>) {
     for (position, byte) in bytes.iter().enumerate() {
-        out.extend(separator.filter(|_| position > 0));
+        if position > 0
+            && let Some(separator) = separator
+        {
+            out.push(separator);
+        }
         write_hex(out, *byte);
     }
 }

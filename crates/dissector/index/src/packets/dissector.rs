@@ -30,7 +30,7 @@ pub struct PacketDissector<'i, 'p> {
     finder: MessageFinder,
     message: MessageBuffer,
     kept: KeptMessages<'p>,
-    /// That of the last message which was in a single packet.
+    /// The memory of the last tree that wasn't kept, for the next one.
     memory: TreeMemory,
 }
 

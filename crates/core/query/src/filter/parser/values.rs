@@ -110,7 +110,8 @@ impl Parser<'_> {
         }
         if literal.ends_with(|c: char| c.is_ascii_digit()) && units.is_some() {
             self.after = After::Quantity;
-        } else if let Some(Token::Word(word)) = self.peek().filter(|_| literal.parse::<i64>().is_ok())
+        } else if literal.parse::<i64>().is_ok()
+            && let Some(Token::Word(word)) = self.peek()
             && (SIZES.factor(word).or(DURATIONS.factor(word)).is_some() || word.parse::<u64>().is_ok() && !is_listed)
         {
             return Err(self.error("expected a single number without a unit".to_owned()));
