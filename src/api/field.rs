@@ -143,11 +143,11 @@ pub struct Fault {
 }
 
 impl Fault {
-    pub(super) fn new(fault: &dissect::Fault) -> Self {
+    pub(super) fn new(fault: &dissect::Fault, found: &str) -> Self {
         let description = match fault.left_out() {
             Some(left_out) => format!("{}: {left_out} left out: {}", fault.name, fault.cause()),
             None => {
-                format!("{}: expected {}, found {}: {}", fault.name, fault.expected(), fault.found(), fault.cause())
+                format!("{}: expected {}, found {found}: {}", fault.name, fault.expected(), fault.cause())
             }
         };
         let (range, buffer) = place(fault.span);

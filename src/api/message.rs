@@ -244,7 +244,8 @@ impl Message {
     /// A fault is where decoding failed, which is often after the mistake: a wrong length shifts all that follows it.
     /// With the feature `analysis`, `analysis::check_exchange` searches for the wrong byte and names its right value.
     pub fn faults(&self) -> Vec<Fault> {
-        self.tree().faults().iter().map(Fault::new).collect()
+        let tree = self.tree();
+        tree.faults().iter().map(|fault| Fault::new(fault, &tree.found(&self.frame, fault))).collect()
     }
 
     /// The header and body as JSON, as printed by `kafkascope export` and accepted by

@@ -20,7 +20,7 @@ fn dump_has_offsets_and_text() {
 
 #[test]
 fn dump_has_decompressed_data() {
-    assert!(dump(&["-m", "83"]).contains("\n\n#83 decompressed buffer #1, "));
+    assert!(dump(&["-m", "83"]).contains("\n\n#83 decompressed buffer z1, "));
 }
 
 /// Message 293 has the user `alice` and a password of 9 bytes.

@@ -99,7 +99,7 @@ fn record_batches_have_compression_and_control_records() {
         "attributes int16 = 48 (none, CreateTime, transactional, control)",
         "Type int16 = 1 (COMMIT)",
         "attributes int16 = 1 (gzip, CreateTime)",
-        "key bytes = 7 bytes \"order-1\" [#1:0x0005, 7B]",
+        "key bytes = 7 bytes \"order-1\" [z1:0x0005, 7B]",
         "value_length varint = -1 (byte 01)",
     ] {
         assert!(text.contains(part), "{part}:\n{text}");

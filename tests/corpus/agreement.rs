@@ -111,7 +111,7 @@ impl Node<'_> {
 /// The byte range of a node or row, as text trees print it.
 fn range(item: &Value) -> String {
     let [buffer, offset, length] = ["buffer", "offset", "length"].map(|key| item[key].as_u64().unwrap());
-    if buffer == 0 { format!("[{offset:#06x}, {length}B]") } else { format!("[#{buffer}:{offset:#06x}, {length}B]") }
+    if buffer == 0 { format!("[{offset:#06x}, {length}B]") } else { format!("[z{buffer}:{offset:#06x}, {length}B]") }
 }
 
 /// Pairs nodes with lines, which must have the same names, types and ranges.
@@ -123,13 +123,25 @@ fn nodes<'t>(root: &'t Value, text: &'t str) -> Vec<Node<'t>> {
         let children = json["children"].as_array().unwrap().iter().rev();
         pending.extend(children.map(|child| (child, is_in_container || is_compressed(json))));
         let line = lines.next().unwrap();
-        let [name, ty] = ["name", "type"].map(|key| json[key].as_str().unwrap());
+        let [mut name, mut ty] = ["name", "type"].map(|key| json[key].as_str().unwrap());
+        if name.starts_with("!! ") && !line.contains(name) {
+            (name, ty) = fault_in_snake_case(line, name, ty);
+        }
         let range = range(json);
         let shown = value_in_line(line, name, ty, &range);
         let shown = shown.unwrap_or_else(|| panic!("expected {name} {ty} {range}: {line}"));
         nodes.push(Node { json, name, shown, range, is_in_container });
     }
     nodes
+}
+
+/// The name and the type of a fault in a header or a batch, which only JSON spells as the schema does.
+fn fault_in_snake_case<'l>(line: &'l str, json_name: &str, json_type: &str) -> (&'l str, &'l str) {
+    let fault = &line[line.find("!! ").unwrap()..];
+    let (name, ty) = fault[..=fault.find(':').unwrap()].rsplit_once(' ').unwrap();
+    assert_eq!(name.replace('_', ""), json_name.to_lowercase());
+    assert_eq!(ty.trim_start_matches("nullable_"), json_type);
+    (name, ty)
 }
 
 fn value_in_line<'l>(line: &'l str, name: &str, ty: &str, range: &str) -> Option<&'l str> {

@@ -73,7 +73,7 @@ pub use primitive::{primitive, value_of};
 pub use protobuf::WireType;
 pub(crate) use protobuf::{MessageTypes, raw_fields};
 pub use records::{BatchInfo, PlainRecord};
-pub use reporting::format_path;
+pub use reporting::{format_path, path_in_text};
 pub use schema_value::{Reading, SchemaValue, ValueProblem};
 pub use secrets::SecretAccess;
 pub use secrets::client_id::{ClientId, Withheld, is_client_id};
@@ -100,6 +100,10 @@ use crate::values::framing::Marker;
 pub use crate::wire::frame::RequestHead;
 
 use crate::protocol::{Catalog, Element, EnumerationId, Field, Plan, Side, Struct, Type};
+
+/// What precedes the number of a decompressed buffer in text for people, as in `z1:0x002a`. With `#`, it would look
+/// like the number of a message.
+pub const BUFFER_PREFIX: char = 'z';
 
 /// A byte range in a buffer. Buffer 0 is the frame itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

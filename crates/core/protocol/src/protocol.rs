@@ -25,6 +25,7 @@ mod spelling;
 mod traits;
 
 pub use about::Glossary;
+pub use caption::snake_case;
 pub use catalog::{Api, Catalog, OverlayError, REQUEST_LIMITS, Side, schema_files};
 pub use enumeration::{Code, Enumeration, Enumerations};
 pub use history::VersionNote;

@@ -270,7 +270,7 @@ impl Repairer {
             _ => Region::Message,
         };
         let body_size = if is_complete && body_start > 0 { (frame.len() as u32).checked_sub(body_start) } else { None };
-        let mut symptom = symptom(&problem, body_size.zip(body));
+        let mut symptom = symptom(&problem, frame, body_size.zip(body));
         if has_sealed_fault {
             sealed::symptom(layout, frame).clone_into(&mut symptom.text);
         }
@@ -405,10 +405,10 @@ fn ends_in_step(layout: &MessageLayout<'_>, frame: &[u8]) -> bool {
 }
 
 /// Describes a problem as the decoder sees it. `body` has the size of a complete body, and its layout.
-fn symptom(problem: &Problem<'_>, body: Option<(u32, &Plan)>) -> Mistake {
+fn symptom(problem: &Problem<'_>, frame: &[u8], body: Option<(u32, &Plan)>) -> Mistake {
     let payload = problem.payload.as_ref().map(|payload| payload.path.clone());
     let (path, mut text) = if let Some(fault) = &problem.fault {
-        (fault.path.clone(), fault.text())
+        (fault.path.clone(), fault.text_in(frame))
     } else {
         let left = counted(problem.span.len.into(), "byte is", "bytes are");
         let text = format!("{left} left after the last field of {}", payload.as_deref().unwrap_or("the body"));

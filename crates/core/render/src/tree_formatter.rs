@@ -3,6 +3,7 @@
 //! A capture has millions of nodes, so texts are appended to those of a line that the next node uses again.
 
 mod containers;
+mod faults;
 mod line_key;
 mod parts;
 mod values;
@@ -14,14 +15,13 @@ use kafkascope_base::units::{integer, write_byte_count, write_counted};
 use kafkascope_protocol::datum::special_text;
 pub use kafkascope_protocol::dissect::Framed;
 use kafkascope_protocol::dissect::{
-    Decoded, DecodedValue, Fault, Format, Inflated, Member, MessageLayout, Node, NodeKind, Scope, TopicNames, Tree,
-    Value,
+    BUFFER_PREFIX, Decoded, DecodedValue, Format, Inflated, Member, MessageLayout, Node, NodeKind, Scope, TopicNames,
+    Tree, Value,
 };
 use kafkascope_protocol::protocol::{ApiKey, Catalog, EnumerationId, Plan, SchemaKind, Side};
 
 pub use self::line_key::LineKey;
 use self::values::write_length_prefix;
-use crate::field_tree::FAULT_MARK;
 use crate::leaf::{Labels, value_type};
 pub use crate::node_line::NodeLine;
 use crate::node_line::{first_characters, write_content};
@@ -47,11 +47,13 @@ pub struct TreeFormatter<'a, 'p> {
     pub is_brief: bool,
 }
 
-/// Whether the text of a field's value is needed. It takes longer than the rest of the line.
+/// Whom a line is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ValueText {
-    Needed,
-    Unneeded,
+enum Audience {
+    People,
+    /// JSON has its own notation of values, whose text takes longer than the rest of a line. It also keeps the released
+    /// spellings of faults.
+    Programs,
 }
 
 impl<'a, 'p> TreeFormatter<'a, 'p> {
@@ -82,28 +84,28 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
 
     /// Like [`TreeFormatter::line`], in the memory of an earlier line.
     pub fn fill_line(&self, line: &mut NodeLine, index: usize) {
-        self.fill(line, index, ValueText::Needed);
+        self.fill(line, index, Audience::People);
     }
 
     /// Like [`TreeFormatter::fill_line`], for formats with their own notation of values. The value of a field or element
     /// may stay empty.
     pub fn fill_line_without_value(&self, line: &mut NodeLine, index: usize) {
-        self.fill(line, index, ValueText::Unneeded);
+        self.fill(line, index, Audience::Programs);
     }
 
-    fn fill(&self, line: &mut NodeLine, index: usize, value_text: ValueText) {
+    fn fill(&self, line: &mut NodeLine, index: usize, audience: Audience) {
         line.clear();
         let Some(node) = self.tree.nodes().get(index) else { return };
         match node.kind {
             NodeKind::Scope(scope) => self.fill_scope(line, index, scope),
-            NodeKind::Value(member) => self.fill_leaf(line, index, node, member, value_text),
+            NodeKind::Value(member) => self.fill_leaf(line, index, node, member, audience),
             NodeKind::Null(member) => {
                 self.fill_member(line, member, "bytes");
                 line.value.push_str("null");
             }
             NodeKind::Part(part) => self.fill_part(line, index, node, part),
             NodeKind::Container(row) => self.fill_container_row(line, node, row),
-            NodeKind::Fault(fault) => *line = self.tree.fault_at(fault).map(fault_line).unwrap_or_default(),
+            NodeKind::Fault(fault) => self.fill_fault(line, node, fault, audience),
         }
     }
 
@@ -168,7 +170,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
         }
     }
 
-    fn fill_leaf(&self, line: &mut NodeLine, index: usize, leaf: &Node<'p>, member: Member<'p>, text: ValueText) {
+    fn fill_leaf(&self, line: &mut NodeLine, index: usize, leaf: &Node<'p>, member: Member<'p>, audience: Audience) {
         let value = self.tree.value(self.frame, leaf);
         let content = if let Some(Value::Bytes(content)) = value { content } else { None };
         if let Some(content) = content
@@ -184,7 +186,7 @@ impl<'a, 'p> TreeFormatter<'a, 'p> {
             line.note = note;
         }
         if let Some(value) = value
-            && text == ValueText::Needed
+            && audience == Audience::People
         {
             self.write_value(&mut line.value, index, leaf, member, value);
         }
@@ -296,7 +298,7 @@ fn fill_body(line: &mut NodeLine, plan: &Plan) {
 fn fill_inflated(line: &mut NodeLine, Inflated { buffer, codec, compressed, size }: Inflated) {
     line.name.push_str("inflated");
     // Writing into a string cannot fail.
-    let _ = write!(line.value, "{}, {compressed} -> {size} bytes, buffer #{buffer}", codec.name());
+    let _ = write!(line.value, "{}, {compressed} -> {size} bytes, buffer {BUFFER_PREFIX}{buffer}", codec.name());
     let _ = write!(line.note, "ratio {:.1}", f64::from(size) / f64::from(compressed.max(1)));
 }
 
@@ -312,20 +314,6 @@ pub fn payload_type(plan: &Plan) -> String {
     match plan.kind {
         SchemaKind::Token => plan.kind.as_str().to_owned(),
         kind => format!("{} v{}", kind.as_str(), plan.version),
-    }
-}
-
-/// Formats a fault. The name starts with `!!`, or with `...` if only a limit was reached.
-fn fault_line(fault: &Fault) -> NodeLine {
-    if let Some(left_out) = fault.left_out() {
-        let note = format!("{left_out} left out: {}", fault.cause());
-        return NodeLine { name: format!("... {}", fault.name), note, ..NodeLine::default() };
-    }
-    NodeLine {
-        name: format!("{FAULT_MARK}{}", fault.name),
-        ty: format!("{}:", fault.ty),
-        value: format!("expected {}, found {}", fault.expected(), fault.found()),
-        note: fault.cause().to_owned(),
     }
 }
 

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use kafkascope_base::table::{columns, wrap};
 use kafkascope_base::text::hex_digit;
-use kafkascope_protocol::dissect::Span;
+use kafkascope_protocol::dissect::{BUFFER_PREFIX, Span};
 use kafkascope_protocol::json_text::integer;
 
 use crate::field_tree::{FieldTree, Outline, Role};
@@ -147,7 +147,7 @@ pub fn write_node(out: &mut String, formatter: &TreeFormatter<'_, '_>, index: us
     line.note
 }
 
-/// Writes a byte range: `[0x0004, 2B]`, or `[#1:0x0004, 2B]` in a decompressed buffer.
+/// Writes a byte range: `[0x0004, 2B]`, or `[z1:0x0004, 2B]` in a decompressed buffer.
 pub fn write_span(out: &mut String, span: Span) {
     write_utf8(out, |bytes| push_span(bytes, span));
 }
@@ -186,7 +186,7 @@ fn push_span(out: &mut Vec<u8>, span: Span) {
     if span.buffer == 0 {
         out.extend_from_slice(b"[0x");
     } else {
-        out.extend_from_slice(b"[#");
+        out.extend_from_slice(&[b'[', BUFFER_PREFIX as u8]);
         integer(out, span.buffer);
         out.extend_from_slice(b":0x");
     }
@@ -212,7 +212,7 @@ mod tests {
             let mut text = String::new();
             write_span(&mut text, Span { buffer: 0, start, len: 2 });
             write_span(&mut text, Span { buffer: 12, start, len: start });
-            assert_eq!(text, format!("[0x{start:04x}, 2B][#12:0x{start:04x}, {start}B]"));
+            assert_eq!(text, format!("[0x{start:04x}, 2B][z12:0x{start:04x}, {start}B]"));
         }
     }
 }

@@ -8,7 +8,7 @@ use kafkascope_formats::escape;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::hex_dump::{legend_of, ruler, write_annotated_hex, write_dump, write_numbered_hex};
 use kafkascope_pipeline::{Input, Summary};
-use kafkascope_protocol::dissect::{NodeKind, Scope};
+use kafkascope_protocol::dissect::{BUFFER_PREFIX, NodeKind, Scope};
 use kafkascope_render::regions::{Region, RegionRun, region_of};
 use kafkascope_render::tree_formatter::TreeFormatter;
 
@@ -30,7 +30,7 @@ pub fn write<'p>(input: Input<'_, 'p>, options: &FormatOptions<'p>, out: &mut dy
             let about = match buffer {
                 0 if captured.envelope.missing > 0 => format!("{}, truncated after {size}", message.label()),
                 0 => format!("{}, {size}", message.label()),
-                _ => format!("decompressed buffer #{buffer}, {size}"),
+                _ => format!("decompressed buffer {BUFFER_PREFIX}{buffer}, {size}"),
             };
             writeln!(out, "{separator}#{number} {}", escape::visible(&about))?;
             separator = "\n";
@@ -51,7 +51,7 @@ pub fn write_above_tree(out: &mut String, formatter: &TreeFormatter<'_, '_>, col
     for (number, buffer) in (1..).zip(formatter.tree.buffers()) {
         let length = buffer.len().min(room);
         if length > 0 {
-            let title = format!("decompressed buffer #{number}, {}", byte_count(buffer.len() as u64));
+            let title = format!("decompressed buffer {BUFFER_PREFIX}{number}, {}", byte_count(buffer.len() as u64));
             excerpts.push((Some(title), Excerpt::new(formatter, &privacy, number, length)));
         }
         omitted += buffer.len() - length;

@@ -6,7 +6,7 @@ use arrayvec::ArrayString;
 use kafkascope_base::text::escaped;
 
 pub use self::value::ValueFault;
-use super::{Codec, ContainerFault, InflateError, Span};
+use super::{Codec, ContainerFault, InflateError, Span, path_in_text};
 use crate::wire::WireErrorKind;
 
 /// Bytes that don't match the layout.
@@ -245,8 +245,13 @@ impl Fault {
 
     /// A clause that says what is wrong, and where. Safe to print.
     pub fn text(&self) -> String {
-        let field = escaped(if self.path.is_empty() { &self.name } else { &self.path });
-        format!("expected {} at {field}, found {}", self.expected(), self.found())
+        self.text_in(&[])
+    }
+
+    /// Like [`Fault::text`], with what [`Fault::found_in`] says.
+    pub(crate) fn text_in(&self, frame: &[u8]) -> String {
+        let field = escaped(if self.path.is_empty() { &self.name } else { path_in_text(&self.path) });
+        format!("expected {} at {field}, found {}", self.expected(), self.found_in(0, frame))
     }
 
     /// What the layout requires.
@@ -306,6 +311,17 @@ impl Fault {
             }
             FaultKind::ValueLimit => Some("everything from here on".to_owned()),
             _ => None,
+        }
+    }
+
+    /// Like [`Fault::found`], but with the value of a wrong checksum if that is in these `bytes` of a `buffer`.
+    pub fn found_in(&self, buffer: u32, bytes: &[u8]) -> String {
+        let checksum = bytes.get(self.span.start as usize..).and_then(|rest| rest.first_chunk());
+        match (self.kind, checksum) {
+            (FaultKind::Crc { .. }, Some(checksum)) if buffer == self.span.buffer => {
+                u32::from_be_bytes(*checksum).to_string()
+            }
+            _ => self.found(),
         }
     }
 

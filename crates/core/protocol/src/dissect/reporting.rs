@@ -156,6 +156,17 @@ pub(super) fn describe(member: Member<'_>) -> (String, String) {
     }
 }
 
+/// A [path](format_path) as sentences have it. The fields of a header have their names from the tree.
+pub fn path_in_text(path: &str) -> &str {
+    match path {
+        "requestApiKey" => "request_api_key",
+        "requestApiVersion" => "request_api_version",
+        "correlationId" => "correlation_id",
+        "clientId" => "client_id",
+        _ => path,
+    }
+}
+
 /// The path of a field as in JSON, such as `topics[0].name`.
 #[cold]
 pub fn format_path<'p>(path: impl Iterator<Item = Member<'p>>) -> String {

@@ -184,6 +184,12 @@ impl<'p> Tree<'p> {
         buffer.and_then(|bytes| bytes.get(span.start as usize..span.end() as usize)).unwrap_or_default()
     }
 
+    /// What the bytes of a fault contain instead of what was expected.
+    pub fn found(&self, frame: &[u8], fault: &Fault) -> String {
+        let up_to_fault = Span { start: 0, len: fault.span.end(), ..fault.span };
+        fault.found_in(fault.span.buffer, self.bytes(frame, up_to_fault))
+    }
+
     /// Decodes the value of a node. `None` if it has none.
     #[inline]
     pub fn value<'b>(&'b self, frame: &'b [u8], node: &Node<'_>) -> Option<Value<'b>> {

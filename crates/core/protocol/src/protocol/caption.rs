@@ -34,7 +34,8 @@ impl Field {
     }
 }
 
-fn snake_case(name: &str) -> String {
+/// Converts the name of a field as [`Field::display_name`] does.
+pub fn snake_case(name: &str) -> String {
     let mut text = String::with_capacity(name.len() + 4);
     for (index, character) in name.chars().enumerate() {
         if character.is_ascii_uppercase() && index > 0 {

@@ -5,7 +5,7 @@ use std::ops::Range;
 use serde_json::{Value, json};
 
 use super::{Kind, Mistake, Reception, Region, Repair, excerpt};
-use crate::dissect::{Fault, Marks, MessageLayout, Span, Verdict};
+use crate::dissect::{Fault, Marks, MessageLayout, Span, Verdict, path_in_text};
 
 /// What is wrong with the bytes of a message.
 #[derive(Debug, Clone)]
@@ -192,8 +192,10 @@ impl Diagnosis {
         let mistake = |it: &Mistake| {
             let expected = it.expected.as_deref().map(|bytes| excerpt::hex(bytes).replace(' ', ""));
             let (kind, Span { start, len, .. }) = (it.kind.name(), it.span);
+            // In JSON, the fields of a header are spelled like their keys.
+            let text = it.text.replace(path_in_text(&it.path), &it.path);
             let mut json = json!({
-                "kind": kind, "path": it.path, "offset": start, "length": len, "expected": expected, "text": it.text
+                "kind": kind, "path": it.path, "offset": start, "length": len, "expected": expected, "text": text
             });
             if let Some(keys) = json.as_object_mut()
                 && !self.is_sure

@@ -9,7 +9,7 @@ use super::Repair;
 use super::choice::Candidates;
 use super::kafka::{Cell, ColumnKey, Columns, Read, Stop, parse};
 use super::targets::is_version_refusal;
-use crate::dissect::{MessageLayout, Value, uuid_text};
+use crate::dissect::{MessageLayout, Value, path_in_text, uuid_text};
 use crate::protocol::{ApiKey, Catalog, Field, Side, Type};
 
 /// How much of a difference is described.
@@ -275,7 +275,7 @@ impl Difference<'_> {
     }
 
     fn text(&self, shown: Shown) -> String {
-        let name = self.field.key();
+        let name = if self.field.is_in_header() { path_in_text(self.field.key()) } else { self.field.key() };
         let name = if self.key.is_length { format!("the length of {name}") } else { name.to_owned() };
         let read = self.list(self.read, shown.read);
         let meant = self.list(self.meant, shown.meant);

@@ -5,6 +5,7 @@ use kafkascope_base::units::{byte_count, counted};
 use super::Kind;
 use super::deviation::{Content, Deviation, Form, Notation, Shape};
 use super::walk::Edit;
+use crate::dissect::path_in_text;
 
 /// The kind of a deviation, and a clause about it. It only has numbers from the message if they may be `shown`.
 pub(super) fn deviation(deviation: Deviation, edit: &Edit, path: &str, is_shown: bool) -> (Kind, String) {
@@ -12,7 +13,7 @@ pub(super) fn deviation(deviation: Deviation, edit: &Edit, path: &str, is_shown:
     let name = match path {
         "" if place.in_header => "the header",
         "" => "the body",
-        _ => path,
+        _ => path_in_text(path),
     };
     let position = if place.shape == Shape::Start { "at the start of" } else { "after" };
     match (deviation, place.shape) {

@@ -3,7 +3,7 @@
 use super::{Exchange, Link};
 use crate::filter::{ConditionSet, Conditions, ConnectionConditions, ExchangeFacts, Field, Filter, Getter};
 
-/// Evaluates a filter on exchanges whose links have the conditions of their messages.
+/// Evaluates a exchange filter whose links have the conditions of their messages.
 #[derive(Debug)]
 pub struct ExchangeFilter<'f> {
     filter: &'f Filter,

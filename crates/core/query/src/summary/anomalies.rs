@@ -3,7 +3,9 @@
 use std::fmt::Write;
 
 use kafkascope_base::units::{byte_count, plural};
-use kafkascope_protocol::dissect::{DecodeOptions, Fault, FaultKind, Part, Span, Visitor, dissect};
+use kafkascope_protocol::dissect::{
+    BUFFER_PREFIX, DecodeOptions, Fault, FaultKind, Part, Span, Visitor, dissect, path_in_text,
+};
 use kafkascope_protocol::wire::WireErrorKind;
 use kafkascope_traffic::conversation::Message;
 
@@ -36,12 +38,29 @@ impl Anomalies {
     pub(super) fn check_records<'p>(&mut self, options: DecodeOptions<'p>, message: &Message<'_, 'p>) {
         self.fault.clear();
         self.faults = 0;
-        dissect::<dyn Visitor>(&message.layout, message.frame, &mut RecordCheck { options, anomalies: self });
+        let mut check = RecordCheck { options, frame: message.frame, anomalies: self };
+        dissect::<dyn Visitor>(&message.layout, message.frame, &mut check);
+    }
+
+    /// The `frame` is only needed for faults in records, and may be empty otherwise.
+    fn add(&mut self, fault: &Fault, frame: &[u8]) {
+        self.is_incomplete = true;
+        // Missing bytes are reported by the message itself.
+        if !fault.kind.is_mistake() {
+            return;
+        }
+        if self.faults == 0 {
+            describe(&mut self.fault, fault, frame);
+            self.faulty_field.clear();
+            self.faulty_field.push_str(if fault.path.is_empty() { &fault.name } else { path_in_text(&fault.path) });
+        }
+        self.faults += 1;
     }
 }
 
 struct RecordCheck<'a, 'p> {
     options: DecodeOptions<'p>,
+    frame: &'a [u8],
     anomalies: &'a mut Anomalies,
 }
 
@@ -51,22 +70,13 @@ impl<'p> Visitor<'p> for RecordCheck<'_, 'p> {
     }
 
     fn fault(&mut self, fault: &Fault) {
-        self.anomalies.fault(fault);
+        self.anomalies.add(fault, self.frame);
     }
 }
 
 impl Visitor<'_> for Anomalies {
     fn fault(&mut self, fault: &Fault) {
-        self.is_incomplete = true;
-        // Missing bytes are reported by the message itself.
-        if !fault.kind.is_mistake() {
-            return;
-        }
-        if self.faults == 0 {
-            describe(&mut self.fault, fault);
-            self.faulty_field.clone_from(if fault.path.is_empty() { &fault.name } else { &fault.path });
-        }
-        self.faults += 1;
+        self.add(fault, &[]);
     }
 
     #[inline]
@@ -82,11 +92,11 @@ impl Visitor<'_> for Anomalies {
 
 /// Describes a fault in a few words.
 #[cold]
-fn describe(out: &mut String, fault: &Fault) {
+fn describe(out: &mut String, fault: &Fault, frame: &[u8]) {
     let _ = match fault.span.buffer {
         0 => write!(out, "fault at 0x{:04x}: ", fault.span.start),
         // As in trees.
-        buffer => write!(out, "fault at #{buffer}:0x{:04x}: ", fault.span.start),
+        buffer => write!(out, "fault at {BUFFER_PREFIX}{buffer}:0x{:04x}: ", fault.span.start),
     };
     // Writing into a string can't fail.
     let _ = match fault.kind {
@@ -111,6 +121,6 @@ fn describe(out: &mut String, fault: &Fault) {
         }
         FaultKind::TagSize { size, used } => write!(out, "tagged field of {} in {size}", byte_count(used)),
         FaultKind::FrameSize { size, available } => write!(out, "size {size}, but {available} bytes follow"),
-        _ => write!(out, "{} expected, {} found", fault.expected(), fault.found()),
+        _ => write!(out, "{} expected, {} found", fault.expected(), fault.found_in(0, frame)),
     };
 }

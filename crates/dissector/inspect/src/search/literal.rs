@@ -13,7 +13,7 @@ const PHRASES: &[&str] = &[
     "struct,null (,true (,false (,1 element,2 elements,1 byte ff (,2 bytes ffff (",
     "-1 (valid),0xff (,(compact, n+1),(compact, len+1=1, not UTF-8)",
     "(int16 len=1),(int16 len=-1),(int32 len=1),(int32 len=-1)",
-    ", offset 1, offset -1, 2026-01-01T00:00:00.000Z, 1 -> 2 bytes, buffer #1",
+    ", offset 1, offset -1, 2026-01-01T00:00:00.000Z, 1 -> 2 bytes, buffer z1",
     r"\u{ff}",
 ];
 /// How it shows the bytes of a varint, of which there are up to ten.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use kafkascope_base::units::byte_count;
-use kafkascope_protocol::dissect::{Node, NodeKind, Scope, Span};
+use kafkascope_protocol::dissect::{BUFFER_PREFIX, Node, NodeKind, Scope, Span};
 use kafkascope_render::tree_formatter::TreeFormatter;
 
 use super::outline::Entry;
@@ -167,7 +167,7 @@ impl Buffer {
     fn grid(&self, number: u32, formatter: &TreeFormatter<'_, '_>, privacy: &Privacy) -> Grid {
         let (name, bytes) = match formatter.tree.nodes().get(self.root).map(|node| (node.kind, node.span)) {
             Some((NodeKind::Scope(Scope::Inflated(inflated)), span)) => (
-                format!("Buffer #{number}, decompressed from {}", inflated.codec.name()),
+                format!("Buffer {BUFFER_PREFIX}{number}, decompressed from {}", inflated.codec.name()),
                 formatter.tree.bytes(formatter.frame, Span { start: 0, len: inflated.size, ..span }),
             ),
             _ => ("On the wire".to_owned(), formatter.frame),
