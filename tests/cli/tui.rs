@@ -31,6 +31,8 @@ impl Terminal {
             .env("TERM", "xterm-256color")
             .env("LC_ALL", LOCALE)
             .env_remove("NO_COLOR")
+            // Filters must not get into the developer's history.
+            .env("XDG_STATE_HOME", std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(&socket))
             // As over ssh, copies only reach this tmux server, and not the developer's clipboard.
             .env("SSH_TTY", "test")
             .env_remove("SSH_CONNECTION")
@@ -359,7 +361,7 @@ fn check_idle((name, before, input, texts): (&str, &str, &str, [&str; 2])) {
     for filter in [false, true] {
         if filter {
             terminal.press(&["f", "fetch", "Enter"]);
-            terminal.expect(&["of 341  filter: fetch", "FetchRe"]);
+            terminal.expect(&["of 341  exchange filter: fetch", "FetchRe"]);
         }
         // Wait until everything is drawn.
         let since = Instant::now();
@@ -381,7 +383,7 @@ fn check_idle((name, before, input, texts): (&str, &str, &str, [&str; 2])) {
     terminal.expect(&["341 messages", "121/341", "► #"]);
     assert!(!terminal.screen().contains("filter: fetch"));
     terminal.press(&["f", "fetch", "Enter"]);
-    terminal.expect(&["of 341  filter: fetch", "FetchRe"]);
+    terminal.expect(&["of 341  exchange filter: fetch", "FetchRe"]);
     terminal.wait("still filtering", |screen| !status_bar(screen).any(|line| line.contains('%')));
     terminal.press(&["C-c"]);
     terminal.expect_gone("? help");

@@ -28,7 +28,7 @@ use ratatui::style::{Color, Style};
 
 use self::shell::{Feed, TestUi};
 use super::draw::theme::Theme;
-use super::panes::tree::TreePane;
+use super::panes::tree::{Choices, TreePane};
 use super::panes::view::MessageView;
 use super::{Document, FirstInput, InputControl, InputOptions, Options, Subject};
 
@@ -52,6 +52,7 @@ mod offsets;
 mod panes;
 mod pasted;
 mod picture;
+mod plain_tree;
 mod reading;
 mod records;
 mod renaming;
@@ -378,7 +379,7 @@ fn every_byte_has_a_node_and_every_leaf_is_found_by_its_bytes() {
                 // Compressed data counts as a leaf, and has the fields of its container below it.
                 let innermost = decoded.node_at(found.span.buffer, found.span.start).unwrap();
                 assert!((node..=node + found.descendants).contains(&innermost));
-                let mut pane = TreePane::new(&decoded, 10);
+                let mut pane = TreePane::new(&decoded, 10, Choices::default());
                 pane.select(&decoded, node, 10);
                 assert_eq!(pane.selected(), node);
             }

@@ -177,7 +177,7 @@ fn key(message: &DecodedMessage<'_>, node: u32, is_element: bool) -> String {
             // The key of a record is enough, and so is a topic without its errors.
             let first = pieces.map(|piece| match piece {
                 Piece::Value(text) => Some(text),
-                Piece::Name(_) | Piece::Error(_) => None,
+                Piece::Name(_) | Piece::Error(_) | Piece::Code(_) => None,
             });
             first.flatten().next().unwrap_or_default()
         }

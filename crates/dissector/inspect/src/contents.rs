@@ -15,6 +15,15 @@ pub enum Piece {
     Value(String),
     /// The name of an error code.
     Error(String),
+    /// An error code that reports no failure: 0, or the name of a routine one.
+    Code(String),
+}
+
+impl Piece {
+    pub fn text(&self) -> &str {
+        let (Self::Name(text) | Self::Value(text) | Self::Error(text) | Self::Code(text)) = self;
+        text
+    }
 }
 
 /// The line isn't longer than this by much.
@@ -25,38 +34,76 @@ const MAX_FIELDS: usize = 40;
 /// Describes what a node contains; `in_short` if that is visible below it. Empty if there is nothing to say beyond the
 /// node's own line.
 pub fn contents(message: &DecodedMessage<'_>, node: u32, in_short: bool) -> Vec<Piece> {
-    let mut line = Line { message, pieces: Vec::new(), length: 0, names_numbers: false };
-    match message.kind(node) {
-        // Keys and values with a schema, and their timestamps and decimals.
-        Some(NodeKind::Scope(Scope::Payload(_, plan))) if plan.is_value() && in_short => {}
-        Some(NodeKind::Scope(Scope::Payload(..) | Scope::Struct(..)))
-            if let Some(text) = short_value(message, node) =>
-        {
-            line.value(&text);
+    Line::new(message).of_node(node, in_short)
+}
+
+/// The [`contents`] for a row of a tree. They also label a record's key and value and, if the row is folded, have its
+/// error codes that report no failure.
+pub fn summary_of_row(message: &DecodedMessage<'_>, node: u32, is_unfolded: bool) -> Vec<Piece> {
+    Line { is_for_tree: true, has_all_codes: !is_unfolded, ..Line::new(message) }.of_node(node, is_unfolded)
+}
+
+/// Describes some fields of one struct. Their identifiers come first, and then their error codes.
+pub fn summary_of_fields(message: &DecodedMessage<'_>, fields: &[u32]) -> Vec<Piece> {
+    let mut ordered = fields.to_vec();
+    ordered.sort_by_key(|field| importance(message, *field));
+    let mut line = Line::new(message);
+    for field in ordered {
+        let separator = if line.pieces.is_empty() { "" } else { ", " };
+        if line.length > MAX_LENGTH * 2 {
+            line.name(", …");
+            break;
         }
-        Some(NodeKind::Scope(Scope::Struct(..) | Scope::Batch(..))) => {
-            line.names_numbers = true;
-            line.fields(node, in_short);
-        }
-        _ if in_short => {}
-        Some(NodeKind::Scope(Scope::Frame)) => {
-            if let Some(NodeKind::Part(Part::Size(size))) = message.kind(node + 1) {
-                line.name("size=");
-                line.value(&size.to_string());
+        line.name(&format!("{separator}{}=", message.name(field)));
+        match message.kind(field) {
+            _ if is_error_code(message, field) => line.code(field),
+            // Whether a checksum is right says more than its digits.
+            _ if message.name(field) == "crc"
+                && message.describer().line(field as usize).value.ends_with("(valid)") =>
+            {
+                line.value("valid");
             }
+            Some(NodeKind::Value(_)) if let Some(text) = short_value(message, field) => line.value_of(field, &text),
+            _ => line.value(message.describer().line(field as usize).value.split(" (").next().unwrap_or_default()),
         }
-        Some(NodeKind::Scope(Scope::Array(_, _, Some(count)))) if count > 0 => {
-            line.value(&counted(count.into(), "element", "elements"));
-            line.elements(node);
-        }
-        Some(NodeKind::Scope(Scope::Records(_, length))) => {
-            line.value(&byte_count(length));
-            line.elements(node);
-        }
-        Some(NodeKind::Scope(Scope::Payload(..) | Scope::Header(..) | Scope::Body(_))) => line.fields(node, false),
-        _ => {}
     }
     line.pieces
+}
+
+/// Where a field stands in a summary, from first to last.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Importance {
+    Identifier,
+    /// It says whether all went well.
+    Outcome,
+    /// It says who wrote a batch.
+    Producer,
+    Other,
+}
+
+fn importance(message: &DecodedMessage<'_>, field: u32) -> Importance {
+    let name = message.name(field);
+    let is_text = matches!(message.value(field), Some(Value::String(Some(_)) | Value::Uuid(_)));
+    match name.as_str() {
+        _ if is_error_code(message, field) => Importance::Outcome,
+        _ if identifies_element(message, field) => Importance::Identifier,
+        _ if is_text && (name.ends_with("Id") || name.ends_with("Name")) => Importance::Identifier,
+        "crc" => Importance::Outcome,
+        "producer_id" | "producer_epoch" | "base_sequence" => Importance::Producer,
+        _ => Importance::Other,
+    }
+}
+
+/// Whether a field is the first one of an element, apart from error codes and their messages.
+fn identifies_element(message: &DecodedMessage<'_>, field: u32) -> bool {
+    let Some(parent) = message.parent(field) else { return false };
+    let mut siblings = message.tree.children(parent as usize).map(|sibling| sibling as u32);
+    matches!(message.kind(parent).and_then(NodeKind::member), Some(Member::Element(..)))
+        && siblings.find(|node| !is_error_code(message, *node) && message.name(*node) != "ErrorMessage") == Some(field)
+}
+
+fn is_error_code(message: &DecodedMessage<'_>, node: u32) -> bool {
+    matches!(message.kind(node), Some(NodeKind::Value(Member::Field(field))) if field.is_error_code)
 }
 
 struct Line<'m, 'p> {
@@ -65,13 +112,78 @@ struct Line<'m, 'p> {
     length: usize,
     /// A number that identifies a struct has its name. In a list of elements, the names would only repeat.
     names_numbers: bool,
+    /// A record reads `key=k value=v` instead of `k = v`, and the version in a header is `v3`.
+    is_for_tree: bool,
+    /// A struct has its error codes even if they report no failure.
+    has_all_codes: bool,
 }
 
-impl Line<'_, '_> {
+impl<'m, 'p> Line<'m, 'p> {
+    fn new(message: &'m DecodedMessage<'p>) -> Self {
+        Self { message, pieces: Vec::new(), length: 0, names_numbers: false, is_for_tree: false, has_all_codes: false }
+    }
+
+    fn of_node(mut self, node: u32, in_short: bool) -> Vec<Piece> {
+        let message = self.message;
+        match message.kind(node) {
+            // Keys and values with a schema, and their timestamps and decimals.
+            Some(NodeKind::Scope(Scope::Payload(_, plan))) if plan.is_value() && in_short => {}
+            Some(NodeKind::Scope(Scope::Payload(..) | Scope::Struct(..)))
+                if let Some(text) = short_value(message, node) =>
+            {
+                self.value(&text);
+            }
+            Some(NodeKind::Scope(Scope::Struct(..) | Scope::Batch(..))) => {
+                self.names_numbers = true;
+                self.fields(node, in_short);
+            }
+            _ if in_short => {}
+            Some(NodeKind::Scope(Scope::Frame)) => {
+                if let Some(NodeKind::Part(Part::Size(size))) = message.kind(node + 1) {
+                    self.name("size=");
+                    self.value(&size.to_string());
+                }
+            }
+            Some(NodeKind::Scope(Scope::Array(_, _, Some(count)))) if count > 0 => {
+                self.value(&counted(count.into(), "element", "elements"));
+                self.elements(node);
+            }
+            Some(NodeKind::Scope(Scope::Records(_, length))) => {
+                self.value(&byte_count(length));
+                self.elements(node);
+            }
+            Some(NodeKind::Scope(Scope::Payload(..) | Scope::Header(..) | Scope::Body(_))) => self.fields(node, false),
+            _ => {}
+        }
+        self.pieces
+    }
+
     fn push(&mut self, piece: Piece) {
-        let (Piece::Name(text) | Piece::Value(text) | Piece::Error(text)) = &piece;
-        self.length += text.len();
+        self.length += piece.text().len();
         self.pieces.push(piece);
+    }
+
+    /// Adds the value of an error code.
+    fn code(&mut self, node: u32) {
+        let message = self.message;
+        let text = match message.value(node) {
+            Some(Value::Int(0)) => "0".to_owned(),
+            _ => short_value(message, node).unwrap_or_default(),
+        };
+        self.push(if message.errors_in(node).is_empty() { Piece::Code(text) } else { Piece::Error(text) });
+    }
+
+    /// Adds those error codes of a struct that report no failure. Returns whether it has any.
+    fn harmless_codes(&mut self, node: u32) -> bool {
+        let message = self.message;
+        let children = message.tree.children(node as usize).take(MAX_FIELDS).map(|child| child as u32);
+        let before = self.pieces.len();
+        for code in children.filter(|child| is_error_code(message, *child) && message.errors_in(*child).is_empty()) {
+            let separator = if self.pieces.is_empty() { "" } else { " " };
+            self.name(&format!("{separator}{}=", message.name(code)));
+            self.code(code);
+        }
+        self.pieces.len() > before
     }
 
     fn name(&mut self, text: &str) {
@@ -98,6 +210,9 @@ impl Line<'_, '_> {
             self.name(", ");
             self.push(Piece::Error(counted(errors as u64, "error", "errors")));
         }
+        // A list of elements only has what identifies them, and their failures.
+        self.has_all_codes = false;
+        self.is_for_tree = false;
         let mut separator = ": ";
         for child in message.tree.children(array as usize) {
             let child = child as u32;
@@ -141,6 +256,8 @@ impl Line<'_, '_> {
         // An error matters more than other fields.
         let in_short = in_short || !errors.is_empty();
         let start = self.pieces.len();
+        let mut lacks_codes = self.has_all_codes;
+        let mut has_code = false;
         let mut children = message.tree.children(node as usize).take(MAX_FIELDS).map(|child| child as u32);
         while let Some(child) = children.next()
             && self.length <= MAX_LENGTH
@@ -154,12 +271,19 @@ impl Line<'_, '_> {
             } else if is_first || !in_short && !self.says_nothing(child) {
                 self.field(child, is_first, in_short);
             }
+            // They follow the identifier, so that a narrow row doesn't lose them.
+            if self.pieces.len() > start && std::mem::take(&mut lacks_codes) {
+                has_code = self.harmless_codes(node);
+            }
+        }
+        if lacks_codes {
+            has_code = self.harmless_codes(node);
         }
         if let [first, others @ ..] = errors
             && let Some(label) = message.describer().label_of(*first as usize)
         {
             if self.pieces.len() > start {
-                self.name(": ");
+                self.name(if has_code { ", contains " } else { ": " });
             }
             self.push(Piece::Error(label));
             if !others.is_empty() {
@@ -174,7 +298,8 @@ impl Line<'_, '_> {
             Some(Value::Bool(is_set)) => !is_set,
             Some(Value::Uuid(_)) => {
                 let name = self.message.describer().label_of(node as usize);
-                name.is_some_and(|name| self.pieces.last() == Some(&Piece::Value(name)))
+                let last_value = self.pieces.iter().rfind(|piece| matches!(piece, Piece::Value(_)));
+                name.is_some_and(|name| last_value == Some(&Piece::Value(name)))
             }
             _ => false,
         }
@@ -194,6 +319,10 @@ impl Line<'_, '_> {
                         let Some(text) = short_value(message, node) else { return };
                         self.value(&text);
                         return;
+                    }
+                    "request_api_version" if self.is_for_tree => {
+                        self.name(" v");
+                        return self.value(&short_value(message, node).unwrap_or_default());
                     }
                     "MinVersion" if self.next_name(node) == "MaxVersion" => {
                         let Some(text) = short_value(message, node) else { return };
@@ -237,7 +366,13 @@ impl Line<'_, '_> {
             || message.tree.children(node as usize).take(MAX_FIELDS).map(|child| child as u32).filter(is_of_batch);
         let find = |name: &str| children().find(|child| message.name(*child) == name);
         let (Some(key), Some(value)) = (find("key"), find("value")) else { return false };
-        if let Some(key) = short_value(message, key) {
+        let key = short_value(message, key);
+        // The header of a record has no attributes, and its key is its name.
+        if self.is_for_tree && find("attributes").is_some() {
+            self.name("key=");
+            self.value(key.as_deref().unwrap_or("null"));
+            self.name(" value=");
+        } else if let Some(key) = key {
             self.value(&key);
             self.name(" = ");
         }
@@ -254,7 +389,8 @@ impl Line<'_, '_> {
             Some(Value::Int(count)) => counted(count.try_into().unwrap_or_default(), "record", "records"),
             _ => "compressed message".to_owned(),
         };
-        let mut texts = vec![count];
+        let marker = if self.is_for_tree && info.is_control() { control_type(message, node) } else { None };
+        let mut texts = vec![marker.unwrap_or(count)];
         // Producers write 0, because the broker has yet to choose the offset.
         if message.side == Side::Response || info.base_offset != 0 {
             texts.push(format!("offset {}", info.base_offset));
@@ -273,8 +409,15 @@ impl Line<'_, '_> {
     }
 }
 
+/// What the record of a control batch marks, such as `COMMIT`.
+fn control_type(message: &DecodedMessage<'_>, batch: u32) -> Option<String> {
+    let nodes = batch..=batch + message.tree.nodes().get(batch as usize)?.descendants;
+    let field = nodes.take(MAX_FIELDS).find(|node| message.name(*node) == "Type")?;
+    message.describer().label_of(field as usize)
+}
+
 /// Whether a node is the id of a topic whose name is known from elsewhere.
-pub fn is_named_id(message: &DecodedMessage<'_>, node: u32) -> bool {
+fn is_named_id(message: &DecodedMessage<'_>, node: u32) -> bool {
     matches!(message.value(node), Some(Value::Uuid(id)) if id != [0; 16])
         && message.describer().label_of(node as usize).is_some()
 }

@@ -154,12 +154,7 @@ impl App {
             Undo::SelectedRows => self.list.clear_selected_rows(),
             Undo::Sort => return self.list.unsort(&self.context),
             Undo::OpenedRow => return self.tables.go_back().unwrap_or_default(),
-            Undo::Filter if self.context.has_focus(Pane::List) => return self.list.set_filter(None, &self.context),
-            // The user may have meant to go back, and would give the next keys to the wrong pane.
-            Undo::Filter => {
-                let notice = notify("cleared the filter; the same key again goes to the list");
-                return self.list.set_filter(None, &self.context).and(notice);
-            }
+            Undo::Filter => return self.list.set_filter(None, &self.context),
             Undo::Exchanges => return TablesRequest::Show(ViewKind::Messages).into(),
             Undo::Matches => self.list.end_search(),
             Undo::Details => self.context.panes.layout.detail = false,

@@ -107,7 +107,10 @@ impl Inspector {
                     self.decoders.message.start(number);
                 }
             }
-            InspectorRequest::Change(text) => self.change(text, context),
+            InspectorRequest::Change(text) => match self.refuse_for_run(context) {
+                Some(refusal) => return refusal,
+                None => self.change(text, context),
+            },
             InspectorRequest::Copy(letter) => return self.copy(letter, list),
             InspectorRequest::SaveChangedCopy(letter) => return self.save_changed_copy(letter),
             InspectorRequest::CompareWith(letter) => return self.compare_with(letter, list),
@@ -178,12 +181,21 @@ impl Inspector {
         self.panes.decoded(number).is_none().then(|| fail("this message isn't decoded"))
     }
 
+    /// Says that an action needs one field, if a run of them is selected. In the bytes, the cursor is on its first one.
+    fn refuse_for_run(&self, context: &Context) -> Option<Requests> {
+        let is_run = self.panes.shown()?.tree.cursor().is_run() && !context.has_focus(Pane::Hex);
+        is_run.then(|| notify("this row has several fields; select one of them"))
+    }
+
     /// Adds the selected field to the filter, or asks which property of the selected message to add.
     fn filter_by_selection(&self, is_excluded: bool, context: &Context, list: &List) -> Requests {
         let view = match list.selected().and_then(|number| self.panes.decoded(number)) {
             Some(view) if !context.has_focus(Pane::List) => view,
             _ => return ListRequest::AskForCondition { is_excluded }.into(),
         };
+        if let Some(refusal) = self.refuse_for_run(context) {
+            return refusal;
+        }
         match Condition::of_node(&view.message, view.tree.selected(), context.decoding.catalog) {
             Ok(condition) => ListRequest::NarrowFilter(condition.filter(is_excluded)).into(),
             Err(reason) => notify(reason),
@@ -196,6 +208,9 @@ impl Inspector {
             Some(view) if !context.has_focus(Pane::List) => view,
             _ => return notify("select a field in the tree first"),
         };
+        if let Some(refusal) = self.refuse_for_run(context) {
+            return refusal;
+        }
         match column_of(&view.message, view.tree.selected()) {
             Ok(name) => ListRequest::ToggleField(name).into(),
             Err(reason) => notify(reason),

@@ -33,7 +33,7 @@ impl Charset {
         }
         for cell in &mut buffer.content {
             let Some(symbol) = cell.symbol().chars().find(|symbol| !symbol.is_ascii()) else { continue };
-            if self == Self::Ascii || matches!(symbol, '▸' | '▹' | '▾' | '┃') {
+            if self == Self::Ascii || matches!(symbol, '▸' | '▾' | '┃') {
                 cell.set_char(in_ascii(symbol));
             }
         }
@@ -60,7 +60,7 @@ fn in_ascii(symbol: char) -> char {
         // Beside an offset, `#` would look like a part of it.
         '┃' => 'H',
         '■' | '▄'..='▏' => '#',
-        '▹' | '┌'..='╋' => '+',
+        '┌'..='╋' => '+',
         _ => '?',
     }
 }

@@ -103,6 +103,10 @@ impl Panes {
 
     pub(crate) fn resize(&mut self, window: Rect, demands: Demands) {
         self.layout.demands = demands;
+        // The bytes must not move away from under the mouse while it selects some.
+        if self.selecting.is_none() {
+            self.layout.favors_bytes = self.focus == Pane::Hex;
+        }
         self.areas = self.layout.areas(window, self.focus, self.lower);
     }
 
@@ -171,6 +175,8 @@ pub(crate) struct Layout {
     pub(crate) tree: Option<u16>,
     /// Field details are a pane instead of one line.
     pub(crate) detail: bool,
+    /// A narrow window has the text of the bytes, at the expense of the tree.
+    pub(crate) favors_bytes: bool,
     pub(crate) demands: Demands,
 }
 
@@ -321,7 +327,7 @@ impl Layout {
             Arrangement::Beside => {
                 let width = match self.tree {
                     Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
-                    None => tree_width(below.width, self.demands.hex_width, self.demands.extra_digits),
+                    None => tree_width(below.width, self.demands, self.favors_bytes),
                 };
                 let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
                 let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));
@@ -337,7 +343,8 @@ impl Layout {
 
 /// The width that the bytes leave for the tree. Its rows matter more than long rows of bytes, unless the user has asked
 /// for those. A large message has as many bytes in a row as a small one.
-fn tree_width(window: u16, hex_width: HexWidth, extra_digits: u16) -> u16 {
+fn tree_width(window: u16, demands: Demands, favors_bytes: bool) -> u16 {
+    let Demands { hex_width, extra_digits, .. } = demands;
     for row in [ROW_OF_32, ROW_OF_16, ROW_OF_8] {
         let tree = match hex_width {
             HexWidth::Auto => row.tree,
@@ -348,7 +355,8 @@ fn tree_width(window: u16, hex_width: HexWidth, extra_digits: u16) -> u16 {
             return window.saturating_sub(row.wide).max(tree).min(window - row.narrow - extra_digits);
         }
     }
-    window.saturating_sub(NARROW_HEX + extra_digits).max(window / 2)
+    let bytes = if favors_bytes { ROW_OF_8.narrow } else { NARROW_HEX };
+    window.saturating_sub(bytes + extra_digits).max(window / 2)
 }
 
 impl Areas {
@@ -409,9 +417,9 @@ mod tests {
 
     #[test]
     fn long_rows_of_bytes_give_way_to_the_tree() {
-        let trees = [80, 100, 120, 152, 200, 274].map(|window| tree_width(window, HexWidth::Auto, 0));
+        let trees = [80, 100, 120, 152, 200, 274].map(|window| tree_width(window, Demands::default(), false));
         assert_eq!(trees, [50, 61, 78, 78, 123, 130]);
-        assert_eq!(tree_width(120, HexWidth::Fixed(16), 0), 46);
+        assert_eq!(tree_width(120, Demands { hex_width: HexWidth::Fixed(16), ..Demands::default() }, false), 46);
     }
 
     #[test]
@@ -438,8 +446,15 @@ mod tests {
                     [(None, None, false), (Some(999), Some(999), true), (Some(0), Some(0), true)]
                 {
                     let demands = Demands { status_line: detail, live_line: detail, ..Demands::default() };
-                    let layout =
-                        Layout { arrangement, zoomed: false, is_page: list == Some(0), list, tree, detail, demands };
+                    let layout = Layout {
+                        arrangement,
+                        is_page: list == Some(0),
+                        list,
+                        tree,
+                        detail,
+                        demands,
+                        ..Layout::default()
+                    };
                     let window = Rect::new(0, 0, width, height);
                     let areas = layout.areas(window, Pane::Tree, Pane::Tree);
                     let all = [

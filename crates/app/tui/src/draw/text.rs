@@ -37,10 +37,6 @@ impl<'b> Pen<'b> {
         self.reserved = columns.min(self.area.width);
     }
 
-    pub(crate) fn reserved(&self) -> u16 {
-        self.reserved
-    }
-
     fn end(&self) -> u16 {
         self.area.right().saturating_sub(self.reserved)
     }

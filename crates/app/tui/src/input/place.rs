@@ -2,10 +2,11 @@
 
 use kafkascope_base::time::Time;
 use kafkascope_index::{MessageIndex, Step};
+use kafkascope_protocol::dissect::BUFFER_PREFIX;
 use kafkascope_query::filter::TimeRange;
 use kafkascope_query::zone::Zone;
 
-use crate::message::offsets::{BUFFER_PREFIX, Start};
+use crate::message::offsets::Start;
 
 /// What was entered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

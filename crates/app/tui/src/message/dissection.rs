@@ -4,6 +4,7 @@ mod message;
 pub(crate) mod packet;
 
 use std::iter::successors;
+use std::ops::Range;
 
 use kafkascope_inspect::bits::Bits;
 use kafkascope_inspect::contents::Piece;
@@ -81,8 +82,8 @@ pub(crate) trait Dissection: FieldTree {
     /// The innermost node that has a byte as its own.
     fn node_at(&self, buffer: u32, offset: u32) -> Option<u32>;
 
-    /// The nodes that are unfolded at first, besides the root.
-    fn unfolded(&self) -> Vec<u32>;
+    /// The nodes that are worth unfolding at first, besides the root: level by level, and each from top to bottom.
+    fn levels(&self) -> Vec<Vec<u32>>;
 
     /// The node that the first screen has to show: the mistake, or else the first error, or else the first record.
     fn main_node(&self) -> Option<u32> {
@@ -94,18 +95,23 @@ pub(crate) trait Dissection: FieldTree {
         false
     }
 
-    /// Whether a node is an array, or something else that only wraps elements. A narrow tree doesn't indent its children.
-    fn is_list(&self, _node: u32) -> bool {
+    /// Whether a node is an array, or the batches of a partition. Its elements are named after it or after their type.
+    fn is_array(&self, _node: u32) -> bool {
         false
+    }
+
+    /// Whether a node is a value or a short array of values, which may be folded into one row with its neighbors.
+    fn is_plain(&self, _node: u32) -> bool {
+        false
+    }
+
+    /// What some plain fields say, with the most important ones first.
+    fn summary_of_fields(&self, _fields: &[u32]) -> Vec<Piece> {
+        Vec::new()
     }
 
     /// Whether a node is a record.
     fn is_record(&self, _node: u32) -> bool {
-        false
-    }
-
-    /// Whether a node is an id for which the row above it shows a name.
-    fn is_named_id(&self, _node: u32) -> bool {
         false
     }
 
@@ -201,9 +207,13 @@ impl dyn Dissection + '_ {
     }
 
     pub(crate) fn children(&self, node: u32) -> impl Iterator<Item = u32> {
-        let last = node + self.descendants(node);
-        successors(Some(node + 1), |child| Some(child + 1 + self.descendants(*child)))
-            .take_while(move |child| *child <= last)
+        self.siblings(node + 1..node + 1 + self.descendants(node))
+    }
+
+    /// The first of some nodes, and its siblings among them.
+    pub(crate) fn siblings(&self, nodes: Range<u32>) -> impl Iterator<Item = u32> {
+        successors(Some(nodes.start), |node| Some(node + 1 + self.descendants(*node)))
+            .take_while(move |node| *node < nodes.end)
     }
 
     /// The nodes from the root down to a node.
@@ -218,14 +228,26 @@ impl dyn Dissection + '_ {
         self.lineage(node).into_iter().skip(1).map(|node| self.name(node)).collect()
     }
 
+    /// The node with a path.
+    pub(crate) fn find(&self, path: &[String]) -> Option<u32> {
+        path.iter().try_fold(0, |node, name| self.child_named(node, name))
+    }
+
     /// The node with a path, or its closest ancestor that exists.
-    pub(crate) fn find(&self, path: &[String]) -> u32 {
+    pub(crate) fn closest(&self, path: &[String]) -> u32 {
         let mut node = 0;
         for name in path {
-            let Some(child) = self.children(node).find(|child| self.name(*child) == *name) else { break };
+            let Some(child) = self.child_named(node, name) else { break };
             node = child;
         }
         node
+    }
+
+    fn child_named(&self, node: u32, name: &str) -> Option<u32> {
+        // Formatting the names of thousands of earlier elements would take long.
+        let index = name.strip_suffix(']').and_then(|name| name.rsplit_once('[')?.1.parse().ok());
+        let earlier = if self.is_array(node) { index.unwrap_or(0) } else { 0 };
+        self.children(node).skip(earlier).find(|child| self.name(*child) == name)
     }
 
     /// The innermost node that contains a range.

@@ -1,11 +1,11 @@
 //! The offsets that are shown for the bytes of a message or packet.
 
+use kafkascope_protocol::dissect::BUFFER_PREFIX;
+
 use crate::message::dissection::Dissection;
 
 /// The digits of an offset in a small message.
 pub(crate) const MIN_DIGITS: usize = 4;
-/// The name of decompressed data is this letter and its number. With `#`, it would look like a message.
-pub(crate) const BUFFER_PREFIX: char = 'z';
 
 /// How offsets are counted and written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

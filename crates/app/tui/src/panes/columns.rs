@@ -40,14 +40,16 @@ const MAX_WIDTH: usize = 200;
 /// Widths of the window from which on it has client ids, and also the addresses of clients and brokers.
 const WITH_IDS: usize = 72;
 const WITH_ADDRESSES: usize = 92;
+/// Width of the window from which on it has latencies.
+const WITH_LATENCY: usize = 80;
 /// In a narrower window, the summary gets the room of sizes, microseconds and the ports of clients.
 const WITH_DETAILS: usize = 140;
 /// The share of such a window for which long names of APIs are shortened.
 const SUMMARY_PERCENT: usize = 45;
 /// The digits of a time after its milliseconds.
 pub(crate) const MICROSECONDS: usize = 3;
-/// Width of client ids without addresses.
-const ID_WIDTH: usize = 14;
+/// The most that client ids take where they have no addresses.
+const ID_WIDTH: usize = 11;
 /// Width of a column that the window has no room for, but that the list is sorted by: an IPv4 address and its port.
 const MAX_ADDED: usize = 21;
 
@@ -70,7 +72,7 @@ impl Columns {
                 Column::Time if are_pairs => 92,
                 Column::Time => 56,
                 Column::Client | Column::Broker => WITH_ADDRESSES,
-                Column::Latency => 96,
+                Column::Latency => WITH_LATENCY,
                 Column::Size | Column::Correlation => WITH_DETAILS,
                 _ => 0,
             };
@@ -84,7 +86,7 @@ impl Columns {
         }
         let is_chosen = self.chosen.iter().any(|(column, _)| *column == Column::Client);
         if (WITH_IDS..WITH_ADDRESSES).contains(&window) && self.shown.contains(&Column::Client) && !is_chosen {
-            layout.show_only_ids(widths.get(Column::Client).min(ID_WIDTH));
+            layout.show_only_ids(widths.client_id().clamp("Client".len(), ID_WIDTH));
         }
         if window < WITH_DETAILS {
             layout.set_width(Column::Time, layout.width(Column::Time).min(min_time));

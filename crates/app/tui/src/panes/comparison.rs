@@ -12,8 +12,8 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::widgets::{Clear, Widget};
 
-use super::tree::guides::{Branch, Fold, Guides, Step};
-use super::tree::row::{draw_node, draw_place, places};
+use super::tree::guides::{Fold, Guides};
+use super::tree::row::{self, draw_node, draw_place, places, width_of_places};
 use crate::draw::scroll::Scroll;
 use crate::draw::text::{Pen, draw_title};
 use crate::draw::theme::Theme;
@@ -27,43 +27,12 @@ pub(crate) struct Comparison<'p> {
     right: Arc<DecodedMessage<'p>>,
     pub(crate) is_exchange: bool,
     pairs: Vec<Pair>,
-    /// The parent of each pair. The root is its own.
-    parents: Vec<u32>,
-    left_shape: Shape,
-    right_shape: Shape,
     /// Visible pairs by row, in order.
     rows: Vec<u32>,
     unfolded: HashSet<u32>,
     scroll: Scroll,
     /// The height of the rows, once they were drawn.
     height: u16,
-}
-
-/// Where the branches of one of the messages end.
-#[derive(Debug)]
-struct Shape {
-    /// The node of a pair that is in this message.
-    node_of: fn(&Pair) -> Option<u32>,
-    /// For each pair: the last of its children that this message has, or 0.
-    last_children: Vec<u32>,
-}
-
-impl Shape {
-    fn new(pairs: &[Pair], parents: &[u32], node_of: fn(&Pair) -> Option<u32>) -> Self {
-        let mut last_children = vec![0; pairs.len()];
-        for (number, (pair, parent)) in (0..).zip(pairs.iter().zip(parents)) {
-            if node_of(pair).is_some()
-                && let Some(last_child) = last_children.get_mut(*parent as usize)
-            {
-                *last_child = number;
-            }
-        }
-        Self { node_of, last_children }
-    }
-
-    fn last_child(&self, pair: u32) -> u32 {
-        self.last_children.get(pair as usize).copied().unwrap_or_default()
-    }
 }
 
 /// Messages are unfolded level by level up to this number of rows.
@@ -80,14 +49,10 @@ const HEADERS: u32 = 1;
 impl<'p> Comparison<'p> {
     pub(crate) fn new(left: DecodedMessage<'p>, right: DecodedMessage<'p>, is_exchange: bool) -> Self {
         let pairs = align(&left, &right, is_exchange);
-        let parents = parents(&pairs);
         let mut comparison = Self {
             left: Arc::new(left),
             right: Arc::new(right),
             is_exchange,
-            left_shape: Shape::new(&pairs, &parents, |pair| pair.left),
-            right_shape: Shape::new(&pairs, &parents, |pair| pair.right),
-            parents,
             pairs,
             rows: Vec::new(),
             unfolded: HashSet::from([0]),
@@ -136,20 +101,6 @@ impl<'p> Comparison<'p> {
         if let Some(pair) = self.pairs.iter().position(|pair| pair.right == Some(error)) {
             self.select(pair as u32);
         }
-    }
-
-    fn branch(&self, number: u32, message: &dyn Dissection, shape: &Shape) -> Branch {
-        let mut steps = Vec::new();
-        let mut child = number;
-        while child > 0
-            && let Some(&parent) = self.parents.get(child as usize)
-        {
-            let is_into_list = self.pair(parent).and_then(shape.node_of).is_some_and(|node| message.is_list(node));
-            steps.push(Step { is_into_list, continues: child < shape.last_child(parent) });
-            child = parent;
-        }
-        steps.reverse();
-        Branch { steps, fold: Fold::new(self.has_children(number), self.unfolded.contains(&number)) }
     }
 
     pub(crate) fn messages(&self) -> [&Arc<DecodedMessage<'p>>; 2] {
@@ -272,8 +223,9 @@ impl<'p> Comparison<'p> {
             ends.push("only the beginning".to_owned());
         }
         if width < MIN_WIDTH_FOR_OFFSETS {
-            let selected = self.pair(self.selected()).and_then(half.shape.node_of);
-            ends.extend(places(half.message, &[selected], half.offsets, width));
+            let selected = self.pair(self.selected()).and_then(half.node_of);
+            let place = selected.and_then(|node| row::place(half.message, node));
+            ends.extend(places(half.message, &[place], half.offsets, MIN_WIDTH_FOR_OFFSETS));
         }
         half.message.marked_title(ends, usize::from(width).saturating_sub(TITLE_MARGINS), zone)
     }
@@ -301,8 +253,8 @@ impl<'p> Comparison<'p> {
         };
         let rows: Vec<u32> =
             self.rows.iter().copied().skip(self.scroll.top as usize).take(area.height.into()).collect();
-        let left = Half { message: &self.left, shape: &self.left_shape, offsets };
-        let right = Half { message: &self.right, shape: &self.right_shape, offsets };
+        let left = Half { message: &self.left, node_of: |pair| pair.left, offsets };
+        let right = Half { message: &self.right, node_of: |pair| pair.right, offsets };
         let (left_area, right_area) = columns(area);
         self.draw_half(&left, &rows, left_area, buffer, theme);
         self.draw_half(&right, &rows, right_area, buffer, theme);
@@ -336,24 +288,22 @@ impl<'p> Comparison<'p> {
         self.scroll.bar(self.rows.len() as u64, area.height.into()).draw(area, buffer, theme);
     }
 
-    /// Draws the rows of one message. A row that only the other message has gets only the lines that pass it.
+    /// Draws the rows of one message. A row that only the other message has stays empty.
     fn draw_half(&self, half: &Half<'_>, rows: &[u32], area: Rect, buffer: &mut Buffer, theme: Theme) {
-        let Half { message, shape, offsets } = *half;
-        let guides = Guides::new(area.width);
-        let nodes: Vec<Option<u32>> = rows.iter().map(|number| self.pair(*number).and_then(shape.node_of)).collect();
-        let places = places(message, &nodes, offsets, area.width);
-        for (line, ((number, node), place)) in area.rows().zip(rows.iter().zip(nodes).zip(&places)) {
-            let branch = self.branch(*number, message, shape);
+        let Half { message, node_of, offsets } = *half;
+        let node_in = |number: &u32| self.pair(*number).and_then(node_of);
+        let depth = |number: &u32| self.pair(*number).map_or(0, |pair| usize::from(pair.depth));
+        let has_places = area.width >= MIN_WIDTH_FOR_OFFSETS;
+        let place_of = |number: &u32| if has_places { row::place(message, node_in(number)?) } else { None };
+        let places = places(message, &rows.iter().map(place_of).collect::<Vec<_>>(), offsets, area.width);
+        let guides = Guides::new(area.width, width_of_places(&places), rows.iter().map(depth).max().unwrap_or(0));
+        for (line, (number, place)) in area.rows().zip(rows.iter().zip(&places)) {
+            let Some(node) = node_in(number) else { continue };
+            let fold = Fold::new(self.has_children(*number), self.unfolded.contains(number));
             let mut pen = Pen::new(buffer, line);
-            let Some(node) = node else {
-                pen.put(&guides.passing(&branch), theme.faint());
-                continue;
-            };
-            if area.width >= MIN_WIDTH_FOR_OFFSETS {
-                draw_place(place, &mut pen, theme);
-            }
-            pen.put(&guides.before(&branch), theme.faint());
-            draw_node(message, node, branch.fold, 0, &mut pen, theme);
+            draw_place(place, &mut pen, theme);
+            pen.put(&guides.before(depth(number), fold), theme.faint());
+            draw_node(message, node, row::line(message, node), fold, &mut pen, theme);
         }
     }
 }
@@ -361,18 +311,7 @@ impl<'p> Comparison<'p> {
 /// One of the two messages, as it is drawn.
 struct Half<'a> {
     message: &'a dyn Dissection,
-    shape: &'a Shape,
+    /// The node of a pair that is in this message.
+    node_of: fn(&Pair) -> Option<u32>,
     offsets: Offsets,
-}
-
-/// The parent of each pair.
-fn parents(pairs: &[Pair]) -> Vec<u32> {
-    let mut ancestors: Vec<u32> = Vec::new();
-    let mut parents = Vec::with_capacity(pairs.len());
-    for (number, pair) in (0..).zip(pairs) {
-        ancestors.truncate(pair.depth.into());
-        parents.push(ancestors.last().copied().unwrap_or_default());
-        ancestors.push(number);
-    }
-    parents
 }

@@ -1,6 +1,7 @@
 //! Details of the selected field: one line, or a pane.
 
 use kafkascope_base::table::wrap;
+use kafkascope_inspect::contents::Piece;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_render::tree_formatter::NodeLine;
 use ratatui::buffer::Buffer;
@@ -9,6 +10,7 @@ use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
 use super::tree::row::without_encoding;
+use super::tree::{Row, summary};
 use super::view::AnyView;
 use crate::draw::layout::TWO_COLUMNS;
 use crate::draw::text::{Pen, draw_title, keep_end};
@@ -30,6 +32,9 @@ const MIN_HEIGHT_FOR_BYTES: usize = 4;
 /// Draws the details of the selected node.
 pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mut Buffer, theme: Theme) {
     let (message, node) = (&view.message, view.tree.selected());
+    if view.tree.cursor().is_run() {
+        return draw_run(message, view.tree.cursor(), offsets, area, buffer, theme);
+    }
     let mut line = message.line(node);
     if let Some(bits) = view.tree.selected_bits(message).filter(|bits| !bits.about.is_empty()) {
         line.note = bits.about;
@@ -59,6 +64,28 @@ pub(crate) fn draw(view: &AnyView<'_>, offsets: Offsets, area: Rect, buffer: &mu
         draw_info(&meaning, &[], left, buffer, theme);
         draw_info(&encoding, bytes, right, buffer, theme);
     }
+}
+
+/// Draws where a run of fields is, and their values.
+fn draw_run(message: &dyn Dissection, run: Row, offsets: Offsets, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    let Some(span) = run.span(message) else { return };
+    let (name, pieces) = summary::of_run(message, run);
+    let values: String = pieces.iter().map(Piece::text).collect();
+    let has_title = area.height > 1;
+    let mut pen = Pen::new(buffer, Rect { y: area.y + u16::from(has_title), height: 1, ..area });
+    pen.put(&format!(" {name}"), theme.region(message.region(run.node)));
+    pen.put(&place_text(message, span, offsets), theme.faint());
+    if !has_title {
+        pen.put(SEPARATOR, theme.faint());
+        return pen.put(&values, Style::new());
+    }
+    draw_path(message, message.parent(run.node).unwrap_or(0), area, buffer, theme);
+    let below = Rect { y: area.y + 2, height: area.height - 2, ..area };
+    draw_info(&vec![("values", values)], message.bytes_in(span), below, buffer, theme);
+}
+
+fn place_text(message: &dyn Dissection, span: Span, offsets: Offsets) -> String {
+    format!("  [{}, {}B]", offsets.text(message, span.buffer, span.start), span.len)
 }
 
 /// Draws the path of a node as the title of the pane.
@@ -91,8 +118,7 @@ fn head(
     theme: Theme,
 ) -> [(String, Style); 5] {
     let is_fault = message.is_fault(node);
-    let place = |at: Span| format!("  [{}, {}B]", offsets.text(message, at.buffer, at.start), at.len);
-    let span = message.place(node).map(place).unwrap_or_default();
+    let span = message.place(node).map(|span| place_text(message, span, offsets)).unwrap_or_default();
     let ty = if line.ty.is_empty() { String::new() } else { format!(" {}", line.ty) };
     let equals = match line.value.as_str() {
         "" => "",

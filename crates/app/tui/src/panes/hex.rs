@@ -4,13 +4,13 @@ mod draw;
 
 use kafkascope_config::action::Motion;
 use kafkascope_config::screen::HexWidth;
-use kafkascope_protocol::dissect::Span;
+use kafkascope_protocol::dissect::{BUFFER_PREFIX, Span};
 use ratatui::layout::{Position, Rect};
 
 use crate::draw::scrollbar::Scrollbar;
 use crate::input::place::Offset;
 use crate::message::dissection::Dissection;
-use crate::message::offsets::{BUFFER_PREFIX, Offsets};
+use crate::message::offsets::Offsets;
 
 /// The visible bytes and the cursor.
 #[derive(Debug, Clone, Copy, Default)]

@@ -3,6 +3,7 @@
 use kafkascope_protocol::dissect::Span;
 
 use super::hex::HexOptions;
+use super::tree::Row;
 use crate::draw::theme::Theme;
 use crate::message::dissection::Dissection;
 use crate::message::matches::Matches;
@@ -11,8 +12,7 @@ use crate::message::matches::Matches;
 #[derive(Clone, Copy)]
 pub(crate) struct Scene<'a> {
     pub(crate) message: &'a dyn Dissection,
-    /// The selected node.
-    pub(crate) selected: u32,
+    pub(crate) selected: Row,
     /// All that the current search finds in it, once that is known.
     pub(crate) matches: Option<&'a Matches>,
     /// The matching bytes at the cursor.

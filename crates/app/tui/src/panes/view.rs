@@ -1,5 +1,6 @@
 //! The selected message or packet in the tree and hex panes.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use kafkascope_index::Step;
@@ -8,7 +9,7 @@ use kafkascope_protocol::dissect::Span;
 use kafkascope_traffic::packet_tree::Kind;
 
 use super::hex::{HexOptions, HexPane};
-use super::tree::TreePane;
+use super::tree::{Choices, RowPath, TreePane};
 use crate::draw::layout::Areas;
 use crate::message::dissection::Dissection;
 use crate::message::dissection::packet::Packet;
@@ -40,6 +41,8 @@ pub(crate) struct MessagePanes<'p> {
     packet_byte: Option<(u64, u32)>,
     field: Option<LastField>,
     packet_field: Option<LastField>,
+    /// What the user has folded and unfolded, by the name of the type.
+    choices: HashMap<String, Choices>,
 }
 
 /// A changed copy, and the view to return to.
@@ -50,7 +53,7 @@ struct ChangedCopy<'p> {
 }
 
 /// Type name and path of the field that was selected last. It's selected again in others of that type.
-type LastField = (String, Vec<String>);
+type LastField = (String, RowPath);
 
 /// A node to select.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -138,7 +141,7 @@ impl<'p> MessagePanes<'p> {
                 }
                 view.message = Arc::clone(&message);
             }
-            view => *view = Some(View::new(Arc::clone(&message), self.field.as_ref(), height)),
+            view => *view = Some(View::new(Arc::clone(&message), self.field.as_ref(), &self.choices, height)),
         }
         self.original = Some(message);
         self.changed_copy = None;
@@ -162,7 +165,7 @@ impl<'p> MessagePanes<'p> {
 
     /// Shows the packet that was asked for last.
     pub(crate) fn show_packet(&mut self, packet: Result<Packet, String>, height: u16) {
-        let view = packet.map(|packet| View::new(packet, self.packet_field.as_ref(), height));
+        let view = packet.map(|packet| View::new(packet, self.packet_field.as_ref(), &self.choices, height));
         self.loaded = self.requested.map(|number| (number, view));
     }
 
@@ -212,14 +215,14 @@ impl<'p> MessagePanes<'p> {
     pub(crate) fn show_copy(&mut self, copy: DecodedMessage<'p>, has_same_shape: bool, in_bytes: bool, height: u16) {
         let Some(shown) = self.view.take_if(|view| view.message.number == copy.number) else { return };
         let copy = Arc::new(copy);
-        let mut view = View::new(Arc::clone(&copy), None, height);
+        let mut view = View::new(Arc::clone(&copy), None, &self.choices, height);
         let any: &mut AnyView<'_> = &mut view;
         any.hex = shown.hex;
         if has_same_shape {
             any.tree = shown.tree.clone();
             any.sync_hex();
         } else {
-            any.select(any.message.find(&AnyView::field(&shown).1), height);
+            any.select_path(&AnyView::field(&shown).1, height);
         }
         if in_bytes {
             let start = shown.hex.selection().map_or(shown.hex.cursor, |range| range.start);
@@ -254,7 +257,7 @@ impl<'p> MessagePanes<'p> {
         let (message, original) = (&self.view.as_ref()?.message, self.unrepaired()?.clone());
         let position = original.repaired.iter().position(|it| Arc::ptr_eq(it, message)).map_or(0, |shown| shown + 1);
         let next = original.repaired.get(position);
-        self.view = Some(View::new(Arc::clone(next.unwrap_or(&original)), self.field.as_ref(), height));
+        self.view = Some(View::new(Arc::clone(next.unwrap_or(&original)), self.field.as_ref(), &self.choices, height));
         next.is_some().then_some(position)
     }
 
@@ -273,7 +276,7 @@ impl<'p> MessagePanes<'p> {
         // Destinations are places in the message as it was sent.
         if !view.message.is_as_sent() {
             self.changed_copy = None;
-            *view = View::new(Arc::clone(message), self.field.as_ref(), height);
+            *view = View::new(Arc::clone(message), self.field.as_ref(), &self.choices, height);
         }
         let view: &mut AnyView<'_> = view;
         let node = match destination {
@@ -297,29 +300,29 @@ impl<'p> MessagePanes<'p> {
     pub(crate) fn lay_out(&mut self, areas: &Areas) {
         let options = self.hex;
         if let Some(view) = self.shown_mut() {
-            let selected = view.tree.selected();
             view.tree.lay_out(&view.message, areas.tree.height);
-            if view.tree.selected() != selected {
-                view.sync_hex();
-            }
             view.hex.lay_out(&view.message, areas.hex, options);
         }
     }
 
+    /// Keeps the selected field, and what is folded, for the next message or packet of the same type.
     pub(crate) fn remember_field(&mut self) {
-        let Some(field) = self.shown().map(AnyView::field) else { return };
+        let Some((field, choices)) = self.shown().map(|view| (view.field(), view.tree.choices().clone())) else {
+            return;
+        };
+        self.choices.insert(field.0.clone(), choices);
         *(if self.packet.is_some() { &mut self.packet_field } else { &mut self.field }) = Some(field);
     }
 }
 
 impl<D: Dissection> View<D> {
-    fn new(message: D, last: Option<&LastField>, height: u16) -> Self {
-        let mut view =
-            Self { tree: TreePane::new(&message, height), hex: HexPane::default(), last_decompressed: None, message };
+    fn new(message: D, last: Option<&LastField>, choices: &HashMap<String, Choices>, height: u16) -> Self {
+        let tree = TreePane::new(&message, height, choices.get(message.type_name()).cloned().unwrap_or_default());
+        let mut view = Self { tree, hex: HexPane::default(), last_decompressed: None, message };
         let any: &mut AnyView<'_> = &mut view;
         match last {
-            Some((name, path)) if name == any.message.type_name() && !path.is_empty() => {
-                any.select(any.message.find(path), height);
+            Some((name, path)) if name == any.message.type_name() && !path.names.is_empty() => {
+                any.select_path(path, height);
             }
             _ => any.sync_hex(),
         }
@@ -329,7 +332,12 @@ impl<D: Dissection> View<D> {
 
 impl AnyView<'_> {
     fn field(&self) -> LastField {
-        (self.message.type_name().to_owned(), self.message.path(self.tree.selected()))
+        (self.message.type_name().to_owned(), self.tree.selected_path(&self.message))
+    }
+
+    fn select_path(&mut self, path: &RowPath, height: u16) {
+        self.tree.select_path(&self.message, path, height);
+        self.sync_hex();
     }
 
     fn select_match(&mut self, found: Match, height: u16) {
@@ -353,11 +361,11 @@ impl AnyView<'_> {
         }
     }
 
-    /// Moves the hex cursor to the selected node, or to the wrong bytes in it.
+    /// Moves the hex cursor to the selected row, or to the wrong bytes in it.
     pub(crate) fn sync_hex(&mut self) {
-        let node = self.tree.selected();
-        let mistake = self.message.mistake().filter(|mistake| mistake.node == node);
-        if let Some(span) = mistake.map(|mistake| mistake.bytes).or(self.message.span(node)) {
+        let row = self.tree.cursor();
+        let mistake = self.message.mistake().filter(|mistake| mistake.node == row.node);
+        if let Some(span) = mistake.map(|mistake| mistake.bytes).or(row.span(&self.message)) {
             self.hex.show(span);
         }
     }

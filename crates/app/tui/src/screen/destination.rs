@@ -5,13 +5,14 @@ use std::ops::RangeInclusive;
 use kafkascope_base::time::Time;
 use kafkascope_base::units::byte_count;
 use kafkascope_formats::time_format::with_milliseconds;
+use kafkascope_protocol::dissect::BUFFER_PREFIX;
 
 use super::Screen;
 use crate::input::command::is_place;
 use crate::input::place::{Offset, Place};
 use crate::input::prompt::{Prompt, Question};
 use crate::message::dissection::Dissection;
-use crate::message::offsets::{BUFFER_PREFIX, Offsets, Start};
+use crate::message::offsets::{Offsets, Start};
 use crate::panes::view::AnyView;
 use crate::views::ViewKind;
 

@@ -75,7 +75,6 @@ impl Screen<'_> {
         Some(match action {
             Action::Open if self.context.has_focus(Pane::Tree) => match self.inspector.enter_effect()? {
                 EnterEffect::Toggle(Fold::Unfolded) => "fold",
-                EnterEffect::Toggle(Fold::Abridged) => "show hidden fields",
                 EnterEffect::Toggle(_) => "unfold",
                 EnterEffect::UnfoldAll => "unfold all",
                 EnterEffect::Read if is_packet => {
@@ -108,7 +107,7 @@ impl Screen<'_> {
             Pane::Tree => (
                 "tree",
                 "Each row is a field: its name, type and value, and [offset, length] of its bytes. \
-                A row with ▹ says how many fields it hides until you unfold it.",
+                A row with ▸ is folded, and has a summary.",
             ),
             Pane::Hex => ("bytes", "The bytes, colored as in the legend. A line marks the first byte of each field."),
             Pane::List if self.tables.shown() == ViewKind::Messages => {

@@ -134,8 +134,10 @@ impl Screen<'_> {
         }
         if let Some(filter) = &self.list.filter().text {
             let filter = sanitize(filter);
-            let total = if self.tables.shows_list() { format!(" of {total}") } else { String::new() };
-            position = format!("{position}{total}  filter: {}", keep_end(&filter, columns / 2));
+            // The list has both messages of each exchange that matches, whereas `list` and `export` only have one.
+            let label =
+                if self.tables.shows_list() { format!(" of {total}  exchange filter") } else { "  filter".into() };
+            position = format!("{position}{label}: {}", keep_end(&filter, columns / 2));
         }
         if let Some(table) = self.tables.views().table() {
             if let Some((title, newer)) = table.sorted_by() {

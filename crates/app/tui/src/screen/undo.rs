@@ -47,19 +47,17 @@ impl Screen<'_> {
     pub(crate) fn next_undo(&self) -> Option<Undo> {
         let is_in_list = self.context.has_focus(Pane::List);
         let can_go_back = self.tables.previous_view().is_some();
-        let is_plain_list = self.tables.shows_list() && !can_go_back;
         let candidates = [
             (Undo::RunningSearch, self.list.search().worker.is_busy()),
             (Undo::Range, self.inspector.has_range()),
             (Undo::Changes, self.inspector.panes().has_changed_copy()),
             (Undo::Zoom, self.context.panes.layout.zoomed),
             (Undo::Page, self.context.panes.layout.is_page),
-            (Undo::Focus, !is_in_list && !is_plain_list),
+            (Undo::Focus, !is_in_list),
             (Undo::SelectedRows, !self.list.selected_rows().is_empty()),
             (Undo::Sort, self.list.sort_key().is_some()),
             (Undo::OpenedRow, can_go_back),
             (Undo::Filter, self.list.filter().text.is_some()),
-            (Undo::Focus, !is_in_list),
             (Undo::Exchanges, self.tables.shown() == ViewKind::Exchanges),
             (Undo::Matches, self.list.search().has_count()),
             // The pane stays open for those who go back and forth between the list and the tree.

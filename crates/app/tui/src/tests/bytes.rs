@@ -74,7 +74,7 @@ fn all_offsets_change_at_once() {
         ui.assert_shown(&[
             &format!("{cursor:#06x} ({cursor}), byte 3 of 4 in ControllerId int32 = 1  [{field:#06x}, 4B]"),
             &format!("[{field:#06x},  4B] "),
-            &format!("┃{:04x} ", start + 0x20),
+            &format!("│{:04x} ", start + 0x20),
             "file +0 +1",
         ]);
         ui.press(&format!(r#": "{text:x}" enter v"#));

@@ -69,7 +69,7 @@ fn adds_selected_values() {
             assert!(ui.app.list().messages().contains(number), "{path}");
             ui.press("A");
             assert!(ui.app.list().messages().len() == 0, "{path}: {}", ui.filter());
-            ui.press("esc shift-tab");
+            ui.press("esc esc");
             assert_eq!(ui.filter(), "");
         }
         ui.press("A");

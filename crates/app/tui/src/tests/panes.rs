@@ -144,7 +144,7 @@ fn attributes_unfold_into_bits() {
     with_tour((160, 50), |ui| {
         ui.press(r#": "219" enter : "0x54" enter shift-tab enter"#);
         ui.assert_shown(&[
-            "▾ attributes int16 = 16 (none",
+            "▾ attributes = 16 (none",
             ".... .... .... .000 = compression: none",
             ".... .... .... 0... = timestamp: CreateTime",
             ".... .... ...1 .... = transactional: true",

@@ -21,9 +21,8 @@ fn elements_show_what_they_contain() {
             let message = &ui.app.message().view.as_ref().unwrap().message;
             let nodes = 0..message.tree.nodes().len() as u32;
             let node = nodes.into_iter().find(|node| message.name(*node) == name).unwrap();
-            let pieces = contents(message, node, false).into_iter();
-            let text: String =
-                pieces.map(|(Piece::Name(text) | Piece::Value(text) | Piece::Error(text))| text).collect();
+            let pieces = contents(message, node, false);
+            let text: String = pieces.iter().map(Piece::text).collect();
             assert_eq!(text, expected, "#{number} {name}");
         }
     });

@@ -216,11 +216,6 @@ impl<'l> Session<'l> {
     }
 
     fn resize(&mut self) {
-        // Until the user moves the cursor, the height of the tree decides where that is.
-        let is_as_opened = self.ui.app.message().view.as_ref().is_none_or(|view| view.tree.start_of_search() == 0);
-        if is_as_opened && let Some(held) = &mut self.held {
-            held.place = None;
-        }
         self.ui.resize(self.random.u16(..140), self.random.u16(..40));
     }
 

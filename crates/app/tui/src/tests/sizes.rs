@@ -9,7 +9,7 @@ const TO_KEY: &str = r#": "280" enter / "key-" enter tab"#;
 
 #[test]
 fn bytes_are_beside_the_tree_from_80_columns() {
-    let key = Regex::new(r#"─ key bytes = (6 bytes )?"key-36" .*\[0x0082, +6B\] ?[│┃]"#).unwrap();
+    let key = Regex::new(r#"  key bytes = (6 bytes )?"key-36" .*\[0x0082, +6B\] ?[│┃]"#).unwrap();
     for (size, bytes) in [
         ((80, 24), "0080│00│0c│6b 65 79 2d 33 36"),
         ((100, 30), "0080│00│0c│6b 65 79 2d 33 36 ..key-36"),
@@ -52,7 +52,7 @@ fn explanations_give_way_first() {
         (200, "   Maximum time for the operation, in ms [0x0023,   4B]"),
         (120, "TransactionalId string = \"tx-p\" (compact, len+1=5)         [0x001c,   5B]"),
         (100, "TransactionalId string = \"tx-p\"           [0x001c,   5B]"),
-        (80, "TopicData = 1 element +1 hidden [0x0027, 379B]"),
+        (80, "TransactionalId string = \"tx-p\" [0x001c,   5B]"),
     ] {
         with_ui(&capture("tour.pcapng"), (width, 35), MONOCHROME, |ui| {
             ui.press(r#": "280" enter"#);
@@ -98,7 +98,10 @@ fn shortened_row_keeps_its_error_and_looks_shortened() {
             ui.resize(width, 50);
             ui.settle();
             let text = ui.text();
-            let row = text.lines().find(|line| line.contains("▾ Part") && line.contains("[0] ")).unwrap();
+            let row = text
+                .lines()
+                .find(|line| line.contains("▾ ") && line.contains("[0] ") && line.contains("[0x001b,"))
+                .unwrap();
             assert!(row.contains(": INVALID_RECORD ") || row.contains("… INVALID_RECORD "), "{row}");
         }
     });
@@ -135,7 +138,7 @@ fn the_summary_has_the_room_of_microseconds_ports_and_sizes() {
         let before_summary = text.lines().nth(2).unwrap().split_once("Summary").unwrap().0;
         assert!(120 - before_summary.chars().count() >= 45, "{text}");
         ui.assert_shown(&[" 2.897 p-none ", "codec-none[1]: 28 records, 5.9 KiB, [0]: 32 ", "p-none (:38088)"]);
-        ui.assert_shown(&["[0] key-0 = value 0 u mdolo r si"]);
+        ui.assert_shown(&["[0] key=key-0 value=value 0 u mdolo r si"]);
         ui.press("2");
         ui.assert_shown(&["codec-none[1]: 28 rec", " → [1]: offset 0, [0]: ", "gzip[0]: 30 records, gzi… → offset 0 "]);
         ui.resize(160, 40);

@@ -16,9 +16,9 @@ fn counters_in_the_header_lead_to_what_they_count() {
             assert_eq!(ui.app.views().shown, view, "{counter}");
         }
         ui.click("1 fault");
-        ui.assert_shown(&["filter: fault", " 337! "]);
+        ui.assert_shown(&["exchange filter: fault", " 337! "]);
         ui.click("2 truncated");
-        ui.assert_shown(&["filter: gap"]);
+        ui.assert_shown(&["exchange filter: gap"]);
         assert!(ui.app.list().len() >= 2);
     });
 }

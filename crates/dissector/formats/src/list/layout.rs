@@ -109,6 +109,11 @@ impl Widths {
         self.columns.get(column as usize).copied().unwrap_or(0)
     }
 
+    /// The width of the client column without the addresses.
+    pub fn client_id(&self) -> usize {
+        self.get(Column::Client).saturating_sub(self.address + 1)
+    }
+
     fn get_mut(&mut self, column: Column) -> Option<&mut usize> {
         self.columns.get_mut(column as usize)
     }

@@ -130,8 +130,7 @@ fn row(field: &Field<'_>) -> Row {
 }
 
 fn text(message: &DecodedMessage<'_>, node: u32) -> String {
-    let pieces = contents(message, node, false).into_iter();
-    let text: String = pieces.map(|(Piece::Name(text) | Piece::Value(text) | Piece::Error(text))| text).collect();
+    let text: String = contents(message, node, false).iter().map(Piece::text).collect();
     if text.is_empty() { message.describer().line(node as usize).value } else { text }
 }
 

@@ -52,7 +52,7 @@ impl Inspector {
     }
 
     pub(super) fn ask_for_change(&self, context: &Context, list: &List) -> Requests {
-        if let Some(refusal) = self.refuse_without_fields(list) {
+        if let Some(refusal) = self.refuse_without_fields(list).or_else(|| self.refuse_for_run(context)) {
             return refusal;
         }
         if context.has_focus(Pane::Hex) {

@@ -33,11 +33,13 @@ impl Inspector {
         Some(Menu::new(title, items).with_other_letters(capitals).with_note("A capital letter saves to a file instead"))
     }
 
-    /// The selected range of bytes, or else the selected field. The viewer hides the range.
+    /// The selected range of bytes, or else the selected row. The viewer hides the range.
     fn copy_source(&self, view: &AnyView<'_>) -> Source {
-        match view.hex.selection() {
-            Some(range) if !self.has_overlay() => Source::Range(range),
-            _ => Source::Node(view.tree.selected()),
+        let row = view.tree.cursor();
+        match (view.hex.selection(), row.span(&view.message)) {
+            (Some(range), _) if !self.has_overlay() => Source::Range(range),
+            (_, Some(range)) if row.is_run() => Source::Range(range),
+            _ => Source::Node(row.node),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::iter::successors;
 
 use kafkascope_config::action::{Action, Motion};
-use kafkascope_protocol::dissect::{NodeKind, Scope};
+use kafkascope_protocol::dissect::{BUFFER_PREFIX, NodeKind, Scope};
 use ratatui::layout::Position;
 
 use super::Inspector;
@@ -12,7 +12,7 @@ use crate::components::list::List;
 use crate::components::request::{ListRequest, Request, Requests, fail, notify};
 use crate::draw::layout::Pane;
 use crate::input::place::Offset;
-use crate::message::offsets::{BUFFER_PREFIX, Offsets, Origin, Start};
+use crate::message::offsets::{Offsets, Origin, Start};
 use crate::panes::tree::guides::Fold;
 use crate::panes::view::{AnyView, MessageView};
 
@@ -73,12 +73,14 @@ impl Inspector {
         if let Some(view) = self.panes.shown_mut() {
             view.tree.toggle(&view.message);
         }
+        self.panes.remember_field();
     }
 
     pub(super) fn toggle_all_nodes(&mut self) {
         if let Some(view) = self.panes.shown_mut() {
             view.tree.toggle_all(&view.message);
         }
+        self.panes.remember_field();
     }
 
     /// Starts to select bytes at the cursor, or clears the selection.

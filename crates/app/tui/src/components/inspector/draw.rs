@@ -90,7 +90,7 @@ impl Inspector {
         let room = usize::from(areas.tree_title.width).saturating_sub(hint.len() + 4);
         let matches = self.marking.matches.as_ref();
         let found = list.search().marked().and(view.hex.found());
-        let scene = Scene { message, selected: view.tree.selected(), matches, found, options: self.panes.hex, theme };
+        let scene = Scene { message, selected: view.tree.cursor(), matches, found, options: self.panes.hex, theme };
         let mut legend = self.legend_of_marks(&scene);
         view.hex.draw_ruler(&scene, areas.ruler, buffer, has_focus(Pane::Hex));
         view.hex.draw(&scene, areas.hex, buffer, &mut legend, has_focus(Pane::Hex));
@@ -130,7 +130,7 @@ impl Inspector {
         if scene.message.mistake().is_some_and(|mistake| mistake.doubtful.len() > 1) {
             legend.add_mark("? may be misread", scene.theme.doubtful());
         }
-        let at_cursor = Match { node: scene.selected, bytes: scene.found };
+        let at_cursor = Match { node: scene.selected.node, bytes: scene.found };
         if let Some(count) = scene.matches.and_then(|matches| matches.describe(at_cursor)) {
             let place =
                 |found: Span| format!(" at {}", scene.options.offsets.text(scene.message, found.buffer, found.start));

@@ -190,6 +190,9 @@ impl Inspector {
     pub(super) fn view_value(&mut self, context: &Context, list: &List) -> Requests {
         let Some(number) = list.selected() else { return nothing_listed() };
         let Some(view) = self.panes.decoded(number) else { return Requests::none() };
+        if let Some(refusal) = self.refuse_for_run(context) {
+            return refusal;
+        }
         let node = view.tree.selected();
         let field = view.message.kind(node).and_then(NodeKind::member).and_then(Member::field);
         let is_error_code = field.is_some_and(|field| field.is_error_code);

@@ -30,7 +30,7 @@ impl Inspector {
         let includes_cursor = forward && view.hex.found().is_none();
         let offset = view.hex.cursor.saturating_sub(includes_cursor.into());
         let extent = if self.stays_in_changed_copy(context) { Extent::Only } else { Extent::From };
-        let in_start = extent(Arc::clone(&view.message), Spot { node: view.tree.start_of_search(), offset });
+        let in_start = extent(Arc::clone(&view.message), Spot { node: view.tree.start_of_search(forward), offset });
         ListRequest::Search { in_start, forward }.into()
     }
 
@@ -45,7 +45,7 @@ impl Inspector {
         let forward = step == Step::Forward;
         let wraps_around = self.stays_in_changed_copy(context);
         if let Some(view) = self.panes.decoded_mut(number) {
-            let mut problem = view.message.next_problem(view.tree.start_of_search(), forward);
+            let mut problem = view.message.next_problem(view.tree.start_of_search(forward), forward);
             if wraps_around {
                 problem = problem.or_else(|| view.message.next_problem(if forward { 0 } else { u32::MAX }, forward));
             }

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use kafkascope_base::text::one_line;
 use kafkascope_base::units::byte_count;
 use kafkascope_inspect::bits::{Bits, bits};
-use kafkascope_inspect::contents::{as_text, contents, is_named_id};
+use kafkascope_inspect::contents::{Piece, as_text, summary_of_fields, summary_of_row};
 use kafkascope_inspect::decoded::mistake::Mistake;
 use kafkascope_inspect::decoded::{DecodedMessage, Variant};
 use kafkascope_inspect::node_path;
-use kafkascope_protocol::dissect::{Member, Node, NodeKind, Scope, Span, Value};
+use kafkascope_protocol::dissect::{BUFFER_PREFIX, Member, Node, NodeKind, Part, Scope, Span, Value};
 use kafkascope_protocol::protocol::{SchemaKind, Side};
 use kafkascope_query::zone::Zone;
 use kafkascope_render::encoding;
@@ -23,10 +23,11 @@ use super::{Dissection, Look};
 use crate::draw::text::fitting_title_parts;
 use crate::message::copy;
 use crate::message::node_info::{Info, captured_at, describe_encoding, describe_meaning};
-use crate::message::offsets::BUFFER_PREFIX;
 
 /// A new tree is unfolded level by level up to this number of rows.
 const INITIAL_ROWS: usize = 40;
+/// An array with more nodes is worth a row of its own.
+const MAX_PLAIN_ARRAY: u32 = 16;
 /// Columns that a title keeps for the number of its message.
 const NUMBER_COLUMNS: usize = 6;
 
@@ -115,10 +116,10 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         DecodedMessage::node_at(self, buffer, offset)
     }
 
-    fn unfolded(&self) -> Vec<u32> {
+    fn levels(&self) -> Vec<Vec<u32>> {
         let children = |node: &u32| self.tree.children(*node as usize).map(|child| child as u32);
         let is_body = |node: &u32| matches!(self.kind(*node), Some(NodeKind::Scope(Scope::Body(_))));
-        let (mut unfolded, mut rows) = (Vec::new(), 1 + children(&0).count());
+        let (mut levels, mut rows) = (Vec::new(), 1 + children(&0).count());
         let mut level: Vec<u32> = children(&0).filter(is_body).collect();
         // Record batches and payloads on their own have no body.
         if level.is_empty() && self.is_pasted {
@@ -130,9 +131,9 @@ impl Dissection for Arc<DecodedMessage<'_>> {
             if rows > INITIAL_ROWS {
                 break;
             }
-            unfolded.extend(std::mem::replace(&mut level, below));
+            levels.push(std::mem::replace(&mut level, below));
         }
-        unfolded
+        levels
     }
 
     fn main_node(&self) -> Option<u32> {
@@ -149,21 +150,33 @@ impl Dissection for Arc<DecodedMessage<'_>> {
         matches!(self.kind(node).and_then(NodeKind::member), Some(Member::Element(..)))
     }
 
-    fn is_list(&self, node: u32) -> bool {
-        // Without indentation, the elements of an array in an array would look like its siblings.
-        let wraps = matches!(
-            self.kind(node),
-            Some(NodeKind::Scope(Scope::Array(..) | Scope::Records(..) | Scope::Inflated(_)))
-        );
-        wraps && !self.is_element(node)
+    fn is_array(&self, node: u32) -> bool {
+        // Only its row says which element an array in an array is.
+        matches!(self.kind(node), Some(NodeKind::Scope(Scope::Array(..) | Scope::Records(..))))
+            && !self.is_element(node)
+    }
+
+    fn is_plain(&self, node: u32) -> bool {
+        let is_value = |node| match self.kind(node) {
+            // These are unusual, or stand for more than a value.
+            Some(NodeKind::Part(
+                Part::UnknownTag(..) | Part::Trailing(_) | Part::Undecoded(_) | Part::Partial(_) | Part::Compressed(_),
+            )) => false,
+            kind => matches!(kind, Some(NodeKind::Value(_) | NodeKind::Null(_) | NodeKind::Part(_))),
+        };
+        if !self.is_array(node) {
+            return is_value(node);
+        }
+        let descendants = self.outline(node).map_or(0, |array| array.descendants);
+        descendants <= MAX_PLAIN_ARRAY && (node + 1..=node + descendants).all(is_value)
+    }
+
+    fn summary_of_fields(&self, fields: &[u32]) -> Vec<Piece> {
+        summary_of_fields(self, fields)
     }
 
     fn is_record(&self, node: u32) -> bool {
         self.tree.record_offset(node).is_some()
-    }
-
-    fn is_named_id(&self, node: u32) -> bool {
-        is_named_id(self, node)
     }
 
     fn record_offset(&self, node: u32) -> Option<i64> {
@@ -191,10 +204,6 @@ impl Dissection for Arc<DecodedMessage<'_>> {
 
     fn line(&self, node: u32) -> NodeLine {
         let mut line = self.describer().line(node as usize);
-        // The text tree has another name for decompressed data than the offsets on the screen.
-        if let Some(NodeKind::Scope(Scope::Inflated(_))) = self.kind(node) {
-            line.value = line.value.replace("buffer #", &format!("buffer {BUFFER_PREFIX}"));
-        }
         // JSON is hard to read with a backslash before each quote.
         if line.value.contains("\\\"")
             && let Some(Value::String(Some(content)) | Value::Bytes(Some(content))) = self.value(node)
@@ -208,7 +217,7 @@ impl Dissection for Arc<DecodedMessage<'_>> {
 
     fn look(&self, node: u32, is_unfolded: bool) -> Look {
         let has_children = self.outline(node).is_some_and(|node| node.descendants > 0);
-        let contents = if has_children { contents(self, node, is_unfolded) } else { Vec::new() };
+        let contents = if has_children { summary_of_row(self, node, is_unfolded) } else { Vec::new() };
         match self.kind(node) {
             Some(NodeKind::Fault(_)) => Look::Fault,
             _ if self.mistake.as_ref().is_some_and(|mistake| mistake.node == node) => Look::Wrong,

@@ -133,13 +133,13 @@ impl Dissection for Packet {
     }
 
     /// The layers below TCP rarely matter, and their summaries have the addresses.
-    fn unfolded(&self) -> Vec<u32> {
+    fn levels(&self) -> Vec<Vec<u32>> {
         let wanted = |(number, node): (u32, &Node)| match (node.kind, node.layer) {
             (Kind::Message { .. }, _) => Some(node.parent),
             (Kind::Group, Layer::Transport | Layer::Application) if node.depth == 1 => Some(number),
             _ => None,
         };
-        (0..).zip(&self.decoded.tree.nodes).filter_map(wanted).collect()
+        vec![(0..).zip(&self.decoded.tree.nodes).filter_map(wanted).collect()]
     }
 
     fn name(&self, node: u32) -> String {

@@ -89,11 +89,11 @@ impl HexPane {
         }
     }
 
-    /// The selected range, or else the bytes of the selected node. A match in the node stands for it.
+    /// The selected range, or else the bytes of the selected row. A match in the row stands for it.
     fn highlighted(self, scene: &Scene<'_>) -> Option<Span> {
         // Highlighting all bytes wouldn't say anything.
         let is_part = |span: &Span| (span.len as usize) < scene.message.buffer(span.buffer).len();
-        self.selection().or(scene.found).or(scene.message.span(scene.selected).filter(is_part))
+        self.selection().or(scene.found).or(scene.selected.span(scene.message).filter(is_part))
     }
 }
 

@@ -1,82 +1,107 @@
 //! How far a tree is unfolded when its message is opened.
 
-use super::guides::Fold;
-use super::rows::Rows;
+use std::cmp::Reverse;
+
+use super::rows::{Kind, Row, Rows};
 use crate::message::dissection::Dissection;
 
 /// Faults that a new tree is unfolded for.
 const INITIAL_FAULTS: usize = 3;
-/// Rows below the main node, for the next records or an error's message.
-const ROWS_AFTER: u32 = 2;
+/// These levels are the body and its arrays.
+const LEVELS_TO_ELEMENTS: usize = 2;
+/// Rows after an error code or a fault that may explain it.
+const ROWS_AFTER_PROBLEM: u32 = 6;
+/// A shorter run would save next to nothing.
+const MIN_RUN: usize = 3;
+/// The way to a first record takes about this many rows.
+const USUAL_PATH: u32 = 14;
 
-/// The rows for a pane of this height. They have the [main node](Dissection::main_node) as near the top as it takes.
+/// The rows for a pane of this height, with the way to the [main node](Dissection::main_node) unfolded.
 pub(super) fn rows(message: &dyn Dissection, height: u32) -> Rows {
     let mut rows = Rows::new();
     if message.descendants(0) < height {
-        rows.unfold_all(message, 0);
+        rows.unfold_all(message, Row::of(0));
         return rows;
     }
-    for node in [0].into_iter().chain(message.unfolded()).filter(|node| message.descendants(*node) > 0) {
-        rows.reveal(message, node);
-        rows.unfold(message, node);
+    rows.unfold(message, Row::of(0));
+    for (depth, level) in message.levels().iter().enumerate() {
+        let mut deeper = rows.clone();
+        for node in level.iter().filter(|node| message.descendants(**node) > 0) {
+            deeper.reveal(message, Row::of(*node));
+            deeper.unfold(message, Row::of(*node));
+        }
+        // The summaries of elements say more than those of their fields that would be on the screen.
+        let last = level.iter().rfind(|node| message.descendants(**node) > 0);
+        if depth >= LEVELS_TO_ELEMENTS && last.is_some_and(|last| deeper.below(message, Row::of(*last)).end > height) {
+            break;
+        }
+        rows = deeper;
     }
     if let Some(main) = message.main_node() {
-        // Unfolding thousands of elements only to find that they don't fit would take long.
-        let is_crowded = |parent: &u32| *parent != main && message.children(*parent).nth(height as usize).is_some();
-        let may_fit = !message.lineage(main).iter().any(is_crowded);
-        if may_fit {
-            rows.reveal(message, main);
-        }
-        if !may_fit || rows.len() > height && rows.position(main) + ROWS_AFTER >= height {
-            rows = abridged(message, main, height);
+        rows.reveal(message, Row::of(main));
+        if excess(&rows, message, main, height) > 0 {
+            rows = shortened_path(message, main, height);
         }
     }
-    for fault in message.faults().into_iter().take(INITIAL_FAULTS) {
-        rows.reveal(message, fault);
-    }
+    reveal_faults(&mut rows, message);
     // The header says more than the frame, which precedes it.
-    let parts: Vec<u32> = message.children(0).take(height as usize).collect();
+    let parts: Vec<Row> = message.children(0).take(height as usize).map(Row::of).collect();
     for part in parts.into_iter().rev() {
-        let is_visible = rows.get(rows.position(part)).is_some_and(|row| row.node == part);
-        let fits = rows.len() + message.descendants(part) <= height;
-        if is_visible && fits && rows.fold_of(message, part) == Fold::Folded {
+        let fits = rows.len() + message.descendants(part.node) <= height;
+        if fits && rows.is_visible(part) && rows.below(message, part).is_empty() {
             rows.unfold_all(message, part);
         }
     }
     rows
 }
 
-/// Shows the way to a node, and of the fields before that way as many as leave the node on the screen.
-fn abridged(message: &dyn Dissection, main: u32, height: u32) -> Rows {
+/// Unfolds the way to the mistake of a malformed message, and to its first faults.
+pub(super) fn reveal_faults(rows: &mut Rows, message: &dyn Dissection) {
+    let mistake = message.mistake().map(|mistake| mistake.node);
+    for node in message.faults().into_iter().take(INITIAL_FAULTS).chain(mistake) {
+        rows.reveal(message, Row::of(node));
+    }
+}
+
+/// How many rows too many there are above the main node, for it and its next siblings to be on the first screen.
+fn excess(rows: &Rows, message: &dyn Dissection, main: u32, height: u32) -> u32 {
+    // A high pane spends some of its height on the next records, rather than all of it on the header of their batch.
+    let records = (height.saturating_sub(USUAL_PATH) / 3).max(1);
+    let rows_after = if message.is_record(main) { records } else { ROWS_AFTER_PROBLEM };
+    let end_of_siblings = rows.below(message, Row::of(message.parent(main).unwrap_or(0))).end;
+    end_of_siblings.min(rows.position(Row::of(main)) + 1 + rows_after).saturating_sub(height)
+}
+
+/// Unfolds only the way to the main node, and folds the longest runs above that until it fits. If even all of them
+/// aren't enough, the arrays on the way give up their rows first.
+fn shortened_path(message: &dyn Dissection, main: u32, height: u32) -> Rows {
     let mut rows = Rows::new();
-    let mut steps: Vec<[u32; 2]> = message.lineage(main).array_windows().copied().collect();
-    for [parent, child] in &steps {
-        rows.show_children_from(message, *parent, *child);
-    }
-    // The node's own siblings come first, and then the levels from the top.
-    if let Some(last) = steps.pop() {
-        steps.insert(0, last);
-    }
-    let fits = |rows: &Rows, added: u32| rows.position(main) + added + ROWS_AFTER < height;
-    // Until its id is shown, a topic has only a name that the message doesn't contain.
-    for [parent, _] in &steps {
-        if message.is_named_id(parent + 1) && fits(&rows, rows.hidden_children(*parent)) {
-            rows.unfold(message, *parent);
+    rows.reveal(message, Row::of(main));
+    let path = message.lineage(main);
+    let mut runs: Vec<Row> = path.array_windows().flat_map(|[parent, child]| runs(message, *parent, *child)).collect();
+    let saved_rows = |run: &Row| run.children(message).count() as u32 - 1;
+    if runs.iter().map(saved_rows).sum::<u32>() < excess(&rows, message, main, height) {
+        for array in path.into_iter().filter(|node| *node != main && message.is_array(*node)) {
+            rows.inline(array);
         }
     }
-    let mut hiding_one = Vec::new();
-    for [parent, _] in steps {
-        match rows.hidden_children(parent) {
-            1 => hiding_one.push(parent),
-            hidden if fits(&rows, hidden) => rows.unfold(message, parent),
-            _ => {}
-        }
-    }
-    // The values of lengths and names are in the rows above them too, so they come last, and all or none.
-    if fits(&rows, hiding_one.len() as u32) {
-        for parent in hiding_one {
-            rows.unfold(message, parent);
+    runs.sort_by_key(|run| Reverse(saved_rows(run)));
+    for run in runs {
+        if excess(&rows, message, main, height) > 0 {
+            rows.add_run(message, run);
         }
     }
     rows
+}
+
+/// The runs of plain fields among those children of a node that precede `end`.
+pub(super) fn runs(message: &dyn Dissection, parent: u32, end: u32) -> Vec<Row> {
+    let last_node = |field: u32| field + message.descendants(field);
+    // A fault is often about the field before it.
+    let is_plain = |field: u32| message.is_plain(field) && !message.is_fault(last_node(field) + 1);
+    let children: Vec<u32> = message.children(parent).take_while(|child| *child < end).collect();
+    let long_runs = children.split(|child| !is_plain(*child)).filter(|fields| fields.len() >= MIN_RUN);
+    let row =
+        |fields: &[u32]| Some(Row { node: *fields.first()?, kind: Kind::Run { last: last_node(*fields.last()?) } });
+    long_runs.filter_map(row).collect()
 }

@@ -7,13 +7,14 @@ use std::borrow::Cow;
 
 use kafkascope_base::width::{end, start};
 use kafkascope_inspect::bits::Bits;
-use kafkascope_inspect::contents::{Piece, as_text};
+use kafkascope_inspect::contents::as_text;
 use kafkascope_protocol::dissect::Span;
 use kafkascope_render::tree_formatter::NodeLine;
 use ratatui::style::Style;
 use unicode_width::UnicodeWidthStr;
 
 use super::guides::Fold;
+use super::summary;
 use crate::draw::text::{Pen, short_size};
 use crate::draw::theme::Theme;
 use crate::message::dissection::{Dissection, Look};
@@ -22,6 +23,8 @@ use crate::message::offsets::Offsets;
 const EQUALS: &str = " = ";
 /// A name gives way to this much of its value, and to all of a number.
 const MIN_VALUE: usize = 9;
+/// It gives way to this much if the row has room for that.
+const USEFUL_VALUE: usize = 24;
 /// Less of a name wouldn't identify it.
 const MIN_NAME: usize = 9;
 /// A row with this many columns has its explanation at the right, clear of the values.
@@ -32,28 +35,49 @@ const GAP: u16 = 2;
 const AFTER_MASK: usize = 24;
 /// From this width, a pane has a column to spare after the offsets.
 const ROOMY_PANE: u16 = 60;
-/// With fewer columns, the words `offset` and `hidden` would take the place of a key or a value.
-const ROOMY_ROW: u16 = 40;
-/// With fewer columns, a folded element only has its index as its name.
-const NARROW_ELEMENT: u16 = 22;
-/// With fewer columns, a folded record only has its index as its name, which leaves room for its value.
-const NARROW_RECORD: u16 = 64;
+/// A narrower pane has the offsets of its rows, but not their lengths.
+const MIN_WIDTH_FOR_LENGTHS: u16 = 36;
 /// Columns of a text's quote and ellipsis.
 const QUOTES: usize = 2;
 /// The row of a record's value has this many of its characters, however wide it is.
 const MAX_VALUE: usize = 60;
 
-/// Formats where the bytes of nodes are, as `[0x0004,  2B]`, so that the rows line up. A row without a node, a node
-/// without bytes of its own, and one that stands for some bits get an empty text.
-pub(crate) fn places(message: &dyn Dissection, nodes: &[Option<u32>], offsets: Offsets, width: u16) -> Vec<String> {
-    let span_of = |node: u32| if message.mask(node).is_some() { None } else { message.place(node) };
-    let spans: Vec<Option<Span>> = nodes.iter().map(|node| node.and_then(span_of)).collect();
-    let digits = spans.iter().flatten().map(|span| short_size(span.len).len()).max().unwrap_or_default();
+/// Where the bytes of a row are.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Place {
+    Own(Span),
+    /// A fault only points into the bytes of other rows, so it has no length.
+    Fault(Span),
+}
+
+/// The place of a node. It has none if it has no bytes of its own, or stands for some bits.
+pub(crate) fn place(message: &dyn Dissection, node: u32) -> Option<Place> {
+    if message.mask(node).is_some() {
+        return None;
+    }
+    message.place(node).map(if message.is_fault(node) { Place::Fault } else { Place::Own })
+}
+
+/// Formats places as `[0x0004,  2B]`, so that they line up. A row without one gets an empty text.
+pub(crate) fn places(message: &dyn Dissection, places: &[Option<Place>], offsets: Offsets, width: u16) -> Vec<String> {
+    let size = |place: &Place| if let Place::Own(span) = place { short_size(span.len) } else { String::new() };
+    let digits = places.iter().flatten().map(|place| size(place).len()).max().unwrap_or_default();
     let margin = if width >= ROOMY_PANE { " " } else { "" };
-    let text = |span: Span| {
-        format!("[{}, {:>digits$}]{margin}", offsets.text(message, span.buffer, span.start), short_size(span.len))
+    let text = |place: Place| {
+        let (Place::Own(span) | Place::Fault(span)) = place;
+        let offset = offsets.text(message, span.buffer, span.start);
+        match place {
+            _ if width < MIN_WIDTH_FOR_LENGTHS => offset,
+            Place::Own(_) => format!("[{offset}, {:>digits$}]{margin}", size(&place)),
+            Place::Fault(_) => format!("[{offset}]  {:digits$}{margin}", ""),
+        }
     };
-    spans.into_iter().map(|span| span.map(text).unwrap_or_default()).collect()
+    places.iter().map(|place| place.map(text).unwrap_or_default()).collect()
+}
+
+/// The columns that [`draw_place`] takes for the longest of some places.
+pub(crate) fn width_of_places(places: &[String]) -> usize {
+    places.iter().map(|place| place.len() + 1).max().unwrap_or_default()
 }
 
 /// Draws the place of a row at its right end, and keeps the rest of the row clear of it.
@@ -64,62 +88,64 @@ pub(crate) fn draw_place(place: &str, pen: &mut Pen<'_>, theme: Theme) {
     }
 }
 
-/// Draws the name of a node, then what it contains or its type and value, and then its explanation. An abridged row
-/// says instead that it has `hidden` children, even if its value is cut for that.
-pub(crate) fn draw_node(message: &dyn Dissection, node: u32, fold: Fold, hidden: u32, pen: &mut Pen<'_>, theme: Theme) {
-    let line = NodeLine { name: message.name(node), ..message.line(node) };
+/// The texts of a node's row.
+pub(crate) fn line(message: &dyn Dissection, node: u32) -> NodeLine {
+    NodeLine { name: message.name(node), ..message.line(node) }
+}
+
+/// The texts of a child of an array that has no row. The length then says which array it is, and how long.
+pub(super) fn line_in_inlined(message: &dyn Dissection, node: u32, array: u32, room: u16) -> NodeLine {
+    let mut line = line(message, node);
+    if line.name != "length" {
+        return line;
+    }
+    // A compact length is one more than what it counts.
+    if let Some((on_wire, encoding)) = split_remarks(&line.value) {
+        line.value = format!("{on_wire} ({}) ({encoding})", without_encoding(&message.line(array).value));
+    }
+    let name = format!("{} length", message.name(array));
+    if name.width() + EQUALS.len() + without_encoding(&line.value).width() <= room.into() {
+        line.name = name;
+    }
+    line
+}
+
+/// Draws the name of a node, then what it contains or its type and value, and then its explanation.
+pub(crate) fn draw_node(
+    message: &dyn Dissection,
+    node: u32,
+    line: NodeLine,
+    fold: Fold,
+    pen: &mut Pen<'_>,
+    theme: Theme,
+) {
     let name_style = theme.region(message.region(node));
     if let Some(mask) = message.mask(node) {
         let bits = Bits { mask: mask.to_string(), name: line.name, value: line.value, about: line.note };
         return draw_bits(&bits, name_style, pen, theme);
     }
-    let notes = hidden_notes(message, node, hidden);
-    let reserved = pen.reserved();
-    // Only a narrow row does without words.
-    let least = notes.iter().rev().nth(usize::from(pen.room() >= ROOMY_ROW));
-    pen.reserve(reserved + least.map_or(0, |note| 1 + note.width() as u16));
-    match message.look(node, matches!(fold, Fold::Unfolded | Fold::Abridged)) {
+    let draw_field = |mark: &str, name_style: Style, value_style: Style, pen: &mut Pen<'_>| {
+        pen.put(mark, name_style);
+        Field::fitting(&line, pen.room().into()).draw(name_style, value_style, pen, theme);
+    };
+    match message.look(node, fold == Fold::Unfolded) {
         Look::Fault => return draw_fault(&line, pen, theme),
         Look::Wrong => {
             pen.put("! ", theme.warning());
-            Field::fitting(&line, pen.room().into()).draw(theme.warning(), theme.warning(), pen, theme);
+            Field::with_encoding(&line, pen.room().into()).draw(theme.warning(), theme.warning(), pen, theme);
         }
-        look if message.is_doubtful(node) => draw_doubtful(&line, &look, pen, theme),
-        Look::Contents(mut contents) => {
-            if let Some(offset) = message.record_offset(node) {
-                let label = if pen.room() >= ROOMY_ROW { "offset " } else { "@" };
-                contents.insert(0, Piece::Name(format!("{label}{offset} ")));
-            }
-            // The row above has the name of the array.
-            let min_room = if message.is_record(node) { NARROW_RECORD } else { NARROW_ELEMENT };
-            let gives_way = fold == Fold::Folded && pen.room() < min_room && message.is_element(node);
-            let name = if gives_way { line.name.trim_start_matches(|letter| letter != '[') } else { &line.name };
-            draw_contents(name, name_style, &contents, pen, theme);
-        }
-        Look::Failure => Field::fitting(&line, pen.room().into()).draw(theme.error(), theme.error(), pen, theme),
-        Look::Field => Field::fitting(&line, pen.room().into()).draw(name_style, Style::new(), pen, theme),
+        Look::Contents(pieces) => summary::draw_node(message, node, pieces, pen, theme),
+        // The question mark shows in any terminal that a mistake may have shifted the field.
+        _ if message.is_doubtful(node) => draw_field("? ", theme.doubtful(), theme.doubtful(), pen),
+        Look::Failure => draw_field("", theme.error(), theme.error(), pen),
+        Look::Field => draw_field("", name_style, Style::new(), pen),
     }
-    pen.reserve(reserved);
-    if let Some(note) = notes.iter().find(|note| note.width() < pen.room().into()) {
-        pen.skip(GAP.min(pen.room() - note.width() as u16));
-        pen.put(note, theme.explanation());
-    } else if line.value.is_empty() && fold != Fold::Folded && pen.width() < WIDE_ROW {
+    if line.value.is_empty() && fold != Fold::Folded && pen.width() < WIDE_ROW {
         // Without a value, the explanation is all that a row says.
         draw_remark(&line.note, pen, theme);
     } else {
         draw_explanation(&line.note, pen, theme);
     }
-}
-
-/// The ways to say that a node hides its first children, from the longest to the shortest.
-fn hidden_notes(message: &dyn Dissection, node: u32, hidden: u32) -> Vec<String> {
-    let what = match hidden {
-        0 => return Vec::new(),
-        // The row may have that value itself, as in `Index=1`.
-        1 => format!("the row {}", message.name(node + 1)),
-        _ => format!("{hidden} fields"),
-    };
-    vec![format!("hides {what}"), format!("+{hidden} hidden"), format!("+{hidden}")]
 }
 
 /// Draws a field with the part of its text that has a match. Returns false, and draws nothing, if the ordinary row has
@@ -140,20 +166,6 @@ pub(super) fn draw_excerpt(message: &dyn Dissection, node: u32, found: Span, pen
     pen.put(EQUALS, theme.faint());
     pen.put(&format!("…{excerpt}"), Style::new());
     true
-}
-
-/// Draws a node that a mistake may have shifted, without colors. The question mark shows that in any terminal.
-fn draw_doubtful(line: &NodeLine, look: &Look, pen: &mut Pen<'_>, theme: Theme) {
-    let faint = theme.doubtful();
-    pen.put("? ", faint);
-    let Look::Contents(contents) = look else {
-        return Field::fitting(line, pen.room().into()).draw(faint, faint, pen, theme);
-    };
-    pen.put(&line.name, faint);
-    pen.skip(1);
-    for Piece::Name(text) | Piece::Value(text) | Piece::Error(text) in contents {
-        pen.put(text, faint);
-    }
 }
 
 /// As much of a field as fits into its row.
@@ -179,10 +191,18 @@ impl<'a> Field<'a> {
             return field;
         }
         let number = field.value.chars().take_while(|letter| letter.is_ascii_digit() || *letter == '-').count();
-        let kept_of_value = field.value.width().min(MIN_VALUE.max(number + " …".width()));
+        let min_value = if room >= MIN_NAME + EQUALS.len() + USEFUL_VALUE { USEFUL_VALUE } else { MIN_VALUE };
+        let kept_of_value = field.value.width().min(min_value.max(number + " …".width()));
         field.name = without_middle(&line.name, room.saturating_sub(EQUALS.len() + kept_of_value).max(MIN_NAME));
         field.value = keeping_label(&field.value, room.saturating_sub(field.name.width() + EQUALS.len())).into();
         field
+    }
+
+    /// Rather loses its type than its length prefix, which is often what is wrong with a field.
+    fn with_encoding(line: &'a NodeLine, room: usize) -> Self {
+        let fitting = Self::fitting(line, room);
+        let untyped = Self { name: line.name.as_str().into(), ty: "", value: line.value.as_str().into() };
+        if fitting.value != line.value && untyped.width() <= room { untyped } else { fitting }
     }
 
     fn width(&self) -> usize {
@@ -246,7 +266,7 @@ fn without_size(value: &str) -> &str {
 }
 
 /// Shortens a name in its middle, because the names of siblings often share their beginning or their end.
-fn without_middle(name: &str, columns: usize) -> Cow<'_, str> {
+pub(super) fn without_middle(name: &str, columns: usize) -> Cow<'_, str> {
     if name.width() <= columns {
         return name.into();
     }
@@ -265,42 +285,13 @@ fn keeping_label(value: &str, columns: usize) -> String {
     format!("{} ({label})", start(id, room_for_id))
 }
 
-/// Draws a name and a summary. If that is too long, what precedes its first error gives way to the error.
-fn draw_contents(name: &str, name_style: Style, contents: &[Piece], pen: &mut Pen<'_>, theme: Theme) {
-    let width = |piece: &Piece| {
-        let (Piece::Name(text) | Piece::Value(text) | Piece::Error(text)) = piece;
-        text.width()
-    };
-    let room = usize::from(pen.room());
-    let error = contents.iter().position(|piece| matches!(piece, Piece::Error(_)));
-    let (before, from_error) = contents.split_at(error.unwrap_or(contents.len()));
-    let mut pieces = contents;
-    match from_error.first().map(width) {
-        Some(error) if name.width() + 1 + before.iter().map(width).sum::<usize>() + error > room => {
-            const OMISSION: &str = " … ";
-            pen.put(&without_middle(name, room.saturating_sub(OMISSION.width() + error).max(MIN_NAME)), name_style);
-            pen.put(OMISSION, theme.faint());
-            pieces = from_error;
-        }
-        _ => {
-            pen.put(name, name_style);
-            pen.skip(1);
-        }
-    }
-    for piece in pieces {
-        match piece {
-            Piece::Name(text) => pen.put(text, theme.faint()),
-            Piece::Value(text) => pen.put(text, Style::new()),
-            Piece::Error(text) => pen.put(text, theme.error()),
-        }
-    }
-}
-
 /// Draws what was expected and found, and the cause. The lines below the panes have that too.
 fn draw_fault(line: &NodeLine, pen: &mut Pen<'_>, theme: Theme) {
     pen.put(&line.name, theme.warning());
     if !line.ty.is_empty() && line.ty.width() + line.value.width() + 2 <= usize::from(pen.room()) {
         pen.put(&format!(" {}", line.ty), theme.faint());
+    } else if !line.value.is_empty() {
+        pen.put(":", theme.warning());
     }
     if !line.value.is_empty() {
         pen.put(&format!(" {}", line.value), theme.warning());

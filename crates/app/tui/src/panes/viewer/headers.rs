@@ -51,7 +51,7 @@ impl Headers {
             for piece in pieces {
                 match piece {
                     Piece::Name(text) => pen.put(text, theme.faint()),
-                    Piece::Value(text) | Piece::Error(text) => pen.put(text, Style::new()),
+                    value => pen.put(value.text(), Style::new()),
                 }
             }
         }
