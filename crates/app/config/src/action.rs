@@ -59,6 +59,7 @@ pub enum Action {
     Pause,
     Stop,
     Start,
+    Clear,
     Sort,
     Copy,
     Save,
@@ -107,6 +108,7 @@ impl Action {
                 | Self::Pause
                 | Self::Stop
                 | Self::Start
+                | Self::Clear
                 | Self::TimeFormat
                 | Self::Decimal
                 | Self::Theme
@@ -322,6 +324,7 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Action::Start, "start", &["X", "ctrl-r"], "Start capturing again; the messages stay"),
             entry(Action::Pause, "pause", &["P"], "Pause or resume the display; new messages are kept"),
             entry(Action::Follow, "follow", &["F"], "Follow the newest message, or stop following"),
+            entry(Action::Clear, "clear", &[], "Hide the messages so far, or bring them back"),
         ],
     ),
     (

@@ -322,7 +322,7 @@ mod tests {
         let keymap = Keymap::new(&[]).unwrap();
         keymap.check().unwrap();
         for entry in action::all() {
-            let is_typed_by_name = matches!(entry.name, "set" | "theme" | "decimal" | "origin");
+            let is_typed_by_name = matches!(entry.name, "set" | "theme" | "decimal" | "origin" | "clear");
             assert_eq!(entry.keys.is_empty(), is_typed_by_name, "{}", entry.name);
             assert_eq!(action::all().filter(|other| other.name == entry.name).count(), 1, "{}", entry.name);
         }

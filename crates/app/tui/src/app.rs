@@ -205,6 +205,7 @@ impl App {
             | Action::SetMark
             | Action::GoToMark
             | Action::Columns
+            | Action::Clear
             | Action::Filter => return self.list.act(action, &self.context),
             Action::Move(_)
             | Action::Toggle

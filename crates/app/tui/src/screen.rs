@@ -208,6 +208,7 @@ impl Screen<'_> {
             has_selected_message: self.tables.shows_selected_message(),
             has_selected_rows: !self.list.selected_rows().is_empty(),
             has_listed_messages: self.list.len() > 0,
+            has_cleared_messages: self.list.filter().cleared.is_some(),
         }
     }
 

@@ -35,6 +35,7 @@ use super::{Document, FirstInput, InputControl, InputOptions, Options, Subject};
 mod bytes;
 mod calm;
 mod changing;
+mod clearing;
 mod columns;
 mod commands;
 mod export;

@@ -155,6 +155,7 @@ impl App {
             Undo::Sort => return self.list.unsort(&self.context),
             Undo::OpenedRow => return self.tables.go_back().unwrap_or_default(),
             Undo::Filter => return self.list.set_filter(None, &self.context),
+            Undo::Cleared => return self.list.toggle_cleared(&self.context),
             Undo::Exchanges => return TablesRequest::Show(ViewKind::Messages).into(),
             Undo::Matches => self.list.end_search(),
             Undo::Details => self.context.panes.layout.detail = false,

@@ -95,6 +95,7 @@ pub(crate) fn needs_capture(action: Action) -> Option<&'static str> {
         Action::Show(ViewKind::Messages) => return None,
         Action::Show(_) => "this view",
         Action::Filter | Action::Include | Action::Exclude => "filtering",
+        Action::Clear => "clearing the list",
         Action::Sort => "sorting",
         Action::Columns | Action::FieldColumn => "choosing columns",
         Action::Packet => "going to a packet",

@@ -110,7 +110,8 @@ impl List {
             Action::SetMark => Mode::SetMark.into(),
             Action::GoToMark => Mode::GoToMark.into(),
             Action::Columns => Mode::ColumnMenu.into(),
-            Action::Filter => DialogRequest::EditFilter(self.filter.text.clone().unwrap_or_default()).into(),
+            Action::Filter => DialogRequest::EditFilter(self.filter.typed_text().unwrap_or_default().to_owned()).into(),
+            Action::Clear => self.toggle_cleared(context),
             _ => Requests::none(),
         }
     }

@@ -13,8 +13,12 @@ use super::worker::{JobContext, Worker};
 /// The active filter.
 pub(crate) struct ActiveFilter {
     pub(crate) worker: Worker<Filter, Matches>,
+    /// The user's filter.
+    pub(crate) typed: Option<Filter>,
+    pub(crate) cleared: Option<Cleared>,
+    /// What selects the messages for all views: the user's filter, and the condition that hides the cleared ones.
     pub(crate) parsed: Option<Filter>,
-    /// The filter as typed.
+    /// The text of `parsed`.
     pub(crate) text: Option<String>,
     /// Number of messages checked.
     pub(crate) progress: u64,
@@ -27,10 +31,21 @@ pub(crate) struct ActiveFilter {
     omissions: Arc<OmissionCounter>,
 }
 
+/// The messages that the user has hidden.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Cleared {
+    /// The number of the last one.
+    pub(crate) last: u64,
+    /// The filter hasn't changed since, so `Esc` brings the messages back before it removes that.
+    pub(crate) is_newest_change: bool,
+}
+
 impl ActiveFilter {
     pub(crate) fn new(worker: Worker<Filter, Matches>) -> Self {
         Self {
             worker,
+            typed: None,
+            cleared: None,
             parsed: None,
             text: None,
             progress: 0,
@@ -52,6 +67,10 @@ impl ActiveFilter {
             Some(filter) => self.start(filter),
             None => self.worker.cancel(),
         }
+    }
+
+    pub(crate) fn typed_text(&self) -> Option<&str> {
+        self.typed.as_ref().map(|filter| &*filter.text)
     }
 
     /// Checks all messages from the first one.

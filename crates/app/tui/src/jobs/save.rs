@@ -1,6 +1,7 @@
 //! Saving messages to files in the background.
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use clap::ValueEnum;
 use kafkascope_base::text::sanitize;
@@ -10,6 +11,7 @@ use kafkascope_formats::json_document::JsonDocument;
 use kafkascope_formats::slice::{Level, PacketChoice, Slicer};
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
 use kafkascope_formats::{exchanges, ndjson, slice};
+use kafkascope_index::matching::{Follower, Matches, follow_with};
 use kafkascope_index::{IndexError, MessageIndex, Step};
 use kafkascope_os::files::Output;
 use kafkascope_pipeline::{Input, Summary};
@@ -34,7 +36,8 @@ pub(crate) struct SaveJob {
 #[derive(Debug, Clone)]
 pub(crate) enum Selection {
     Messages(MessageList),
-    /// All that the list has, with the filter that has chosen them.
+    /// All that the list has, with the filter that has chosen them. A cleared list lacks some of its matches, so it gives
+    /// all messages, and the filter is applied again.
     Listed(MessageList, Option<Box<Filter>>),
     Connection(ConnectionId),
 }
@@ -158,6 +161,7 @@ impl<'p> Saver<'_, 'p> {
         context: &Context<'_>,
     ) -> Result<String, String> {
         let mut messages = match selection {
+            Selection::Listed(all, Some(filter)) if all.subset.is_none() => self.matches(filter, context),
             Selection::Messages(messages) | Selection::Listed(messages, _) => messages.clone(),
             Selection::Connection(connection) => {
                 let entries = self.index.entries(0, Step::Forward).filter(|entry| entry.connection == *connection);
@@ -211,6 +215,22 @@ impl<'p> Saver<'_, 'p> {
         }
         file.publish().map_err(|error| sentence(&error))?;
         Ok(text)
+    }
+
+    /// The messages so far that match a filter.
+    fn matches(&self, filter: &Filter, context: &Context<'_>) -> MessageList {
+        let is_done = AtomicBool::new(false);
+        let end = || is_done.store(true, Ordering::Relaxed);
+        let end_if_cancelled = |_: &mut Matches, _| {
+            if context.is_cancelled() {
+                end();
+            }
+        };
+        let follower = Follower { cancelled: &is_done, wait: &end };
+        let found = follow_with(self.index, self.decoding, filter.clone(), follower, &end_if_cancelled);
+        let mut messages = MessageList { subset: Some(Vec::new()), ..MessageList::all(self.index) };
+        messages.update(&found.changes);
+        messages
     }
 
     /// Writes the table that `export --table` writes for these messages.

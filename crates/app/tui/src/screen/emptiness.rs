@@ -35,7 +35,13 @@ impl Screen<'_> {
             return "the text has no bytes to decode".to_owned();
         }
         let status = self.input.status();
-        let filter = self.list.filter().parsed.as_ref();
+        let filter = self.list.filter().typed.as_ref();
+        if let Some(cleared) = self.list.filter().cleared
+            && (filter.is_none() || cleared.is_newest_change)
+        {
+            let which = if filter.is_some() { "no message matches the filter" } else { "no messages" };
+            return format!("{which} since the list was cleared; press Esc to bring back the earlier ones");
+        }
         if let Some(error) = status.errors.last()
             && self.input.lacks_copy()
             && self.list.messages().total == 0

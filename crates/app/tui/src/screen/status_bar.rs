@@ -132,12 +132,17 @@ impl Screen<'_> {
         if len > 0 || self.list.filter().text.is_some() {
             position = format!("{at}/{len}");
         }
-        if let Some(filter) = &self.list.filter().text {
+        if self.list.filter().text.is_some() && self.tables.shows_list() {
+            position = format!("{position} of {total}");
+        }
+        if let Some(cleared) = self.list.filter().cleared {
+            position = format!("{position}  cleared to #{}", cleared.last);
+        }
+        if let Some(filter) = self.list.filter().typed_text() {
             let filter = sanitize(filter);
             // The list has both messages of each exchange that matches, whereas `list` and `export` only have one.
-            let label =
-                if self.tables.shows_list() { format!(" of {total}  exchange filter") } else { "  filter".into() };
-            position = format!("{position}{label}: {}", keep_end(&filter, columns / 2));
+            let label = if self.tables.shows_list() { "exchange filter" } else { "filter" };
+            position = format!("{position}  {label}: {}", keep_end(&filter, columns / 2));
         }
         if let Some(table) = self.tables.views().table() {
             if let Some((title, newer)) = table.sorted_by() {

@@ -17,6 +17,7 @@ pub(crate) enum Undo {
     Sort,
     OpenedRow,
     Filter,
+    Cleared,
     Exchanges,
     Matches,
     Details,
@@ -35,6 +36,7 @@ impl Undo {
             Self::Sort => "unsort",
             Self::OpenedRow => "back",
             Self::Filter => "clear filter",
+            Self::Cleared => "show cleared",
             Self::Exchanges => "messages",
             Self::Matches => "end search",
             Self::Details => "hide details",
@@ -47,6 +49,7 @@ impl Screen<'_> {
     pub(crate) fn next_undo(&self) -> Option<Undo> {
         let is_in_list = self.context.has_focus(Pane::List);
         let can_go_back = self.tables.previous_view().is_some();
+        let filter = self.list.filter();
         let candidates = [
             (Undo::RunningSearch, self.list.search().worker.is_busy()),
             (Undo::Range, self.inspector.has_range()),
@@ -57,7 +60,9 @@ impl Screen<'_> {
             (Undo::SelectedRows, !self.list.selected_rows().is_empty()),
             (Undo::Sort, self.list.sort_key().is_some()),
             (Undo::OpenedRow, can_go_back),
-            (Undo::Filter, self.list.filter().text.is_some()),
+            (Undo::Cleared, filter.cleared.is_some_and(|cleared| cleared.is_newest_change)),
+            (Undo::Filter, filter.typed.is_some()),
+            (Undo::Cleared, filter.cleared.is_some()),
             (Undo::Exchanges, self.tables.shown() == ViewKind::Exchanges),
             (Undo::Matches, self.list.search().has_count()),
             // The pane stays open for those who go back and forth between the list and the tree.

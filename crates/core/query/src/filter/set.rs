@@ -18,7 +18,7 @@ impl ConditionSet {
     pub const EMPTY: Self = Self(0);
     pub const ALL: Self = Self(u64::MAX);
     /// The number of conditions that a set has room for.
-    pub(super) const CAPACITY: usize = 64;
+    pub const CAPACITY: usize = 64;
 
     #[inline(always)]
     pub fn one(number: u8) -> Self {

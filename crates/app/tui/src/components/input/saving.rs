@@ -37,6 +37,7 @@ pub(crate) enum Savable {
         has_selected_message: bool,
         has_selected_rows: bool,
         has_listed_messages: bool,
+        has_cleared_messages: bool,
     },
 }
 
@@ -45,19 +46,32 @@ impl Savable {
         match self {
             Self::ChangedCopy => Menu::new("Save", [('m', "this changed copy")])
                 .with_note("Return to the original to save captured messages"),
-            Self::Captured { .. } => Menu::new("Save", MENU.into_iter().filter(|(letter, _)| self.has(*letter)))
-                .with_note("The copy menu saves raw bytes"),
+            Self::Captured { has_cleared_messages, .. } => {
+                let entry = |(letter, text)| match letter {
+                    'a' if has_cleared_messages => (letter, "all listed messages, and the cleared ones"),
+                    _ => (letter, text),
+                };
+                Menu::new("Save", MENU.into_iter().filter(|(letter, _)| self.has(*letter)).map(entry))
+                    .with_note("The copy menu saves raw bytes")
+            }
         }
     }
 
     /// Whether the menu has a letter.
     fn has(self, letter: char) -> bool {
-        let Self::Captured { has_table, has_selected_message, has_selected_rows, has_listed_messages } = self else {
+        let Self::Captured {
+            has_table,
+            has_selected_message,
+            has_selected_rows,
+            has_listed_messages,
+            has_cleared_messages,
+        } = self
+        else {
             return letter == 'm';
         };
         match letter {
             't' => has_table,
-            'a' => has_listed_messages,
+            'a' => has_listed_messages || has_cleared_messages,
             's' => has_selected_message && has_selected_rows,
             'm' | 'e' | 'c' => has_selected_message,
             _ => false,
@@ -67,7 +81,7 @@ impl Savable {
 
 impl Input {
     pub(super) fn open_save_menu(&self, context: &Context, list: &List) -> Requests {
-        if list.selected().is_some() {
+        if list.selected().is_some() || list.filter().cleared.is_some() {
             return Mode::SaveMenu.into();
         }
         if self.progress.packets() > 0 && list.len() == 0 {
@@ -91,6 +105,10 @@ impl Input {
         if matches!(savable, Savable::ChangedCopy) {
             return Mode::SaveChangedCopyMenu.into();
         }
+        if letter == 'a' {
+            let name = if list.filter().typed.is_some() { "filtered" } else { "messages" };
+            return Mode::Save(SaveDialog::new(None, name.to_owned(), self.secrecy(context))).into();
+        }
         let Some(number) = list.selected() else { return nothing_listed() };
         let some = |numbers| Some(Selection::Messages(MessageList::of(numbers)));
         let (selection, name) = match letter {
@@ -105,10 +123,6 @@ impl Input {
             'c' => {
                 let Some(entry) = context.index.entry(number) else { return Requests::none() };
                 (Some(Selection::Connection(entry.connection)), format!("connection-{}", entry.connection.0))
-            }
-            'a' => {
-                let name = if list.filter().text.is_some() { "filtered" } else { "messages" };
-                (None, name.to_owned())
             }
             _ => return Requests::none(),
         };
@@ -157,7 +171,9 @@ impl Input {
             return Request::Wait(what, Deferred::Save(Box::new(save), target, catching_up)).into();
         }
         let notice = notify(format!("saving to {target}"));
-        self.saves.start(save, target, list.messages(), filter.parsed.as_ref(), &self.progress);
+        let all = MessageList::all(&context.index);
+        let listed = if filter.cleared.is_some() { &all } else { list.messages() };
+        self.saves.start(save, target, listed, filter.typed.as_ref(), &self.progress);
         notice
     }
 

@@ -4,15 +4,17 @@ use std::time::{Duration, Instant};
 
 use kafkascope_base::units::counted;
 use kafkascope_index::MessageBuffer;
-use kafkascope_query::filter::Filter;
+use kafkascope_query::filter::{ConditionSet, Filter};
 
 use super::{CursorRule, List};
 use crate::components::context::Context;
 use crate::components::mode::Mode;
 use crate::components::request::{
-    DialogRequest, InspectorRequest, Requests, TablesRequest, fail, nothing_listed, notify,
+    DialogRequest, InspectorRequest, Request, Requests, TablesRequest, fail, nothing_listed, notify,
 };
+use crate::draw::layout::Pane;
 use crate::input_progress::InputProgress;
+use crate::jobs::filter::Cleared;
 use crate::jobs::messages::MessageList;
 use crate::message::condition::Condition;
 use crate::panes::help::{self, Help};
@@ -34,6 +36,45 @@ const PAUSE_PER_MESSAGE: Duration = Duration::from_micros(5);
 impl List {
     /// Lists only matching messages, or all if there is no filter.
     pub(crate) fn set_filter(&mut self, filter: Option<Filter>, context: &Context) -> Requests {
+        self.filter.typed = filter;
+        if let Some(cleared) = &mut self.filter.cleared {
+            cleared.is_newest_change = false;
+        }
+        self.apply_filter(context)
+    }
+
+    /// Hides the messages so far, or brings them back.
+    pub(crate) fn toggle_cleared(&mut self, context: &Context) -> Requests {
+        if self.filter.cleared.take().is_some() {
+            return self.apply_filter(context).and(notify("the cleared messages are back"));
+        }
+        let last = context.index.len();
+        if last == 0 {
+            return notify("there are no messages to clear");
+        }
+        self.filter.cleared = Some(Cleared { last, is_newest_change: true });
+        self.selected_rows.clear();
+        // The user is waiting for what comes next.
+        self.following.set(!context.index.status().finished);
+        Requests::from(Request::Focus(Pane::List)).and(self.apply_filter(context))
+    }
+
+    /// Lists the messages that match the user's filter and aren't cleared.
+    fn apply_filter(&mut self, context: &Context) -> Requests {
+        let mut requests = Requests::from(TablesRequest::CancelScan);
+        let typed = self.filter.typed.clone();
+        let after = |cleared: Cleared| {
+            Filter::parse(&format!("index>{}", cleared.last), context.decoding.catalog, &self.pane.zone).ok()
+        };
+        let filter = match (typed, self.filter.cleared.and_then(after)) {
+            (Some(typed), Some(after)) if typed.conditions.len() < ConditionSet::CAPACITY => Some(typed.and(after)),
+            (Some(typed), Some(_)) => {
+                self.filter.cleared = None;
+                requests.push(fail("this filter has too many conditions for a cleared list, so nothing is cleared"));
+                Some(typed)
+            }
+            (typed, after) => typed.or(after),
+        };
         let selected = self.selected().or(self.navigation.last);
         self.sorter.cancel();
         self.forget_order();
@@ -49,13 +90,13 @@ impl List {
             self.pane.messages.subset = None;
             self.scroll_to(selected.unwrap_or(1), context);
         }
-        TablesRequest::CancelScan.into()
+        requests
     }
 
     /// Returns to an earlier filter, and selects a message as soon as that has its row.
     pub(super) fn restore(&mut self, filter: Option<Filter>, message: Option<u64>, context: &Context) -> Requests {
         let mut requests = Requests::none();
-        if filter.as_ref().map(|filter| &*filter.text) != self.filter.text.as_deref() {
+        if filter.as_ref().map(|filter| &*filter.text) != self.filter.typed_text() {
             requests = self.set_filter(filter, context);
             self.filter.anchor = if self.filter.is_filling { message } else { None };
         }
@@ -86,7 +127,7 @@ impl List {
 
     /// Lists only those of the listed messages that match a filter.
     pub(super) fn narrow_filter(&mut self, condition: &str, context: &Context) -> Requests {
-        let text = match &self.filter.text {
+        let text = match self.filter.typed_text() {
             Some(text) if text == condition => return Requests::none(),
             Some(text) => {
                 let parse = |text: &str| Filter::parse(text, context.decoding.catalog, &self.pane.zone);

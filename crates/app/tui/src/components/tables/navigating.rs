@@ -32,7 +32,7 @@ impl Tables {
         Position {
             view: self.views.shown,
             descriptions: self.views.reports.depth(),
-            filter: around.list.filter().parsed.clone().map(Box::new),
+            filter: around.list.filter().typed.clone().map(Box::new),
             opened: self.views.opened.clone(),
             focus: around.context.panes.focus,
             message: around.list.selected(),
@@ -46,8 +46,8 @@ impl Tables {
 
     /// Lets `Esc` return to a position if a table is shown, and the list has got another filter since then.
     pub(crate) fn remember_if_filtered(&mut self, before: Position, list: &List) {
-        let Some(text) = &list.filter().text else { return };
-        if !self.shows_list() && before.filter.as_ref().is_none_or(|filter| *filter.text != **text) {
+        let Some(text) = list.filter().typed_text() else { return };
+        if !self.shows_list() && before.filter.as_ref().is_none_or(|filter| *filter.text != *text) {
             self.remember(before);
         }
     }
