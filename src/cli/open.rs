@@ -11,6 +11,7 @@ use kafkascope_base::threads;
 use kafkascope_base::units::{self, plural};
 use kafkascope_index::MessageIndex;
 use kafkascope_inspect::pasted::{Hints, Origin};
+use kafkascope_os::history::FilterHistory;
 use kafkascope_pipeline::{Count, Summary};
 use kafkascope_query::filter::Source;
 use kafkascope_traffic::capture::{InputDescription, Reread};
@@ -189,6 +190,7 @@ fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> 
         decoding: input.decoding,
         colored: context.output.style.color != Color::Never,
         filter: input.filter.clone(),
+        history: if config.history { FilterHistory::locate(|name| std::env::var_os(name)) } else { None },
         config,
         zone: context.output.style.zone.clone(),
     })

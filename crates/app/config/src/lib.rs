@@ -45,6 +45,8 @@ pub struct Config {
     /// Offsets are decimal instead of hexadecimal.
     pub decimal: bool,
     pub mouse: bool,
+    /// Filters are remembered after quitting.
+    pub history: bool,
     pub columns: Vec<Column>,
     /// For findings.
     pub thresholds: Thresholds,
@@ -99,7 +101,8 @@ const HEX_WIDTHS: &Choices<HexWidth> =
 const BOOLEANS: &Choices<bool> = &[("true", true), ("false", false)];
 
 const SECTIONS: [&str; 6] = ["check", "decode", "keys", "registry", "screen", "topics"];
-const SCREEN: [&str; 9] = ["theme", "colors", "time", "layout", "hex-width", "decimal", "detail", "mouse", "columns"];
+const SCREEN: [&str; 10] =
+    ["theme", "colors", "time", "layout", "hex-width", "decimal", "detail", "mouse", "history", "columns"];
 
 impl Config {
     /// Loads the settings from a [file](Config::path).
@@ -148,6 +151,7 @@ impl Default for Config {
             hex_width: HexWidth::default(),
             decimal: false,
             mouse: true,
+            history: true,
             columns: Column::ALL.map(|(column, ..)| column).into(),
             thresholds: Thresholds::default(),
         }
@@ -265,6 +269,7 @@ impl Reader<'_> {
                 "decimal" => config.decimal = self.choice(name, value, BOOLEANS)?,
                 "detail" => config.detail = self.choice(name, value, BOOLEANS)?,
                 "mouse" => config.mouse = self.choice(name, value, BOOLEANS)?,
+                "history" => config.history = self.choice(name, value, BOOLEANS)?,
                 _ => config.columns = self.columns(value)?,
             }
         }

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use kafkascope_os::history::FilterHistory;
+
 use crate::Index;
 use crate::jobs::task::{Report, Task};
 use crate::terminal::Incoming;
@@ -40,6 +42,8 @@ pub(crate) enum Effect {
         what: String,
         content: Vec<u8>,
     },
+    /// Add a filter to the history, for later runs.
+    KeepFilter(FilterHistory, String),
     /// Give the terminal back, and print this there. The loop goes on without keys or frames.
     ReleaseTerminal(String),
     Quit(Exit),

@@ -13,6 +13,7 @@ use std::path::PathBuf;
 use kafkascope_base::units::counted;
 use kafkascope_config::Config;
 use kafkascope_live::{Listening, Relay, Switch};
+use kafkascope_os::history::FilterHistory;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
@@ -105,6 +106,8 @@ pub struct Options {
     pub filter: Option<Filter>,
     /// The user's settings.
     pub config: Config,
+    /// Where filters are remembered after quitting.
+    pub history: Option<FilterHistory>,
     /// Time zone for display.
     pub zone: Zone,
 }

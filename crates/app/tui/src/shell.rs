@@ -92,6 +92,7 @@ impl Shell<'_> {
                 self.terminal.offer_copy(&content)?;
                 self.threads.copy(what, content, post);
             }
+            Effect::KeepFilter(history, filter) => history.add(&filter),
             Effect::ReleaseTerminal(note) => self.terminal.release(&note),
             Effect::Quit(exit) => return Ok(Some(exit)),
         }

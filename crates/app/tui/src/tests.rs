@@ -43,6 +43,7 @@ mod filter;
 mod first_screen;
 mod folded;
 mod forgetting;
+mod history;
 mod input;
 mod live;
 mod looks;
@@ -186,6 +187,7 @@ fn options() -> Options {
         decoding: DecodeOptions::new(catalog()),
         colored: true,
         filter: None,
+        history: None,
         config: Config::default(),
         zone: Zone::utc(),
     }

@@ -348,6 +348,11 @@ impl Filter {
         self.range() == self.select(|_| true)
     }
 
+    /// Whether it looks for bytes anywhere in a frame, as `frame contains` does.
+    pub fn searches_raw_bytes(&self) -> bool {
+        self.has(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message()))
+    }
+
     /// Whether the user decides about forwarded messages, which counts otherwise leave out.
     pub fn names_legs(&self) -> bool {
         self.has(|condition| condition.field.tells_legs_apart())

@@ -3,6 +3,7 @@
 use kafkascope_config::action::{Action, Motion, ViewKind};
 use kafkascope_config::keys::{Key, Keymap, Pressed};
 use kafkascope_formats::slice::Level;
+use kafkascope_os::history::FilterHistory;
 use kafkascope_protocol::dissect::DecodeOptions;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
@@ -44,10 +45,14 @@ pub(crate) struct Dialogs {
 impl Dialogs {
     pub(crate) fn new(options: &Options, workers: &Workers) -> Self {
         let mut collector = Collector::default();
+        let mut history = History::default();
+        for filter in options.history.iter().flat_map(FilterHistory::load) {
+            history.add(Question::Filter, &filter);
+        }
         Self {
             mode: Mode::Normal,
             selected_entry: 0,
-            history: History::default(),
+            history,
             seen: SeenValues::default(),
             collector: workers.add("collecting suggestions", move |index, (), context| {
                 context.reply(collector.update(index, || context.is_cancelled()));

@@ -11,6 +11,7 @@ use std::collections::{BTreeSet, HashMap};
 use kafkascope_config::action::{Action, Motion};
 use kafkascope_formats::list::layout::Column;
 use kafkascope_index::Step;
+use kafkascope_os::history::FilterHistory;
 
 use self::filtering::TopicNames;
 use super::context::Context;
@@ -43,6 +44,7 @@ pub(crate) struct List {
     resent: Resent,
     pairing: Pairing,
     filter: ActiveFilter,
+    history: Option<FilterHistory>,
     topic_names: TopicNames,
     sorter: Worker<SortJob, Vec<u64>>,
     /// The order that the user has asked for, which may still be being computed.
@@ -77,6 +79,7 @@ impl List {
             resent: Resent::new(decoding, workers),
             pairing: Pairing::new(pairing),
             filter: ActiveFilter::new(filter),
+            history: options.history.clone(),
             topic_names: TopicNames::default(),
             sorter: workers.add("sorting", |index, job, context| sort::sort(index, &job, context)),
             sort_key: None,

@@ -125,6 +125,7 @@ impl TestUi {
                     self.clipboard = Some(content);
                     answer = Some(Event::Copied { what, delivery: self.delivery });
                 }
+                Effect::KeepFilter(history, filter) => history.add(&filter),
                 Effect::ReleaseTerminal(note) => self.release_note = Some(note),
                 // The real loop ends with the first one.
                 Effect::Quit(exit) => _ = self.exit.get_or_insert(exit),

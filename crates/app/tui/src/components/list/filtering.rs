@@ -13,6 +13,7 @@ use crate::components::request::{
     DialogRequest, InspectorRequest, Request, Requests, TablesRequest, fail, nothing_listed, notify,
 };
 use crate::draw::layout::Pane;
+use crate::event::Effect;
 use crate::input_progress::InputProgress;
 use crate::jobs::filter::Cleared;
 use crate::jobs::messages::MessageList;
@@ -115,8 +116,18 @@ impl List {
         }
         match Filter::parse(text, context.decoding.catalog, &self.pane.zone) {
             Ok(_) if text.is_empty() => self.set_filter(None, context),
-            Ok(filter) => self.set_filter(Some(filter), context),
+            Ok(filter) => self.keep_for_later_runs(&filter, context).and(self.set_filter(Some(filter), context)),
             Err(error) => fail(error.message).and(DialogRequest::CorrectFilter(text.to_owned())),
+        }
+    }
+
+    /// Writes a filter into the history, unless it may have a secret in it.
+    fn keep_for_later_runs(&self, filter: &Filter, context: &Context) -> Requests {
+        match &self.history {
+            Some(history) if !context.decoding.show_secrets && !filter.searches_raw_bytes() => {
+                Effect::KeepFilter(history.clone(), filter.text.to_string()).into()
+            }
+            _ => Requests::none(),
         }
     }
 
