@@ -1,6 +1,6 @@
-//! Reads the input as a file of a client, as certificates, or as a response that the proxy rewrites.
+//! Reads the input as a file of a client, as certificates, as a response that the proxy rewrites, or as a broker's SCRAM tokens.
 
-use kafkascope::fuzzing::{read_properties, read_store, rewrite, rewrite_arguments, verify};
+use kafkascope::fuzzing::{log_in, read_properties, read_store, rewrite, rewrite_arguments, verify};
 use kafkascope::protocol::ApiKey;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{AlgorithmIdentifier, CertificateDer, InvalidSignature, SignatureVerificationAlgorithm};
@@ -69,6 +69,13 @@ pub fn response(data: &[u8]) {
         let local: Vec<_> = first.replaced.iter().map(|(id, ..)| (*id, host.clone(), PORT)).collect();
         assert_eq!((second.replaced, second.frame, second.notes), (local, first.frame, Vec::new()));
     }
+}
+
+/// The input is the broker's first token, a zero byte, and its last one.
+pub fn scram(data: &[u8]) {
+    let mut tokens = data.splitn(2, |byte| *byte == 0);
+    let outcome = log_in(tokens.next().unwrap_or_default(), tokens.next().unwrap_or_default());
+    check_line(&outcome.expect_err("accepted without the password"));
 }
 
 /// Accepts every signature, so that changed certificates reach the other checks.

@@ -36,7 +36,8 @@ const TASKS: [Task; 6] = [
 fn common_in_brief(command: &str) -> &'static [&'static str] {
     match command {
         "open" => &["filter", "from", "to", "follow", "keylog", "topics", "registry"],
-        "live" | "proxy" => &["filter"],
+        "live" => &["filter", "topics"],
+        "proxy" => &["client_config", "filter"],
         "list" => &["message", "filter", "count", "from", "to", "keylog"],
         "packets" => &["filter", "count", "from", "to", "keylog"],
         "records" => &["message", "filter", "count", "verbose", "keylog", "registry"],

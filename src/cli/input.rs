@@ -18,7 +18,8 @@ use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::{Captures, InputDescription, OpenError, OpenOptions, Opened, Reread, open_input};
 use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
-use kafkascope_traffic::topic_sources::Pairs;
+use kafkascope_traffic::topic_sources::{self, Pairs};
+use kafkascope_tui::TopicBrokers;
 
 use super::filter::FilterOptions;
 use super::stray_words;
@@ -52,6 +53,8 @@ pub(super) struct Input {
     pub(super) decoders: &'static Decoders,
     /// The catalog and the decoders, with the limits and the policy for secrets.
     pub(super) decoding: DecodeOptions<'static>,
+    /// Whether the user has chosen a schema registry, or turned it off.
+    pub(super) has_registry: bool,
     /// Pasted keys and values have no topic, so the last `--decode` applies to them.
     pub(super) last_decode_rule: Option<String>,
 
@@ -150,6 +153,11 @@ impl Input {
     /// The names of `--topics` and of the settings.
     pub(super) fn given_topics(&self, keys: &KeyLog) -> anyhow::Result<&Pairs> {
         self.topics.given(self.catalog, &self.conversation, keys)
+    }
+
+    /// Those names, the ones that are stored in the captures, and those that brokers give later.
+    pub(super) fn known_topics(&self, keys: &KeyLog, captures: &Captures) -> anyhow::Result<TopicNames> {
+        Ok(topic_sources::known(captures, self.given_topics(keys)?, self.topics.brokers().late_names()))
     }
 
     /// Reads the settings file.

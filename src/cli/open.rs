@@ -183,6 +183,7 @@ fn options(subject: Subject, context: &Context) -> anyhow::Result<tui::Options> 
             conversation: input.conversation.clone(),
             keys,
             topics: given.clone(),
+            brokers: Some(input.topics.brokers().clone()),
             has_host_names: input.has_host_names,
             hints: hints(context),
             count: count(input)?,

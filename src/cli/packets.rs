@@ -25,7 +25,7 @@ use super::context::Context;
 use super::exit::End;
 use super::formats::ShowFormat;
 use super::terminal::log;
-use super::{interruption, reading, summary, topics};
+use super::{interruption, reading, summary};
 
 /// Packets that are selected and read at once.
 const CHUNK: usize = 8192;
@@ -155,7 +155,7 @@ fn run(
     let options = context.output.style.format_options(input.decoding);
     let captures = input.open(Reread::Yes, interruption::stop())?;
     let keys = input.keys()?;
-    let topics = topics::known(input.given_topics(&keys)?, &captures);
+    let topics = input.known_topics(&keys, &captures)?;
     let topics = learning_brokers_on_demand(&topics, &captures, input.catalog, &input.conversation, &keys);
     interruption::listen(captures.description(), input.follow)?;
     let mut output = context.output.open()?;

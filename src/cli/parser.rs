@@ -149,6 +149,10 @@ fn show_options(command: clap::Command) -> clap::Command {
             // Few options need no headings.
             return option.help_heading(None);
         }
+        // For the proxy, this is a main option.
+        if name == "proxy" && option.get_id() == "client_config" {
+            return option.help_heading(None).display_order(0);
+        }
         // Without a heading, these would precede the sections of the command's own options.
         if matches!(&*name, "live" | "proxy") && option.get_help_heading().is_none() {
             return option.help_heading("Messages and output");
@@ -179,6 +183,9 @@ fn own_help(command: &str, option: &str) -> Option<&'static str> {
         ),
         ("list" | "show" | "open", "json") => Some("Write lines of JSON, as `export` does"),
         ("live" | "proxy", "json") => Some("The same as --export"),
+        ("proxy", "client_config") => Some(
+            "Read brokers and TLS settings from a client's properties or YAML\n\nThe file is that of a Java or librdkafka client, of Spring Boot or of Quarkus. SASL passes through: the client still logs in itself. Only `--topics kafka://` uses the file's login. For its schema registry, give --registry.",
+        ),
         ("packets", "filter") => Some("Only connections that match FILTER: packet=35"),
         ("packets", "from") => Some("Only packets at or after TIME: 18:49:31, +5s"),
         ("packets", "to") => Some("Only packets before TIME"),

@@ -9,12 +9,11 @@ use std::io::{self, ErrorKind};
 use std::sync::mpsc::{self, Sender};
 use std::time::Duration;
 
-use anyhow::{Context as _, anyhow, bail};
+use anyhow::bail;
 use kafkascope_base::threads;
 use kafkascope_os::process;
 use kafkascope_proxy::Proxy;
-use kafkascope_proxy::address::Address;
-use kafkascope_proxy::client_config::{self, Application, ClientConfig, Setting, SettingsFile, Sources};
+use kafkascope_proxy::client_config::{self, Application, ClientConfig, Sources};
 use kafkascope_proxy::command::ClientCommand;
 use kafkascope_proxy::tap::Tap;
 use kafkascope_tui::{ProxyInfo, Subject};
@@ -28,14 +27,15 @@ use super::session::{Control, Session};
 use super::terminal::log;
 
 pub(super) fn run(arguments: &ProxyArgs, context: &mut Context) -> anyhow::Result<End> {
-    let file = arguments.client_config.as_deref().map(SettingsFile::read).transpose().map_err(anyhow::Error::msg)?;
-    let options = options(arguments)?;
+    let file = context.input.topics.brokers().settings_file().cloned();
+    let options = arguments.settings()?;
     if arguments.command.is_empty() {
         if arguments.all && !arguments.session.check {
             bail!("--all is for findings, so it needs a command or --check");
         }
         let (file, application) = (file.as_ref(), Application::around(file.as_ref()));
-        let config = config(&Sources { file, application: Some(&application), options, ..Sources::default() })?;
+        let config =
+            config(&Sources { file, application: Some(&application), options, ..Sources::default() }, context)?;
         context.output.protect(config.files.iter().cloned())?;
         return serve(arguments, config, context);
     }
@@ -43,29 +43,22 @@ pub(super) fn run(arguments: &ProxyArgs, context: &mut Context) -> anyhow::Resul
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let client = ClientCommand::new(arguments.command.clone(), variables.collect(), file, options)
         .map_err(anyhow::Error::msg)?;
-    let config = config(&client.sources())?;
+    let config = config(&client.sources(), context)?;
     context.output.protect(config.files.iter().chain(client.files().map(|file| &file.path)).cloned())?;
     command::run(arguments, &client, config, context)
 }
 
-/// The settings that the user has chosen for the proxy.
-fn options(arguments: &ProxyArgs) -> anyhow::Result<Vec<Setting>> {
-    let mut options = Vec::new();
-    for property in &arguments.properties {
-        // The text isn't repeated, because it may be a password.
-        let (key, value) = property.split_once('=').context("-X needs KEY=VALUE, such as security.protocol=SSL")?;
-        options.push((key.to_owned(), value.to_owned()));
-    }
-    if let Some(servers) = &arguments.bootstrap {
-        Address::parse_list(servers).map_err(|error| anyhow!("invalid bootstrap servers: {error}"))?;
-        options.push(("bootstrap.servers".to_owned(), servers.clone()));
-    }
-    Ok(options)
-}
-
-fn config(sources: &Sources<'_>) -> anyhow::Result<ClientConfig> {
+fn config(sources: &Sources<'_>, context: &Context) -> anyhow::Result<ClientConfig> {
     let mut config = ClientConfig::read(sources).map_err(anyhow::Error::msg)?;
     config.warnings.extend(sources.options.iter().filter_map(|(key, _)| client_config::unused_key(key)));
+    let mut files = sources.file.into_iter().chain(sources.command_file);
+    if !context.input.has_registry
+        && let Some(file) = files.find(|file| file.names_registry())
+    {
+        // The URL isn't repeated, because it may have a password.
+        let advice = "to decode records with its schemas, add --registry URL";
+        config.warnings.push(format!("schema.registry.url in {} isn't used; {advice}", file.path.display()));
+    }
     match sources.file {
         _ if !config.bootstrap.is_empty() => Ok(config),
         Some(file) => {
@@ -87,7 +80,7 @@ fn serve(arguments: &ProxyArgs, config: ClientConfig, context: &Context) -> anyh
     session.clock = tap.clock();
     record(&mut feed, session.recording().as_ref(), context)?;
 
-    if arguments.client_config.is_none() && arguments.properties.is_empty() {
+    if context.input.topics.brokers().settings_file().is_none() && arguments.properties.is_empty() {
         warnings.push("a client with SASL needs SASL_PLAINTEXT instead of PLAINTEXT".to_owned());
     }
     let (address, notes) = (&proxy.address, tap.notes());

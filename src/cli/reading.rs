@@ -153,7 +153,7 @@ fn process(
     if let (Some(filter), Ok(Some(first))) = (&mut filter, captures.peek_time()) {
         filter.resolve_times(first, &|time| Some(captures.opener()?()?.reaches(time)));
     }
-    let topics = topics::known(input.given_topics(&keys)?, &captures);
+    let topics = input.known_topics(&keys, &captures)?;
     let limit = look_ahead_limit(traits, filter.as_ref(), context);
     let opener = captures.opener();
     let all = all_messages(captures, input.catalog, &input.conversation, keys.clone(), &topics, limit);
@@ -172,11 +172,12 @@ fn process(
         ..all
     };
     let messages = Input::Captures(Box::new(selected));
+    let following = if grows { input.topics.follow(&topics) } else { None };
     let mut summary = match &mut writer {
         Some(writer) => format(messages, &format_options, &mut signals::WholeMessages::new(writer))?,
         None => format(messages, &format_options, &mut io::sink())?,
     };
-    drop(progress);
+    drop((progress, following));
     summary.omissions = omissions.map(|omissions| omissions.read()).unwrap_or_default();
     // The remaining work takes no time, so it needn't be interrupted.
     let _complete = signals::defer();
@@ -184,9 +185,9 @@ fn process(
     let text = summary::text(&summary, has_keys).filter(|_| !is_json);
     // With --topics, the report below knows better what to suggest.
     let needs_hint = summary.no_match.is_some() && !input.topics.has_option();
-    let hint = if needs_hint { filter.and_then(|filter| filter.topic_hint(&topics)) } else { None };
-    let no_match =
-        summary.no_match.as_deref().into_iter().chain(hint).map(str::to_owned).reduce(|a, b| format!("{a}; {b}"));
+    let has_hint = needs_hint && filter.is_some_and(|filter| filter.may_miss_topics(&topics));
+    let hint = has_hint.then(|| format!("some topics are only known by id; {}", topics::how_to_ask(&topics)));
+    let no_match = summary.no_match.clone().into_iter().chain(hint).reduce(|a, b| format!("{a}; {b}"));
     let look_ahead = topics::look_ahead_note(&topics, &summary);
     let mut meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();
     if selects_messages && on_sides.is_none() {
@@ -201,7 +202,7 @@ fn process(
     if collected.is_none() {
         input.report_values();
     }
-    input.report_topics(&topics, hint.is_some());
+    input.report_topics(&topics, has_hint);
     // This comes after the counts of keys and values, which its trials would raise.
     if no_match.is_some() && collected.is_none() && !terminal.is_quiet {
         let captures = opener.and_then(|open| open());

@@ -5,6 +5,7 @@
 mod json_notes;
 mod protected;
 mod results;
+mod topics;
 
 use std::io;
 use std::path::PathBuf;
@@ -25,7 +26,6 @@ use super::filter::FilterOptions;
 use super::input::Input;
 use super::output::{Guards, Output, Style, Target};
 use super::terminal::{Device, Terminal, log};
-use super::topics::TopicSources;
 use super::{catalog, debug, values};
 
 /// Resolves the options. It reports a refused output, and invalid schemas, filters and rules, before a command waits
@@ -40,7 +40,7 @@ pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<
     #[cfg(not(windows))]
     let named = line.files.clone();
     let captures = if line.asks_for_fields() { named.clone() } else { expand_folders(&named)? };
-    let output = output(line, &captures, terminal)?;
+    let mut output = output(line, &captures, terminal)?;
     if line.common.capture.follow && captures != named {
         terminal.note("--follow doesn't read files that are added to a folder later");
     }
@@ -49,7 +49,9 @@ pub(super) fn context(line: &CommandLine, terminal: Terminal) -> anyhow::Result<
     }
     // For `diff`, each folder is one side.
     let files = if matches!(line.command, Command::Diff(_)) { named } else { captures };
-    Ok(Context { input: input(line, files, terminal)?, output, terminal })
+    let input = input(line, files, terminal)?;
+    topics::check_client_config(line, &input, &mut output)?;
+    Ok(Context { input, output, terminal })
 }
 
 fn output(line: &CommandLine, captures: &[PathBuf], terminal: Terminal) -> anyhow::Result<Output> {
@@ -135,7 +137,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         conversation: capture.conversation(),
         has_host_names: capture.names,
         key_logs: capture.keylog.clone(),
-        topics: TopicSources::new(capture.topics.clone(), config.clone(), terminal),
+        topics: topics::sources(line, terminal)?,
         numbers: numbers.to_vec(),
         filter,
         filter_options,
@@ -150,6 +152,7 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
             show_secrets: line.common.show_secrets,
             ..DecodeOptions::new(catalog)
         },
+        has_registry: line.common.values.registry.is_some() || decoders.has_registry(),
         last_decode_rule: line.common.values.decode.last().cloned(),
         settings_file: config.clone(),
         terminal,

@@ -146,17 +146,16 @@ impl<'a> Session<'a> {
     pub(super) fn prepare(arguments: &'a SessionArgs, context: &'a Context) -> anyhow::Result<Self> {
         let table = table(arguments, context)?;
         let recording = Recording::prepare(arguments, context)?;
-        let SessionArgs { check, describe, events, list, records, exchanges, export, .. } = *arguments;
+        let check = arguments.check;
         let columns = if table.is_some() { None } else { filter::columns(&arguments.fields, context)? };
-        let list = list || columns.is_some();
-        if !(check || describe || events || list || records || exchanges || export.is_some())
-            && context.terminal.is_interactive()
-        {
+        if !arguments.asks_to_print() && context.terminal.is_interactive() {
             if context.output.is_named() {
                 bail!("-o needs --list or --export; to save packets, use -w FILE");
             }
             // A source may start threads before the UI does.
             open::prepare(context)?;
+            // No packet has to wait for the answer, and a failure doesn't cost an earlier recording.
+            context.input.topics.ask_brokers()?;
             return Ok(Self {
                 arguments,
                 context,

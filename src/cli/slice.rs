@@ -21,7 +21,7 @@ use super::context::Context;
 use super::exit::End;
 use super::input::Input;
 use super::terminal::log;
-use super::{interruption, reading, summary, topics};
+use super::{interruption, reading, summary};
 
 pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<End> {
     let input = &context.input;
@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &SliceArgs, context: &Context) -> anyhow::Result<En
     let decoding = input.decoding;
     let captures = input.open(Reread::Yes, interruption::stop())?;
     let keys = input.keys()?;
-    let topics = topics::known(input.given_topics(&keys)?, &captures);
+    let topics = input.known_topics(&keys, &captures)?;
     let has_keys = keys.has_sources();
     interruption::listen(captures.description(), input.follow)?;
     let mut output = context.output.open()?;

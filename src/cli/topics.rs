@@ -1,10 +1,16 @@
 //! The names of topics: those of `--topics` and the settings, and what to tell the user about them.
 
+mod brokers;
+
+use std::fmt::Display;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
+use kafkascope_base::threads;
 use kafkascope_base::units::counted;
 use kafkascope_config::ConfigError;
 use kafkascope_config::topics::paths;
@@ -13,21 +19,42 @@ use kafkascope_formats::grouping::fold::InferredTopics;
 use kafkascope_pipeline::{CaptureInput, Input, Summary};
 use kafkascope_protocol::dissect::{Contradiction, DecodeOptions, MAX_TOPICS, TopicNames, uuid_text};
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_proxy::address::Address;
+use kafkascope_proxy::topic_names;
 use kafkascope_report::inferred_topics;
 use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::conversation::Options;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
+use kafkascope_tui::{FOLLOWING_INTERVAL, TopicBrokers};
 
+pub(super) use self::brokers::Brokers;
 use super::terminal::Terminal;
 
-/// The paths that names are taken from.
+/// The paths and brokers that names are taken from.
 pub(super) struct TopicSources {
-    /// The paths of `--topics`.
-    paths: Vec<PathBuf>,
+    /// The arguments of `--topics`.
+    sources: Vec<Source>,
+    brokers: Arc<Brokers>,
     settings_file: Option<PathBuf>,
     given: OnceLock<Pairs>,
     terminal: Terminal,
+}
+
+enum Source {
+    Path(PathBuf),
+    Broker { address: Address, answer: OnceLock<Pairs> },
+}
+
+impl Source {
+    fn parse(argument: &Path) -> anyhow::Result<Self> {
+        let text = argument.to_string_lossy();
+        if !topic_sources::is_broker_url(&text) {
+            return Ok(Self::Path(argument.to_owned()));
+        }
+        let address = topic_names::parse_url(&text).map_err(|cause| anyhow!("--topics: {cause}"))?;
+        Ok(Self::Broker { address, answer: OnceLock::new() })
+    }
 }
 
 /// What it takes to read captures once more, for the names that only the models can infer.
@@ -69,40 +96,111 @@ impl SecondReading {
 }
 
 impl TopicSources {
-    pub(super) fn new(paths: Vec<PathBuf>, settings_file: Option<PathBuf>, terminal: Terminal) -> Self {
-        Self { paths, settings_file, given: OnceLock::new(), terminal }
+    /// `arguments` are those of `--topics`.
+    pub(super) fn new(
+        arguments: &[PathBuf],
+        brokers: Brokers,
+        settings_file: Option<PathBuf>,
+        terminal: Terminal,
+    ) -> anyhow::Result<Self> {
+        let sources = arguments.iter().map(|argument| Source::parse(argument)).collect::<anyhow::Result<_>>()?;
+        Ok(Self { sources, brokers: Arc::new(brokers), settings_file, given: OnceLock::new(), terminal })
     }
 
     /// Whether the command line has `--topics`.
     pub(super) fn has_option(&self) -> bool {
-        !self.paths.is_empty()
+        !self.sources.is_empty()
     }
 
-    /// The names in all paths, those of the command line first. They are read once, because a path may be a pipe.
+    /// Whether the command line has `--topics kafka://`.
+    pub(super) fn has_broker(&self) -> bool {
+        self.sources.iter().any(|source| matches!(source, Source::Broker { .. }))
+    }
+
+    pub(super) fn brokers(&self) -> &Arc<Brokers> {
+        &self.brokers
+    }
+
+    /// Asks the brokers of the command line now, instead of when their names are needed.
+    pub(super) fn ask_brokers(&self) -> anyhow::Result<()> {
+        for source in &self.sources {
+            if let Source::Broker { address, answer } = source {
+                self.first_answer(address, answer)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn first_answer<'a>(&self, address: &Address, answer: &'a OnceLock<Pairs>) -> anyhow::Result<&'a Pairs> {
+        if let Some(pairs) = answer.get() {
+            return Ok(pairs);
+        }
+        let pairs = self.brokers.ask(address).map_err(|error| anyhow!("cannot take topic names from {error}"))?;
+        Ok(answer.get_or_init(|| pairs))
+    }
+
+    /// The names of all sources, those of the command line first. They are read once, because a path may be a pipe.
     pub(super) fn given(&self, catalog: &'static Catalog, options: &Options, keys: &KeyLog) -> anyhow::Result<&Pairs> {
         if let Some(given) = self.given.get() {
             return Ok(given);
         }
-        let configured = configured(self.settings_file.as_deref())?
-            .into_iter()
-            .map(|path| (path.value, format!("{}: ", path.place)));
+        let configured = configured(self.settings_file.as_deref())?;
+        let read = |path: &Path, place: &str| {
+            let pairs = topic_sources::read(path, catalog, options, keys);
+            pairs.with_context(|| format!("{place}cannot take topic names from {}", path.display()))
+        };
         let (mut given, mut names) = (Pairs::new(), TopicNames::default());
-        for (path, place) in self.paths.iter().map(|path| (path.clone(), String::new())).chain(configured) {
-            let pairs = topic_sources::read(&path, catalog, options, keys);
-            let pairs = pairs.with_context(|| format!("{place}cannot take topic names from {}", path.display()))?;
-            if let others @ [(id, name), ..] = topic_sources::give(&mut names, &pairs).as_slice() {
-                let (path, first, more) = (path.display(), names.name(*id).unwrap_or_default(), more(others.len()));
+        let mut add = |source: &dyn Display, pairs: &Pairs| {
+            if let others @ [(id, name), ..] = topic_sources::give(&mut names, pairs).as_slice() {
+                let (first, more) = (names.name(*id).unwrap_or_default(), more(others.len()));
                 let id = uuid_text(*id);
-                self.terminal.note(&format!("{path} calls topic {id} {name}, but {first} was given first{more}"));
+                self.terminal.note(&format!("{source} calls topic {id} {name}, but {first} was given first{more}"));
             }
-            given.extend(pairs);
+            given.extend_from_slice(pairs);
+        };
+        for source in &self.sources {
+            match source {
+                Source::Path(path) => add(&path.display(), &read(path, "").map_err(|error| with_tip(error, path))?),
+                Source::Broker { address, answer } => {
+                    add(&format!("kafka://{address}"), self.first_answer(address, answer)?);
+                }
+            }
+        }
+        for Setting { value: path, place } in &configured {
+            add(&path.display(), &read(path, &format!("{place}: "))?);
         }
         Ok(self.given.get_or_init(|| given))
+    }
+
+    /// Asks the brokers again for new ids of live traffic, until the result is dropped. `None` if there is no broker.
+    pub(super) fn follow(&self, names: &TopicNames) -> Option<Sender<()>> {
+        if !self.has_broker() {
+            return None;
+        }
+        let (following, has_ended) = mpsc::channel();
+        let brokers = Arc::clone(&self.brokers);
+        let names = names.clone();
+        let terminal = self.terminal;
+        // It isn't joined, so that a silent broker doesn't delay the end.
+        threads::spawn(move || {
+            while has_ended.recv_timeout(FOLLOWING_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                if let Some(note) = brokers.follow(&names, true, Instant::now()) {
+                    terminal.note(&note);
+                }
+            }
+        });
+        Some(following)
     }
 
     /// Says where given names are wrong, and how to get those that are missing, unless the user `knows_how`. The output
     /// `is_cut` if `--count` limits it.
     pub(super) fn report(&self, names: &TopicNames, knows_how: bool, is_cut: bool) {
+        // They may have come after the last message.
+        let mut names = names.clone();
+        names.take_late_names();
+        if let Some(note) = self.brokers.note_on_cluster(&names) {
+            self.terminal.note(&note);
+        }
         let (renamed, replaced): (Vec<_>, Vec<_>) =
             names.contradictions().into_iter().partition(Contradiction::has_same_id);
         if let Some(Contradiction { given: (id, given), found: (_, found) }) = renamed.first() {
@@ -120,15 +218,17 @@ impl TopicSources {
             self.terminal.note(&text);
         }
         if names.is_full() {
-            self.terminal.note(&format!("too many topics: only the first {MAX_TOPICS} have names"));
+            self.terminal.note(&note_on_limit());
         } else if let (count @ 1.., false) = (names.unnamed(), knows_how) {
             // Messages after the last one that is printed may have been decoded too.
             let topics =
                 if is_cut { "some topics are".to_owned() } else { counted(count as u64, "topic is", "topics are") };
-            let advice = if self.paths.is_empty() {
-                "for names, save the output of `kafka-topics --describe` and add --topics FILE"
+            let advice = if self.brokers.has_answered() {
+                brokers::WHY_UNNAMED.to_owned()
+            } else if self.has_option() {
+                "is --topics from another cluster, incomplete, or older than they are?".to_owned()
             } else {
-                "is --topics from another cluster, incomplete, or older than they are?"
+                how_to_ask(&names)
             };
             let text = format!("{topics} only known by id; {advice}");
             self.terminal.note(&text);
@@ -144,11 +244,27 @@ pub(super) fn configured(settings_file: Option<&Path>) -> Result<Vec<Setting<Pat
     }
 }
 
-/// The names that are stored in captures, and the given ones.
-pub(super) fn known(given: &Pairs, captures: &Captures) -> TopicNames {
-    let mut names = topic_sources::stored(captures);
-    topic_sources::give(&mut names, given);
-    names
+fn note_on_limit() -> String {
+    format!("too many topics: only the first {MAX_TOPICS} have names")
+}
+
+/// The option that gets missing names. It ends the sentence, so that it can be copied.
+pub(super) fn how_to_ask(names: &TopicNames) -> String {
+    let url = topic_sources::suggested_url(names);
+    // Shells take the brackets of an IPv6 address for a pattern.
+    let quote = if url.contains('[') { "'" } else { "" };
+    format!("for names, add --topics {quote}{url}{quote}")
+}
+
+/// Leads to `kafka://` if a path that doesn't exist looks like the address of a broker.
+fn with_tip(error: anyhow::Error, path: &Path) -> anyhow::Error {
+    let text = path.to_string_lossy();
+    match Address::parse_list(&text).as_deref() {
+        Ok([address, ..]) if text.contains(':') && !path.exists() => {
+            anyhow!("{error:#}\ntip: to ask a broker, use --topics kafka://{address}")
+        }
+        _ => error,
+    }
 }
 
 /// Says if topics lack names because the look-ahead has stopped before the end of the captures.

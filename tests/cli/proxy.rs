@@ -6,6 +6,7 @@ pub(crate) mod command;
 mod readiness;
 #[cfg(unix)]
 mod settings;
+mod topic_names;
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};

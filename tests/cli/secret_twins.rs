@@ -125,7 +125,8 @@ fn common_use(command: &str, option: &Arg) -> CommonUse {
         "schemas" => together(SCHEMAS),
         "registry" => together(REGISTRY),
         // Only a registry at a URL has certificates, and twins have no records to ask it about.
-        "registry-ca" => CommonUse::Never,
+        // The settings of a client only say how to reach a broker.
+        "registry-ca" | "client-config" => CommonUse::Never,
         _ if !option.get_action().takes_values() => together(""),
         _ if !declared.is_empty() => {
             CommonUse::Together(declared.iter().map(|value| format!("--{name} {}", value.get_name())).collect())

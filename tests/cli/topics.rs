@@ -15,7 +15,7 @@ const RECREATED: &str = "tests/data/topics/recreated.pcap.gz";
 /// Java writes it by id, and other clients read it by name.
 const PRICES: &str = "4rbUfcCNROmw08Di0zNvYw";
 const TRANSACTIONS: &str = "mQIEEe6TRfSpM088Kh6Y4Q";
-const ADVICE: &str = "only known by id; for names, save the output of `kafka-topics --describe` and add --topics";
+const ADVICE: &str = "only known by id; for names, add --topics kafka://";
 
 /// Names by id, according to Kafka.
 fn truth() -> BTreeMap<String, String> {

@@ -37,6 +37,7 @@ pub(crate) fn tests() -> Vec<Trial> {
         ("properties", targets::proxy::properties),
         ("chain", targets::proxy::chain),
         ("rewrite", targets::proxy::response),
+        ("scram", targets::proxy::scram),
     ];
     let test = |(target, run)| crate::trial(format!("fuzz/corpus/{target}"), move || replay(target, run));
     targets.into_iter().map(test).collect()

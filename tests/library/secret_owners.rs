@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use kafkascope_testing::project_path;
 use regex::Regex;
 
-const OWNERS: [&str; 20] = [
+const OWNERS: [&str; 21] = [
     // The user asks for secrets, or has typed the bytes.
     "src/cli/resolve.rs",
     "src/api/message.rs",
@@ -31,6 +31,8 @@ const OWNERS: [&str; 20] = [
     "crates/core/traffic/src/conversation/context.rs",
     "crates/core/traffic/src/conversation/detect.rs",
     "crates/core/traffic/src/conversation/topics.rs",
+    // It logs in to a broker.
+    "crates/app/proxy/src/topic_names/connection.rs",
     // They pass on bytes as they are.
     "crates/core/protocol/src/encode/collect.rs",
     "crates/app/proxy/src/rewrite.rs",

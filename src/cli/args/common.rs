@@ -109,12 +109,19 @@ pub(crate) struct CaptureOptions {
     /// and pipes, the file need not exist yet.
     #[arg(long, value_name = "FILE", help_heading = DECODING)]
     pub(crate) keylog: Vec<PathBuf>,
-    /// Take the names of topic ids from PATH
+    /// Take topic names from kafka://HOST:PORT or a path
     ///
-    /// PATH is the saved output of `kafka-topics --describe`, a broker's log folder, or another capture. Can be
-    /// repeated. Where the capture disagrees, it wins.
-    #[arg(long, value_name = "PATH", help_heading = DECODING)]
+    /// A broker is asked at the start. On live traffic, an unknown id makes kafkascope ask again, at most once a minute.
+    /// A path is the saved output of `kafka-topics --describe`, a broker's log folder, or another capture. Can be
+    /// repeated. Names in the capture take precedence.
+    #[arg(long, value_name = "SOURCE", help_heading = DECODING)]
     pub(crate) topics: Vec<PathBuf>,
+    /// Use a client's TLS settings and login for kafka://
+    ///
+    /// The file has the properties or YAML of a Java or librdkafka client. The login can be PLAIN or SCRAM. The brokers
+    /// that the file names aren't used.
+    #[arg(long, value_name = "FILE", help_heading = DECODING)]
+    pub(crate) client_config: Option<PathBuf>,
     /// Treat traffic on PORT as Kafka
     ///
     /// Only needed if kafkascope doesn't detect it. Can be repeated.

@@ -2,13 +2,15 @@
 
 use std::ffi::OsString;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::{Context, anyhow};
 use clap::Args;
 use clap::builder::ArgPredicate;
 use kafkascope_base::quantity::duration;
 use kafkascope_findings::Severity;
+use kafkascope_proxy::address::Address;
+use kafkascope_proxy::client_config::Setting;
 
 use super::session::SessionArgs;
 use super::shared::severity;
@@ -16,8 +18,20 @@ use super::shared::severity;
 /// The heading in the help.
 const COMMAND: &str = "With a command";
 /// A command has standard output, and decides when the proxy ends.
-const NOT_WITH_COMMAND: [&str; 11] =
-    ["list", "exchanges", "records", "check", "describe", "events", "export", "keep_on", "packets", "duration", "size"];
+const NOT_WITH_COMMAND: [&str; 12] = [
+    "list",
+    "fields",
+    "exchanges",
+    "records",
+    "check",
+    "describe",
+    "events",
+    "export",
+    "keep_on",
+    "packets",
+    "duration",
+    "size",
+];
 
 /// Arguments of `proxy`.
 #[derive(Debug, Args)]
@@ -35,14 +49,12 @@ pub(crate) struct ProxyArgs {
     /// properties, and in `KAFKA_BOOTSTRAP_SERVERS` and the variables of Spring Boot and kcat. Warnings say where a
     /// broker's address remains. The description and findings go to standard error or -o. If the command fails, its
     /// exit code is passed on.
+    ///
+    /// The command has standard output, and decides when the proxy ends. So these options are refused beside it: --list,
+    /// --fields, --exchanges, --records, --check, --describe, --events, --export, --keep-on, --count, --packets,
+    /// --duration and --size.
     #[arg(value_name = "COMMAND", last = true, conflicts_with_all = NOT_WITH_COMMAND)]
     pub(crate) command: Vec<OsString>,
-    /// Read brokers and TLS settings from a client's properties or YAML
-    ///
-    /// The file is that of a Java or librdkafka client, of Spring Boot or of Quarkus. SASL passes through: the client
-    /// still logs in itself.
-    #[arg(long, value_name = "FILE")]
-    pub(crate) client_config: Option<PathBuf>,
     /// Set a property of the proxy: security.protocol=SSL
     ///
     /// Takes precedence over the client's settings, and isn't passed on to the client. Can be repeated.
@@ -80,6 +92,23 @@ pub(crate) struct ProxyArgs {
     pub(crate) wait: Duration,
     #[command(flatten)]
     pub(crate) session: SessionArgs,
+}
+
+impl ProxyArgs {
+    /// The settings that the user has chosen for the proxy.
+    pub(crate) fn settings(&self) -> anyhow::Result<Vec<Setting>> {
+        let mut settings = Vec::new();
+        for property in &self.properties {
+            // The text isn't repeated, because it may be a password.
+            let (key, value) = property.split_once('=').context("-X needs KEY=VALUE, such as security.protocol=SSL")?;
+            settings.push((key.to_owned(), value.to_owned()));
+        }
+        if let Some(servers) = &self.bootstrap {
+            Address::parse_list(servers).map_err(|error| anyhow!("invalid bootstrap servers: {error}"))?;
+            settings.push(("bootstrap.servers".to_owned(), servers.clone()));
+        }
+        Ok(settings)
+    }
 }
 
 const PROXY_EXAMPLES: &str = "Without a command, the proxy prints the two settings to change in your client.

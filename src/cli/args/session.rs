@@ -104,3 +104,11 @@ pub(crate) struct SessionArgs {
     #[arg(long, value_name = "SIZE", value_parser = size, allow_negative_numbers = true, help_heading = LIMITS)]
     pub(crate) size: Option<u64>,
 }
+
+impl SessionArgs {
+    /// Whether they ask for printed results instead of the terminal UI.
+    pub(crate) fn asks_to_print(&self) -> bool {
+        let Self { check, describe, events, list, records, exchanges, export, .. } = *self;
+        check || describe || events || list || records || exchanges || export.is_some() || !self.fields.is_empty()
+    }
+}

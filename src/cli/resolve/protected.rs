@@ -18,13 +18,14 @@ pub(super) fn files(line: &CommandLine, captures: &[PathBuf], shows_records: boo
     let mut inputs = Vec::from_iter(Config::path(common.config.as_deref(), variable));
     inputs.extend(variable("SSLKEYLOGFILE").map(PathBuf::from));
     inputs.extend(captures.iter().chain(&common.capture.keylog).chain(&common.capture.topics).cloned());
+    inputs.extend(common.capture.client_config.clone());
     inputs.extend(files_for_records(line, shows_records));
     // Invalid settings are reported where they are used.
     inputs.extend(topics::configured(common.config.as_deref()).unwrap_or_default().into_iter().map(|path| path.value));
     match command {
         Command::Explain(explain) => inputs.extend(explain.source().map(Path::to_owned)),
         Command::Encode(encode) => inputs.push(encode.source().to_owned()),
-        Command::Proxy(proxy) => inputs.extend(proxy.client_config.iter().chain(&proxy.session.baseline).cloned()),
+        Command::Proxy(proxy) => inputs.extend(proxy.session.baseline.clone()),
         Command::Live(arguments) => inputs.extend(arguments.session.baseline.clone()),
         Command::Check(check) => inputs.extend(check.baseline.clone()),
         Command::Schema(SchemaCommand::Diff { what, .. }) => {

@@ -190,6 +190,7 @@ pub(super) fn harmless_value(option: &str) -> Option<&'static str> {
         "--read" => SMALL,
         "--keylog" => KEYS,
         "--topics" => "@ids.txt",
+        "--client-config" => "@client.properties",
         "--decode-as" => "1=none",
         "--time" => "delta",
         "--time-zone" => "+02:00",
@@ -237,6 +238,7 @@ fn common(command: &str, option: &str) -> Option<Trial> {
         "--debug" => flag(Shows("Kafka with the broker")),
         "--keylog" => with(KEYS, Changes("decrypted messages")).of(TLS),
         "--topics" => with("@ids.txt", selects).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
+        "--client-config" => with("@client.properties", IsRead("missing.jks")).beside("--topics kafka://CLOSED"),
         "--port" => with("9092", Shows("because --port")).beside("--debug").of("@odd.pcapng"),
         "--decode-as" => with(
             "9093=none --decode-as 9092=none",
@@ -340,6 +342,7 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("schema fetch", "--registry-ca") => with("@wrong.pem", IsRead("certificate")),
         ("schema fetch", "--config") => with("@missing.toml", IsRead("missing.toml")),
         (_, "--format") => flag(EachValueDiffers),
+        ("proxy", "--client-config") => with("@client.properties", IsRead("missing.jks")).beside(BRIEFLY),
         ("live" | "proxy", _) => return of_session(option),
         _ => return None,
     })
@@ -380,7 +383,6 @@ fn of_session(option: &str) -> Option<Trial> {
         "--snaplen" => with("4711", Shows("4711")),
         "--buffer" => with("3", Shows("3072")),
         "--promiscuous" => flag(Changes("other arguments of tcpdump")),
-        "--client-config" => with("@client.properties", IsRead("missing.jks")).beside(BRIEFLY),
         "--listen" => with("127.0.0.1:0", Hides(":9900")).beside("--duration 1ms"),
         "--advertise" => with("[::1]", Shows("bootstrap.servers=[::1]:")).beside(BRIEFLY),
         "-X" => {

@@ -21,6 +21,7 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--read" => with(LOGIN, Shows("and 1 more")),
         "--keylog" => with(KEYS, Shows("ApiVersions")).of(TLS),
         "--topics" => with("@ids.txt", Shows("events.chat.created")).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
+        "--client-config" => with("@client.properties", IsRead("missing.jks")),
         "--port" => with("4711", Shows("1 message  1 connection")).of("@other-port.pcapng"),
         "--decode-as" => with("9092=none", Hides("ApiVersions")),
         "--check-checksums" => flag(Hides("ApiVersions")),

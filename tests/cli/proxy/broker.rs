@@ -66,6 +66,10 @@ impl Broker {
         self.connections.recv_timeout(PATIENCE).unwrap()
     }
 
+    pub(super) fn incoming(&self) -> impl Iterator<Item = Box<dyn Stream>> {
+        self.connections.iter()
+    }
+
     pub(super) fn has_no_connection(&self) -> bool {
         self.connections.try_recv().is_err()
     }

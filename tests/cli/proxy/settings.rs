@@ -272,3 +272,13 @@ fn says_where_a_broker_remains() {
     project.expect("", "--client-config own.yml -- true own.yml", 0, "kafka.bootstrap_servers in own.yml still");
     project.expect("", "-- true --from bootstrap.servers=@B --to bootstrap.servers=@A", 0, "names @B, but now leads");
 }
+
+#[test]
+fn says_what_it_does_not_use() {
+    const TIP: &str = "schema.registry.url in application.properties isn't used";
+    let text = "spring.kafka.bootstrap-servers=@A\nspring.kafka.properties.schema.registry.url=http://a:hunter2@b";
+    let project = Project::new(&[("application.properties", text)]);
+    assert!(!project.expect("", APP, 0, TIP).contains("hunter2"));
+    assert!(!project.expect("", &format!("--registry off {APP}"), 0, "is ready").contains(TIP));
+    project.expect("", &format!("--fields api {APP}"), 2, "--fields");
+}

@@ -25,6 +25,11 @@ pub fn paths(
                 Some(text) => vec![text.to_owned()],
                 None => reader.strings(name, value)?.into_iter().map(|(text, _)| text).collect(),
             };
+            if texts.iter().any(|text| text.trim_start().to_ascii_lowercase().starts_with("kafka://")) {
+                let why = "the settings can't name a broker, because no command connects unless it is asked to; \
+                           give kafka://HOST:PORT to --topics";
+                return Err(reader.invalid(value.span(), why.to_owned()));
+            }
             let path = |text: &String| folder.unwrap_or(Path::new("")).join(text);
             paths.extend(texts.iter().map(|text| Setting { value: path(text), place: place(reader, value) }));
         }

@@ -7,6 +7,7 @@ pub(super) mod fuzzing;
 mod jks;
 pub(super) mod key;
 pub(super) mod locations;
+pub(super) mod login;
 mod pem;
 mod pkcs12;
 pub(super) mod placeholders;
@@ -27,6 +28,7 @@ use self::encryption::Budget;
 pub use self::file::{Redirect, SettingsFile};
 pub use self::key::Setting;
 pub use self::locations::Application;
+use self::login::Login;
 use self::properties::Properties;
 pub use self::sources::{Sources, unused_key};
 use super::address::Address;
@@ -50,19 +52,45 @@ pub struct ClientConfig {
     pub warnings: Vec<String>,
     /// The stores, certificates and keys that were read.
     pub files: Vec<PathBuf>,
+    /// Only [`ClientConfig::read_with_login`] reads it.
+    pub(crate) login: Option<Login>,
+}
+
+/// What settings are read for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// The client logs in itself, at the brokers that it names.
+    Forwarding,
+    /// The program logs in, at a broker that the user has named.
+    Asking,
 }
 
 impl ClientConfig {
     /// Reads the settings and the files that they name. Errors are one line with the cause, and have no secrets.
     pub fn read(sources: &Sources<'_>) -> Result<Self, String> {
+        Self::read_for(Purpose::Forwarding, sources)
+    }
+
+    /// Like [`ClientConfig::read`], with the user and the password, and without the bootstrap servers.
+    pub fn read_with_login(sources: &Sources<'_>) -> Result<Self, String> {
+        Self::read_for(Purpose::Asking, sources)
+    }
+
+    fn read_for(purpose: Purpose, sources: &Sources<'_>) -> Result<Self, String> {
         let Some(file @ SettingsFile { path, .. }) = sources.file else {
-            return Self::from_properties(&sources.merge(&Properties::default()), Path::new(""), Budget::FULL);
+            return Self::from_properties(&sources.merge(&Properties::default()), purpose, Path::new(""), Budget::FULL);
         };
         let name = sanitize(&path.display().to_string());
         let folder = path.parent().unwrap_or(path);
         let read = || {
             let (properties, alternative) = file.properties()?;
-            let read = |file: &Properties| Self::from_properties(&sources.merge(file), folder, Budget::FULL);
+            let read = |properties: &Properties| {
+                let mut merged = sources.merge(properties);
+                if purpose == Purpose::Asking {
+                    login::add_prefixed(&mut merged, file);
+                }
+                Self::from_properties(&merged, purpose, folder, Budget::FULL)
+            };
             let mut config =
                 read(&properties).or_else(|error| alternative.and_then(|other| read(&other).ok()).ok_or(error))?;
             if properties.keys().next().is_none() && !config.connector.has_tls() {
@@ -78,9 +106,16 @@ impl ClientConfig {
         if self.has_sasl { "SASL_PLAINTEXT" } else { "PLAINTEXT" }
     }
 
-    fn from_properties(properties: &Properties, folder: &Path, budget: Budget) -> Result<Self, String> {
+    fn from_properties(
+        properties: &Properties,
+        purpose: Purpose,
+        folder: &Path,
+        budget: Budget,
+    ) -> Result<Self, String> {
         let mut config = Self { warnings: properties.warnings.clone(), ..Self::default() };
-        if let Some((key, list)) = properties.first_of(&["bootstrap.servers", "metadata.broker.list"])? {
+        if purpose == Purpose::Forwarding
+            && let Some((key, list)) = properties.first_of(&["bootstrap.servers", "metadata.broker.list"])?
+        {
             config.bootstrap = Address::parse_list(list).map_err(|cause| format!("{key}: {cause}"))?;
         }
         let protocol = properties.get("security.protocol")?.map(str::to_ascii_uppercase);
@@ -95,8 +130,10 @@ impl ClientConfig {
             }
         };
         config.has_sasl = has_sasl;
-        if has_sasl {
-            check_mechanism(properties)?;
+        match purpose {
+            Purpose::Forwarding if has_sasl => check_mechanism(properties)?,
+            Purpose::Asking if has_sasl => config.login = Some(Login::read(properties)?),
+            _ => {}
         }
         if has_tls {
             tls::configure(&mut config, properties, folder, budget)?;
@@ -113,15 +150,22 @@ fn suggests_security(key: &str) -> bool {
         .any(|part| ["ssl", "tls", "sasl", "security"].iter().any(|word| part.eq_ignore_ascii_case(word)))
 }
 
+/// The key that names a SASL mechanism, and that name, which is safe to print.
+fn mechanism(properties: &Properties) -> Result<Option<(&'static str, &str)>, String> {
+    match properties.first_of(&["sasl.mechanism", "sasl.mechanisms"])? {
+        Some((key, name)) if !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) => {
+            Err(format!("{key} must be a name like PLAIN or SCRAM-SHA-512{}", properties.hint(key)))
+        }
+        named => Ok(named),
+    }
+}
+
 /// Rejects mechanisms that fail when the client connects to another host name than the broker's.
 fn check_mechanism(properties: &Properties) -> Result<(), String> {
-    let subject = match properties.first_of(&["sasl.mechanism", "sasl.mechanisms"])? {
+    let subject = match mechanism(properties)? {
         None => "sasl.mechanism isn't set, and its default GSSAPI".to_owned(),
         Some((key, name)) if ["GSSAPI", "AWS_MSK_IAM"].iter().any(|bound| name.eq_ignore_ascii_case(bound)) => {
             format!("{key}: {name}")
-        }
-        Some((key, name)) if !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) => {
-            return Err(format!("{key} must be a name like PLAIN or SCRAM-SHA-512{}", properties.hint(key)));
         }
         Some(_) => return Ok(()),
     };

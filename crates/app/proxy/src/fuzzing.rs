@@ -10,8 +10,10 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 
 use super::address::Address;
 pub use super::client_config::fuzzing::{read_properties, read_store};
+use super::client_config::login::{Login, Mechanism};
 use super::command::{arguments, nested};
 use super::rewrite::Rewriter;
+use super::topic_names::scram::{SHA_256, Scram};
 
 /// Finds the settings in the arguments of a command, and returns the arguments with each value put back.
 pub fn rewrite_arguments(words: &[OsString]) -> Vec<OsString> {
@@ -33,6 +35,14 @@ pub fn verify(
     let (leaf, sent) = chain.split_first().ok_or("no certificate")?;
     let now = UnixTime::since_unix_epoch(Duration::from_secs(1_800_000_001));
     Roots::new(trusted, "the file").verify(leaf, sent, host, now, algorithms)
+}
+
+/// Logs in with SCRAM and the nonce `nonce`, at a broker that sends these two tokens.
+pub fn log_in(server_first: &[u8], server_final: &[u8]) -> Result<(), String> {
+    let login =
+        Login { mechanism: Mechanism::ScramSha256, user: "user".into(), password: "pencil".into(), is_token: false };
+    let (_, expected) = Scram::new(&SHA_256, &login, "nonce".into()).client_final(server_first)?;
+    expected.verify(server_final)
 }
 
 /// A response as the proxy forwards it.

@@ -4,6 +4,8 @@
 //! everything unchanged except for the addresses of brokers. A copy of the original bytes goes to a [`tap`], which
 //! turns them into packets for the usual pipeline.
 //!
+//! [`topic_names`] uses the same settings and connections to ask a broker for the names of its topics.
+//!
 //! This crate is a part of kafkascope, and has no stable API of its own.
 #![allow(missing_docs, reason = "it has no users outside of the workspace")]
 #![allow(rustdoc::private_intra_doc_links, reason = "its documentation is read with the private items")]
@@ -22,6 +24,7 @@ mod server;
 pub mod tap;
 #[cfg(test)]
 mod test_frames;
+pub mod topic_names;
 pub(crate) mod upstream;
 
 pub use server::{Proxy, ProxyOptions, start};

@@ -78,13 +78,20 @@ impl Connector {
 
     /// Connects within a limited time, including the TLS handshake.
     pub(crate) fn connect(&self, address: &Address) -> Result<Upstream, ConnectError> {
-        self.connect_within(address, TIMEOUT)
+        self.connect_within(address, &|| TIMEOUT)
     }
 
-    fn connect_within(&self, address: &Address, timeout: Duration) -> Result<Upstream, ConnectError> {
-        let socket = Arc::new(connect_to_any(&resolve(address, timeout)?, timeout)?);
+    /// `timeout` is asked before each of the name lookup, the TCP connection and the TLS handshake.
+    pub(crate) fn connect_within(
+        &self,
+        address: &Address,
+        timeout: &dyn Fn() -> Duration,
+    ) -> Result<Upstream, ConnectError> {
+        let addresses = resolve(address, timeout())?;
+        let socket = Arc::new(connect_to_any(&addresses, timeout())?);
         socket.set_nodelay(true).map_err(|error| error.to_string())?;
-        let session = self.tls.as_ref().map(|tls| Session::start(tls, &address.host, &socket, timeout)).transpose()?;
+        let session =
+            self.tls.as_ref().map(|tls| Session::start(tls, &address.host, &socket, timeout())).transpose()?;
         let session = session.map(Arc::new);
         Ok(Upstream {
             reader: UpstreamReader { socket: Arc::clone(&socket), tls: session.clone().map(SessionReader::new) },
@@ -140,7 +147,7 @@ pub(super) fn resolve(address: &Address, timeout: Duration) -> Result<Vec<Socket
     let cause = match answer.recv_timeout(timeout) {
         Ok(Ok(addresses)) => return Ok(addresses),
         Ok(Err(error)) => error.to_string().replace("failed to lookup address information: ", ""),
-        Err(_) => format!("no answer within {} s", timeout.as_secs()),
+        Err(_) => format!("no answer within {:.0} s", timeout.as_secs_f32()),
     };
     Err(format!("cannot resolve its host name ({cause}); check the name, DNS and the broker's advertised.listeners"))
 }

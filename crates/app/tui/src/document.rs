@@ -16,6 +16,7 @@ use kafkascope_traffic::conversation;
 use kafkascope_traffic::stream::KeyLog;
 use kafkascope_traffic::topic_sources::{self, Pairs};
 
+use crate::jobs::topic_names::TopicBrokers;
 use crate::pasted::Pasted;
 
 /// Something that the UI can show.
@@ -77,6 +78,8 @@ pub struct InputOptions {
     pub keys: KeyLog,
     /// The names of topics that the user has given.
     pub topics: Pairs,
+    /// Where further names come from.
+    pub brokers: Option<Arc<dyn TopicBrokers>>,
     /// Whether to show the host names that captures have.
     pub has_host_names: bool,
     /// How bytes without a capture are read.
@@ -91,8 +94,8 @@ impl InputOptions {
         if self.has_host_names {
             captures.names().use_host_names();
         }
-        let mut topics = topic_sources::stored(&captures);
-        topic_sources::give(&mut topics, &self.topics);
+        let late = self.brokers.as_ref().map(|brokers| brokers.late_names().clone()).unwrap_or_default();
+        let topics = topic_sources::known(&captures, &self.topics, &late);
         let queued = move || {
             let Backlog { arrived, waiting, .. } =
                 control.as_ref().map(|control| control.backlog()).unwrap_or_default();

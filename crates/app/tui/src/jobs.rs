@@ -21,4 +21,5 @@ pub(crate) mod sort;
 pub(crate) mod source;
 pub(crate) mod target;
 pub(crate) mod task;
+pub(crate) mod topic_names;
 pub(crate) mod worker;

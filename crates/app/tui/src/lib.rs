@@ -45,6 +45,7 @@ mod views;
 
 pub use document::{Document, FirstInput, InputControl, InputOptions};
 pub use event::Exit;
+pub use jobs::topic_names::{FOLLOWING_INTERVAL, TopicBrokers};
 pub use pasted::Pasted;
 pub use proxy_info::ProxyInfo;
 pub use shell::{Threads, run};

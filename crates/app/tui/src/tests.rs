@@ -67,6 +67,7 @@ mod state;
 mod surprises;
 mod tables;
 mod tasks;
+mod topic_names;
 mod traffic;
 mod truth;
 mod twins;

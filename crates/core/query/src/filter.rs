@@ -293,8 +293,14 @@ impl Filter {
         self.has(|condition| matches!(&condition.field, Field::Path(path) if record::split_path(path).is_some()))
     }
 
-    /// Says why it may have missed messages, if it asks for a topic by a name that may be that of an id.
+    /// Says why it [may have missed](Filter::may_miss_topics) messages.
     pub fn topic_hint(&self, names: &TopicNames) -> Option<&'static str> {
+        self.may_miss_topics(names)
+            .then_some("some topics are only known by id; for names, add --topics kafka://HOST:PORT")
+    }
+
+    /// Whether it asks for a topic by a name that may be that of an id.
+    pub fn may_miss_topics(&self, names: &TopicNames) -> bool {
         let lacks_id = |value: &Value| match value {
             Value::Text(Pattern::Exact(name)) => {
                 str::from_utf8(name).is_ok_and(|name| names.known_id(name, 0).is_none())
@@ -303,10 +309,7 @@ impl Filter {
             _ => true,
         };
         let has_name = |condition: &Condition| condition.values.iter().any(lacks_id);
-        (self.has(|condition| condition.field == Field::Topic && has_name(condition)) && names.unnamed() > 0).then_some(
-            "some topics are only known by id; for names, save the output of `kafka-topics --describe` and add \
-             --topics FILE",
-        )
+        self.has(|condition| condition.field == Field::Topic && has_name(condition)) && names.unnamed() > 0
     }
 
     /// Whether it may select other messages if the capture isn't read ahead.

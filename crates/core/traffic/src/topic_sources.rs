@@ -11,12 +11,13 @@ mod look_ahead;
 
 use std::fs::File;
 use std::io::{self, Cursor, Read};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kafkascope_base::sort::SmallCodeSort;
 use kafkascope_base::time::Time;
-use kafkascope_protocol::dissect::{Evidence, TopicId, TopicNames};
+use kafkascope_protocol::dissect::{Evidence, LateNames, TopicId, TopicNames};
 use kafkascope_protocol::protocol::Catalog;
 
 pub use self::comments::{comments, stored};
@@ -88,6 +89,26 @@ pub fn read(path: &Path, catalog: &'static Catalog, options: &Options, keys: &Ke
     let names = reader.read(u64::MAX, &|_| false);
     let pairs = pairs(&names, reader.time());
     if pairs.is_empty() { Err(SourceError::NoNamesInCapture) } else { Ok(pairs) }
+}
+
+/// Whether a source is a broker instead of a path.
+pub fn is_broker_url(source: &str) -> bool {
+    source.split_once("://").is_some_and(|(scheme, _)| scheme.eq_ignore_ascii_case("kafka"))
+}
+
+/// The source to suggest for missing names. It has nothing from the capture but an IP address and a port.
+pub fn suggested_url(names: &TopicNames) -> String {
+    let is_host =
+        |broker: &SocketAddr| broker.port() != 0 && !broker.ip().is_unspecified() && !broker.ip().is_multicast();
+    let broker = names.broker_to_ask().map(|broker| SocketAddr::new(broker.ip().to_canonical(), broker.port()));
+    broker.filter(is_host).map_or_else(|| "kafka://HOST:PORT".to_owned(), |broker| format!("kafka://{broker}"))
+}
+
+/// The names that are stored in captures, those that were given, and those that will be.
+pub fn known(captures: &Captures, given: &Pairs, late: &LateNames) -> TopicNames {
+    let mut names = stored(captures).receiving(late);
+    give(&mut names, given);
+    names
 }
 
 /// All known names. Of topics with the same name, the one that had it at `time` comes first.

@@ -27,7 +27,7 @@ pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
             advice(
                 ": secrets not in the key log (their client or broker must write it; reconnect those that are older \
                  than the log)",
-                " (use --keylog)",
+                " (use --keylog, or `kafkascope proxy`)",
             ),
         ),
         (tls.wrong_secrets, ": wrong secrets in the key log"),
@@ -36,7 +36,7 @@ pub fn tls_notes(tls: &TlsCounters, has_keys: bool) -> Vec<String> {
             advice(
                 ": opened before the capture, and no secret in the key log fits (reconnect them while secrets \
                  are logged and packets are captured)",
-                ": opened before the capture (for TLS 1.3, use --keylog)",
+                ": opened before the capture (for TLS 1.3, use --keylog, or else `kafkascope proxy`)",
             ),
         ),
         (

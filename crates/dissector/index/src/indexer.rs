@@ -222,13 +222,14 @@ impl<'i, 'p> Indexer<'i, 'p> {
         let Reading { captures, messages, .. } = &mut self.reading;
         messages.notices(|writer, notice| writer.index.state_mut().transports.push_notice(notice));
         messages.transports(|writer, transport| writer.index.state_mut().transports.push(transport));
-        let topics = messages.topics().clone();
         let (packets, streams, tls) = (messages.packets(), *messages.streams(), messages.tls());
         let conversation = messages.counters();
         messages.sink().index.packets_mut().publish();
         let index = messages.sink().index;
         let mut state = index.state_mut();
-        state.topics = topics;
+        // Under the lock, so that no late name that the index has taken gets lost.
+        messages.take_late_topics();
+        state.topics = messages.topics().clone();
         let status = &mut state.status;
         (status.packets, status.streams, status.tls, status.conversation) = (packets, streams, tls, conversation);
         (status.bytes, status.drops) = (captures.offset(), captures.drops());

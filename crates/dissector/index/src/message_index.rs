@@ -235,7 +235,15 @@ impl<'p> MessageIndex<'p> {
 
     /// The topics whose names aren't from packets, but from the user or the comments of a slice.
     pub fn given_topics(&self) -> Vec<TopicId> {
-        self.state().given_topics.clone()
+        let state = self.state();
+        [state.given_topics.as_slice(), &state.topics.late_ids()].concat()
+    }
+
+    /// Applies the late names of topics to all messages, even if the indexer is waiting or has ended.
+    pub fn take_late_topics(&self) {
+        if self.state().topics.has_late_names() {
+            self.state_mut().topics.take_late_names();
+        }
     }
 
     /// How its messages were found.

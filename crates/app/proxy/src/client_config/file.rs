@@ -12,7 +12,7 @@ use super::properties::{self, JAVA_KEYS, Properties};
 use super::{MAX_FILE, Setting, yaml};
 
 /// It is read only once, because it may be a pipe. It doesn't implement `Debug`, because it has passwords.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct SettingsFile {
     pub path: PathBuf,
     pub(super) bytes: Vec<u8>,
@@ -82,6 +82,11 @@ impl SettingsFile {
     /// Whether a path leads to this file.
     pub(crate) fn is_at(&self, path: &Path) -> bool {
         path == self.path || find_same(Some(path), [&self.path]).is_some()
+    }
+
+    /// Whether it names a schema registry, under any prefix.
+    pub fn names_registry(&self) -> bool {
+        self.settings().any(|(key, value)| key::letters(key).ends_with("schemaregistryurl") && !value.trim().is_empty())
     }
 
     /// Whether it has such a key.

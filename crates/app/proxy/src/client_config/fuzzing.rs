@@ -7,7 +7,8 @@ use kafkascope_certificates::pem::Layout;
 
 use super::contents::Store;
 use super::encryption::Budget;
-use super::{ClientConfig, Redirect, SettingsFile, Sources};
+use super::login::Login;
+use super::{ClientConfig, Purpose, Redirect, SettingsFile, Sources};
 use crate::upstream::identity::Identity;
 
 const BUDGET: Budget = Budget(2500);
@@ -39,5 +40,7 @@ pub fn read_properties(bytes: &[u8]) -> Result<Vec<String>, String> {
     if needs_system || properties.keys().any(|key| key.ends_with(".location")) {
         return Ok(Vec::new());
     }
-    Ok(ClientConfig::from_properties(&properties, Path::new(""), BUDGET)?.warnings)
+    let mut texts = ClientConfig::from_properties(&properties, Purpose::Forwarding, Path::new(""), BUDGET)?.warnings;
+    texts.extend(Login::read(&properties).err());
+    Ok(texts)
 }

@@ -114,6 +114,12 @@ pub(crate) fn is_own(key: &str) -> bool {
     NAMES.contains(&key)
 }
 
+/// Whether a key is a framework's spelling of a name, for any profile.
+pub(super) fn is_prefixed(key: &str, name: &str) -> bool {
+    let key = key.strip_prefix('%').and_then(|rest| rest.split_once('.')).map_or(key, |(_profiles, key)| key);
+    letters(key).strip_suffix(&letters(name)).is_some_and(is_prefix)
+}
+
 /// `KEY` for `KEY[0]`, and for Spring's variable `KEY_0`.
 fn list_of(key: &str) -> Option<&str> {
     let (list, index) = match key.strip_suffix(']') {

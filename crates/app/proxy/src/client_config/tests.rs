@@ -20,7 +20,12 @@ const CA: &str = "ssl.ca.location=ca.pem";
 /// Reads properties that are separated by `|`, as if they were next to the stores.
 fn read(lines: &str) -> Result<ClientConfig, String> {
     let text = format!("security.protocol=ssl\n{}", lines.replace('|', "\n"));
-    let result = ClientConfig::from_properties(&Properties::parse(text.as_bytes())?.0, Path::new(STORES), Budget::FULL);
+    let result = ClientConfig::from_properties(
+        &Properties::parse(text.as_bytes())?.0,
+        Purpose::Forwarding,
+        Path::new(STORES),
+        Budget::FULL,
+    );
     let shown = format!("{result:?}");
     assert!(!shown.contains("-secret") && !shown.contains("MII"), "{shown}");
     result

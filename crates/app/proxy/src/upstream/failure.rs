@@ -19,12 +19,12 @@ pub(super) fn of_handshake(error: &Error, choice: Option<&Choice>) -> String {
         // Servers differ in the alert that they send: Java 17 has `bad_certificate` even for a missing one.
         (Error::AlertReceived(alert), Some(choice)) => of_client_certificate(choice, &format!("TLS alert {alert:?}")),
         (Error::AlertReceived(Alert::ProtocolVersion), None) => {
-            "it has no TLS version in common with the proxy, which supports 1.2 and 1.3 unless ssl.enabled.protocols \
+            "it has no TLS version in common with kafkascope, which supports 1.2 and 1.3 unless ssl.enabled.protocols \
              excludes one"
                 .into()
         }
         (Error::AlertReceived(alert @ (Alert::HandshakeFailure | Alert::InsufficientSecurity)), None) => format!(
-            "it refuses the handshake (TLS alert {alert:?}); the proxy needs a cipher suite with ECDHE and AES-GCM \
+            "it refuses the handshake (TLS alert {alert:?}); kafkascope needs a cipher suite with ECDHE and AES-GCM \
              or ChaCha20, and a broker's key of {SUPPORTED_KEYS}"
         ),
         (Error::AlertReceived(Alert::UnrecognisedName), None) => "it doesn't serve this host name (SNI)".into(),
@@ -40,7 +40,7 @@ pub(super) fn of_socket(error: &io::Error, has_answered: bool, choice: Option<&C
     use ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, TimedOut, UnexpectedEof, WouldBlock};
     match (error.kind(), choice) {
         (TimedOut | WouldBlock, _) => {
-            format!("the TLS handshake timed out after {} s; {CHECK_LISTENER}", timeout.as_secs())
+            format!("the TLS handshake timed out after {:.0} s; {CHECK_LISTENER}", timeout.as_secs_f32())
         }
         (BrokenPipe | ConnectionAborted | ConnectionReset | UnexpectedEof, Some(choice)) => {
             of_client_certificate(choice, "it closed the connection")

@@ -281,7 +281,7 @@ fn explains_servers_without_tls() {
     assert_has(&connector.connect(&answer(b"")).unwrap_err().cause, "probably doesn't speak TLS");
     assert_has(&connector.connect(&answer(b"HTTP/1.1 400\r\n")).unwrap_err().cause, "it doesn't speak TLS");
     let stalled = Address { host: "127.0.0.1".into(), ..answer(b"\x16") };
-    assert_has(&connector.connect_within(&stalled, Duration::from_millis(100)).unwrap_err().cause, "timed out");
+    assert_has(&connector.connect_within(&stalled, &|| Duration::from_millis(100)).unwrap_err().cause, "timed out");
 }
 
 #[test]

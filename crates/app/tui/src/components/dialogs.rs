@@ -327,6 +327,7 @@ fn run_command(question: Question, text: &str) -> Requests {
             .and(TablesRequest::GoToTable(heading)),
         Ok(Command::Theme(background)) => Request::SetTheme(background).into(),
         Ok(Command::OpenFile(path)) => InputRequest::OpenFile(path.to_owned()).into(),
+        Ok(Command::AskBroker(url)) => InputRequest::AskBroker(url.to_owned()).into(),
         Ok(Command::Place) if question == Question::Element && !Offset::is_offset(text, false) => {
             InspectorRequest::GoToElement(text.to_owned()).into()
         }

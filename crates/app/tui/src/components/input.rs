@@ -18,6 +18,7 @@ use crate::input_progress::{InputProgress, News};
 use crate::jobs::opening::Opening;
 use crate::jobs::save::Saver;
 use crate::jobs::target::typed_path;
+use crate::jobs::topic_names::TopicAsking;
 use crate::jobs::worker::Workers;
 use crate::leave_request::{LeaveRequest, Next};
 use crate::saving::Saves;
@@ -28,6 +29,7 @@ const LATEST_PACKETS: &str = "the latest packets";
 pub(crate) struct Input {
     progress: InputProgress,
     opening: Opening,
+    topic_asking: TopicAsking,
     saves: Saves,
     /// Set when the document can be left, until the update ends.
     granted_leave: Option<LeaveRequest>,
@@ -46,6 +48,9 @@ impl Input {
         let mut opening = Opening::new(&options.input.hints, decoding, workers);
         let mut progress =
             InputProgress::new(Arc::clone(&context.index), &options.subject, options.input.clone(), workers);
+        let is_pasted = matches!(first, FirstInput::Open(Document { contents: Contents::Bytes(_), .. }));
+        let brokers = if is_pasted { None } else { options.input.brokers.clone() };
+        let topic_asking = TopicAsking::new(brokers, workers);
         match first {
             FirstInput::Awaited(document) => opening.first.start(document),
             FirstInput::Open(Document { contents: Contents::Captures(captures), control, .. }) => {
@@ -53,7 +58,14 @@ impl Input {
             }
             FirstInput::Open(Document { contents: Contents::Bytes(_), .. }) => progress.start_empty(),
         }
-        Self { progress, opening, saves: Saves::new(saver), granted_leave: None, has_warned_of_suspending: false }
+        Self {
+            progress,
+            opening,
+            topic_asking,
+            saves: Saves::new(saver),
+            granted_leave: None,
+            has_warned_of_suspending: false,
+        }
     }
 
     pub(crate) fn act(&mut self, action: Action, context: &Context, list: &List) -> Requests {
@@ -76,6 +88,7 @@ impl Input {
                 self.opening.paste.start(text);
                 notify("reading the pasted text…")
             }
+            InputRequest::AskBroker(url) => self.topic_asking.ask(url),
             InputRequest::SaveAs(save, name) => self.save_as(*save, &name, context, list),
             InputRequest::Save(save, target) => self.save(*save, target, context, list),
             InputRequest::LeaveUnsaved(request) => self.grant(request),
@@ -85,7 +98,7 @@ impl Input {
     /// Looks at how far the input has got.
     pub(crate) fn update(&mut self, context: &Context) -> Requests {
         let News { error, needs_repaint } = self.progress.update(&context.clock);
-        let mut requests = error.map_or_else(Requests::none, fail);
+        let mut requests = self.topic_asking.update().and(error.map_or_else(Requests::none, fail));
         if needs_repaint {
             requests.push(Effect::Clear);
         }

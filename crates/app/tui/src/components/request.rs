@@ -198,6 +198,8 @@ pub(crate) enum InputRequest {
     OpenFile(String),
     /// Show the bytes in pasted text above what is shown.
     OpenPaste(String),
+    /// Take the names of topics from the broker at a URL that the user has typed.
+    AskBroker(String),
     /// Save under the name that the user has entered, or ask whether to replace that file.
     SaveAs(Box<Save>, String),
     Save(Box<Save>, Target),

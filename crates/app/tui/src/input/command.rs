@@ -20,6 +20,8 @@ pub(crate) enum Command<'t> {
     /// A table of the overview, by the title of its first column.
     Table(&'static str),
     OpenFile(&'t str),
+    /// Take the names of topics from the broker at a URL.
+    AskBroker(&'t str),
     Theme(Background),
     /// A message, a time, a correlation id or an offset.
     Place,
@@ -34,7 +36,11 @@ pub(crate) struct Name {
 }
 
 const TABLES: [Name; 2] = [
-    Name { word: "topics", help: "The topics in the overview", command: Command::Table("Topic") },
+    Name {
+        word: "topics",
+        help: "The topics in the overview; `topics kafka://HOST:PORT` gets their names",
+        command: Command::Table("Topic"),
+    },
     Name { word: "groups", help: "The consumer groups in the overview", command: Command::Table("Group") },
 ];
 const OPEN_HELP: &str = "Open the row; `open FILE` opens a capture or a file of bytes";
@@ -93,6 +99,7 @@ impl<'t> Command<'t> {
         match name.command {
             command if rest.is_empty() => Ok(command),
             Command::Run(Action::Open) => Ok(Self::OpenFile(rest)),
+            Command::Table("Topic") => Ok(Self::AskBroker(rest.trim_matches('\''))),
             Command::Run(Action::Theme) => match rest {
                 "dark" => Ok(Self::Theme(Background::Dark)),
                 "light" => Ok(Self::Theme(Background::Light)),

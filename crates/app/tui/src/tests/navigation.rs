@@ -96,7 +96,7 @@ fn actions_need_a_selected_message() {
 fn reports_undecrypted_connections() {
     with_ui(&capture("44-sarama-tls12-aes256gcm-rsa.pcap"), (120, 40), MONOCHROME, |ui| {
         let text = ui.text();
-        let note = "no Kafka messages found, 4 TLS connections not decrypted (use --keylog)";
+        let note = "no Kafka messages found, 4 TLS connections not decrypted (use --keylog, or `kafkascope proxy`)";
         assert!(text.contains(note) && text.contains("4 TLS not decrypted"), "{text}");
         assert!(!text.contains(" 0 connections"), "{text}");
     });

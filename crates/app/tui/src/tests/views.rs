@@ -190,7 +190,7 @@ fn failure(name: &str) -> PathBuf {
 fn connections_open_first_without_messages() {
     with_ui(&failure("tls12-expired-java-client.pcap.gz"), (80, 24), MONOCHROME, |ui| {
         let text = ui.text();
-        for detail in ["(use --keylog)", "Alert: certificate_expired", "Certificate expires: 2026-12-20T00:00:00Z"] {
+        for detail in ["(use --keylog,", "Alert: certificate_expired", "Certificate expires: 2026-12-20T00:00:00Z"] {
             assert!(text.contains(detail), "{text}");
         }
         ui.press("enter");

@@ -282,7 +282,11 @@ impl View for Records {
             }
             (None, Some(filter)) => {
                 let mut parts = vec![format!("no record matches the filter{yet}")];
-                parts.extend(filter.topic_hint(&context.index.topics()).map(str::to_owned));
+                let names = context.index.topics();
+                if filter.may_miss_topics(&names) {
+                    let url = kafkascope_traffic::topic_sources::suggested_url(&names);
+                    parts.push(format!("some topics are only known by id; for names, type :topics {url}"));
+                }
                 parts.extend(search.note.clone());
                 parts.join("; ")
             }

@@ -3,10 +3,12 @@
 mod brokers;
 mod clusters;
 mod history;
+mod sources;
 mod table;
 #[cfg(test)]
 mod tests;
 
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use base64::Engine;
@@ -17,6 +19,7 @@ use kafkascope_base::time::Time;
 pub use self::brokers::BrokerIdentity;
 pub use self::clusters::ClusterKey;
 pub use self::history::NameHistory;
+pub use self::sources::LateNames;
 use self::table::Table;
 use super::inflate::room;
 
@@ -33,17 +36,35 @@ pub struct TopicNames {
     has_generations: bool,
     /// The cluster in which names are learned and looked up.
     cluster: ClusterKey,
+    /// How many of the [`LateNames`] it has learned.
+    late_names_taken: usize,
 }
 
 #[derive(Debug, Default)]
 struct Shared {
-    table: RwLock<Table>,
+    /// Forks share it until they change it, because most never do, and a large cluster's takes tens of megabytes.
+    table: RwLock<Arc<Table>>,
     lists: RwLock<Vec<List>>,
     ahead: Option<SharedLookAhead>,
     /// See [`TopicNames::leaving_brokers_to`].
     brokers_ahead: Option<SharedLookAhead>,
     /// Also shared with forks.
     report: Arc<Mutex<Report>>,
+    /// Also shared with forks.
+    late: LateNames,
+}
+
+impl Shared {
+    fn fork(&self) -> Self {
+        Self {
+            table: RwLock::new(Arc::clone(&read(&self.table))),
+            lists: RwLock::default(),
+            ahead: self.ahead.clone(),
+            brokers_ahead: self.brokers_ahead.clone(),
+            report: Arc::clone(&self.report),
+            late: self.late.clone(),
+        }
+    }
 }
 
 type SharedLookAhead = Arc<Mutex<dyn LookAhead>>;
@@ -115,6 +136,10 @@ struct Report {
     contradictions: Vec<Contradiction>,
     contradicted: HashSet<TopicId>,
     is_full: bool,
+    /// See [`TopicNames::broker_to_ask`].
+    first_broker: Option<SocketAddr>,
+    brokers_of_ids: Vec<(TopicId, SocketAddr)>,
+    cluster_ids: Vec<Arc<[u8]>>,
 }
 
 /// The topics of a fetch session.
@@ -302,15 +327,16 @@ impl TopicNames {
 
     fn change(&mut self, change: impl FnOnce(&mut Table, &mut Report)) {
         let mut table = write(&self.shared.table);
-        change(&mut table, &mut self.shared.report.lock().unwrap_or_else(PoisonError::into_inner));
+        change(Arc::make_mut(&mut table), &mut self.shared.report.lock().unwrap_or_else(PoisonError::into_inner));
         self.version = table.version();
         self.has_generations = table.has_generations;
     }
 
     /// Notes that records of a topic are written or asked for, so its id isn't one of a deleted topic.
-    pub fn note_use(&self, id: TopicId) {
+    pub fn note_use(&self, id: TopicId, broker: SocketAddr) {
         if id != NO_TOPIC && id != CLUSTER_METADATA && !self.table().is_used(id) {
-            write(&self.shared.table).note_use(id);
+            Arc::make_mut(&mut write(&self.shared.table)).note_use(id);
+            self.note_broker_of(id, broker);
         }
     }
 
@@ -329,7 +355,7 @@ impl TopicNames {
     /// A table of its own with the same names, for reading a capture from its start. Reports stay shared.
     #[must_use]
     pub fn fork(&self) -> Self {
-        self.fork_with(self.shared.ahead.clone(), self.shared.brokers_ahead.clone())
+        Self { shared: Arc::new(self.shared.fork()), ..*self }
     }
 
     /// A [fork](TopicNames::fork) that looks ahead for unknown ids.
@@ -339,8 +365,7 @@ impl TopicNames {
     }
 
     fn fork_with(&self, ahead: Option<SharedLookAhead>, brokers_ahead: Option<SharedLookAhead>) -> Self {
-        let (table, report) = (RwLock::new(self.table().clone()), Arc::clone(&self.shared.report));
-        Self { shared: Arc::new(Shared { table, lists: RwLock::default(), ahead, brokers_ahead, report }), ..*self }
+        Self { shared: Arc::new(Shared { ahead, brokers_ahead, ..self.shared.fork() }), ..*self }
     }
 
     /// Whether an id was looked up as that of a topic, and had no name then.
@@ -383,7 +408,7 @@ impl TopicNames {
         self.report().contradictions.clone()
     }
 
-    fn table(&self) -> RwLockReadGuard<'_, Table> {
+    fn table(&self) -> RwLockReadGuard<'_, Arc<Table>> {
         read(&self.shared.table)
     }
 

@@ -1,5 +1,6 @@
 //! Tracks the topics of incremental fetch sessions (KIP-227), whose requests only name partitions that have changed.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashSet};
@@ -49,6 +50,7 @@ pub(super) struct Fetch<'a, 'p> {
     pub(super) catalog: &'p Catalog,
     pub(super) layout: &'a MessageLayout<'p>,
     pub(super) frame: &'a [u8],
+    pub(super) broker: SocketAddr,
     /// `None` if sessions aren't followed.
     pub(super) connection: Option<ConnectionId>,
     /// Whether the names still have to [learn](TopicNames::note_use) which ids are used.
@@ -73,7 +75,7 @@ impl FetchSessions {
         names: &TopicNames,
         picker: &mut Picker<'p>,
     ) -> FetchedTopics {
-        let Fetch { catalog, layout, frame, connection, notes_use } = fetch;
+        let Fetch { catalog, layout, frame, broker, connection, notes_use } = fetch;
         let session = connection.map(|connection| self.remove(connection)).unwrap_or_default();
         let max_partitions = MAX_PARTITIONS - self.partitions;
         let mut changes = Changes { session, max_partitions, topic: None, is_in_session: false, named: 0 };
@@ -81,7 +83,7 @@ impl FetchSessions {
         let outcome = picker.read(layout, frame, &mut |pick, value, _| {
             match (pick, value) {
                 (Pick::ReplicaId, Value::Int(id)) => replica = Some(id),
-                (Pick::Topic, Value::Uuid(id)) if notes_use => names.note_use(id),
+                (Pick::Topic, Value::Uuid(id)) if notes_use => names.note_use(id, broker),
                 _ => {}
             }
             has_metadata_log |= matches!(pick, Pick::Topic | Pick::ForgottenTopic) && is_metadata_log(catalog, value);
@@ -218,7 +220,9 @@ mod tests {
             let body = from_json(catalog.schema_for("FetchRequest", 12).unwrap(), layout.body.unwrap(), &body).unwrap();
             let frame = encode::frame(&catalog, ApiKey::FETCH, Side::Request, 12, &Header::default(), &body).unwrap();
             let connection = Some(ConnectionId(1));
-            let fetch = Fetch { catalog: &catalog, layout: &layout, frame: &frame, connection, notes_use: true };
+            let broker = ([10, 0, 0, 1], 9092).into();
+            let fetch =
+                Fetch { catalog: &catalog, layout: &layout, frame: &frame, broker, connection, notes_use: true };
             let list = sessions.request(fetch, &names, &mut Picker::default()).list;
             list.map(|list| names.list(list).unwrap().join(" ")).unwrap_or_default()
         };

@@ -282,6 +282,11 @@ impl<'p, S: MessageSink<'p> + ?Sized> MessageReader<'p, S> {
         self.streams.sink().sink().topics()
     }
 
+    /// Learns the late names now, instead of with the next message.
+    pub fn take_late_topics(&mut self) {
+        self.shared().topics.take_late_names();
+    }
+
     /// Packet counts.
     pub fn packets(&self) -> PacketCounters {
         let has_messages = self.counters().messages > 0;

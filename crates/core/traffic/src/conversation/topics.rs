@@ -13,7 +13,7 @@ mod pairs;
 mod tests;
 
 use std::hash::BuildHasher;
-use std::net::IpAddr;
+use std::net::SocketAddr;
 
 use foldhash::quality::RandomState;
 use kafkascope_base::time::Time;
@@ -39,6 +39,7 @@ pub(super) struct TopicLearner {
     with_records: u64,
     batches: Batches,
     coordinators: Coordinators,
+    has_noted_broker: bool,
 }
 
 /// A complete message whose API is certain.
@@ -48,7 +49,7 @@ pub(super) struct Lesson<'a, 'p> {
     pub(super) frame: &'a [u8],
     pub(super) time: Time,
     pub(super) connection: ConnectionId,
-    pub(super) broker: IpAddr,
+    pub(super) broker: SocketAddr,
     /// A response that may contain records of the metadata log, see [`names_metadata_log`].
     pub(super) may_be_log: bool,
 }
@@ -79,11 +80,29 @@ const UPDATE_METADATA: ApiKey = ApiKey(6);
 const CREATE_TOPICS: ApiKey = ApiKey(19);
 const DELETE_TOPICS: ApiKey = ApiKey(20);
 const DESCRIBE_TOPIC_PARTITIONS: ApiKey = ApiKey(75);
+/// Common APIs that brokers answer, and controllers don't.
+const ONLY_FOR_BROKERS: [ApiKey; 8] = [
+    ApiKey::PRODUCE,
+    ApiKey::METADATA,
+    ApiKey::LIST_OFFSETS,
+    ApiKey::OFFSET_COMMIT,
+    ApiKey::OFFSET_FETCH,
+    ApiKey::HEARTBEAT,
+    ApiKey::CONSUMER_GROUP_HEARTBEAT,
+    ApiKey::SHARE_FETCH,
+];
 
 impl Default for TopicLearner {
     fn default() -> Self {
         let (batches, coordinators) = Default::default();
-        Self { hasher: RandomState::default(), learned: [0; 64], with_records: 0, batches, coordinators }
+        Self {
+            hasher: RandomState::default(),
+            learned: [0; 64],
+            with_records: 0,
+            batches,
+            coordinators,
+            has_noted_broker: false,
+        }
     }
 }
 
@@ -123,6 +142,15 @@ impl TopicLearner {
         }
     }
 
+    /// Notes the first server that could be asked for names.
+    #[inline]
+    pub(super) fn note_server(&mut self, names: &TopicNames, key: ApiKey, server: SocketAddr) {
+        if !self.has_noted_broker && ONLY_FOR_BROKERS.contains(&key) {
+            names.note_broker(server);
+            self.has_noted_broker = true;
+        }
+    }
+
     /// The ids whose names were inferred since the last call, each with the evidence in words.
     pub(super) fn take_inferences(&mut self) -> Vec<(TopicId, &'static str)> {
         const SAME_BATCH: &str = "the same batch was seen at the same offset under a name and under this id";
@@ -155,7 +183,7 @@ impl TopicLearner {
         let partitions = partitions(picker, lesson);
         for carried in partitions.chunk_by(|one, next| one.topic == next.topic).filter_map(<[_]>::first) {
             if let TopicRef::Id(id) = carried.topic {
-                names.note_use(id);
+                names.note_use(id, lesson.broker);
             }
         }
         if is_wanted || names.lacks_names() {

@@ -100,6 +100,7 @@ impl TopicNames {
     pub fn add_cluster(&mut self, id: &[u8]) -> ClusterKey {
         let find = |names: &Self| names.table().clusters.ids.iter().position(|(_, known)| **known == *id);
         let position = find(self).or_else(|| {
+            self.note_cluster_id(id);
             self.change_clusters(|clusters, version| {
                 clusters.is_full |= clusters.ids.len() == MAX_CLUSTERS;
                 if clusters.ids.len() < MAX_CLUSTERS {
@@ -109,6 +110,13 @@ impl TopicNames {
             find(self)
         });
         position.map_or(ClusterKey::UNKNOWN, |position| ClusterKey(position as u8))
+    }
+
+    fn note_cluster_id(&self, id: &[u8]) {
+        let seen = &mut self.report().cluster_ids;
+        if seen.len() < MAX_CLUSTERS && !seen.iter().any(|known| **known == *id) {
+            seen.push(id.into());
+        }
     }
 
     /// Notes proof of a server's cluster. If it contradicts earlier proof, it applies to this connection and later ones.

@@ -40,7 +40,7 @@ impl TopicNames {
         {
             return None;
         }
-        *write(&self.shared.table) = table.clone();
+        *write(&self.shared.table) = Arc::clone(&table);
         self.has_generations = table.has_generations;
         drop(table);
         Some(history)

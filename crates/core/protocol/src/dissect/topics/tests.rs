@@ -119,7 +119,7 @@ fn the_capture_overrules_given_names() {
     for (number, name) in [(1, "wrong"), (2, "stale"), (3, "recreated"), (4, "right")] {
         names.learn(id(number), name.as_bytes(), Evidence::Given);
     }
-    names.note_use(id(3));
+    names.note_use(id(3), ([10, 0, 0, 1], 9092).into());
     for (number, name) in [(1, "orders"), (12, "stale"), (13, "recreated"), (4, "right"), (11, "wrong")] {
         names.learn(id(number), name.as_bytes(), Evidence::Current(at(10)));
     }

@@ -40,6 +40,9 @@ impl KafkaConnection {
         identity: &Identity<'_, 'p>,
         request: Option<&InFlightRequest>,
     ) {
+        if shared.topics.has_late_names() {
+            shared.topics.take_late_names();
+        }
         if shared.follows_history() {
             return;
         }
@@ -58,13 +61,14 @@ impl KafkaConnection {
         };
         let Shared { cluster_learner, broker_learner, topic_learner, topics, catalog, picker, .. } = shared;
         let cluster = cluster_learner.learn(topics, &mut self.attachment, (layout.side, ApiKey(key)), sighting);
+        topic_learner.note_server(topics, ApiKey(key), server);
         if frame.gap == 0 {
             if topics.needs_brokers() && broker_learner.wants(&self.leader_trials, layout.side, ApiKey(key)) {
                 broker_learner.learn(topics, &mut self.leader_trials, &sighting(), cluster);
             }
             let may_be_log = request.is_some_and(|request| request.reads_metadata_log != ReadsMetadataLog::No);
             let lesson =
-                Lesson { layout, frame: frame.bytes, time: frame.time, connection, broker: server.ip(), may_be_log };
+                Lesson { layout, frame: frame.bytes, time: frame.time, connection, broker: server, may_be_log };
             let version = topics.version();
             topics.select_cluster(cluster);
             topic_learner.learn(topics, catalog, picker, &lesson);

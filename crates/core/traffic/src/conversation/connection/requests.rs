@@ -114,6 +114,7 @@ impl KafkaConnection {
                 catalog,
                 layout: &fit.layout,
                 frame: frame.bytes,
+                broker: self.connection.sender(self.client.opposite()),
                 connection: Some(self.connection.id).filter(|_| !shared.only_learns_names),
                 notes_use: shared.history.is_none(),
             };

@@ -58,7 +58,7 @@ impl Batches {
             for header in batches.filter_map(|(_, batch)| wire::read(batch, batch_header)) {
                 let producer = (header.producer_id, header.base_sequence);
                 let contents = (header.crc, header.batch_length, header.base_timestamp, producer);
-                let key = self.hasher.hash_one((lesson.broker, partition, contents));
+                let key = self.hasher.hash_one((lesson.broker.ip(), partition, contents));
                 let seen = self.entry(key);
                 seen.note_time(*topic, is_produced, lesson.time);
                 if seen.add(*topic, (!is_produced).then_some(header.base_offset)) {

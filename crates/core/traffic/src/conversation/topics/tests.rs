@@ -51,7 +51,8 @@ impl Traffic {
         let plan = catalog.api_plan(key, side, version).unwrap();
         let body = from_json(catalog.schema_for(&plan.name, version).unwrap(), plan, body).unwrap();
         let frame = &encode::frame(catalog, key, side, version, &Header::default(), &body).unwrap();
-        let (layout, broker) = (&MessageLayout::new(catalog, plan, side), Ipv4Addr::new(10, 0, 0, self.broker).into());
+        let (layout, broker) =
+            (&MessageLayout::new(catalog, plan, side), (Ipv4Addr::new(10, 0, 0, self.broker), 9092).into());
         let lesson =
             Lesson { layout, frame, time: Time::default(), connection: ConnectionId(1), broker, may_be_log: false };
         learner.learn(names, catalog, &mut Picker::default(), &lesson);
@@ -136,7 +137,7 @@ fn with_commit() -> Traffic {
     // Version 4: offset, leader epoch, empty metadata, time, and the tag of the id.
     let value = ["\0\x04", &"\0".repeat(12), "\x01", &"\0".repeat(8), "\x01\0\x10", &"\x02".repeat(16)].concat();
     traffic.batch["records"] = json!([{ "key": key, "value": value }]);
-    traffic.names.note_use([1; 16]);
+    traffic.names.note_use([1; 16], ([10, 0, 0, 1], 9092).into());
     traffic
 }
 

@@ -1,0 +1,95 @@
+//! Gets the names of topics from brokers in the background: for `:topics kafka://HOST:PORT`, and again for new ids.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use kafkascope_protocol::dissect::{LateNames, TopicNames};
+use kafkascope_traffic::capture::Flow;
+
+use super::worker::{Worker, Workers};
+use crate::components::request::{Requests, fail, notify};
+
+/// The brokers that the user has named. The program connects to them, because the UI knows no network.
+pub trait TopicBrokers: fmt::Debug + Send + Sync {
+    /// Where the names arrive that weren't there at the start.
+    fn late_names(&self) -> &LateNames;
+
+    /// Whether there is any broker to [follow](TopicBrokers::follow).
+    fn has_answered(&self) -> bool;
+
+    /// Asks the broker at `kafka://HOST:PORT`, which may take seconds. Both results are sentences for the user.
+    fn add(&self, url: &str, names: &TopicNames) -> Result<String, String>;
+
+    /// Compares the brokers' answers with the names of an input, and asks again if it is time for that. Returns a note
+    /// if something is wrong.
+    fn follow(&self, names: &TopicNames, is_live: bool, now: Instant) -> Option<String>;
+}
+
+/// Time between two calls of [`TopicBrokers::follow`].
+pub const FOLLOWING_INTERVAL: Duration = Duration::from_millis(250);
+
+const ASKING: &str = "asking for topic names";
+
+/// The work of one document.
+pub(crate) struct TopicAsking {
+    brokers: Option<Arc<dyn TopicBrokers>>,
+    workers: Workers,
+    /// Asks the broker that was typed last.
+    typed: Option<Worker<String, Result<String, String>>>,
+    /// It starts once a broker has answered.
+    follower: Option<Worker<(), String>>,
+}
+
+impl TopicAsking {
+    pub(crate) fn new(brokers: Option<Arc<dyn TopicBrokers>>, workers: &Workers) -> Self {
+        Self { brokers, workers: workers.clone(), typed: None, follower: None }
+    }
+
+    pub(crate) fn ask(&mut self, url: String) -> Requests {
+        let Some(brokers) = self.brokers.clone() else { return fail("only a capture can get the names of topics") };
+        // A new worker doesn't have to wait for a mistyped address to time out.
+        let worker = self.workers.add(ASKING, move |index, url: String, context| {
+            let outcome = brokers.add(&url, &index.topics());
+            index.take_late_topics();
+            context.reply(outcome);
+        });
+        self.typed.insert(worker).start(url);
+        notify("asking the broker for topic names…")
+    }
+
+    pub(crate) fn update(&mut self) -> Requests {
+        let mut requests = match self.typed.as_mut().and_then(Worker::result) {
+            Some(Ok(sentence)) => notify(sentence),
+            Some(Err(error)) => fail(error),
+            None => Requests::none(),
+        };
+        if let Some(follower) = &mut self.follower {
+            follower.replies().into_iter().for_each(|note| requests.push(notify(note)));
+        } else if let Some(brokers) = self.brokers.clone().filter(|brokers| brokers.has_answered()) {
+            self.follower = Some(follow(brokers, &self.workers));
+        }
+        requests
+    }
+}
+
+/// Starts a worker that runs for as long as the input is read.
+fn follow(brokers: Arc<dyn TopicBrokers>, workers: &Workers) -> Worker<(), String> {
+    let mut worker = workers.add(ASKING, move |index, (), context| {
+        while !context.is_cancelled() {
+            let status = index.status();
+            let is_live = status.input.flow == Flow::Stream && !status.finished;
+            let note = brokers.follow(&index.topics(), is_live, context.now());
+            index.take_late_topics();
+            if let Some(note) = note {
+                context.reply(note);
+            }
+            if status.finished {
+                return;
+            }
+            context.sleep(FOLLOWING_INTERVAL);
+        }
+    });
+    worker.start(());
+    worker
+}

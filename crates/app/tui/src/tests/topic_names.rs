@@ -1,0 +1,71 @@
+//! `:topics kafka://HOST:PORT`.
+
+use std::time::Instant;
+
+use kafkascope_protocol::dissect::{LateNames, TopicNames};
+use kafkascope_traffic::topic_sources::described;
+
+use super::*;
+use crate::TopicBrokers;
+
+const URL: &str = "kafka://broker:9092";
+const FILTER: &str = "f \"topic=events.*.created\" enter";
+
+/// Only the broker at [`URL`] answers.
+#[derive(Debug, Default)]
+struct Cluster(LateNames);
+
+impl TopicBrokers for Cluster {
+    fn late_names(&self) -> &LateNames {
+        &self.0
+    }
+
+    fn has_answered(&self) -> bool {
+        false
+    }
+
+    fn add(&self, url: &str, _: &TopicNames) -> Result<String, String> {
+        if url != URL {
+            return Err("connection refused".to_owned());
+        }
+        let text = kafkascope_testing::read(&root().join("tests/data/topics/described.txt.gz"));
+        self.0.add(&described(text.as_slice()).unwrap());
+        Ok("it has named topics".to_owned())
+    }
+
+    fn follow(&self, _: &TopicNames, _: bool, _: Instant) -> Option<String> {
+        None
+    }
+}
+
+fn with_cluster() -> Options {
+    let mut options = options();
+    options.input.brokers = Some(Arc::new(Cluster::default()));
+    options
+}
+
+#[test]
+fn names_of_a_broker_apply_to_a_file_that_was_read() {
+    let mut ui = start_ui(&with_cluster(), &production(), (200, 40));
+    ui.press(FILTER);
+    ui.press(": \"topics kafka://other:1\" enter");
+    assert_eq!((ui.notice(), ui.app.list().len()), ("connection refused", 0));
+    ui.press(&format!(": \"topics {URL}\" enter"));
+    assert_eq!(ui.notice(), "it has named topics");
+    assert!(ui.app.list().len() > 0);
+}
+
+#[test]
+fn names_of_a_broker_apply_to_quiet_live_traffic_and_stay() {
+    with_live_ui(&with_cluster(), (&production(), 100), (200, 40), |ui, traffic| {
+        ui.press(FILTER);
+        assert_eq!(ui.app.list().len(), 0);
+        ui.press(&format!(": \"topics {URL}\" enter"));
+        let before = ui.app.list().len();
+        assert!(before > 0);
+        drop(traffic);
+        ui.wait_for(|ui| ui.app.index().status().finished);
+        assert!(ui.app.list().len() > before);
+        assert_eq!(ui.app.index().len(), read(catalog(), &production()).len());
+    });
+}

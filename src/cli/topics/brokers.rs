@@ -1,0 +1,178 @@
+//! The brokers that the user has named with `kafka://`: when they are asked again, and what to say about their answers.
+
+use std::fmt;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
+
+use kafkascope_base::text::display_text;
+use kafkascope_base::units::counted;
+use kafkascope_protocol::dissect::{LateNames, TopicNames};
+use kafkascope_proxy::address::Address;
+use kafkascope_proxy::client_config::{ClientConfig, Setting, SettingsFile, Sources};
+use kafkascope_proxy::topic_names;
+use kafkascope_traffic::topic_sources::Pairs;
+use kafkascope_tui::TopicBrokers;
+
+/// The least time between an answer or a failure, and the next question that the user hasn't typed.
+const INTERVAL: Duration = Duration::from_mins(1);
+/// A note has at most this many bytes of a cluster id. Kafka's have 22.
+const MAX_CLUSTER_ID: usize = 64;
+
+/// Why an id may stay without a name although a broker has answered.
+pub(super) const WHY_UNNAMED: &str =
+    "the user may lack the permission to describe a topic, or it was deleted, created later or is in another cluster";
+
+/// How brokers are reached, and those that have answered.
+#[derive(Default)]
+pub(crate) struct Brokers {
+    /// The file of `--client-config`.
+    file: Option<SettingsFile>,
+    /// The proxy's `-X`.
+    options: Vec<Setting>,
+    client: OnceLock<Result<ClientConfig, String>>,
+    late_names: LateNames,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    brokers: Vec<Broker>,
+    /// The note that was last returned about asking again, so that it isn't repeated each minute.
+    last_note: Option<String>,
+    has_noted_cluster: bool,
+}
+
+struct Broker {
+    address: Address,
+    cluster_id: Option<Vec<u8>>,
+    last_asked: Instant,
+}
+
+impl Brokers {
+    pub(crate) fn new(file: Option<SettingsFile>, options: Vec<Setting>) -> Self {
+        Self { file, options, ..Self::default() }
+    }
+
+    pub(crate) fn settings_file(&self) -> Option<&SettingsFile> {
+        self.file.as_ref()
+    }
+
+    /// The TLS settings and the login. They are read on first use, because the proxy forwards logins that can't be used
+    /// here.
+    pub(crate) fn client(&self) -> Result<&ClientConfig, String> {
+        let sources = Sources { file: self.file.as_ref(), options: self.options.clone(), ..Sources::default() };
+        self.client.get_or_init(|| ClientConfig::read_with_login(&sources)).as_ref().map_err(String::clone)
+    }
+
+    /// Asks a broker, and remembers it if it answers. Errors start with its URL.
+    pub(super) fn ask(&self, address: &Address) -> Result<Pairs, String> {
+        let answer = self.client().and_then(|client| topic_names::ask(address, client));
+        let brokers = &mut self.state().brokers;
+        let known = brokers.iter_mut().find(|broker| broker.address == *address);
+        if let Some(broker) = known {
+            broker.last_asked = Instant::now();
+        }
+        let answer = answer.map_err(|cause| format!("kafka://{address}: {cause}"))?;
+        brokers.retain(|broker| broker.address != *address);
+        brokers.push(Broker { address: address.clone(), cluster_id: answer.cluster_id, last_asked: Instant::now() });
+        Ok(answer.topics)
+    }
+
+    /// Says so if the captures have the id of a cluster that no broker is in.
+    pub(super) fn note_on_cluster(&self, names: &TopicNames) -> Option<String> {
+        let state = self.state();
+        let asked: Option<Vec<&[u8]>> = state.brokers.iter().map(|broker| broker.cluster_id.as_deref()).collect();
+        let (asked, broker) = asked.zip(state.brokers.last())?;
+        let seen = names.cluster_ids_seen();
+        let other = seen.iter().find(|id| !asked.contains(&&id[..]))?;
+        // A capture of several clusters may need no more names.
+        if names.unnamed() == 0 && seen.iter().any(|id| asked.contains(&&id[..])) {
+            return None;
+        }
+        let [other, own] = [&other[..], asked.last()?].map(|id| display_text(id.get(..MAX_CLUSTER_ID).unwrap_or(id)));
+        Some(format!("the capture has another cluster id, {other}, than kafka://{}, which has {own}", broker.address))
+    }
+
+    /// Asks each broker whose turn has come, if an id has no name. Returns what went wrong, unless it did so before.
+    fn ask_again(&self, names: &TopicNames, now: Instant) -> Option<String> {
+        if names.unnamed() == 0 {
+            return None;
+        }
+        let is_due = |broker: &&Broker| now.saturating_duration_since(broker.last_asked) >= INTERVAL;
+        let due: Vec<Address> =
+            self.state().brokers.iter().filter(is_due).map(|broker| broker.address.clone()).collect();
+        if due.is_empty() {
+            return None;
+        }
+        let mut failure = None;
+        for address in due {
+            match self.ask(&address) {
+                Ok(pairs) => self.late_names.add(&pairs),
+                Err(error) => failure = Some(format!("no new topic names from {error}; the capture goes on")),
+            }
+        }
+        let note = failure.or_else(|| note_on_unnamed(names));
+        let earlier = std::mem::replace(&mut self.state().last_note, note.clone());
+        note.filter(|note| Some(note) != earlier.as_ref())
+    }
+
+    /// Like [`Brokers::note_on_cluster`], but only once.
+    fn first_note_on_cluster(&self, names: &TopicNames) -> Option<String> {
+        if self.state().has_noted_cluster {
+            return None;
+        }
+        let note = self.note_on_cluster(names)?;
+        self.state().has_noted_cluster = true;
+        Some(note)
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl TopicBrokers for Brokers {
+    fn late_names(&self) -> &LateNames {
+        &self.late_names
+    }
+
+    fn has_answered(&self) -> bool {
+        !self.state().brokers.is_empty()
+    }
+
+    fn add(&self, url: &str, names: &TopicNames) -> Result<String, String> {
+        let address = topic_names::parse_url(url)?;
+        let pairs = self.ask(&address)?;
+        self.late_names.add(&pairs);
+        self.state().has_noted_cluster = false;
+        let unnamed = note_on_unnamed(names);
+        let note = self.first_note_on_cluster(names).or(unnamed);
+        let topics = counted(pairs.len() as u64, "topic", "topics");
+        Ok(note.unwrap_or_else(|| format!("kafka://{address} has named {topics}")))
+    }
+
+    fn follow(&self, names: &TopicNames, is_live: bool, now: Instant) -> Option<String> {
+        let note = self.first_note_on_cluster(names);
+        if note.is_none() && is_live { self.ask_again(names, now) } else { note }
+    }
+}
+
+impl fmt::Debug for Brokers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Brokers").finish_non_exhaustive()
+    }
+}
+
+/// Says how many ids the answers so far have left without a name.
+fn note_on_unnamed(names: &TopicNames) -> Option<String> {
+    let mut names = names.clone();
+    names.take_late_names();
+    if names.is_full() {
+        return Some(super::note_on_limit());
+    }
+    let count @ 1.. = names.unnamed() else { return None };
+    Some(format!("{} only known by id; {WHY_UNNAMED}", counted(count as u64, "topic is", "topics are")))
+}
+
+#[cfg(test)]
+mod tests;
