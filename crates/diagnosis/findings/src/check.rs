@@ -17,6 +17,7 @@ use crate::context::Context;
 use crate::finding::Finding;
 use crate::folding::Candidate;
 use crate::info::{Area, Severity};
+use crate::own_client;
 use crate::prelude::Ordered;
 use crate::rules::{self, RULES, Rule, Unexamined};
 use crate::thresholds::Thresholds;
@@ -71,6 +72,7 @@ fn judge(scene: Scene<'_>, thresholds: &Thresholds, names: &[&str]) -> Checked {
     };
     let applied = RULES.iter().filter(|rule| !names.contains(&rule.info.name));
     let mut cases: Vec<Case> = applied.flat_map(|rule| apply(rule, cx)).collect();
+    own_client::drop_cases(cx, &mut cases);
     fallbacks::drop_covered(cx, &mut cases);
     let links = Causes::of(&cases, &|case| cx.cluster_of(case));
     demote_harmless(&mut cases, &links);

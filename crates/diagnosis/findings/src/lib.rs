@@ -18,6 +18,7 @@ mod finding;
 mod folding;
 mod info;
 mod onset;
+mod own_client;
 mod page;
 mod prelude;
 mod rules;

@@ -8,6 +8,7 @@ use kafkascope_models::model::carries_records;
 use kafkascope_models::scene::{Profile, percent};
 use kafkascope_protocol::dissect::ClusterKey;
 
+use crate::own_client;
 use crate::prelude::*;
 
 /// Less traffic is no load: by default, a single batch may be this large.
@@ -39,7 +40,9 @@ pub(crate) fn find(cx: &Context<'_>, cases: &mut Cases) {
 /// A client of several clusters has one total, which counts for the first of them.
 fn applications_by_cluster<'a>(cx: &Context<'a>) -> HashMap<ClusterKey, Vec<&'a Profile<'a>>> {
     let mut applications = HashMap::<_, Vec<_>>::default();
-    for client in cx.description.clients.values().filter(|client| !client.is_broker) {
+    for client in
+        cx.description.clients.values().filter(|client| !client.is_broker && !own_client::is_own(cx, client.instance))
+    {
         if let Some(calls) = client.activity.calls.first() {
             applications.entry(calls.first.cluster).or_default().push(client);
         }
