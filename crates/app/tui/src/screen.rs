@@ -122,7 +122,7 @@ impl Screen<'_> {
         if !is_about_row {
             self.inspector.draw_details(buffer, self.context);
         } else if self.inspector.panes().shown().is_some() {
-            self.list.pane().draw_status(areas.detail, buffer, theme);
+            self.list.pane().draw_status(&self.context.index.topics(), areas.detail, buffer, theme);
         }
         for y in areas.divider.top()..areas.divider.bottom() {
             let line = if y == areas.divider.top() { HORIZONTAL_DOWN } else { VERTICAL };

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kafkascope_protocol::dissect::{LateNames, TopicNames};
+use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Flow;
+use kafkascope_traffic::topic_sources::suggested_url;
 
 use super::worker::{Worker, Workers};
 use crate::components::request::{Requests, fail, notify};
@@ -71,6 +73,18 @@ impl TopicAsking {
         }
         requests
     }
+}
+
+/// The command that gets missing names, with the address of a broker in the capture.
+pub(crate) fn how_to_ask(names: &TopicNames) -> String {
+    format!(":topics {}", suggested_url(names))
+}
+
+/// Says why a filter may have missed messages, if it asks for a topic by a name that may be that of an id.
+pub(crate) fn hint_for_filter(filter: &Filter, names: &TopicNames) -> Option<String> {
+    filter
+        .may_miss_topics(names)
+        .then(|| format!("some topics are only known by id; for names, type {}", how_to_ask(names)))
 }
 
 /// Starts a worker that runs for as long as the input is read.

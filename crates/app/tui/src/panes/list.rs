@@ -11,6 +11,7 @@ use kafkascope_formats::list::TimeFormat;
 use kafkascope_formats::list::layout::{Canvas, Column, Ink, Layout, RowNames, Widths, arrow, draw_summary};
 use kafkascope_formats::shorten::cut_end;
 use kafkascope_index::MessageIndex;
+use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::row::{Cell, NO_RESPONSE, Pace, Row};
 use kafkascope_query::zone::Zone;
@@ -29,6 +30,7 @@ use crate::jobs::exchanges::Exchange;
 use crate::jobs::messages::MessageList;
 use crate::jobs::rows::ListedRow;
 use crate::jobs::sort::SortBy;
+use crate::jobs::topic_names::how_to_ask;
 
 /// The listed messages, and which one is selected.
 #[derive(Debug)]
@@ -58,7 +60,6 @@ pub(crate) struct ListPane {
 
 /// Maximum number of cached rows.
 const MAX_ROWS: usize = 2048;
-const TOPICS_HINT: &str = "  for names, add --topics FILE ";
 /// In a narrower window, these would take the place of the summary in the line below the panes.
 const MIN_WIDTH_FOR_TOPICS_HINT: u16 = 80;
 const MIN_WIDTH_FOR_ADDRESS: u16 = 92;
@@ -349,13 +350,15 @@ impl ListPane {
 
     /// Draws what the rows don't have room for: the client id, the whole summary, the comment, and the other half of the
     /// exchange. For a topic without a name, it says how to get one.
-    pub(crate) fn draw_status(&self, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    pub(crate) fn draw_status(&self, names: &TopicNames, area: Rect, buffer: &mut Buffer, theme: Theme) {
         let Some(row) = self.selected().and_then(|number| self.rows.get(&number)) else { return };
         let mut pen = Pen::new(buffer, area);
         pen.skip(1);
         if !row.topic_ids.is_empty() && area.width >= MIN_WIDTH_FOR_TOPICS_HINT {
-            pen.reserve(TOPICS_HINT.len() as u16);
-            pen.put_right(TOPICS_HINT, theme.explanation());
+            let purpose = if area.width >= MIN_WIDTH_FOR_ADDRESS { "for names, " } else { "" };
+            let hint = format!("  {purpose}{} ", how_to_ask(names));
+            pen.reserve(hint.len() as u16);
+            pen.put_right(&hint, theme.explanation());
         }
         if let (id, address) = row.client()
             && !id.is_empty()

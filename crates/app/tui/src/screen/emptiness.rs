@@ -6,6 +6,7 @@ use kafkascope_formats::tls_notes::tls_notes;
 use kafkascope_query::filter::Filter;
 
 use super::Screen;
+use crate::jobs::topic_names::hint_for_filter;
 
 impl Screen<'_> {
     /// What is missing, what the input is, and what it has had instead: a paragraph for each.
@@ -58,7 +59,7 @@ impl Screen<'_> {
             (false, false) => "no messages yet",
         };
         let mut parts = vec![state.to_owned()];
-        parts.extend(filter.and_then(|filter| filter.topic_hint(&self.context.index.topics())).map(str::to_owned));
+        parts.extend(filter.and_then(|filter| hint_for_filter(filter, &self.context.index.topics())));
         parts.extend(filter.and_then(Filter::note));
         parts.extend(self.list.filter().omissions().notes());
         if filter.is_some_and(Filter::searches_text) {

@@ -66,7 +66,7 @@ fn a_narrow_list_has_clients_and_an_empty_one_says_why() {
     with_ui(&production(), (200, 24), MONOCHROME, |ui| {
         assert!(ui.below("Broker", 5).iter().all(|broker| broker.starts_with(':')), "{}", ui.text());
         ui.press("f \"topic=missing\" enter");
-        ui.assert_shown(&["only known by id", "--topics"]);
+        ui.assert_shown(&["only known by id", ":topics kafka://127.0.0.1:9093"]);
         ui.press("f \"group=missing\" enter");
         assert!(!ui.text().contains("--topics"));
     });

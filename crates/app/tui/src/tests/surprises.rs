@@ -34,7 +34,7 @@ fn only_a_topic_without_a_name_says_how_to_get_one() {
                 ui.press("j");
                 let text = ui.text();
                 let line = text.lines().nth(ui.app.panes().areas.detail.y.into()).unwrap();
-                let has_hint = line.contains("--topics FILE");
+                let has_hint = line.contains(":topics kafka://127.0.0.1:909");
                 assert!(has_hint || !has_id.is_match(line.split(" · ").next().unwrap()), "{text}");
                 seen[usize::from(has_hint)] = true;
             }

@@ -19,6 +19,7 @@ use kafkascope_query::filter::{Filter, OmissionCounter, Source};
 use self::rows::RecordRows;
 use super::{Context, Readiness, View};
 use crate::components::request::{Requests, notify};
+use crate::jobs::topic_names::hint_for_filter;
 use crate::jobs::worker::{Worker, Workers};
 use crate::table::Table;
 
@@ -282,11 +283,7 @@ impl View for Records {
             }
             (None, Some(filter)) => {
                 let mut parts = vec![format!("no record matches the filter{yet}")];
-                let names = context.index.topics();
-                if filter.may_miss_topics(&names) {
-                    let url = kafkascope_traffic::topic_sources::suggested_url(&names);
-                    parts.push(format!("some topics are only known by id; for names, type :topics {url}"));
-                }
+                parts.extend(hint_for_filter(filter, &context.index.topics()));
                 parts.extend(search.note.clone());
                 parts.join("; ")
             }
