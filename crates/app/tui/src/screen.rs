@@ -205,7 +205,7 @@ impl Screen<'_> {
         }
         Savable::Captured {
             has_table: !self.tables.shows_list(),
-            has_selected_message: self.tables.shows_selected_message(),
+            has_selected_message: self.tables.shows_selected_message() && self.list.selected().is_some(),
             has_selected_rows: !self.list.selected_rows().is_empty(),
             has_listed_messages: self.list.len() > 0,
             has_cleared_messages: self.list.filter().cleared.is_some(),

@@ -351,9 +351,15 @@ impl Filter {
         self.range() == self.select(|_| true)
     }
 
-    /// Whether it looks for bytes anywhere in a frame, as `frame contains` does.
-    pub fn searches_raw_bytes(&self) -> bool {
-        self.has(|condition| matches!(condition.field, Field::Wireshark(field) if field.is_whole_message()))
+    /// Whether its text may have a secret: it looks for bytes anywhere in a frame, or in a field of a login.
+    pub fn may_search_for_secret(&self) -> bool {
+        let is_of_login =
+            |key: &str| ["authbytes", "password", "hmac"].iter().any(|name| key.to_lowercase().contains(name));
+        self.has(|condition| match condition.field.own() {
+            Field::Wireshark(field) => field.is_whole_message(),
+            Field::Path(path) => path.keys.last().is_some_and(|key| is_of_login(key)),
+            _ => false,
+        })
     }
 
     /// Whether the user decides about forwarded messages, which counts otherwise leave out.

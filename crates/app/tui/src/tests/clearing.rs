@@ -62,6 +62,7 @@ fn a_save_has_the_cleared_messages() {
             ui.enter(&format!("f{filter}"));
             ui.press(r#": "clear" enter s"#);
             ui.assert_shown(&["all listed messages, and the cleared ones"]);
+            assert!(!ui.text().contains("this message"), "{}", ui.text());
             ui.press("a j");
             ui.enter(path.to_str().unwrap());
             assert_eq!(std::fs::read_to_string(&path).unwrap().matches("\"streamOffset\"").count(), expected);

@@ -11,8 +11,14 @@ fn valid_filters_without_secrets_can_be_recalled_in_the_next_run() {
     let history = FilterHistory::locate(|_| Some(folder.path().into()));
     let usual = Options { history: history.clone(), ..options() };
     let revealing = Options { decoding: DecodeOptions { show_secrets: true, ..usual.decoding }, ..usual.clone() };
-    let typed =
-        ["api=Fetch", "frame contains \"hunter2\"", "error or tcp.payload matches \"pass\"", "latency>", "fault"];
+    let typed = [
+        "api=Fetch",
+        "frame contains \"hunter2\"",
+        "error or tcp.payload matches \"pass\"",
+        "authBytes contains \"hunter2\"",
+        "latency>",
+        "fault",
+    ];
     for (options, filters) in [(&usual, &typed[..]), (&revealing, &["api=SaslAuthenticate"])] {
         let mut ui = start_ui(options, &capture("tour.pcapng"), (120, 35));
         ui.settle();

@@ -35,7 +35,9 @@ impl List {
         if !self.messages().contains(number) {
             // It stays until the filter changes.
             self.pane.messages.update(&[(number, true)].into());
-            requests.push(notify(format!("#{number} doesn't match the filter, but is listed now")));
+            let is_cleared = self.filter.cleared.is_some_and(|cleared| number <= cleared.last);
+            let reason = if is_cleared { "was cleared" } else { "doesn't match the filter" };
+            requests.push(notify(format!("#{number} {reason}, but is listed now")));
         }
         self.following.stop();
         self.filter.anchor = None;

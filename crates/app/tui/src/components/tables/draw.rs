@@ -52,6 +52,7 @@ impl Tables {
             |above: Rect| Rect { y: above.bottom(), height: all.bottom().saturating_sub(above.bottom()), ..all };
         if view.table().is_blank() {
             let reason = match (self.readiness(list, input).1, view.why_empty(&view_context)) {
+                (Readiness::Complete, _) if list.filter().cleared.is_some() && list.len() == 0 => why_no_messages(),
                 (Readiness::Complete, Some(reason)) if list.messages().total > 0 => reason,
                 (Readiness::Complete, _) => why_no_messages(),
                 _ if list.filter().is_filling => "filtering…".to_owned(),
