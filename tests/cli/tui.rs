@@ -376,11 +376,13 @@ fn check_idle((name, before, input, texts): (&str, &str, &str, [&str; 2])) {
             assert!(!is_late, "{name}, filter: {filter}: timeout: {before:?} {after:?}");
         }
     }
-    // It still reacts to keys: Escape removes the filter, and Ctrl-C quits after the search is complete.
+    // It still reacts to keys: Escape leaves the tree and then removes the filter, and Ctrl-C quits after the search is complete.
     terminal.press(&["Enter", "?"]);
     terminal.expect(&["esc close "]);
     terminal.press(&["x", "Escape"]);
-    terminal.expect(&["341 messages", "121/341", "► #"]);
+    terminal.expect(&["►No.", "filter: fetch"]);
+    terminal.press(&["Escape"]);
+    terminal.expect(&["341 messages", "121/341"]);
     assert!(!terminal.screen().contains("filter: fetch"));
     terminal.press(&["f", "fetch", "Enter"]);
     terminal.expect(&["of 341  exchange filter: fetch", "FetchRe"]);

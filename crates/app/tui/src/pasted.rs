@@ -251,7 +251,7 @@ impl<'a, 'p> Collector<'a, 'p> {
             if matches!(fault.kind, FaultKind::Truncated { .. } | FaultKind::NotPrinted { .. }) {
                 return Some(Flaw::Truncated);
             }
-            (fault.span, format!("fault: {}", fault.text()))
+            (fault.span, format!("fault: {}", fault.text_in(&item.bytes)))
         };
         // Bytes that are missing at the end have no place of their own.
         let last = (item.bytes.len() as u32).saturating_sub(1);

@@ -210,9 +210,11 @@ impl<'m, 'p> Line<'m, 'p> {
             self.name(", ");
             self.push(Piece::Error(counted(errors as u64, "error", "errors")));
         }
-        // A list of elements only has what identifies them, and their failures.
+        // A list of elements only has what identifies them, and their failures. A single one has room for more.
+        let is_single = matches!(message.kind(array), Some(NodeKind::Scope(Scope::Array(_, _, Some(1)))));
+        let in_short = !(is_single && self.is_for_tree);
         self.has_all_codes = false;
-        self.is_for_tree = false;
+        self.is_for_tree &= !in_short;
         let mut separator = ": ";
         for child in message.tree.children(array as usize) {
             let child = child as u32;
@@ -224,7 +226,7 @@ impl<'m, 'p> Line<'m, 'p> {
                         self.value_of(child, &text);
                     }
                 }
-                Some(NodeKind::Scope(_)) => self.fields(child, true),
+                Some(NodeKind::Scope(_)) => self.fields(child, in_short),
                 _ => {}
             }
             if self.pieces.len() == before + 1 {

@@ -63,7 +63,7 @@ fn folded_rows_say_what_they_contain() {
     });
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {
         ui.press(r#": "20" enter enter / "Brokers" enter h"#);
-        ui.assert_shown(&["Brokers 1 element: 1 at 127.0.0.1:9092"]);
+        ui.assert_shown(&["Brokers 1 element: BrokerId=1 at 127.0.0.1:9092"]);
         ui.press("home j h");
         ui.assert_shown(&["Frame size=67"]);
     });

@@ -252,6 +252,22 @@ fn deep_rows_keep_room_for_their_values() {
 }
 
 #[test]
+fn wrong_checksum_has_both_values_below_the_panes() {
+    with_ui(&root().join("tests/data/malformed/crc.pcap"), (120, 35), MONOCHROME, |ui| {
+        ui.press("e");
+        ui.assert_shown(&["expected checksum 1990278165 at ", ".crc, found 1990278164"]);
+    });
+}
+
+#[test]
+fn array_without_a_row_keeps_its_name_in_a_small_window() {
+    with_ui(&capture("44-java-errors-part.pcap"), (80, 24), MONOCHROME, |ui| {
+        ui.enter(":53");
+        ui.assert_shown(&["Responses length = 2 (1 e", "Partition… length = 2 (1 e"]);
+    });
+}
+
+#[test]
 fn tutorial_has_the_rows_of_the_screen() {
     let tutorial = std::fs::read_to_string(root().join("docs/tutorial.md")).unwrap();
     with_ui(&capture("tour.pcapng"), (120, 35), MONOCHROME, |ui| {

@@ -249,7 +249,7 @@ impl Fault {
     }
 
     /// Like [`Fault::text`], with what [`Fault::found_in`] says.
-    pub(crate) fn text_in(&self, frame: &[u8]) -> String {
+    pub fn text_in(&self, frame: &[u8]) -> String {
         let field = escaped(if self.path.is_empty() { &self.name } else { path_in_text(&self.path) });
         format!("expected {} at {field}, found {}", self.expected(), self.found_in(0, frame))
     }

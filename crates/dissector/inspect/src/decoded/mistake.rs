@@ -37,7 +37,7 @@ impl Mistake {
             node: fault_node,
             fault: fault_node,
             doubtful: 0..0,
-            cause: diagnosis.map_or_else(|| fault.text(), Diagnosis::text_with_correction),
+            cause: diagnosis.map_or_else(|| fault.text_in(&message.frame), Diagnosis::text_with_correction),
         };
         // A field that is missing at the end has no node but its fault.
         if let Some(span) = diagnosis.and_then(Diagnosis::sure_place)

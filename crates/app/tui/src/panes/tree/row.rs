@@ -103,10 +103,8 @@ pub(super) fn line_in_inlined(message: &dyn Dissection, node: u32, array: u32, r
     if let Some((on_wire, encoding)) = split_remarks(&line.value) {
         line.value = format!("{on_wire} ({}) ({encoding})", without_encoding(&message.line(array).value));
     }
-    let name = format!("{} length", message.name(array));
-    if name.width() + EQUALS.len() + without_encoding(&line.value).width() <= room.into() {
-        line.name = name;
-    }
+    let room_for_array = usize::from(room).saturating_sub(" length".len() + EQUALS.len() + MIN_VALUE).max(MIN_NAME);
+    line.name = format!("{} length", start(&message.name(array), room_for_array));
     line
 }
 

@@ -98,13 +98,17 @@ impl Summary {
         let saved_at =
             |max: usize| self.head.iter().map(|piece| piece.text().width() - kept(piece, max)).sum::<usize>();
         let max = (MIN_TEXT..=room).rev().find(|max| saved_at(*max) >= excess);
-        if max.is_none()
-            && let Some(code @ (Piece::Error(_) | Piece::Code(_))) = self.head.last().cloned()
-        {
-            let label = if matches!(code, Piece::Code(_)) { " ErrorCode=" } else { " " };
-            self.head = vec![Piece::Name(format!("{OMISSION}{label}")), code];
-            self.rest.clear();
-            return;
+        let shortest = match self.head.as_slice() {
+            [.., error @ Piece::Error(_)] => Some([Piece::Name(format!("{OMISSION} ")), error.clone()]),
+            // Without the name of its field, a 0 would say nothing.
+            [.., Piece::Name(field), code @ Piece::Code(_)] => {
+                Some([Piece::Name(format!("{OMISSION} {}", field.trim_start_matches([',', ' ']))), code.clone()])
+            }
+            _ => None,
+        };
+        if let (None, Some(shortest)) = (max, shortest) {
+            self.head = shortest.into();
+            return self.rest.clear();
         }
         for piece in &mut self.head {
             let columns = kept(piece, max.unwrap_or(MIN_TEXT));
@@ -170,6 +174,8 @@ fn least_in_rest(piece: &Piece) -> usize {
     }
 }
 
+/// Longer numbers are ids rather than amounts, and may be shortened like texts.
 fn is_number(text: &str) -> bool {
-    text.parse::<i64>().is_ok()
+    const MAX_DIGITS: usize = 12;
+    text.len() <= MAX_DIGITS && text.parse::<i64>().is_ok()
 }
