@@ -31,6 +31,7 @@ pub mod values;
 
 /// Settings of the terminal UI.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a setting of its own")]
 pub struct Config {
     pub keymap: Keymap,
     /// `None`: detected.

@@ -108,7 +108,7 @@ mod tests {
             instances[number % 2].add(&format!("index={number}"));
         }
         let expected = (20..120).filter(|number| *number != 50).chain([50]).map(|number| format!("index={number}"));
-        assert_eq!(instances[0].load(), Vec::from_iter(expected));
+        assert_eq!(instances[0].load(), expected.collect::<Vec<_>>());
     }
 
     #[test]

@@ -105,7 +105,7 @@ impl Panes {
         self.layout.demands = demands;
         // The bytes must not move away from under the mouse while it selects some.
         if self.selecting.is_none() {
-            self.layout.favors_bytes = self.focus == Pane::Hex;
+            self.layout.favored = Some(self.focus);
         }
         self.areas = self.layout.areas(window, self.focus, self.lower);
     }
@@ -175,8 +175,8 @@ pub(crate) struct Layout {
     pub(crate) tree: Option<u16>,
     /// Field details are a pane instead of one line.
     pub(crate) detail: bool,
-    /// A narrow window has the text of the bytes, at the expense of the tree.
-    pub(crate) favors_bytes: bool,
+    /// The pane that gets the room for the text of the bytes, if a window has too little for both that and the tree.
+    pub(crate) favored: Option<Pane>,
     pub(crate) demands: Demands,
 }
 
@@ -327,7 +327,7 @@ impl Layout {
             Arrangement::Beside => {
                 let width = match self.tree {
                     Some(tree) => (u32::from(below.width) * u32::from(tree) / 1000) as u16,
-                    None => tree_width(below.width, self.demands, self.favors_bytes),
+                    None => tree_width(below.width, self.demands, self.favored == Some(Pane::Hex)),
                 };
                 let max_width = below.width.saturating_sub(MIN_WIDTH + 1).max(MIN_WIDTH);
                 let (tree, rest) = split_columns(below, width.clamp(MIN_WIDTH, max_width));

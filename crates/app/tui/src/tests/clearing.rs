@@ -19,9 +19,9 @@ fn only_later_messages_are_listed_until_the_others_are_brought_back() {
             traffic.send(20);
             let all = traffic.messages_sent();
             ui.wait_for(|ui| ui.app.list().selected() == Some(all));
-            assert_eq!(listed(ui), Vec::from_iter(before + 1..=all));
+            assert_eq!(listed(ui), (before + 1..=all).collect::<Vec<_>>());
             ui.press(way_back);
-            assert_eq!(listed(ui), Vec::from_iter(1..=all));
+            assert_eq!(listed(ui), (1..=all).collect::<Vec<_>>());
         });
     }
 }

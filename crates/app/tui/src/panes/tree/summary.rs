@@ -1,7 +1,7 @@
 //! The text of a row that stands for several fields: its name and a summary of them.
 //!
-//! A summary has a head, which ends with its error code or its identifier, and a rest. The head is shortened until it fits, and the rest
-//! takes the room that is left.
+//! A summary has a head, which ends with its error code or its identifier, and a rest. The head is shortened until it
+//! fits, and the rest takes the room that is left.
 
 use kafkascope_base::width::start;
 use kafkascope_inspect::contents::Piece;
@@ -60,13 +60,13 @@ pub(super) fn draw_node(message: &dyn Dissection, node: u32, pieces: Vec<Piece>,
     let mut summary = if is_record { Summary::of_record(name, pieces) } else { Summary::new(name, pieces) };
     if let Some(offset) = message.record_offset(node) {
         let label = if pen.room() >= ROOMY_RECORD { "offset " } else { "@" };
-        summary
-            .head
-            .splice(..0, [Piece::Name(label.into()), Piece::Value(offset.to_string()), Piece::Name(" ".into())]);
+        let offset = [Piece::Name(label.into()), Piece::Value(offset.to_string()), Piece::Name(" ".into())];
+        summary.head.splice(..0, offset);
     }
     let is_tight = if is_record { pen.room() < WIDE_RECORD } else { summary.width() > pen.room().into() };
     if is_tight && message.is_element(node) {
-        summary.name = summary.name.trim_start_matches(|letter| letter != '[').to_owned();
+        let index = summary.name.find('[').unwrap_or(0);
+        summary.name.drain(..index);
     }
     summary.draw(theme.region(message.region(node)), message.is_doubtful(node), pen, theme);
 }
@@ -75,9 +75,13 @@ impl Summary {
     fn new(name: String, mut pieces: Vec<Piece>) -> Self {
         let error = pieces.iter().position(|piece| matches!(piece, Piece::Error(_)));
         let code = error.or_else(|| pieces.iter().position(|piece| matches!(piece, Piece::Code(_))));
-        // A number that identifies a struct is worthless if it is cut.
-        let number = matches!(pieces.as_slice(), [Piece::Name(_), Piece::Value(text), ..] if is_number(text));
-        let rest = pieces.split_off(code.map_or(if number { 2 } else { 0 }, |code| code + 1));
+        let head_len = match (code, pieces.as_slice()) {
+            (Some(code), _) => code + 1,
+            // A number that identifies a struct is worthless if it is cut.
+            (None, [Piece::Name(_), Piece::Value(text), ..]) if is_number(text) => 2,
+            _ => 0,
+        };
+        let rest = pieces.split_off(head_len);
         Self { name, head: pieces, rest, reserved: 0 }
     }
 
@@ -140,16 +144,17 @@ impl Summary {
             pen.put(piece.text(), style_of(piece));
         }
         // A field is a value with the names and separators before it.
-        let mut fields = self.rest.split_inclusive(|piece| !matches!(piece, Piece::Name(_))).peekable();
-        let mut is_needed = self.head.is_empty() || self.reserved > 0;
-        while let Some(field) = fields.next() {
-            let least: usize = field.iter().map(least_in_rest).sum();
-            let after = if fields.peek().is_some() { " …".width() } else { 0 };
-            if !std::mem::take(&mut is_needed) && least + after > pen.room().into() {
+        let fields: Vec<&[Piece]> = self.rest.split_inclusive(|piece| !matches!(piece, Piece::Name(_))).collect();
+        for (position, field) in fields.iter().enumerate() {
+            let is_needed = position == 0 && (self.head.is_empty() || self.reserved > 0);
+            let for_omission = if position + 1 < fields.len() { 1 + OMISSION.width() } else { 0 };
+            let fits = field.iter().map(least_in_rest).sum::<usize>() + for_omission <= pen.room().into();
+            if !is_needed && !fits {
                 pen.skip(u16::from(pen.room() > 1));
+                // In a full row, the mark would take the last digit of the error code.
                 return pen.put(if pen.room() > 0 { OMISSION } else { "" }, theme.faint());
             }
-            for piece in field {
+            for piece in *field {
                 pen.put(piece.text(), style_of(piece));
             }
         }
