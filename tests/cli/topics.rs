@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use kafkascope_testing::{project_path, read};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::{kafkascope, stderr_of_usage_error, stdout};
 
@@ -95,6 +95,33 @@ fn a_pipe_is_not_read_ahead_but_has_the_same_statistics() {
         rows.iter().map(|row| format!("{} {} {}", row["topic"], row["partition"], row["lag"])).collect::<Vec<_>>()
     };
     assert_eq!(lags("-", piped()), lags(PRODUCTION, Vec::new()));
+}
+
+/// A client writes a record and commits an offset, twice before and twice after the topic's name is seen.
+#[test]
+fn a_description_counts_what_came_before_a_late_name() {
+    let exchange = |api: &str, version: i16, request: Value, response: Value| {
+        let message = |side, body| json!({ "api": api, "apiVersion": version, "type": side, "body": body });
+        format!("{}\n{}\n", message("request", request), message("response", response))
+    };
+    let topics = |key: &str, partition: Value| json!([{ "topicId": PRICES, key: [partition] }]);
+    let write_and_commit = |offset: i64| {
+        let written = topics("partitionData", json!({ "records": [{ "records": [{}] }] }));
+        let acknowledged = topics("partitionResponses", json!({ "baseOffset": offset }));
+        let committed = topics("partitions", json!({ "committedOffset": offset }));
+        let commit = json!({ "groupId": "g", "memberId": "m", "topics": committed });
+        exchange("Produce", 13, json!({ "acks": -1, "topicData": written }), json!({ "responses": acknowledged }))
+            + &exchange("OffsetCommit", 10, commit, json!({ "topics": topics("partitions", json!({})) }))
+    };
+    let name = exchange("Metadata", 12, json!({}), json!({ "topics": [{ "name": "prices", "topicId": PRICES }] }));
+    let messages = [write_and_commit(0), write_and_commit(1), name, write_and_commit(2), write_and_commit(3)].concat();
+    let capture = kafkascope(&["encode", "--format", "pcapng"]).write_stdin(messages).output().unwrap().stdout;
+    let description = kafkascope(&["describe", "-"]).write_stdin(capture).output().unwrap().stdout;
+    let description = String::from_utf8(description).unwrap();
+    assert!(
+        description.contains("prices (1 partition seen): 4 records") && description.contains("≥ 3"),
+        "{description}"
+    );
 }
 
 #[test]

@@ -81,7 +81,7 @@ fn add_writes(facts: &Facts<'_>, client: &Profile<'_>, producer: &Role<'_>, sect
         return section.add("writes", format!("no records in {}{lookups}", facts.filtering().extent()));
     }
     let accounts = producer.places.iter().filter_map(|place| facts.description.partitions.get(place));
-    let sent = Sent::of(accounts.filter_map(|account| account.writer(client.instance)));
+    let sent = Sent::of(accounts.flat_map(|account| account.writes_of(client.instance)));
     let uncounted = uncounted_writes(client, &sent);
     let is_exact = facts.has_all_of(client.instance) && uncounted.is_none();
     let records = Count::<Records>::new(sent.fates.total(), is_exact);
@@ -255,7 +255,7 @@ fn topics<'p>(facts: &Facts<'_>, client: &Profile<'_>, places: impl IntoIterator
         usage.partitions += 1;
         let Some(account) = facts.description.partitions.get(place) else { continue };
         let shares = account.readers_of(client.instance).filter_map(|reader| reader.shares.get(&client.instance));
-        let written = account.writer(client.instance).map(|written| written.stream.fates.total());
+        let written = account.writes_of(client.instance).map(|written| written.stream.fates.total());
         usage.records = shares.map(|share| share.records.len()).chain(written).fold(usage.records, u64::saturating_add);
     }
     let limit = if facts.is_brief() { MAX_BRIEF_TOPICS } else { MAX_TOPICS };

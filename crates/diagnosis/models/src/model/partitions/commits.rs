@@ -206,7 +206,18 @@ impl Committed {
     }
 
     /// Adds what was seen of the partition under another name.
-    pub(super) fn absorb(&mut self, other: Self) {
+    pub(super) fn absorb(&mut self, mut other: Self) {
+        // The first commit under the later name didn't know from which offset it moved the group.
+        if let Some(first) = other.first
+            && !is_lookup(first.message)
+            && self.last_seen().is_some_and(|last| last <= first.message.time)
+        {
+            let step = self.offset..first.offset;
+            if let Some(committer) = other.committers.iter_mut().find(|own| own.peers.instance == first.instance) {
+                committer.advance = committer.advance.saturating_add(length(&step));
+            }
+            self.passed.insert(step);
+        }
         self.offset = self.offset.max(other.offset);
         self.is_selected |= other.is_selected;
         self.last = self.last.max(other.last);

@@ -109,8 +109,10 @@ fn gather<'m>(models: &'m Models, clients: &mut Profiles<'m>) -> Ordered<Place, 
 }
 
 impl<'m> Account<'m> {
-    pub fn writer(&self, client: Instance) -> Option<&Written<'m>> {
-        self.writers.get(self.writers.binary_search_by_key(&client, |written| written.instance).ok()?)
+    /// What a client has written. It has two entries if the topic got its name in between.
+    pub fn writes_of(&self, client: Instance) -> impl Iterator<Item = &Written<'m>> {
+        let first = self.writers.partition_point(|written| written.instance < client);
+        self.writers.iter().skip(first).take_while(move |written| written.instance == client)
     }
 
     /// The readers for which a client has fetched: one for each of its groups.
