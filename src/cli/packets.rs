@@ -197,6 +197,7 @@ fn run(
     for text in text.as_deref().into_iter().chain(note).chain(no_match).chain(omissions.note_on_period().as_deref()) {
         context.terminal.note(text);
     }
+    input.report_topics(&index.topics(), true);
     if is_json {
         // Nothing can be done about a closed standard error.
         let _ = writeln!(io::stderr(), "{}", summary::json(&totals));

@@ -186,7 +186,7 @@ fn process(
     // With --topics, the report below knows better what to suggest.
     let needs_hint = summary.no_match.is_some() && !input.topics.has_option();
     let has_hint = needs_hint && filter.is_some_and(|filter| filter.may_miss_topics(&topics));
-    let hint = has_hint.then(|| format!("some topics are only known by id; {}", topics::how_to_ask(&topics)));
+    let hint = has_hint.then(|| format!("some topics are only known by id; {}", input.topics.hint(&topics)));
     let no_match = summary.no_match.clone().into_iter().chain(hint).reduce(|a, b| format!("{a}; {b}"));
     let look_ahead = topics::look_ahead_note(&topics, &summary);
     let mut meanings = matcher.as_ref().map(Matcher::notes_on_meanings).unwrap_or_default();

@@ -9,7 +9,7 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use anyhow::{Context, anyhow};
+use anyhow::{Context, anyhow, bail};
 use kafkascope_base::threads;
 use kafkascope_base::units::counted;
 use kafkascope_config::ConfigError;
@@ -50,6 +50,11 @@ impl Source {
     fn parse(argument: &Path) -> anyhow::Result<Self> {
         let text = argument.to_string_lossy();
         if !topic_sources::is_broker_url(&text) {
+            // The error about a missing file would repeat the password of a mistyped URL.
+            let has_login = text.split_once('@').is_some_and(|(login, _)| login.contains(':') && !login.contains('\\'));
+            if has_login && !argument.exists() {
+                bail!("--topics: no such file, and kafka://HOST:PORT takes no user or password; use --client-config");
+            }
             return Ok(Self::Path(argument.to_owned()));
         }
         let address = topic_names::parse_url(&text).map_err(|cause| anyhow!("--topics: {cause}"))?;
@@ -192,6 +197,14 @@ impl TopicSources {
         Some(following)
     }
 
+    /// The option that gets missing names. Beside a login, it has no address from the capture, which would get that.
+    pub(super) fn hint(&self, names: &TopicNames) -> String {
+        if self.brokers.has_client_settings() {
+            return format!("for names, add --topics {}", topic_sources::ANY_BROKER);
+        }
+        how_to_ask(names)
+    }
+
     /// Says where given names are wrong, and how to get those that are missing, unless the user `knows_how`. The output
     /// `is_cut` if `--count` limits it.
     pub(super) fn report(&self, names: &TopicNames, knows_how: bool, is_cut: bool) {
@@ -224,11 +237,11 @@ impl TopicSources {
             let topics =
                 if is_cut { "some topics are".to_owned() } else { counted(count as u64, "topic is", "topics are") };
             let advice = if self.brokers.has_answered() {
-                brokers::WHY_UNNAMED.to_owned()
+                topic_sources::WHY_UNNAMED.to_owned()
             } else if self.has_option() {
                 "is --topics from another cluster, incomplete, or older than they are?".to_owned()
             } else {
-                how_to_ask(&names)
+                self.hint(&names)
             };
             let text = format!("{topics} only known by id; {advice}");
             self.terminal.note(&text);
@@ -249,7 +262,7 @@ fn note_on_limit() -> String {
 }
 
 /// The option that gets missing names. It ends the sentence, so that it can be copied.
-pub(super) fn how_to_ask(names: &TopicNames) -> String {
+fn how_to_ask(names: &TopicNames) -> String {
     let url = topic_sources::suggested_url(names);
     // Shells take the brackets of an IPv6 address for a pattern.
     let quote = if url.contains('[') { "'" } else { "" };

@@ -10,17 +10,13 @@ use kafkascope_protocol::dissect::{LateNames, TopicNames};
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::client_config::{ClientConfig, Setting, SettingsFile, Sources};
 use kafkascope_proxy::topic_names;
-use kafkascope_traffic::topic_sources::Pairs;
+use kafkascope_traffic::topic_sources::{Pairs, WHY_UNNAMED};
 use kafkascope_tui::TopicBrokers;
 
 /// The least time between an answer or a failure, and the next question that the user hasn't typed.
 const INTERVAL: Duration = Duration::from_mins(1);
 /// A note has at most this many bytes of a cluster id. Kafka's have 22.
 const MAX_CLUSTER_ID: usize = 64;
-
-/// Why an id may stay without a name although a broker has answered.
-pub(super) const WHY_UNNAMED: &str =
-    "the user may lack the permission to describe a topic, or it was deleted, created later or is in another cluster";
 
 /// How brokers are reached, and those that have answered.
 #[derive(Default)]
@@ -138,6 +134,10 @@ impl TopicBrokers for Brokers {
 
     fn has_answered(&self) -> bool {
         !self.state().brokers.is_empty()
+    }
+
+    fn has_client_settings(&self) -> bool {
+        self.file.is_some() || !self.options.is_empty()
     }
 
     fn add(&self, url: &str, names: &TopicNames) -> Result<String, String> {

@@ -290,6 +290,8 @@ fn notes_say_why_names_are_missing() {
         stderr(&["list", "--topics", &mock.url, WITH_CLUSTER_ID])
     };
     assert_eq!(notes(own), "");
+    let other = Mock::answering("Metadata", json!({ "clusterId": "else" }));
+    assert_has(&stderr(&["packets", "--topics", &other.url, WITH_CLUSTER_ID]), "another cluster id");
     let note = notes("else\x1b[2J");
     assert!(note.contains(&format!("another cluster id, \"{own}\"")) && !note.contains('\x1b'), "{note}");
 }
@@ -312,6 +314,7 @@ fn nothing_connects_unless_the_command_line_has_one_broker() {
         (["--config", path(&settings)], "the settings can't name a broker"),
         (["--client-config", path(&login)], "needs --topics kafka://"),
         (["--topics", &with_password], "takes no user or password"),
+        (["--topics", &with_password.replace("kafka://", "kafkas://")], "takes no user or password"),
         (["--topics", &format!("{},other:1", mock.url)], "one HOST:PORT"),
         (["--topics", &mock.url.replace("kafka://", "")], &format!("use --topics {}", mock.url)),
     ] {

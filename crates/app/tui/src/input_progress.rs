@@ -20,13 +20,15 @@ use crate::clock::Clock;
 use crate::document::{InputControl, InputOptions, OpenInput};
 use crate::jobs::task::INDEXING;
 use crate::jobs::worker::{Worker, Workers};
-use crate::{Index, Subject};
+use crate::{Index, Subject, TopicBrokers};
 
 pub(crate) struct InputProgress {
     pub(crate) index: Arc<Index>,
     subject: Subject,
     workers: Workers,
     indexer: Worker<OpenInput, ()>,
+    /// Where the names of its topics can be asked for.
+    topic_brokers: Option<Arc<dyn TopicBrokers>>,
     watcher: Worker<(), Change>,
     control: Option<Arc<dyn InputControl>>,
     latest: Snapshot,
@@ -76,6 +78,7 @@ const FIRST_INTERVAL: Duration = Duration::from_millis(10);
 
 impl InputProgress {
     pub(crate) fn new(index: Arc<Index>, subject: &Subject, options: InputOptions, workers: &Workers) -> Self {
+        let topic_brokers = options.brokers.clone();
         let indexer = workers.add(INDEXING, move |index, input: OpenInput, context| {
             options.index(index, input, &context.cancelled);
         });
@@ -84,6 +87,7 @@ impl InputProgress {
             subject: subject.clone(),
             workers: workers.clone(),
             indexer,
+            topic_brokers,
             watcher: source_state::watch(subject, workers),
             control: None,
             latest: Snapshot::default(),
@@ -292,6 +296,10 @@ impl InputProgress {
 
     pub(crate) fn last_change(&self) -> Option<Instant> {
         self.last_change
+    }
+
+    pub(crate) fn topic_brokers(&self) -> Option<&dyn TopicBrokers> {
+        self.topic_brokers.as_deref()
     }
 
     pub(crate) fn source(&self) -> &SourceState {

@@ -29,6 +29,7 @@ use crate::draw::text::{FOCUS_MARK, Pen};
 use crate::draw::theme::Theme;
 use crate::input::typeahead::Typeahead;
 use crate::input_progress::InputProgress;
+use crate::jobs::topic_names::how_to_ask;
 use crate::message::condition::Condition;
 use crate::message::pattern::Pattern;
 use crate::message::unsent::UnsentFormat;
@@ -122,7 +123,8 @@ impl Screen<'_> {
         if !is_about_row {
             self.inspector.draw_details(buffer, self.context);
         } else if self.inspector.panes().shown().is_some() {
-            self.list.pane().draw_status(&self.context.index.topics(), areas.detail, buffer, theme);
+            let how_to_ask = || how_to_ask(self.input.topic_brokers(), &self.context.index.topics());
+            self.list.pane().draw_status(how_to_ask, areas.detail, buffer, theme);
         }
         for y in areas.divider.top()..areas.divider.bottom() {
             let line = if y == areas.divider.top() { HORIZONTAL_DOWN } else { VERTICAL };

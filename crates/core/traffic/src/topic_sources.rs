@@ -91,6 +91,12 @@ pub fn read(path: &Path, catalog: &'static Catalog, options: &Options, keys: &Ke
     if pairs.is_empty() { Err(SourceError::NoNamesInCapture) } else { Ok(pairs) }
 }
 
+/// What a hint has in place of a broker's address.
+pub const ANY_BROKER: &str = "kafka://HOST:PORT";
+/// Why an id may stay without a name although a broker has answered.
+pub const WHY_UNNAMED: &str =
+    "the user may lack the permission to describe a topic, or it was deleted, created later or is in another cluster";
+
 /// Whether a source is a broker instead of a path.
 pub fn is_broker_url(source: &str) -> bool {
     source.split_once("://").is_some_and(|(scheme, _)| scheme.eq_ignore_ascii_case("kafka"))
@@ -101,7 +107,7 @@ pub fn suggested_url(names: &TopicNames) -> String {
     let is_host =
         |broker: &SocketAddr| broker.port() != 0 && !broker.ip().is_unspecified() && !broker.ip().is_multicast();
     let broker = names.broker_to_ask().map(|broker| SocketAddr::new(broker.ip().to_canonical(), broker.port()));
-    broker.filter(is_host).map_or_else(|| "kafka://HOST:PORT".to_owned(), |broker| format!("kafka://{broker}"))
+    broker.filter(is_host).map_or_else(|| ANY_BROKER.to_owned(), |broker| format!("kafka://{broker}"))
 }
 
 /// The names that are stored in captures, those that were given, and those that will be.

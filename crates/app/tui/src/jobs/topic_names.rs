@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 use kafkascope_protocol::dissect::{LateNames, TopicNames};
 use kafkascope_query::filter::Filter;
 use kafkascope_traffic::capture::Flow;
-use kafkascope_traffic::topic_sources::suggested_url;
+use kafkascope_traffic::topic_sources::{ANY_BROKER, WHY_UNNAMED, suggested_url};
 
 use super::worker::{Worker, Workers};
 use crate::components::request::{Requests, fail, notify};
+use crate::input_progress::InputProgress;
 
 /// The brokers that the user has named. The program connects to them, because the UI knows no network.
 pub trait TopicBrokers: fmt::Debug + Send + Sync {
@@ -19,6 +20,9 @@ pub trait TopicBrokers: fmt::Debug + Send + Sync {
 
     /// Whether there is any broker to [follow](TopicBrokers::follow).
     fn has_answered(&self) -> bool;
+
+    /// Whether a broker gets the user's login or certificate. No address from a capture is suggested then.
+    fn has_client_settings(&self) -> bool;
 
     /// Asks the broker at `kafka://HOST:PORT`, which may take seconds. Both results are sentences for the user.
     fn add(&self, url: &str, names: &TopicNames) -> Result<String, String>;
@@ -75,16 +79,25 @@ impl TopicAsking {
     }
 }
 
-/// The command that gets missing names, with the address of a broker in the capture.
-pub(crate) fn how_to_ask(names: &TopicNames) -> String {
-    format!(":topics {}", suggested_url(names))
+/// The command that gets missing names. `None` if a broker has answered without them.
+pub(crate) fn how_to_ask(brokers: Option<&dyn TopicBrokers>, names: &TopicNames) -> Option<String> {
+    match brokers {
+        Some(brokers) if brokers.has_answered() => None,
+        Some(brokers) if brokers.has_client_settings() => Some(format!(":topics {ANY_BROKER}")),
+        _ => Some(format!(":topics {}", suggested_url(names))),
+    }
 }
 
 /// Says why a filter may have missed messages, if it asks for a topic by a name that may be that of an id.
-pub(crate) fn hint_for_filter(filter: &Filter, names: &TopicNames) -> Option<String> {
-    filter
-        .may_miss_topics(names)
-        .then(|| format!("some topics are only known by id; for names, type {}", how_to_ask(names)))
+pub(crate) fn hint_for_filter(filter: &Filter, input: &InputProgress, names: &TopicNames) -> Option<String> {
+    if !filter.may_miss_topics(names) {
+        return None;
+    }
+    let advice = match how_to_ask(input.topic_brokers(), names) {
+        Some(command) => format!("for names, type {command}"),
+        None => WHY_UNNAMED.to_owned(),
+    };
+    Some(format!("some topics are only known by id; {advice}"))
 }
 
 /// Starts a worker that runs for as long as the input is read.

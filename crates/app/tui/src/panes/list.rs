@@ -11,7 +11,6 @@ use kafkascope_formats::list::TimeFormat;
 use kafkascope_formats::list::layout::{Canvas, Column, Ink, Layout, RowNames, Widths, arrow, draw_summary};
 use kafkascope_formats::shorten::cut_end;
 use kafkascope_index::MessageIndex;
-use kafkascope_protocol::dissect::TopicNames;
 use kafkascope_protocol::protocol::Side;
 use kafkascope_query::row::{Cell, NO_RESPONSE, Pace, Row};
 use kafkascope_query::zone::Zone;
@@ -30,7 +29,6 @@ use crate::jobs::exchanges::Exchange;
 use crate::jobs::messages::MessageList;
 use crate::jobs::rows::ListedRow;
 use crate::jobs::sort::SortBy;
-use crate::jobs::topic_names::how_to_ask;
 
 /// The listed messages, and which one is selected.
 #[derive(Debug)]
@@ -350,13 +348,22 @@ impl ListPane {
 
     /// Draws what the rows don't have room for: the client id, the whole summary, the comment, and the other half of the
     /// exchange. For a topic without a name, it says how to get one.
-    pub(crate) fn draw_status(&self, names: &TopicNames, area: Rect, buffer: &mut Buffer, theme: Theme) {
+    pub(crate) fn draw_status(
+        &self,
+        how_to_ask: impl FnOnce() -> Option<String>,
+        area: Rect,
+        buffer: &mut Buffer,
+        theme: Theme,
+    ) {
         let Some(row) = self.selected().and_then(|number| self.rows.get(&number)) else { return };
         let mut pen = Pen::new(buffer, area);
         pen.skip(1);
         if !row.topic_ids.is_empty() && area.width >= MIN_WIDTH_FOR_TOPICS_HINT {
-            let purpose = if area.width >= MIN_WIDTH_FOR_ADDRESS { "for names, " } else { "" };
-            let hint = format!("  {purpose}{} ", how_to_ask(names));
+            let hint = match how_to_ask() {
+                Some(command) if area.width >= MIN_WIDTH_FOR_ADDRESS => format!("  for names, {command} "),
+                Some(command) => format!("  {command} "),
+                None => "  id not named: deleted, new or not permitted? ".to_owned(),
+            };
             pen.reserve(hint.len() as u16);
             pen.put_right(&hint, theme.explanation());
         }

@@ -59,7 +59,7 @@ impl Screen<'_> {
             (false, false) => "no messages yet",
         };
         let mut parts = vec![state.to_owned()];
-        parts.extend(filter.and_then(|filter| hint_for_filter(filter, &self.context.index.topics())));
+        parts.extend(filter.and_then(|filter| hint_for_filter(filter, self.input, &self.context.index.topics())));
         parts.extend(filter.and_then(Filter::note));
         parts.extend(self.list.filter().omissions().notes());
         if filter.is_some_and(Filter::searches_text) {

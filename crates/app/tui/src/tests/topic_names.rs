@@ -24,6 +24,10 @@ impl TopicBrokers for Cluster {
         false
     }
 
+    fn has_client_settings(&self) -> bool {
+        true
+    }
+
     fn add(&self, url: &str, _: &TopicNames) -> Result<String, String> {
         if url != URL {
             return Err("connection refused".to_owned());
@@ -53,6 +57,17 @@ fn names_of_a_broker_apply_to_a_file_that_was_read() {
     ui.press(&format!(": \"topics {URL}\" enter"));
     assert_eq!(ui.notice(), "it has named topics");
     assert!(ui.app.list().len() > 0);
+}
+
+#[test]
+fn beside_a_login_no_address_from_the_capture_is_suggested() {
+    let mut ui = start_ui(&with_cluster(), &production(), (200, 40));
+    for filter in [FILTER, "f \"produce request\" enter j j j"] {
+        ui.press(filter);
+        assert!(!ui.text().contains("kafka://127"), "{}", ui.text());
+    }
+    ui.press(FILTER);
+    ui.assert_shown(&[":topics kafka://HOST:PORT"]);
 }
 
 #[test]

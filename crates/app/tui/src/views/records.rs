@@ -283,7 +283,7 @@ impl View for Records {
             }
             (None, Some(filter)) => {
                 let mut parts = vec![format!("no record matches the filter{yet}")];
-                parts.extend(hint_for_filter(filter, &context.index.topics()));
+                parts.extend(hint_for_filter(filter, context.input, &context.index.topics()));
                 parts.extend(search.note.clone());
                 parts.join("; ")
             }
