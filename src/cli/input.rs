@@ -155,7 +155,8 @@ impl Input {
         self.topics.given(self.catalog, &self.conversation, keys)
     }
 
-    /// Those names, the ones that are stored in the captures, and those that brokers give later.
+    /// The topic names of `--topics`, of the settings and of the captures.
+    /// If a broker is asked again later, its new names are added.
     pub(super) fn known_topics(&self, keys: &KeyLog, captures: &Captures) -> anyhow::Result<TopicNames> {
         Ok(topic_sources::known(captures, self.given_topics(keys)?, self.topics.brokers().late_names()))
     }

@@ -63,7 +63,11 @@ fn assert_plain(ui: &TestUi) {
             assert_eq!(next.column > line.column, line.is_unfolded, "{line:?}\n{}", ui.text());
         }
         // A fault is about the bytes of other rows.
-        let Some(place) = line.place.filter(|_| !line.text.starts_with("!!")) else { continue };
+        let is_fault = line.text.starts_with("!!");
+        if is_fault {
+            continue;
+        }
+        let Some(place) = line.place else { continue };
         if let Some(expected) = next_byte.remove(&place.buffer) {
             assert_eq!(place.start, expected, "{line:?}\n{}", ui.text());
         }
