@@ -136,7 +136,7 @@ fields! {
     Packet {
         name: "packet",
         headings: ["packets"],
-        about: "number of a packet that carried it",
+        about: "number of a packet that carried the message",
         ty: FieldType::Number,
         extent: Extent::Message,
         getter: Getter::Envelope(Packets),
@@ -254,14 +254,14 @@ fields! {
     }
     Process {
         name: "process",
-        about: "name of that process's program",
+        about: "program name of the process",
         ty: FieldType::Text,
         extent: Extent::Client,
         getter: Getter::Envelope(Text(|message| message.process()?.name.clone().map(Arc::from))),
     }
     Pod {
         name: "pod",
-        about: "that process's pod in Kubernetes",
+        about: "Kubernetes pod of the process",
         ty: FieldType::Text,
         extent: Extent::Client,
         getter: Getter::Envelope(Text(|message| message.process()?.pod.clone().map(Arc::from))),
@@ -328,7 +328,7 @@ fields! {
     Queued {
         name: "queued",
         forms: [DurationInMilliseconds: ["queued_ms"]],
-        about: "part of it until the previous response",
+        about: "latency spent behind earlier requests",
         ty: FieldType::Duration,
         extent: Extent::Message,
         only_in: Response,
@@ -337,7 +337,7 @@ fields! {
     Waited {
         name: "waited",
         forms: [DurationInMilliseconds: ["waited_ms"]],
-        about: "part of it spent waiting for data or members",
+        about: "latency spent waiting for records or group members",
         ty: FieldType::Duration,
         extent: Extent::Message,
         only_in: Response,
@@ -472,14 +472,14 @@ fields! {
     }
     RecordSize {
         name: "records.size",
-        about: "key, value and headers, uncompressed",
+        about: "size of a record's key, value and headers, uncompressed",
         ty: FieldType::Size,
         extent: Extent::Record,
         getter: Getter::Record(RecordGetter::Size),
     }
     RecordAge {
         name: "records.age",
-        about: "time from its timestamp to its message",
+        about: "capture time minus a record's timestamp",
         ty: FieldType::Duration,
         extent: Extent::Record,
         getter: Getter::Record(RecordGetter::Number(RecordHead::age)),
@@ -511,7 +511,7 @@ fields! {
     Gap {
         name: "gap",
         also: ["gaps", "cut"],
-        about: "bytes in or just before it are missing, or a closed connection cut it off",
+        about: "the message is incomplete, or bytes just before it are missing",
         ty: FieldType::Flag,
         extent: Extent::Message,
         getter: Getter::Envelope(Flag(|message| message.missing > 0 || message.follows_gap())),
@@ -540,7 +540,7 @@ fields! {
     }
     AssumedVersion {
         name: "assumedVersion",
-        about: "the version that it was decoded as instead",
+        about: "the known version used to decode an unknown one",
         ty: FieldType::Number,
         extent: Extent::Message,
         getter: Getter::Envelope(Number(|message| message.assumed_version.map(i64::from))),
@@ -555,7 +555,7 @@ fields! {
     }
     ExpectedCorrelationId {
         name: "expectedCorrelationId",
-        about: "what a response without a request should have had",
+        about: "the id that an unmatched response should have had",
         ty: FieldType::Number,
         extent: Extent::Message,
         only_in: Response,
@@ -564,7 +564,7 @@ fields! {
     CutBy {
         name: "cutBy",
         also: ["cut_by"],
-        about: "why its end is missing: close, gap, capture-end or memory-limit",
+        about: "why the message is cut: close, gap, capture-end or memory-limit",
         ty: FieldType::Text,
         extent: Extent::Message,
         getter: Getter::Envelope(Text(|message| Some(Arc::from(message.cut()?.name().as_bytes())))),
