@@ -190,6 +190,7 @@ fn opens_stored_files() {
         ("messages.ndjson", "saved JSON encodes"),
         ("written.ndjson", "written JSON encodes"),
         ("vectors.ndjson", "saved vectors encode"),
+        ("batch-vectors.ndjson", "saved vectors of batches encode"),
     ] {
         let hex: String = run(&format!("encode {file}")).split_whitespace().collect();
         let hash: Vec<String> = Sha256::digest(hex).iter().map(|byte| format!("{byte:02x}")).collect();
