@@ -53,6 +53,7 @@ mod summary;
 mod terminal;
 mod tips;
 mod topics;
+mod tour;
 mod values;
 
 use std::ffi::OsString;

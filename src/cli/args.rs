@@ -48,7 +48,7 @@ use super::formats::{ExplainFormat, LayoutFormat, ListFormat, ShowFormat};
 pub(crate) struct CommandLine {
     pub(super) command: Command,
     pub(super) common: Common,
-    /// The files of `-r`, followed by the captures among the arguments.
+    /// The files of `-r`, followed by the captures among the arguments. The tour is one of them.
     pub(super) files: Vec<PathBuf>,
     /// The user has named the format `json`, which this command only has as lines.
     pub(super) names_json: bool,
@@ -404,8 +404,9 @@ fn interval(text: &str) -> Result<i64, &'static str> {
 pub(crate) struct CheckArgs {
     /// Capture file; `-` reads standard input
     ///
-    /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time.
-    #[arg(value_name = "FILE", required_unless_present_any = ["read", "list", "explain"])]
+    /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time. In place of a
+    /// file, --tour reads a built-in example.
+    #[arg(value_name = "FILE", required_unless_present_any = ["read", "tour", "list", "explain"])]
     pub(super) files: Vec<PathBuf>,
     #[command(flatten)]
     pub(super) scope: ScopeArgs,

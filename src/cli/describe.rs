@@ -6,11 +6,14 @@ use super::args::DescribeArgs;
 use super::context::Context;
 use super::exit::End;
 use super::reading::{self, FormatTraits};
+use super::tour;
 
 /// The captures as words of a command, unless they would need quoting or are too many.
 fn typed_files(context: &Context) -> Option<String> {
-    let is_plain =
-        |name: &&str| !name.starts_with('-') && name.chars().all(|it| it.is_alphanumeric() || "._-/".contains(it));
+    let is_plain = |name: &&str| {
+        let is_file_argument = !name.starts_with('-') || *name == tour::NAME;
+        is_file_argument && name.chars().all(|it| it.is_alphanumeric() || "._-/".contains(it))
+    };
     let names: Option<Vec<&str>> = context.input.files.iter().map(|it| it.to_str().filter(is_plain)).collect();
     names.filter(|it| it.len() <= 3).map(|it| it.join(" "))
 }

@@ -16,7 +16,7 @@ use clap::Command;
 use clap::error::ErrorKind;
 use kafkascope_base::text::is_unsafe;
 
-use super::folders;
+use super::{folders, tour};
 use line::Line;
 use secrets::without_secret;
 use table::{KCAT, TCPDUMP, TSHARK};
@@ -94,8 +94,8 @@ fn through_proxy(words: &[String]) -> Option<Rewrite> {
         let letters = word.strip_prefix('-').unwrap_or_default();
         letters.trim_start_matches(['C', 'P', 'L', 'Q', 'J', 'e', 'q']).starts_with(['b', 'F'])
     };
-    if !words.iter().any(is_connection) || words.iter().any(|word| word == "-" || folders::is_capture(Path::new(word)))
-    {
+    let is_input = |word: &String| word == "-" || word == tour::NAME || folders::is_capture(Path::new(word));
+    if !words.iter().any(is_connection) || words.iter().any(is_input) {
         return None;
     }
     let masked: Vec<String> = words.iter().map(|word| without_secret(word)).collect();

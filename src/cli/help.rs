@@ -16,6 +16,8 @@ const WIDTH: usize = 80;
 const HEIGHT: usize = 23;
 const MAX_EXAMPLES: usize = 3;
 
+const FIRST_STEP: &str = "Start with `kafkascope --tour`, which opens a built-in example capture.";
+
 /// Commands for the same kind of task.
 struct Task {
     title: &'static str,
@@ -109,7 +111,7 @@ pub(super) fn commands_named<'c>(root: &'c Command, words: &[OsString]) -> Vec<&
 
 /// The help of the program. The short one only describes the main commands.
 fn overview(root: &Command, is_long: bool) -> StyledStr {
-    let mut page = Page::starting(root);
+    let mut page = Page::starting(root, &[FIRST_STEP]);
     let described = if is_long { TASKS.len() } else { 1 };
     let name_width = TASKS.iter().take(described).flat_map(|task| task.commands).map(|name| name.len()).max();
     for task in TASKS.iter().take(described) {
@@ -149,7 +151,7 @@ pub(super) fn further_help() -> String {
 
 /// The `-h` of a command, with the options that most users need. `name` is that of the top-level command.
 fn brief(name: &str, command: &Command) -> StyledStr {
-    let mut page = Page::starting(command);
+    let mut page = Page::starting(command, &[]);
     let is_offered = |option: &&Arg| !option.is_hide_set() && !option.is_positional() && option.get_id() != "help";
     let is_in_brief = |option: &&Arg| match option.get_id().as_str() {
         id if option.is_global_set() => common_in_brief(name).contains(&id),
@@ -234,10 +236,13 @@ struct Page {
 }
 
 impl Page {
-    /// Starts with what a command does, and its usage.
-    fn starting(command: &Command) -> Self {
+    /// Starts with what a command does, further lines about it, and its usage.
+    fn starting(command: &Command, introduction: &[&str]) -> Self {
         let mut page = Self { text: StyledStr::new(), styles: command.get_styles().clone(), lines: 0 };
         page.line(&command_row(command).text);
+        for line in introduction {
+            page.line(line);
+        }
         page.blank();
         command.clone().render_usage().ansi().to_string().lines().for_each(|line| page.line(line));
         page

@@ -12,7 +12,7 @@ use kafkascope_base::suggest::did_you_mean;
 use super::args::{Arguments, CaptureOptions, Command, CommandLine, Files, ValueOptions};
 use super::foreign_options::{self, Rewrite};
 use super::normalize::normalize;
-use super::{help, tips};
+use super::{help, tips, tour};
 
 /// Parses the command line. `default_command` is for `kafkascope FILE...`.
 pub(crate) fn parse(
@@ -63,7 +63,7 @@ fn parse_normalized(
         let is_help = |matches: &ArgMatches| matches.get_one::<String>("filter").is_some_and(|filter| filter == "help");
         lenient.filter(|matches| error.kind() == ErrorKind::MissingRequiredArgument && is_help(matches)).ok_or(error)
     })?;
-    if let Some(name) = matches.subcommand_name().filter(|name| !reads_captures(name)) {
+    if let Some(name) = matches.subcommand_name() {
         let is_given = |id: &str| matches.value_source(id) == Some(ValueSource::CommandLine);
         // `explain` and `encode` define their own `--read`, and `schema fetch` its own `--registry-ca`.
         let is_fetch = matches.subcommand().is_some_and(|(_, inner)| inner.subcommand_name() == Some("fetch"));
@@ -78,6 +78,7 @@ fn parse_normalized(
     let given: Vec<String> =
         given.into_iter().filter(|id| matches.value_source(id) == Some(ValueSource::CommandLine)).collect();
     let named = matches.subcommand_name().map(str::to_owned);
+    let tour_position = tour::position(&matches);
     let parsed = Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(parser))?;
     let Arguments { command, files, common } = parsed;
     if command.is_none() && files.files.first().is_some_and(|word| word == Path::new("version") && !word.exists()) {
@@ -98,7 +99,11 @@ fn parse_normalized(
         .iter()
         .filter(|id| given.iter().any(|given| given == *id));
     let idle_options = idle.map(|id| format!("--{}", id.replace('_', "-"))).collect();
-    Ok(CommandLine { idle_options, ..CommandLine::new(command, common) })
+    let mut line = CommandLine { idle_options, ..CommandLine::new(command, common) };
+    if let Some(position) = tour_position {
+        tour::insert(&mut line.files, position);
+    }
+    Ok(line)
 }
 
 /// Builds the parser. Options can precede the command, so all commands accept all options, but their help shows only
@@ -243,6 +248,9 @@ fn reads_captures(command: &str) -> bool {
 
 /// The ids of the [`CaptureOptions`] and [`ValueOptions`] that a command rejects.
 fn rejected_options(command: &str) -> Vec<String> {
+    if matches!(command, "live" | "proxy") {
+        return vec!["tour".to_owned()];
+    }
     if reads_captures(command) {
         return Vec::new();
     }

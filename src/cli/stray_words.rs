@@ -8,11 +8,12 @@ use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
 
 use super::foreign_options::quoted;
+use super::tour;
 
 /// The tip for an error about one of the `files` that doesn't exist. `filter` is the text of `--filter`.
 pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, error: &anyhow::Error) -> Option<String> {
     let names = files.iter().filter(|path| !path.exists()).filter_map(|path| path.to_str());
-    let missing: Vec<&str> = names.filter(|name| *name != "-").collect();
+    let missing: Vec<&str> = names.filter(|name| !["-", tour::NAME].contains(name)).collect();
     let first = *missing.first()?;
     if !format!("{error:#}").contains(first) {
         return None;

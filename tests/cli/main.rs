@@ -123,6 +123,7 @@ mod tables;
 #[cfg(unix)]
 mod terminals;
 mod topics;
+mod tour;
 #[cfg(unix)]
 mod tui;
 mod value_contents;

@@ -70,6 +70,7 @@ pub(crate) struct Common {
 
 /// Options for reading captures.
 #[derive(Debug, Args)]
+#[allow(clippy::struct_excessive_bools, reason = "options without a value")]
 pub(crate) struct CaptureOptions {
     /// Stop after COUNT messages
     #[arg(short, long, value_name = "COUNT", allow_negative_numbers = true,
@@ -100,6 +101,9 @@ pub(crate) struct CaptureOptions {
     /// Read this capture; the same as the argument FILE
     #[arg(id = "read", short = 'r', long = "read", value_name = "FILE", hide_short_help = true)]
     pub(super) files: Vec<PathBuf>,
+    /// Read the built-in example capture in place of a file
+    #[arg(long, conflicts_with = "follow")]
+    pub(crate) tour: bool,
     /// Use N threads [default: one per core]
     #[arg(short, long, value_name = "N", allow_negative_numbers = true)]
     pub(crate) jobs: Option<NonZeroUsize>,

@@ -10,7 +10,7 @@ use kafkascope_pages::diff::DiffFormat;
 #[command(after_help = EXAMPLES, override_usage = USAGE)]
 pub(crate) struct DiffArgs {
     /// The captures before and after; `-` reads one from standard input
-    #[arg(value_name = "FILE", required_unless_present = "read")]
+    #[arg(value_name = "FILE", required_unless_present_any = ["read", "tour"])]
     pub(super) files: Vec<PathBuf>,
     /// Print all differences, not just the first ones
     #[arg(short, long)]

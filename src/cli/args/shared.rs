@@ -17,8 +17,9 @@ pub(super) const DISPLAY: &str = "Display";
 pub(crate) struct Files {
     /// Capture file; `-` reads standard input
     ///
-    /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time.
-    #[arg(value_name = "FILE", required_unless_present = "read")]
+    /// pcap, pcapng or snoop, possibly compressed with gzip, zstd or lz4. Several files are merged by time. In place of a
+    /// file, --tour reads a built-in example.
+    #[arg(value_name = "FILE", required_unless_present_any = ["read", "tour"])]
     pub(crate) files: Vec<PathBuf>,
 }
 

@@ -171,7 +171,7 @@ impl Line {
     /// tcpdump and tshark take the words after the options as a filter.
     fn find_trailing_filter(&mut self) {
         let first = self.positional.iter().rposition(|word| exists(word)).map_or(0, |last| last + 1);
-        if self.is_live() || first == 0 && !self.has(&["-r", "--read"]) {
+        if self.is_live() || first == 0 && !self.has(&["-r", "--read", "--tour"]) {
             return;
         }
         let text = self.positional.get(first..).unwrap_or_default().join(" ");
@@ -201,7 +201,7 @@ impl Line {
         self.is_live()
             || !self.positional.is_empty()
             || self.rest.len() > 1
-            || self.has(&["-r", "--read", "--list", "--explain"])
+            || self.has(&["-r", "--read", "--tour", "--list", "--explain"])
             || self.named.as_deref() == Some("explain")
     }
 

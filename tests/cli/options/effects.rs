@@ -203,7 +203,7 @@ pub(super) fn harmless_value(option: &str) -> Option<&'static str> {
         "--config" => "@wrong.toml",
         "--output" => "out",
         "--follow" | "--check-checksums" | "--names" | "--json" | "--quiet" | "--verbose" | "--debug"
-        | "--show-secrets" => "",
+        | "--show-secrets" | "--tour" => "",
         _ => return None,
     })
 }
@@ -230,6 +230,7 @@ fn common(command: &str, option: &str) -> Option<Trial> {
         "--to" => with("+300ms", SameAs("-f time<+300ms")),
         "--follow" => flag(Shows("waiting for the key log")).beside("-c 2 --keylog later.keylog"),
         "--read" => with(LOGIN, Changes("results of both captures")),
+        "--tour" => flag(Changes("results of both captures")),
         "--jobs" => with("3", KeepsResults),
         "--output" => with("out.file", Shows("out.file")),
         "--force" => flag(Changes("the file to be replaced")).beside("-o protected.keylog"),
@@ -304,6 +305,7 @@ fn own(command: &str, option: &str) -> Option<Trial> {
         ("check", "--list") => flag(Shows("rebalance-loop")),
         ("diff", "--message") => with("1,3", Changes("two messages")),
         ("diff", "--read") => with(LOGIN, Refused("diff needs two captures")),
+        ("diff", "--tour") => flag(Refused("diff needs two captures")),
         ("slice", "--connections") => flag(Changes("more messages")).beside("-m 5"),
         ("slice", "--packets") => flag(Changes("the captured packets")),
         ("explain" | "encode", "--read") => with("@wrong.none", Refused("wrong.none")).of(""),

@@ -19,6 +19,7 @@ fn on_screen(option: &str) -> Option<Trial> {
         "--to" => with("+300ms", Shows("time <")),
         "--follow" => flag(Shows("following")),
         "--read" => with(LOGIN, Shows("and 1 more")),
+        "--tour" => flag(Shows("and 1 more")),
         "--keylog" => with(KEYS, Shows("ApiVersions")).of(TLS),
         "--topics" => with("@ids.txt", Shows("events.chat.created")).beside("-c 3 -f topic=events.*").of("@ids.pcap"),
         "--client-config" => with("@client.properties", IsRead("missing.jks")),

@@ -11,6 +11,7 @@ mod arrival;
 mod background;
 mod backlog;
 mod banner;
+mod built_in;
 mod bytes;
 mod captures;
 mod clocks;
@@ -62,6 +63,8 @@ mod window;
 
 pub use arrival::Pace;
 pub(crate) use backlog::{Backlog, Load};
+#[doc(hidden)]
+pub use built_in::BuiltInCapture;
 pub use bytes::ByteOrder;
 pub use captures::{Captures, Damage, OpenError, OpenOptions, Opened, Reread, open_input};
 pub use clocks::Overlap;

@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::{BoxedReader, Captures, OpenError, Reread, cannot_open, check_standard_input, is_standard_input};
+use super::{
+    BoxedReader, Captures, OpenError, Reread, cannot_open, cannot_spool, check_standard_input, is_standard_input,
+};
 use crate::capture::arrival::Arrival;
 use crate::capture::pipe::{self, Pipe};
-use crate::capture::{CaptureError, Flow, InputDescription, expand_folders};
+use crate::capture::{BuiltInCapture, CaptureError, Flow, InputDescription, expand_folders};
 use crate::decisions::DecisionLog;
 
 /// How [`open_input`] reads.
@@ -69,6 +71,8 @@ impl InputDescription {
             if is_standard_input(path) {
                 let is_redirected = pipe::standard_input().is_ok_and(|file| pipe::is_regular(&file));
                 Self::read_once(if is_redirected { Flow::Finite } else { Flow::Opening })
+            } else if BuiltInCapture::named(path).is_some() {
+                Self::FILE
             } else if !path.is_file() && !path.is_dir() {
                 Self::read_once(Flow::Opening)
             } else if follow {
@@ -98,6 +102,10 @@ impl Captures {
                 return self.add_or_rewind(name, Box::new(file), Arrival::Redirected, options.reread);
             }
             return self.add_pipe(name, file, options);
+        }
+        if let Some(capture) = BuiltInCapture::named(path) {
+            self.add_open_file(name, capture.to_file().map_err(cannot_spool(name))?, options.reread)?;
+            return Ok(Addition::Accepted);
         }
         let Some(file) = pipe::open(path, &options.stop).map_err(cannot_open(name))? else {
             return Ok(Addition::Stopped(InputDescription::read_once(Flow::Stream)));
