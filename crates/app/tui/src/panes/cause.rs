@@ -33,7 +33,7 @@ impl Cause {
         let is_harmless = message.tree.verdict() == Verdict::HarmlessFlaw;
         let is_sure = diagnosis.is_some_and(|diagnosis| diagnosis.sure_repair().is_some());
         let label = match (is_harmless, is_sure) {
-            (true, _) => "harmless flaw",
+            (true, _) => "harmless surplus",
             (false, true) => "mistake",
             (false, false) => "fault",
         };
