@@ -8,7 +8,8 @@ use kafkascope_config::screen::{Background, ColorDepth};
 use kafkascope_live::Listening;
 use kafkascope_traffic::capture::Captures;
 use ratatui::buffer::{Buffer, Cell};
-use ratatui::style::{Color, Modifier};
+use ratatui::layout::Rect;
+use ratatui::style::{Color, Modifier, Style};
 
 use super::shell::{Feed, TestUi};
 use super::{capture, options, root, with_ui};
@@ -41,6 +42,7 @@ fn pictures_are_up_to_date() {
     ] {
         let theme = Theme::new(ColorDepth::True, background);
         let mut scenes = scenes_of_files(theme);
+        scenes.push(export_scene(theme));
         scenes.extend(live_scenes(theme));
         kafkascope_testing::assert_file(&root().join("docs").join(name), &animation(&scenes, colors));
     }
@@ -52,17 +54,31 @@ type Step = (&'static str, &'static str, &'static str);
 fn scenes_of_files(theme: Theme) -> Vec<Scene> {
     let orders = [
         ("Open a capture: kafkascope captures/orders.pcap.gz", r#": "88" enter"#, "orders[0]: 1 record"),
-        ("Inspect byte offsets: each field is shown with its bytes", r#"enter / "honey" enter"#, r#""honey""#),
-        (
-            "Export JSON: press s, or run kafkascope export",
-            r#"esc esc f "Produce" enter s a down down down down down down"#,
-            "one line per message",
-        ),
+        ("Inspect bytes: each field is shown with its position", r#"enter / "honey" enter"#, r#""honey""#),
     ];
-    let wrong_byte = [("Inspect byte offsets: a wrong byte is marked", "down enter", "N instead of N + 1")];
+    let wrong_byte = [("Inspect bytes: a wrong byte is marked", "down enter", "N instead of N + 1")];
     let mut scenes = play("orders.pcap.gz", &orders, theme);
-    scenes.splice(2..2, play("wrong-compact-length.pcap.gz", &wrong_byte, theme));
+    scenes.extend(play("wrong-compact-length.pcap.gz", &wrong_byte, theme));
     scenes
+}
+
+/// A shell that exports JSON. The test of the transcripts runs its commands, so their output is real.
+fn export_scene(theme: Theme) -> Scene {
+    let transcript = std::fs::read_to_string(root().join("tests/transcripts/animation.md")).unwrap();
+    let lines: Vec<&str> = transcript.split("```").nth(1).unwrap().trim().lines().collect();
+    assert!(lines.len() <= usize::from(ROWS));
+    let key = regex::Regex::new(r#""\w+":"#).unwrap();
+    let mut screen = Buffer::empty(Rect::new(0, 0, COLUMNS, ROWS));
+    for (y, line) in (0..).zip(lines) {
+        assert!(line.is_ascii() && line.len() <= usize::from(COLUMNS), "{line}");
+        let style = if line.starts_with('$') { Style::new().bold() } else { Style::new() };
+        screen.set_string(0, y, line, style);
+        for key in key.find_iter(line) {
+            screen.set_string(key.start() as u16, y, key.as_str(), theme.focused_heading());
+        }
+    }
+    theme.finish(&mut screen);
+    Scene { title: "Export JSON: kafkascope export, or press s", screen }
 }
 
 fn play(file: &str, steps: &[Step], theme: Theme) -> Vec<Scene> {
