@@ -1,6 +1,7 @@
 //! Actions that keys can be bound to. One table has their keys, their names in the settings, and their help.
 //!
-//! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). The help then lists it.
+//! To add an action, add it to [`Action`] and [`TOPICS`], and run it in `App::act` (`app.rs`). The help then lists it,
+//! and `KAFKASCOPE_BLESS=1 cargo test` adds it to the table in `docs/tui.md`.
 
 /// Something that a key does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -223,9 +224,9 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
                 Move(Motion::LineStart),
                 "line-start",
                 &["home", "0"],
-                "Go to the beginning; in the bytes: of the row",
+                "Go to the beginning, or to the first byte of the row",
             ),
-            entry(Move(Motion::LineEnd), "line-end", &["end", "$"], "Go to the end; in the bytes: of the row"),
+            entry(Move(Motion::LineEnd), "line-end", &["end", "$"], "Go to the end, or to the last byte of the row"),
             entry(Action::NextPane, "next-pane", &["tab"], "Next pane: list, tree, bytes"),
             entry(Action::PreviousPane, "previous-pane", &["shift-tab"], "Previous pane"),
             entry(Action::GoTo, "go-to", &[":"], "Run any action by name, or go to a message, time or offset"),
@@ -239,18 +240,13 @@ pub const TOPICS: [(&str, &[Entry]); 9] = [
             entry(Show(ViewKind::Exchanges), "exchanges", &["2"], "Requests with their responses"),
             entry(Show(ViewKind::Overview), "overview", &["3"], "Flows, clients, APIs, topics, groups, errors"),
             entry(Show(ViewKind::Findings), "findings", &["4"], "Problems and the messages that prove them"),
-            entry(
-                Show(ViewKind::Ladder),
-                "ladder",
-                &["5"],
-                "Arrows between clients and brokers; again: client or group",
-            ),
+            entry(Show(ViewKind::Ladder), "ladder", &["5"], "Sequence diagram; press again for a client or its group"),
             entry(Show(ViewKind::Connections), "connections", &["6"], "TCP and TLS of connections; failed attempts"),
             entry(Show(ViewKind::Traffic), "traffic", &["7"], "Requests, bytes, latency and errors over time"),
             entry(Show(ViewKind::Records), "records", &["8"], "One line per record"),
             entry(Show(ViewKind::Events), "events", &["9"], "What changed when: leaders, brokers, topics, errors"),
             entry(Show(ViewKind::Packets), "packets", &["Z"], "All packets, with their headers and bytes"),
-            entry(Show(ViewKind::Folded), "folded", &["u"], "A few lines for each client; again: all exchanges"),
+            entry(Show(ViewKind::Folded), "folded", &["u"], "A few lines per client; press again for all exchanges"),
         ],
     ),
     (

@@ -1,3 +1,4 @@
+use std::fmt::Write as _;
 use std::fs;
 
 use super::action::Action;
@@ -147,4 +148,24 @@ fn documentation_has_all_settings() {
     for (_, column, _) in Column::ALL {
         assert!(example.contains(&format!("\"{column}\"")), "{column}");
     }
+}
+
+/// The table of keys ends the page.
+#[test]
+fn documentation_has_all_keys() {
+    const HEADER: &str = "| keys | name | effect |\n| --- | --- | --- |\n";
+    let path = kafkascope_testing::project_path("docs/tui.md");
+    let page = fs::read_to_string(&path).unwrap();
+    let (text, _) = page.split_once(HEADER).unwrap();
+
+    let mut table = HEADER.to_owned();
+    for (topic, entries) in action::TOPICS {
+        writeln!(table, "| **{topic}** |").unwrap();
+        for entry in entries {
+            // A bar would end the cell, even in code.
+            let keys: Vec<String> = entry.keys.iter().map(|key| format!("`{}`", key.replace('|', "\\|"))).collect();
+            writeln!(table, "| {} | {} | {} |", keys.join(", "), entry.name, entry.help).unwrap();
+        }
+    }
+    kafkascope_testing::assert_file(&path, &format!("{text}{table}"));
 }
