@@ -74,7 +74,7 @@ fn skewed(packets: &[Packet], skew: i64, change: fn(&Packet) -> Packet) -> Vec<P
     packets.iter().map(change).map(|(time, ip)| (time + skew, ip)).collect()
 }
 
-/// The files were captured at the same time, see `captures/README.md`. The requests are those in the broker's log.
+/// The files were captured at the same time, see `tests/corpus/README.md`. The requests are those in the broker's log.
 #[test]
 fn real_captures_through_nat_have_each_message_once() {
     let logged = [("ApiVersions", 1), ("Metadata", 2), ("ApiVersions", 1), ("Produce", 2), ("Produce", 3)];
