@@ -124,6 +124,7 @@ fn links_lead_to_files_and_headings() {
         "benches/README.md",
         "examples/spark/README.md",
         "crates/diagnosis/findings/src/rules/README.md",
+        "crates/core/query/README.md",
         "crates/dissector/formats/README.md",
         "crates/dissector/paste/README.md",
         "crates/diagnosis/models/README.md",
