@@ -1,8 +1,10 @@
 //! `kafkascope completions`: scripts for shells, generated from the arguments.
 
+mod bash;
+
 use std::collections::BTreeSet;
 
-use clap::builder::PossibleValuesParser;
+use clap::builder::{PossibleValuesParser, Resettable};
 use clap::{Arg, Command, ValueEnum, ValueHint};
 use clap_complete::{Shell, generate};
 use kafkascope_findings::infos;
@@ -16,25 +18,98 @@ use super::exit::End;
 use super::parser;
 
 pub(super) fn run(shell: Shell, context: &Context) -> anyhow::Result<End> {
-    let catalog = context.input.catalog;
-    let mut script = Vec::new();
-    generate(shell, &mut with_values(parser::documented_commands(), catalog), "kafkascope", &mut script);
-    let mut script = String::from_utf8(script)?;
-    if shell == Shell::Fish {
-        script.push_str(&layouts_for_fish(catalog));
-    }
+    let root = with_values(parser::documented_commands(), context.input.catalog);
+    let script = match shell {
+        Shell::Bash => bash::script(root),
+        Shell::Zsh => zsh_script(&root),
+        Shell::Fish => fish_script(&root),
+        _ => script_of_clap(shell, root),
+    };
     context.output.print(&script)
+}
+
+fn script_of_clap(shell: Shell, mut command: Command) -> String {
+    let name = command.get_name().to_owned();
+    let mut script = Vec::new();
+    generate(shell, &mut command, name, &mut script);
+    String::from_utf8_lossy(&script).into_owned()
+}
+
+/// clap's script can't tell whether the first argument is a command or a file. So each case gets a script of its own, and
+/// the one for commands calls the one for files.
+fn zsh_script(root: &Command) -> String {
+    let options = root.get_arguments().filter(|argument| !argument.is_positional());
+    let with_commands = Command::new("kafkascope").args(options).subcommands(root.get_subcommands());
+    let with_commands = with_commands.version(env!("CARGO_PKG_VERSION"));
+    let with_files = Command::new("kafkascope_files").args(root.get_arguments());
+
+    let commands = command_names(root).join("|");
+    // As when zsh loads it from a file, the script replaces the function around it, and calls the new one.
+    let function = format!("_kafkascope_files() {{\n{}}}", script_of_clap(Shell::Zsh, with_files));
+    let with_case_of_file = format!("case $line[1] in\n(^({commands}))\n{function}\n_kafkascope_files && ret=0\n;;");
+    script_of_clap(Shell::Zsh, with_commands)
+        .replacen("case $line[1] in", &with_case_of_file, 1)
+        .replace(
+            ":: :_kafkascope_commands",
+            ":: : _alternative commands:command:_kafkascope_commands files:file:_files",
+        )
+        // With two colons, zsh would complete no option after an argument.
+        .replace("\n'*::", "\n'*:")
+        // The colon of `API[:N]` would end the name of the value.
+        .replace("[:", r"[\:")
+}
+
+/// clap's script takes any first argument for a command, and gives up on an option that still lacks its value. It has no
+/// values for positional arguments, or for `help`.
+fn fish_script(root: &Command) -> String {
+    let mut script = script_of_clap(Shell::Fish, root.clone())
+        .replace(r#""__fish_kafkascope_needs_command" -a"#, r#""__fish_kafkascope_takes_command" -a"#);
+    script.push_str(&include_str!("completions/overrides.fish").replace("COMMANDS", &command_names(root).join(" ")));
+    for command in root.get_subcommands() {
+        let condition = format!("__fish_kafkascope_using_subcommand {}", command.get_name());
+        script.push_str(&arguments_for_fish(command, &condition));
+        for subcommand in command.get_subcommands() {
+            let condition = format!("{condition}; and __fish_seen_subcommand_from {}", subcommand.get_name());
+            script.push_str(&arguments_for_fish(subcommand, &condition));
+        }
+    }
+    script
+}
+
+fn arguments_for_fish(command: &Command, condition: &str) -> String {
+    let values = positional_values(command).join(" ");
+    if values.is_empty() {
+        return String::new();
+    }
+    format!("complete -c kafkascope -n \"{condition}\" -f -a \"{values}\"\n")
+}
+
+fn command_names(root: &Command) -> Vec<&str> {
+    root.get_subcommands().map(Command::get_name).chain(["help"]).collect()
+}
+
+fn positional_values(command: &Command) -> Vec<String> {
+    command.get_positionals().flat_map(offered_values).collect()
+}
+
+fn offered_values(argument: &Arg) -> Vec<String> {
+    let values = argument.get_possible_values();
+    values.iter().filter(|value| !value.is_hide_set()).map(|value| value.get_name().to_owned()).collect()
 }
 
 /// Gives the arguments of a command and its subcommands the values to offer. The parser takes more than these, such as
 /// paths in the JSON output.
 fn with_values(command: Command, catalog: &Catalog) -> Command {
     let name = command.get_name().to_owned();
+    // clap panics at a conflict with an option that the command doesn't document.
+    let command = command.mut_args(|argument| argument.conflicts_with(Resettable::Reset));
     let command = command.mut_args(|argument| match names_for(&name, argument.get_id().as_str(), catalog) {
         // clap needs static names. Leaking them is harmless, because the process ends after this command.
         Some(names) => argument.value_parser(PossibleValuesParser::new(names.into_iter().map(|name| &*name.leak()))),
-        None if takes_no_file(&argument) => argument.value_hint(ValueHint::Other),
-        None => argument,
+        None if argument.is_positional() || !argument.get_action().takes_values() => argument,
+        None if takes_file(&argument) => argument.value_hint(ValueHint::FilePath),
+        // Shells offer files unless they are told otherwise.
+        None => argument.value_hint(ValueHint::Other),
     });
     command.mut_subcommands(|subcommand| with_values(subcommand, catalog))
 }
@@ -58,15 +133,7 @@ fn names_for(command: &str, argument: &str, catalog: &Catalog) -> Option<BTreeSe
     })
 }
 
-/// Shells offer files unless they are told otherwise.
-fn takes_no_file(argument: &Arg) -> bool {
-    let names_file = |name: &clap::builder::Str| ["FILE", "FOLDER", "PATH"].iter().any(|word| name.contains(word));
-    let names = argument.get_value_names().unwrap_or_default();
-    !argument.is_positional() && argument.get_action().takes_values() && !names.iter().any(names_file)
-}
-
-/// clap's script for fish has no values for positional arguments.
-fn layouts_for_fish(catalog: &Catalog) -> String {
-    let names = Vec::from_iter(names_for("layout", "api", catalog).unwrap_or_default()).join(" ");
-    format!("complete -c kafkascope -n \"__fish_kafkascope_using_subcommand layout\" -f -a \"{names}\"\n")
+fn takes_file(option: &Arg) -> bool {
+    let names = option.get_value_names().unwrap_or_default();
+    option.get_value_hint() == ValueHint::AnyPath || names.iter().any(|name| name.contains("FILE"))
 }

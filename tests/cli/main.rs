@@ -22,6 +22,8 @@ mod binding;
 mod bytes;
 mod check;
 mod clusters;
+#[cfg(unix)]
+mod completions;
 mod config;
 mod connections;
 #[cfg(unix)]

@@ -1,64 +1,12 @@
-//! `kafkascope completions` and `kafkascope man`.
+//! `kafkascope man`.
 
 use std::fs;
+use std::process::Command;
 
 use kafkascope_testing::project_path;
 use tempfile::TempDir;
 
 use crate::{stderr_of_usage_error, stdout};
-
-#[test]
-fn prints_completions_for_all_shells() {
-    for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
-        let script = stdout(&["completions", shell]);
-        assert!(script.contains("kafkascope") && script.contains("exchanges"), "{shell}");
-    }
-}
-
-/// What bash offers for the last word of a line.
-#[cfg(unix)]
-fn offered_by_bash(line: &str) -> String {
-    let folder = TempDir::new().unwrap();
-    fs::write(folder.path().join("script"), stdout(&["completions", "bash"])).unwrap();
-    fs::write(folder.path().join("shop.pcap"), "").unwrap();
-    let test = format!(
-        "source ./script; COMP_WORDS=(kafkascope {line}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))
-        _kafkascope kafkascope ${{COMP_WORDS[COMP_CWORD]}} ${{COMP_WORDS[COMP_CWORD - 1]}}; echo \"${{COMPREPLY[@]}}\""
-    );
-    let mut bash = std::process::Command::new("bash");
-    let output = bash.current_dir(folder.path()).args(["--norc", "-c", &test]).output().unwrap();
-    String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
-}
-
-/// `layout` doesn't read captures, so it has no filter.
-#[cfg(unix)]
-#[test]
-fn bash_completes_options_that_have_an_effect() {
-    assert_eq!(offered_by_bash("list --ex"), "--exchanges");
-    assert_eq!(offered_by_bash("list --fi"), "--fields --filter");
-    assert_eq!(offered_by_bash("layout --fi"), "");
-}
-
-#[cfg(unix)]
-#[test]
-fn bash_completes_fields_findings_and_apis() {
-    for (line, offered) in [
-        ("list --fields correl", "correlation_id"),
-        ("list -f correl", "correlation_id"),
-        ("stats --by rebal", "rebalance"),
-        ("check --explain rebalance-l", "rebalance-loop"),
-        ("live --only protoco", "protocol"),
-        ("layout ListOff", "ListOffsets"),
-        ("layout RecordB", "RecordBatch"),
-        ("schema show ListOff", "ListOffsets"),
-        ("explain --response-of ListOff", "ListOffsets"),
-        // Files are only offered where they are taken.
-        ("list --keylog sho", "shop.pcap"),
-        ("stats --sort sho", "sho"),
-    ] {
-        assert_eq!(offered_by_bash(line), offered, "{line}");
-    }
-}
 
 #[test]
 fn the_manual_page_has_the_exit_codes_and_variables_of_the_reference() {
@@ -100,4 +48,15 @@ fn prints_manual_pages() {
             assert!(folder.path().join(format!("{}.1", name.replace('\\', ""))).exists(), "{name}");
         }
     }
+}
+
+#[test]
+#[ignore = "needs mandoc"]
+fn mandoc_has_no_objections() {
+    let folder = TempDir::new().unwrap();
+    stdout(&["man", "--all", folder.path().to_str().unwrap()]);
+    let pages = Vec::from_iter(fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path()));
+    assert!(pages.len() >= 25);
+    let linted = Command::new("mandoc").args(["-T", "lint"]).args(pages).output().unwrap();
+    assert!(linted.status.success(), "{}", String::from_utf8_lossy(&linted.stdout));
 }
