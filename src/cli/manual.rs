@@ -9,12 +9,19 @@ use anyhow::{Context as _, bail};
 use clap::{Arg, Command};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
+use kafkascope_base::table::wrap;
 
 use super::args::{self, ManArgs};
 use super::context::Context;
 use super::exit::End;
 use super::output::Target;
 use super::{help, interruption, parser};
+
+/// The date in the pages' footers, which is set for each release. The day of the build would make two builds differ.
+const DATE: &str = "2027-01-04";
+
+/// mandoc allows 80 bytes in a line of text. This leaves room for characters of several bytes.
+const LINE_WIDTH: usize = 72;
 
 /// A section of the program's own page that the arguments don't provide.
 struct Section {
@@ -118,12 +125,37 @@ fn page(command: &Command) -> anyhow::Result<String> {
     // Options that are the same as an argument have no help here.
     let is_hidden = |option: &Arg| option.is_hide_set() || option.is_hide_short_help_set();
     let command = command.clone().mut_args(|option| option.clone().hide(is_hidden(&option)));
+    let title = command.get_display_name().unwrap_or(command.get_name()).to_uppercase();
+    let source = concat!("kafkascope ", env!("CARGO_PKG_VERSION"));
     let mut text = Vec::new();
-    Man::new(command).source(concat!("kafkascope ", env!("CARGO_PKG_VERSION"))).render(&mut text)?;
+    Man::new(command).title(title).date(DATE).source(source).render(&mut text)?;
     // Examples must keep their line breaks.
     let text = String::from_utf8(text)?.replace(".SH EXTRA\n", ".SH EXAMPLES\n.nf\n").replace("\nExamples:\n", "\n");
     // Only the page of the program has a version.
-    Ok(text.replace(".SH VERSION\n", &format!(".fi\n{}.SH VERSION\n", sections_as_roff())))
+    Ok(tidy(&text.replace(".SH VERSION\n", &format!(".fi\n{}.SH VERSION\n", sections_as_roff()))))
+}
+
+/// Removes what `mandoc -T lint` objects to: needless breaks, spaces at the ends of lines, and long lines of text.
+fn tidy(page: &str) -> String {
+    let mut lines = Vec::new();
+    let mut keeps_line_breaks = false;
+    for line in page.replace(".br\n\n.br\n", "\n").lines().map(str::trim_end) {
+        match line {
+            ".nf" => keeps_line_breaks = true,
+            ".fi" => keeps_line_breaks = false,
+            _ => {}
+        }
+        // Requests, terms and indented lines have to stay whole.
+        if keeps_line_breaks || line.len() <= LINE_WIDTH || line.starts_with(['.', '\\', ' ']) {
+            lines.push(line.to_owned());
+            continue;
+        }
+        for part in wrap(line, LINE_WIDTH, 0) {
+            // Text such as `.proto` would be a request at the start of a line.
+            lines.push(if part.starts_with(['.', '\'']) { format!("\\&{part}") } else { part });
+        }
+    }
+    lines.join("\n") + "\n"
 }
 
 /// Writes the pages of a command and its subcommands to a folder.
