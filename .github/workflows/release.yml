@@ -152,10 +152,47 @@ jobs:
             target/package/*.tar.gz
             target/package/*.deb
 
+  assemble:
+    needs: [check, build]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    env:
+      REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
+      VERSION: ${{ needs.check.outputs.version }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: packages-*
+          path: files
+          merge-multiple: true
+      - run: sudo apt-get update && sudo apt-get install -y buildah ca-certificates ruby skopeo tzdata umoci
+      - name: Assemble the image, and capture with it
+        run: |
+          sudo --preserve-env=REPOSITORY_URL .ci/image image files/*-static.tar.gz
+          sudo .ci/try-image image
+          sudo chown -R "$USER" image
+      - name: Write the Homebrew formula
+        run: |
+          .ci/formula "$REPOSITORY_URL" "$VERSION" files >kafkascope.rb
+          ruby -wc kafkascope.rb
+      - uses: actions/upload-artifact@v6
+        with:
+          name: image
+          if-no-files-found: error
+          path: image
+      - uses: actions/upload-artifact@v6
+        with:
+          name: packages-homebrew
+          if-no-files-found: error
+          path: kafkascope.rb
+
   # The only job that may write to the repository. It runs none of the project's code.
   github:
     if: github.ref_type == 'tag'
-    needs: build
+    needs: assemble
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -175,6 +212,29 @@ jobs:
           sha256sum -- * >../SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "$GITHUB_REF_NAME" \
             --notes "See CHANGELOG.md." ./* ../SHA256SUMS
+
+  image:
+    needs: github
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      packages: write
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          name: image
+          path: image
+      - run: sudo apt-get update && sudo apt-get install -y skopeo
+      - name: Push the image under the repository's name
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          export REGISTRY_AUTH_FILE=$RUNNER_TEMP/login.json
+          skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$TOKEN"
+          # The name of an image can't have capitals.
+          for tag in "${GITHUB_REF_NAME#v}" latest; do
+            skopeo copy --all oci:image:latest "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$tag"
+          done
 
   python:
     needs: github
