@@ -35,8 +35,8 @@ fn script_of_clap(shell: Shell, mut command: Command) -> String {
     String::from_utf8_lossy(&script).into_owned()
 }
 
-/// clap's script can't tell whether the first argument is a command or a file. So each case gets a script of its own, and
-/// the one for commands calls the one for files.
+/// clap's script can't tell whether the first argument is a command or a file. So each case gets a script of its own,
+/// and the one for commands calls the one for files.
 fn zsh_script(root: &Command) -> String {
     let options = root.get_arguments().filter(|argument| !argument.is_positional());
     let with_commands = Command::new("kafkascope").args(options).subcommands(root.get_subcommands());
@@ -59,8 +59,8 @@ fn zsh_script(root: &Command) -> String {
         .replace("[:", r"[\:")
 }
 
-/// clap's script takes any first argument for a command, and gives up on an option that still lacks its value. It has no
-/// values for positional arguments, or for `help`.
+/// clap's script takes any first argument for a command, and gives up on an option that still lacks its value. It has
+/// no values for positional arguments, or for `help`.
 fn fish_script(root: &Command) -> String {
     let mut script = script_of_clap(Shell::Fish, root.clone())
         .replace(r#""__fish_kafkascope_needs_command" -a"#, r#""__fish_kafkascope_takes_command" -a"#);

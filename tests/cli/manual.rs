@@ -55,7 +55,7 @@ fn prints_manual_pages() {
 fn mandoc_has_no_objections() {
     let folder = TempDir::new().unwrap();
     stdout(&["man", "--all", folder.path().to_str().unwrap()]);
-    let pages = Vec::from_iter(fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path()));
+    let pages: Vec<_> = fs::read_dir(folder.path()).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(pages.len() >= 25);
     let linted = Command::new("mandoc").args(["-T", "lint"]).args(pages).output().unwrap();
     assert!(linted.status.success(), "{}", String::from_utf8_lossy(&linted.stdout));

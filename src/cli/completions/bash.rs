@@ -22,11 +22,12 @@ fn add_rows(table: &mut String, path: &str, command: &Command) {
     let takes_files = arguments.is_empty() && command.get_positionals().next().is_some();
     arguments.extend(command.get_subcommands().map(|subcommand| subcommand.get_name().to_owned()));
     add_row(table, &[path.to_owned()], &arguments, takes_files);
-    add_row(table, &[format!("{path} (options)")], &Vec::from_iter(options().flat_map(spellings)), false);
+    let option_names: Vec<String> = options().flat_map(spellings).collect();
+    add_row(table, &[format!("{path} (options)")], &option_names, false);
 
     for option in options().filter(|option| option.get_action().takes_values()) {
         let suffix = if option.is_require_equals_set() { "=" } else { "" };
-        let keys = Vec::from_iter(spellings(option).map(|spelling| format!("{path} {spelling}{suffix}")));
+        let keys: Vec<String> = spellings(option).map(|spelling| format!("{path} {spelling}{suffix}")).collect();
         add_row(table, &keys, &offered_values(option), option.get_value_hint() == ValueHint::FilePath);
     }
     for subcommand in command.get_subcommands() {
