@@ -14,7 +14,8 @@ _kafkascope_look_up() {
 _kafkascope() {
     local IFS=$' \t\n' command=kafkascope option='' has_argument=false offers='' takes_files=false words word current
 
-    # COMP_WORDS is split at `=` only since bash 4. The dot keeps an empty last word.
+    # COMP_WORDS is split at `=` only since bash 4, so the line is split here. Without -r, an escaped space stays in its
+    # word. The dot keeps an empty last word.
     read -a words <<<"${COMP_LINE:0:COMP_POINT}."
     current=${words[${#words[@]} - 1]%.}
     for word in "${words[@]:1:${#words[@]} - 2}"; do
