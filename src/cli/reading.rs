@@ -194,8 +194,8 @@ fn process(
         meanings.extend(matcher.as_ref().and_then(Matcher::note_on_shadowed_fields));
     }
     let on_period = summary.omissions.note_on_period();
-    let on_results =
-        summary.empty_fields.iter().chain(&summary.uncounted_rows).chain(&summary.column_words).chain(&on_period);
+    let on_cells = summary.empty_fields.iter().chain(&summary.changed_cells);
+    let on_results = on_cells.chain(&summary.uncounted_rows).chain(&summary.column_words).chain(&on_period);
     for text in text.iter().chain(&no_match).chain(&meanings).chain(on_results).chain(&look_ahead) {
         terminal.note(&format!("{prefix}{text}"));
     }

@@ -28,6 +28,7 @@ mod config;
 mod connections;
 #[cfg(unix)]
 mod cookbook;
+mod csv_changes;
 mod cuts;
 mod debug;
 mod decode;

@@ -21,6 +21,7 @@ use kafkascope_formats::document::csv;
 use kafkascope_formats::document::json::Json;
 use kafkascope_formats::format::FormatOptions;
 use kafkascope_formats::grouping::{Grouped, Grouping};
+use kafkascope_formats::rows::ChangedCells;
 use kafkascope_models::analysis::Analysis;
 use kafkascope_models::stats::Intervals;
 use kafkascope_pipeline::{self as pipeline, Input, Summary};
@@ -47,11 +48,14 @@ pub fn write<'p>(
     options: &FormatOptions<'p>,
     out: &mut dyn Write,
 ) -> io::Result<Summary> {
-    let mut printer = Printer { query, format, options, is_filtered: input.is_filtered(), out };
-    match &query.rows {
+    let mut printer =
+        Printer { query, format, options, is_filtered: input.is_filtered(), changed: ChangedCells::default(), out };
+    let summary = match &query.rows {
         Rows::View(view) => printer.view(input, *view),
         Rows::Grouping(grouping) => printer.grouping(input, grouping),
-    }
+    }?;
+    let changed_cells = printer.changed.note().map(|count| format!("{count}; --format json has the exact values"));
+    Ok(Summary { changed_cells, ..summary })
 }
 
 struct Printer<'a, 'p> {
@@ -59,6 +63,7 @@ struct Printer<'a, 'p> {
     format: StatsFormat,
     options: &'a FormatOptions<'p>,
     is_filtered: bool,
+    changed: ChangedCells,
     out: &'a mut dyn Write,
 }
 
@@ -145,7 +150,7 @@ impl<'p> Printer<'_, 'p> {
     fn table(&mut self, mut table: Table, contents: &str, note: Option<String>) -> io::Result<()> {
         match self.format {
             StatsFormat::Json => return Json::Table(&table).write(self.out),
-            StatsFormat::Csv => return self.out.write_all(&csv::write(&table)),
+            StatsFormat::Csv => return self.out.write_all(&csv::write(&table, &mut self.changed)),
             StatsFormat::Text | StatsFormat::Markdown => {}
         }
         if let Some(sorted) = self.query.sort.and_then(|column| table.columns.get_mut(column)) {

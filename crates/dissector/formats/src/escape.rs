@@ -14,18 +14,26 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 #[cfg(test)]
 mod tests;
 
-/// Appends a field of comma-separated values (RFC 4180). Empty text is quoted, to tell it from null.
-pub(crate) fn csv(out: &mut Vec<u8>, text: &str) {
+/// Appends a field of comma-separated values (RFC 4180). Empty text is quoted, to tell it from null. Returns whether a
+/// reader gets another text than this one.
+pub(crate) fn csv(out: &mut Vec<u8>, text: &str) -> bool {
     let visible = visible(text);
     let field = without_formula(&visible);
+    let is_changed = field.len() != text.len();
     // Spreadsheets in many locales separate fields with semicolons.
-    if field.len() == text.len() && !text.is_empty() && memchr::memchr3(b'"', b',', b';', text.as_bytes()).is_none() {
+    if !is_changed && !text.is_empty() && memchr::memchr3(b'"', b',', b';', text.as_bytes()).is_none() {
         out.extend_from_slice(text.as_bytes());
     } else {
         out.push(b'"');
         double_quotes(out, field.as_bytes());
         out.push(b'"');
     }
+    is_changed
+}
+
+/// Whether a text can't be the cell of a spreadsheet as it is, because it has control characters or is a formula.
+pub(crate) fn is_changed_in_cell(text: &str) -> bool {
+    without_formula(&visible(text)).len() != text.len()
 }
 
 /// Escapes a cell of tab-separated text that is pasted into a spreadsheet.

@@ -93,6 +93,7 @@ fn write<'p>(
     }
     summary.limits.extend(report.exchanges.exchanges.limit());
     if let Destination::Table(table) = &report.destination {
+        summary.changed_cells = table.writer.note_on_changes();
         summary.column_words = table.layout.notes_on_words();
     }
     summary.no_match = matcher.as_ref().and_then(Matcher::explain_no_match).filter(|_| summary.messages.messages > 0);

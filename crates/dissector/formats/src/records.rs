@@ -26,6 +26,7 @@ use super::aligned::{Aligner, Column, NOTES};
 use super::format::FormatOptions;
 use super::tables::{LineWriter, NO_RECORD, RowReader, Table, TableFormat, TableLayout};
 use super::time_format::{TimeFormat, with_milliseconds};
+use crate::rows::ChangedCells;
 
 /// Output formats of `records`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -197,7 +198,7 @@ impl<'p> Renderer<'p> for RecordsRenderer<'_, 'p> {
         };
         if self.format == RecordsFormat::Ndjson {
             return self.table.read(message, rows, &mut |row| {
-                add(row.tallies, &mut |out| self.json.write(out, row));
+                add(row.tallies, &mut |out| self.json.write(out, row, &mut ChangedCells::default()));
             });
         }
         let lines = RecordLines { options: self.options, start: self.start };

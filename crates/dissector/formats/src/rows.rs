@@ -1,36 +1,74 @@
 //! Writes rows of cells as CSV and JSON.
 
 use kafkascope_base::time::Time;
-use kafkascope_base::units::exact_milliseconds;
+use kafkascope_base::units::{counted, exact_milliseconds};
 use kafkascope_document::{CellRef, Header};
 use kafkascope_render::json::{base64, close_bracket, float, integer, string};
 
 use crate::escape;
 
+/// How many cells of each column CSV has changed, so that a row stays one line and a formula stays text.
+#[derive(Debug, Default)]
+pub struct ChangedCells {
+    by_column: Vec<u64>,
+}
+
+impl ChangedCells {
+    /// Counts cells of a column.
+    #[cold]
+    pub(crate) fn count(&mut self, column: usize, cells: u64) {
+        self.by_column.resize(self.by_column.len().max(column + 1), 0);
+        if let Some(count) = self.by_column.get_mut(column) {
+            *count += cells;
+        }
+    }
+
+    #[inline]
+    pub(crate) fn add(&mut self, other: &Self) {
+        for (column, cells) in other.by_column.iter().enumerate() {
+            self.count(column, *cells);
+        }
+    }
+
+    /// The numbers of the columns that have any.
+    pub(crate) fn columns(&self) -> impl Iterator<Item = usize> {
+        self.by_column.iter().enumerate().filter(|(_, cells)| **cells > 0).map(|(column, _)| column)
+    }
+
+    /// Says how many there are, if there are any.
+    pub fn note(&self) -> Option<String> {
+        let cells = self.by_column.iter().sum();
+        (cells > 0).then(|| format!("escaped control characters or formulas in {}", counted(cells, "cell", "cells")))
+    }
+}
+
 /// Appends the names of the columns as the first line of CSV.
 pub(crate) fn csv_header<'n>(out: &mut Vec<u8>, names: impl Iterator<Item = &'n str>) {
-    csv(out, names.map(|name| CellRef::Text(name.into())));
+    csv(out, names.map(|name| CellRef::Text(name.into())), &mut ChangedCells::default());
 }
 
 /// Appends a row as comma-separated values (RFC 4180).
 ///
 /// Control characters are escaped, so that a row is always one line. Text that a spreadsheet would run as a formula
-/// gets an apostrophe in front.
-pub fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>>) {
+/// gets an apostrophe in front. Both are counted in `changed`.
+pub fn csv<'c>(out: &mut Vec<u8>, cells: impl Iterator<Item = CellRef<'c>>, changed: &mut ChangedCells) {
     for (number, cell) in cells.enumerate() {
         if number > 0 {
             out.push(b',');
         }
-        write_csv(out, &cell);
+        if write_csv(out, &cell) {
+            changed.count(number, 1);
+        }
     }
     out.push(b'\n');
 }
 
+/// Appends a cell, and returns whether it had to be changed.
 #[inline]
-pub(crate) fn write_csv(out: &mut Vec<u8>, cell: &CellRef<'_>) {
+pub(crate) fn write_csv(out: &mut Vec<u8>, cell: &CellRef<'_>) -> bool {
     match cell {
         _ if cell.is_empty() => {}
-        CellRef::Text(text) => escape::csv(out, text),
+        CellRef::Text(text) => return escape::csv(out, text),
         CellRef::Flag(_)
         | CellRef::Int(_)
         | CellRef::Float(_)
@@ -40,9 +78,14 @@ pub(crate) fn write_csv(out: &mut Vec<u8>, cell: &CellRef<'_>) {
             write_json(out, cell);
         }
         CellRef::Time(microseconds) => write_time(out, *microseconds),
-        // A spreadsheet may split names into cells.
-        _ => escape::csv(out, &plain(cell, |name| escape::without_formula(name).into_owned())),
+        CellRef::Names(names) => {
+            // A spreadsheet may split names into cells.
+            let is_changed = escape::csv(out, &plain(cell, |name| escape::without_formula(name).into_owned()));
+            return is_changed || names.iter().any(|name| escape::is_changed_in_cell(name));
+        }
+        _ => return escape::csv(out, &plain(cell, str::to_owned)),
     }
+    false
 }
 
 fn write_time(out: &mut Vec<u8>, microseconds: i64) {
@@ -134,7 +177,7 @@ mod tests {
 
     fn line(cell: &CellRef<'_>) -> String {
         let mut out = Vec::new();
-        csv(&mut out, [cell.clone()].into_iter());
+        csv(&mut out, [cell.clone()].into_iter(), &mut ChangedCells::default());
         String::from_utf8(out).unwrap()
     }
 
@@ -154,6 +197,27 @@ mod tests {
             assert_eq!(line(&CellRef::text(Some(text))), expected);
         }
         assert_eq!((line(&CellRef::Null), line(&CellRef::Int(-1))), ("\n".to_owned(), "-1\n".to_owned()));
+    }
+
+    #[test]
+    fn counts_the_cells_that_a_reader_gets_differently() {
+        let names = ["a".into(), "=b".into()];
+        let cells = [
+            (CellRef::text(Some("a\nb")), true),
+            (CellRef::text(Some(r#"a\nb, "c""#)), false),
+            (CellRef::text(Some("+49")), true),
+            (CellRef::text(Some("'+49")), false),
+            (CellRef::Names(&names), true),
+            (CellRef::Texts(&names), false),
+            // In base64, it starts with a plus sign.
+            (CellRef::Bytes(&[0xf8]), true),
+            (CellRef::Int(-1), false),
+        ];
+        for (cell, is_changed) in cells {
+            let mut changed = ChangedCells::default();
+            csv(&mut Vec::new(), [CellRef::Null, cell.clone()].into_iter(), &mut changed);
+            assert_eq!(changed.columns().collect::<Vec<_>>(), Vec::from_iter(is_changed.then_some(1)), "{cell:?}");
+        }
     }
 
     #[test]

@@ -43,7 +43,7 @@ pub use self::schema::Table;
 pub(crate) use self::stored::{StoredCell, StoredRow};
 use super::format::FormatOptions;
 use super::grouping::{Heir, Inheritance};
-use super::rows;
+use super::rows::{self, ChangedCells};
 
 /// File formats of tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -104,6 +104,7 @@ pub fn write_only<'p>(
     let mut summary = pipeline::run(input, &mut report)?;
     summary.limits.extend(report.inheritance.limit());
     summary.empty_fields = report.binary.note(&report.layout);
+    summary.changed_cells = report.writer.note_on_changes();
     summary.column_words = report.layout.notes_on_words();
     let has_conditions = report.layout.conditions.as_ref().is_some_and(conditions::RowConditions::selects_rows);
     let is_empty = !report.has_rows && summary.messages.messages > 0;
@@ -258,6 +259,7 @@ pub(crate) struct Rows {
     /// The rows that still lack the values of earlier messages, and their size in memory.
     incomplete: Vec<(Heir, StoredRow)>,
     incomplete_size: usize,
+    changed: ChangedCells,
     binary: BinaryCounts,
     #[cfg(feature = "parquet")]
     columns: parquet::Columns,
@@ -282,7 +284,7 @@ impl Rows {
 
     fn add_row(&mut self, layout: &TableLayout, lines: &mut LineWriter, row: &Row<'_, '_>) {
         if !layout.format.is_binary() {
-            lines.write(&mut self.text, row);
+            lines.write(&mut self.text, row, &mut self.changed);
             return self.text.push(b'\n');
         }
         #[cfg(feature = "parquet")]
@@ -307,7 +309,7 @@ impl Rows {
 
     fn add<'c>(&mut self, layout: &'c TableLayout, cells: impl Iterator<Item = CellRef<'c>>) {
         match layout.format {
-            TableFormat::Csv => rows::csv(&mut self.text, cells),
+            TableFormat::Csv => rows::csv(&mut self.text, cells, &mut self.changed),
             TableFormat::Ndjson => {
                 rows::json(&mut self.text, layout.headings().map(|(name, _)| name).zip(cells));
                 self.text.push(b'\n');
@@ -331,6 +333,7 @@ impl Part for Rows {
 pub(crate) struct TableWriter {
     layout: Arc<TableLayout>,
     has_header: bool,
+    changed: ChangedCells,
     #[cfg(feature = "parquet")]
     parquet: Option<parquet::ParquetWriter>,
 }
@@ -347,6 +350,7 @@ impl TableWriter {
                 _ => None,
             },
             has_header: layout.format != TableFormat::Csv,
+            changed: ChangedCells::default(),
             layout,
         })
     }
@@ -363,7 +367,13 @@ impl TableWriter {
         }
         out.write_all(&rows.text)?;
         rows.text.clear();
+        self.changed.add(&std::mem::take(&mut rows.changed));
         Ok(())
+    }
+
+    /// Says how many of the written cells were changed, and where their exact values are.
+    pub(crate) fn note_on_changes(&self) -> Option<String> {
+        binary::note_on_changes(&self.changed, &self.layout)
     }
 
     pub(crate) fn finish(&mut self, out: &mut dyn Write) -> io::Result<()> {

@@ -373,6 +373,8 @@ pub struct Summary {
     pub column_words: Vec<String>,
     /// Names the chosen fields that had no values, or lacked some of them.
     pub empty_fields: Option<String>,
+    /// Says how many cells a table had to change, and where their exact values are.
+    pub changed_cells: Option<String>,
     /// Says that a limit on the number of messages, or a filter on responses, has left out rows.
     pub uncounted_rows: Option<String>,
     /// What there was too much of to keep track.

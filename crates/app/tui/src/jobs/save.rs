@@ -8,6 +8,7 @@ use kafkascope_base::text::sanitize;
 use kafkascope_base::units::counted;
 use kafkascope_formats::format::{Format, FormatOptions};
 use kafkascope_formats::json_document::JsonDocument;
+use kafkascope_formats::rows::ChangedCells;
 use kafkascope_formats::slice::{Level, PacketChoice, Slicer};
 use kafkascope_formats::tables::{self, Table, TableFormat, TableLayout};
 use kafkascope_formats::{exchanges, ndjson, slice};
@@ -146,13 +147,14 @@ impl<'p> Saver<'_, 'p> {
             !context.is_cancelled()
         };
         let mut file = target.create()?;
-        let count = rows.save(&mut file, Reader { index: self.index, decoding: self.decoding, go_on });
+        let mut changed = ChangedCells::default();
+        let count = rows.save(&mut file, &mut changed, Reader { index: self.index, decoding: self.decoding, go_on });
         let count = count.map_err(|error| sentence(&error))?;
         if context.is_cancelled() {
             return Err("cancelled".to_owned());
         }
         file.publish().map_err(|error| sentence(&error))?;
-        Ok(format!("saved {} to {target}", counted(count, "row", "rows")))
+        Ok(with_note(format!("saved {} to {target}", counted(count, "row", "rows")), changed.note()))
     }
 
     fn save(
@@ -179,14 +181,16 @@ impl<'p> Saver<'_, 'p> {
             SaveFormat::Report(format) => {
                 self.write_report(&messages, context, |input, options| (format.write)(input, options, &mut file))?;
             }
-            SaveFormat::JsonDocument => self.write_report(&messages, context, |input, options| {
-                let mut document = JsonDocument::new(&mut file);
-                let summary = (ndjson::FORMAT.write)(input, options, &mut document)?;
-                document.finish()?;
-                Ok(summary)
-            })?,
+            SaveFormat::JsonDocument => {
+                self.write_report(&messages, context, |input, options| {
+                    let mut document = JsonDocument::new(&mut file);
+                    let summary = (ndjson::FORMAT.write)(input, options, &mut document)?;
+                    document.finish()?;
+                    Ok(summary)
+                })?;
+            }
             SaveFormat::Table(format, table) => {
-                self.write_table(&messages, (*format, *table), &mut file, context)?;
+                let summary = self.write_table(&messages, (*format, *table), &mut file, context)?;
                 if *table != Table::Messages {
                     text = format!(
                         "saved the {} of {} to {target}",
@@ -194,6 +198,7 @@ impl<'p> Saver<'_, 'p> {
                         counted(saved, "message", "messages")
                     );
                 }
+                text = with_note(text, summary.changed_cells);
             }
             SaveFormat::Packets(level) | SaveFormat::Pcapng(level) => {
                 let go_on = &|done, all| {
@@ -240,7 +245,7 @@ impl<'p> Saver<'_, 'p> {
         (format, table): (TableFormat, Table),
         file: &mut Output,
         context: &Context<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<Summary, String> {
         let mut layout = TableLayout::new(table, format);
         layout.sources = self.index.capture_names();
         match (table, &messages.subset) {
@@ -278,7 +283,7 @@ impl<'p> Saver<'_, 'p> {
         messages: &MessageList,
         context: &Context<'_>,
         write: impl FnOnce(Input<'_, 'p>, &FormatOptions<'p>) -> io::Result<Summary>,
-    ) -> Result<(), String> {
+    ) -> Result<Summary, String> {
         let (mut done, mut failed) = (0, None);
         let numbers = (0..messages.len()).map_while(|row| messages.number(row));
         let mut input = pipeline_input(self.index, numbers, |number, outcome| {
@@ -291,8 +296,16 @@ impl<'p> Saver<'_, 'p> {
             // They say why a request has no response.
             input.events = self.index.events(0, u64::MAX).0;
         }
-        write(input, &FormatOptions::plain(self.decoding, self.zone.clone())).map_err(|error| sentence(&error))?;
-        failed.map_or(Ok(()), Err)
+        let options = FormatOptions::plain(self.decoding, self.zone.clone());
+        let summary = write(input, &options).map_err(|error| sentence(&error))?;
+        failed.map_or(Ok(summary), Err)
+    }
+}
+
+fn with_note(text: String, note: Option<String>) -> String {
+    match note {
+        Some(note) => format!("{text}; {note}"),
+        None => text,
     }
 }
 

@@ -11,7 +11,7 @@ use foldhash::HashSet;
 use kafkascope_base::table::Align;
 use kafkascope_document::CellRef;
 use kafkascope_formats::escape::spreadsheet_cell;
-use kafkascope_formats::rows::csv;
+use kafkascope_formats::rows::{ChangedCells, csv};
 use kafkascope_index::MessageIndex;
 use kafkascope_pipeline::fill_in_order;
 use kafkascope_protocol::dissect::DecodeOptions;
@@ -287,13 +287,19 @@ impl Snapshot {
     }
 
     /// Writes the section of the selected row as CSV, and returns the number of rows.
-    pub(crate) fn save(&self, out: &mut dyn Write, reader: Reader<'_, '_>) -> io::Result<u64> {
+    pub(crate) fn save(
+        &self,
+        out: &mut dyn Write,
+        changed: &mut ChangedCells,
+        reader: Reader<'_, '_>,
+    ) -> io::Result<u64> {
         let mut write = |row: &Row| {
             let mut line = Vec::new();
             // A dash only fills an empty cell on the screen.
             csv(
                 &mut line,
                 self.texts(row).map(|it| if matches!(it, "" | "-") { CellRef::Null } else { CellRef::Text(it.into()) }),
+                changed,
             );
             out.write_all(&line)
         };

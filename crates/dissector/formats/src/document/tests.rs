@@ -31,7 +31,7 @@ fn lines(table: Table, width: usize) -> Vec<String> {
 fn one_definition_serves_all_formats() {
     let table = columns().table("Topics", &TOPICS);
     assert_eq!(lines(table.clone(), 80), ["Topic     Lag", "audit       -", "orders  1,200"]);
-    assert_eq!(csv::write(&table), b"topic,lag\naudit,\norders,1200\n");
+    assert_eq!(csv::write(&table, &mut crate::rows::ChangedCells::default()), b"topic,lag\naudit,\norders,1200\n");
     assert_eq!(columns().object(&TOPICS[1]), json!({ "topic": "orders", "lag": 1200 }));
     assert_eq!(
         Json::Table(&table).into_text(),
@@ -64,5 +64,8 @@ fn sorting_leaves_the_others_last() {
     let mut table =
         columns().table_with("Topics", &rows, |topic| Row { is_others: topic.name == "others", ..Row::default() });
     table.sort(1);
-    assert_eq!(csv::write(&table), b"topic,lag\norders,1200\naudit,\nothers,5000\n");
+    assert_eq!(
+        csv::write(&table, &mut crate::rows::ChangedCells::default()),
+        b"topic,lag\norders,1200\naudit,\nothers,5000\n"
+    );
 }

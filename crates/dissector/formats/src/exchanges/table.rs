@@ -12,7 +12,7 @@ use crate::tables::{CellRef, Rows, Source, StoredCell, TableLayout, TableWriter}
 
 pub(super) struct ExchangeTable {
     pub(super) layout: Arc<TableLayout>,
-    writer: TableWriter,
+    pub(super) writer: TableWriter,
     /// Rows that weren't written yet.
     rows: Rows,
 }

@@ -7,6 +7,7 @@
 use std::io::{self, Write};
 
 use kafkascope_base::time::Time;
+use kafkascope_base::units::counted;
 use kafkascope_pipeline::{self as pipeline, Input, Part, Renderer, Report, Rows, Summary, Unit};
 use kafkascope_protocol::dissect::{DecodeOptions, FaultSummary};
 use kafkascope_query::filter::{Field, Matcher};
@@ -37,6 +38,7 @@ pub fn write<'p>(
         are_empty: vec![true; columns.names().count()],
         inheritance: Inheritance::new(columns.inherited().collect()),
         has_lines: false,
+        escaped_cells: 0,
         text: String::new(),
         out,
     };
@@ -46,6 +48,11 @@ pub fn write<'p>(
         let empty = columns.names().zip(columns.fields()).zip(&report.are_empty).filter(|(_, is_empty)| **is_empty);
         let reason = |field: &Field| field.requirement().or(inheritable.contains(field).then_some(ONLY_OWN_VALUES));
         summary.empty_fields = note_on_empty(empty.map(|((name, field), _)| (name, reason(field))));
+    }
+    // A person at a terminal sees the escapes, but a program takes them for the values.
+    if report.escaped_cells > 0 && report.aligner.is_none() {
+        let cells = counted(report.escaped_cells, "cell", "cells");
+        summary.changed_cells = Some(format!("wrote backslash escapes in {cells}; for JSON, add --format ndjson"));
     }
     summary.limits.extend(report.inheritance.limit());
     Ok(summary)
@@ -81,6 +88,7 @@ struct FieldsReport<'o, 'p> {
     are_empty: Vec<bool>,
     inheritance: Inheritance<String>,
     has_lines: bool,
+    escaped_cells: u64,
     text: String,
     out: &'o mut dyn Write,
 }
@@ -108,6 +116,8 @@ impl FieldsReport<'_, '_> {
             self.text.extend([&names.join("\t"), "\n"]);
         }
         self.are_empty.iter_mut().zip(&cells).for_each(|(is_empty, cell)| *is_empty &= cell.is_empty());
+        // A backslash of the value itself is doubled, so each one belongs to an escape.
+        self.escaped_cells += cells.iter().filter(|cell| cell.contains('\\')).count() as u64;
         self.text.extend([&cells.join("\t"), "\n"]);
     }
 }

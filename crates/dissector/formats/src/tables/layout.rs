@@ -135,8 +135,13 @@ impl TableLayout {
 
     /// Whether one of the table's own columns is written, however the user spelled its name.
     pub(super) fn has_own_column(&self, name: &str) -> bool {
-        let mut own = self.columns.iter().filter(|column| matches!(column.source, Source::Own(..)));
-        own.any(|column| self.own_column(&column.name).is_some_and(|found| found.name == name))
+        self.columns.iter().any(|column| self.own_name(column).as_deref() == Some(name))
+    }
+
+    /// What the table calls a column, if it is one of its own.
+    pub(super) fn own_name(&self, column: &Column) -> Option<String> {
+        let Source::Own(..) = column.source else { return None };
+        Some(self.own_column(&column.name)?.name)
     }
 
     fn has_column(&self, name: &str) -> bool {

@@ -6,7 +6,7 @@ use kafkascope_render::json::{integer, string};
 use super::column::Getter;
 use super::row::Row;
 use super::{CellRef, TableFormat, TableLayout};
-use crate::rows::{write_csv, write_json};
+use crate::rows::{ChangedCells, write_csv, write_json};
 
 /// Writes the rows of one thread.
 #[derive(Debug)]
@@ -14,17 +14,21 @@ pub(crate) struct LineWriter {
     is_json: bool,
     /// What comes before the value of each column.
     labels: Vec<Vec<u8>>,
-    /// The last row without the values that vary, and for each of these its position there and its source.
+    /// The last row without the values that vary, and a gap for each of these.
     common: Vec<u8>,
-    gaps: Vec<(usize, Varying)>,
+    gaps: Vec<Gap>,
+    /// The columns of the last row that don't vary and were changed.
+    changed_in_common: Vec<usize>,
 }
 
-/// Where a value that varies comes from. Finding that out for each cell would add a tenth to the table of fields.
+/// The place of a value that varies.
 #[derive(Debug, Clone, Copy)]
-enum Varying {
-    Getter(Getter),
-    /// The column with this number.
-    Column(usize),
+struct Gap {
+    /// Its position in [`LineWriter::common`].
+    position: usize,
+    column: usize,
+    /// Looking for a column's getter in each cell would add a tenth to the table of fields.
+    getter: Option<Getter>,
 }
 
 impl LineWriter {
@@ -43,54 +47,62 @@ impl LineWriter {
             labels: layout.headings().enumerate().map(label).collect(),
             common: Vec::new(),
             gaps: Vec::new(),
+            changed_in_common: Vec::new(),
         }
     }
 
     /// Appends a row, without a line break.
-    pub(crate) fn write(&mut self, out: &mut Vec<u8>, row: &Row<'_, '_>) {
-        let Self { is_json, labels, common, gaps } = self;
+    pub(crate) fn write(&mut self, out: &mut Vec<u8>, row: &Row<'_, '_>, changed: &mut ChangedCells) {
+        let Self { is_json, labels, common, gaps, changed_in_common } = self;
         if !row.continues_last {
             common.clear();
             gaps.clear();
+            changed_in_common.clear();
             // A row with a whole message may be large, and isn't needed again.
             let target = if row.layout.table.splits_messages() { &mut *common } else { &mut *out };
             for (number, (column, label)) in row.layout.columns.iter().zip(&*labels).enumerate() {
                 target.extend_from_slice(label);
                 if column.varies(row.is_plain) {
-                    gaps.push((target.len(), column.getter().map_or(Varying::Column(number), Varying::Getter)));
-                } else {
-                    write_cell(target, *is_json, &row.cell(column));
+                    gaps.push(Gap { position: target.len(), column: number, getter: column.getter() });
+                } else if write_cell(target, *is_json, &row.cell(column)) {
+                    changed_in_common.push(number);
                 }
             }
             target.extend(is_json.then_some(b'}'));
         }
+        for column in changed_in_common {
+            changed.count(*column, 1);
+        }
         let mut copied = 0;
-        for (position, varying) in gaps.iter() {
-            out.extend_from_slice(common.get(copied..*position).unwrap_or_default());
-            match varying {
-                Varying::Getter(get) => write_cell(out, *is_json, &get(row)),
-                Varying::Column(number) => write_column(out, *is_json, row, *number),
+        for gap in gaps.iter() {
+            out.extend_from_slice(common.get(copied..gap.position).unwrap_or_default());
+            let is_changed = match gap.getter {
+                Some(get) => write_cell(out, *is_json, &get(row)),
+                None => write_column(out, *is_json, row, gap.column),
+            };
+            if is_changed {
+                changed.count(gap.column, 1);
             }
-            copied = *position;
+            copied = gap.position;
         }
         out.extend_from_slice(common.get(copied..).unwrap_or_default());
     }
 }
 
 #[inline(never)]
-fn write_column(out: &mut Vec<u8>, is_json: bool, row: &Row<'_, '_>, number: usize) {
-    if let Some(column) = row.layout.columns.get(number) {
-        write_cell(out, is_json, &row.cell(column));
-    }
+fn write_column(out: &mut Vec<u8>, is_json: bool, row: &Row<'_, '_>, number: usize) -> bool {
+    row.layout.columns.get(number).is_some_and(|column| write_cell(out, is_json, &row.cell(column)))
 }
 
+/// Appends a cell, and returns whether it had to be changed.
 #[allow(clippy::inline_always, reason = "a call would take as long as writing a number")]
 #[inline(always)]
-fn write_cell(out: &mut Vec<u8>, is_json: bool, cell: &CellRef<'_>) {
+fn write_cell(out: &mut Vec<u8>, is_json: bool, cell: &CellRef<'_>) -> bool {
     match cell {
         CellRef::Int(number) => integer(out, *number),
         CellRef::Text(text) if is_json => string(out, text),
         _ if is_json => write_json(out, cell),
-        _ => write_csv(out, cell),
+        _ => return write_csv(out, cell),
     }
+    false
 }

@@ -10,8 +10,10 @@ use kafkascope_query::names::code_name;
 use kafkascope_query::records::Decoded;
 use kafkascope_render::json;
 
+use super::TableFormat;
 use super::column::{Column, Getter, Source, Varies};
 use super::row::{Row, milliseconds};
+use crate::escape::is_changed_in_cell;
 
 /// The tables for `export --table`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -236,8 +238,8 @@ static RECORDS: &[Spec] = &[
     CODEC,
     varying("key", ColumnType::Text, |row| CellRef::text(row.record.key.as_text())),
     varying("value", ColumnType::Text, |row| CellRef::text(row.record.value.as_text())),
-    varying("key_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.key.as_binary())),
-    varying("value_bytes", ColumnType::Bytes, |row| CellRef::bytes(row.record.value.as_binary())),
+    varying("key_bytes", ColumnType::Bytes, |row| exact_bytes(row, &row.record.key)),
+    varying("value_bytes", ColumnType::Bytes, |row| exact_bytes(row, &row.record.value)),
     varying("headers", ColumnType::Headers, |row| CellRef::Headers(&row.record.headers)),
     unless_plain("faults", ColumnType::Int, |row| CellRef::count(row.record.faults)),
     unless_plain("control", ColumnType::Text, |row| code(row, "ControlRecordType", row.record.control.map(Into::into))),
@@ -279,6 +281,17 @@ static FIELDS: &[Spec] = &[
     varying("value", ColumnType::Text, |row| CellRef::text(row.leaf.value)),
     varying("label", ColumnType::Text, |row| CellRef::text(row.leaf.label)),
 ];
+
+/// The bytes of a key or value, unless its column of text has it exactly.
+fn exact_bytes<'r>(row: &Row<'r, '_>, contents: &'r Contents) -> CellRef<'r> {
+    if row.layout.format == TableFormat::Csv
+        && let Some(text) = contents.as_text()
+        && is_changed_in_cell(text)
+    {
+        return CellRef::Bytes(text.as_bytes());
+    }
+    CellRef::bytes(contents.as_binary())
+}
 
 impl Table {
     /// Whether its rows are parts of messages.
