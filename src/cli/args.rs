@@ -492,7 +492,7 @@ pub(crate) struct SliceArgs {
 
 const SLICE_EXAMPLES: &str = "Examples:
   kafkascope slice -f error -o errors.pcapng shop.pcapng    save failed requests
-  kafkascope slice --packets -o network.pcapng shop.pcapng  save Kafka's packets, with all that TCP did
+  kafkascope slice --packets -o network.pcapng shop.pcapng  save packets, including retransmissions
   kafkascope slice -f client_id=billing --connections --redact records -o billing.pcapng shop.pcapng
                                                             save the connections of a client, without records";
 

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use anyhow::{Context as _, bail};
 use kafkascope_base::small_file;
-use kafkascope_base::suggest::did_you_mean;
 use kafkascope_findings::{Severity, infos};
 use kafkascope_pages::html::Contents;
 use kafkascope_report::findings::{self, Baseline, CheckFormat, CheckOptions, CheckOutcome, Only, Reporter};
@@ -28,8 +27,8 @@ pub(super) fn run(arguments: &CheckArgs, context: &Context) -> anyhow::Result<En
     }
     if let Some(name) = &arguments.explain {
         let Some(text) = findings::explain(name, &thresholds, context.output.style.text_width()) else {
-            let names = infos().iter().map(|info| info.name);
-            bail!("unknown finding '{name}'{}", did_you_mean(name, names));
+            let names: Vec<&str> = infos().iter().map(|info| info.name).collect();
+            bail!("unknown finding '{name}'{}", findings::similar_findings(name, &names));
         };
         return context.output.print(&text);
     }

@@ -11,7 +11,7 @@ use super::tour;
 /// The captures as words of a command, unless they would need quoting or are too many.
 fn typed_files(context: &Context) -> Option<String> {
     let is_plain = |name: &&str| {
-        let is_file_argument = !name.starts_with('-') || *name == tour::NAME;
+        let is_file_argument = !name.starts_with('-') || *name == tour::PATH;
         is_file_argument && name.chars().all(|it| it.is_alphanumeric() || "._-/".contains(it))
     };
     let names: Option<Vec<&str>> = context.input.files.iter().map(|it| it.to_str().filter(is_plain)).collect();

@@ -15,6 +15,8 @@ use self::printer::Printer;
 use super::args::ExplainArgs;
 use super::context::Context;
 use super::exit::End;
+use super::folders;
+use super::foreign_options::quoted;
 use super::open;
 
 pub(super) fn run(arguments: &ExplainArgs, context: &Context) -> anyhow::Result<End> {
@@ -43,8 +45,11 @@ pub(super) fn run(arguments: &ExplainArgs, context: &Context) -> anyhow::Result<
         }
     };
     outcome.map_err(|error| match (error.downcast_ref(), file_named(arguments)) {
+        (Some(FindError::Notation(_)), Some(path)) if folders::is_capture(Path::new(path)) => {
+            anyhow!("{path} is a capture; to read it: kafkascope show {}", quoted(path))
+        }
         (Some(FindError::Notation(_)), Some(path)) => {
-            anyhow!("{path} is a file; to read it: kafkascope explain -r {path}")
+            anyhow!("{path} is a file; to read it: kafkascope explain -r {}", quoted(path))
         }
         _ => error,
     })

@@ -66,6 +66,9 @@ fn typed_filter(text: &str, table: Option<Table>, catalog: &Catalog, zone: &Zone
                 Some(other) => {
                     anyhow!("{error}\ntip: it is a column, so it works in `kafkascope export --table {}`", other.name())
                 }
+                None if error.text.get(error.at.clone()).is_some_and(names_lag) => {
+                    anyhow!("{error}\ntip: for the lag of consumers, use `kafkascope stats --by group`")
+                }
                 None => error.into(),
             },
         )?;
@@ -77,6 +80,11 @@ fn typed_filter(text: &str, table: Option<Table>, catalog: &Catalog, zone: &Zone
         }
         None => filter,
     })
+}
+
+/// Whether an unknown field is a name such as `consumer_lag`.
+fn names_lag(field: &str) -> bool {
+    field.ends_with("Lag") || field.split(['_', '-', '.']).any(|word| word == "lag")
 }
 
 /// The condition that a message has one of some numbers.

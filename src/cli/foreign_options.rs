@@ -56,7 +56,7 @@ pub(super) fn rewrite(
         [TSHARK, TCPDUMP, KCAT].iter().filter_map(|tool| Line::read(root, named, words, *tool)).collect();
     lines.retain(|line| {
         if is_accepted {
-            line.is_misleading && line.has_input()
+            line.is_misleading && (line.has_input() || line.foreign_command.is_some())
         } else {
             line.is_misleading || !line.foreign_options.is_empty()
         }
@@ -72,20 +72,33 @@ pub(super) fn rewrite(
             && line.remarks.is_empty()
             && !line.is_misleading
             && arguments.iter().all(|word| word.to_str().is_some());
-        let mut options: Vec<&str> = line.foreign_options.iter().map(|(name, _)| &**name).collect();
-        // `live` has it, too.
-        options.retain(|name| *name != "-w" || !words.iter().any(|word| word == name));
-        options.dedup();
-        let problem = if options.is_empty() {
-            "kafkascope takes this filter in another form".to_owned()
-        } else {
-            format!("kafkascope doesn't take {} like this", options.join(", "))
-        };
+        let problem = problem(&line, &words, root, named);
         line.remarks.dedup();
         Rewrite { problem, words, remarks: line.remarks, is_certain, names_json: line.names_json }
     });
     let client = (named.is_none() && !is_accepted).then(|| through_proxy(words)).flatten();
     client.into_iter().chain(rewrites).find(is_valid)
+}
+
+/// What is wrong with a line for this command. `rewritten` is the line that is offered instead.
+fn problem(line: &Line, rewritten: &[String], root: &Command, named: Option<&Command>) -> String {
+    if let Some(word) = &line.foreign_command {
+        return format!("kafkascope has no command {word}");
+    }
+    let mut options: Vec<&str> = line.foreign_options.iter().map(|(name, _)| &**name).collect();
+    // `live` has it, too.
+    options.retain(|name| *name != "-w" || !rewritten.iter().any(|word| word == name));
+    options.dedup();
+    let program = named.map_or("kafkascope".to_owned(), |command| format!("`kafkascope {}`", command.get_name()));
+    // Without a command, the options are those of `list`.
+    let commands = [Some(root), named.or_else(|| root.find_subcommand("list"))];
+    let is_unknown = |name: &&str| commands.iter().flatten().all(|command| line::definition(command, name).is_none());
+    let unknown: Vec<&str> = options.iter().copied().filter(is_unknown).collect();
+    match (options.is_empty(), unknown.is_empty()) {
+        (true, _) => "kafkascope takes this filter in another form".to_owned(),
+        (false, true) => format!("{program} uses {} differently", options.join(", ")),
+        (false, false) => format!("{program} has no option {}", unknown.join(" or ")),
+    }
 }
 
 /// A line for kcat that names brokers instead of a capture.
@@ -94,13 +107,19 @@ fn through_proxy(words: &[String]) -> Option<Rewrite> {
         let letters = word.strip_prefix('-').unwrap_or_default();
         letters.trim_start_matches(['C', 'P', 'L', 'Q', 'J', 'e', 'q']).starts_with(['b', 'F'])
     };
-    let is_input = |word: &String| word == "-" || word == tour::NAME || folders::is_capture(Path::new(word));
+    // The line may start with the name of a program or of one of its commands.
+    let words = match words.split_first()? {
+        (first, rest) if first == "kcat" => rest,
+        (first, _) if first.starts_with('-') => words,
+        _ => return None,
+    };
+    let is_input = |word: &String| word == "-" || word == tour::PATH || folders::is_capture(Path::new(word));
     if !words.iter().any(is_connection) || words.iter().any(is_input) {
         return None;
     }
     let masked: Vec<String> = words.iter().map(|word| without_secret(word)).collect();
     Some(Rewrite {
-        problem: "kafkascope is no Kafka client, but it can watch one".to_owned(),
+        problem: "kafkascope isn't a Kafka client, but it can watch one".to_owned(),
         remarks: Vec::from_iter((masked != words).then(|| "put your secrets in place of ***".to_owned())),
         words: ["proxy", "--", "kcat"].map(str::to_owned).into_iter().chain(masked).collect(),
         is_certain: false,

@@ -1,5 +1,7 @@
 //! If a filter has matched nothing, looks for a similar one that would, or for a command in which it does.
 
+mod spelling;
+
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -58,9 +60,12 @@ impl Rereading<'_> {
             return Some("a request and its response match together; see `kafkascope list --exchanges`".to_owned());
         }
         let parse = |text: &String| Filter::parse(text, input.catalog, &context.output.style.zone).ok();
-        let candidates = typed.near_filters();
-        let mut candidates = candidates.iter().filter_map(parse).take(MAX_CANDIDATES);
-        if let Some(near) = candidates.find(|near| self.matches(near, self.selected, context) == Some(true)) {
+        let first_match = |candidates: Vec<String>| {
+            let mut filters = candidates.iter().filter_map(parse).take(MAX_CANDIDATES);
+            filters.find(|near| self.matches(near, self.selected, context) == Some(true))
+        };
+        let near = first_match(typed.near_filters()).or_else(|| first_match(self.respelled(typed, context)?));
+        if let Some(near) = near {
             return Some(format!("this filter does match: {}", near.text));
         }
         let is_only_in_lines = typed.searches_text() && self.selected != Selected::Records;
@@ -70,6 +75,16 @@ impl Rereading<'_> {
 
     fn open(&self) -> Option<Captures> {
         self.captures.as_ref()?.opener()?()
+    }
+
+    fn messages(&self, captures: Captures, context: &Context) -> CaptureInput<'static> {
+        CaptureInput {
+            options: context.input.conversation.clone(),
+            keys: self.keys.clone(),
+            topics: self.topics.clone(),
+            batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
+            ..CaptureInput::new(captures, context.input.catalog)
+        }
     }
 
     /// Whether anything would match if this were the filter. `None` if that can't be found out.
@@ -84,13 +99,7 @@ impl Rereading<'_> {
         let filter = if selected == Selected::Records { filter.for_records() } else { filter };
         let matcher = Matcher::new(Arc::new(filter), input.decoding);
         let bytes = captures.meter();
-        let mut messages = CaptureInput {
-            options: input.conversation.clone(),
-            keys: self.keys.clone(),
-            topics: self.topics.clone(),
-            batch_outcomes: Some(kafkascope_models::batch_outcomes::new),
-            ..CaptureInput::new(captures, input.catalog)
-        };
+        let mut messages = self.messages(captures, context);
         if selected == Selected::Exchanges {
             let mut trial = ExchangeTrial::new(&matcher, &input.numbers, bytes);
             pipeline::run(pipeline::Input::Captures(Box::new(messages)), &mut trial).ok()?;

@@ -127,7 +127,9 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
     let decoders = if prints_documentation {
         Decoders::default()
     } else {
-        values::decoders(&line.common.values, config.as_deref(), reads_records, terminal)?
+        // A command that needs the settings reports an unreadable file as its error, so it gets no note about that.
+        let notes = Terminal { is_quiet: terminal.is_quiet || needs_settings(line, terminal), ..terminal };
+        values::decoders(&line.common.values, config.as_deref(), reads_records, notes)?
     };
     let decoders: &Decoders = Box::leak(Box::new(decoders));
     Ok(Input {
@@ -157,6 +159,19 @@ fn input(line: &CommandLine, files: Vec<PathBuf>, terminal: Terminal) -> anyhow:
         settings_file: config.clone(),
         terminal,
     })
+}
+
+/// Whether a command fails if it can't read the settings.
+fn needs_settings(line: &CommandLine, terminal: Terminal) -> bool {
+    match &line.command {
+        Command::Open(_) | Command::Check(_) | Command::Describe(_) => true,
+        Command::Diff(_) => line.common.capture.message.is_empty(),
+        Command::Explain(explain) => explain.open,
+        Command::Live(LiveArgs { session, .. }) | Command::Proxy(ProxyArgs { session, .. }) => {
+            session.check || session.describe || !session.asks_to_print() && terminal.is_interactive()
+        }
+        _ => false,
+    }
 }
 
 /// The table whose rows a command writes, so that a filter can name its columns.

@@ -1,9 +1,10 @@
-//! Tips for arguments that were taken for captures, but are the values of options.
+//! Tips for arguments that were taken for captures, but are the values of options or the addresses of brokers.
 
 use std::path::{PathBuf, is_separator};
 
 use kafkascope_pipeline::Numbers;
 use kafkascope_protocol::protocol::Catalog;
+use kafkascope_proxy::address::Address;
 use kafkascope_query::filter::Filter;
 use kafkascope_query::zone::Zone;
 
@@ -13,13 +14,20 @@ use super::tour;
 /// The tip for an error about one of the `files` that doesn't exist. `filter` is the text of `--filter`.
 pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, error: &anyhow::Error) -> Option<String> {
     let names = files.iter().filter(|path| !path.exists()).filter_map(|path| path.to_str());
-    let missing: Vec<&str> = names.filter(|name| !["-", tour::NAME].contains(name)).collect();
+    let missing: Vec<&str> = names.filter(|name| !["-", tour::PATH].contains(name)).collect();
     let first = *missing.first()?;
     if !format!("{error:#}").contains(first) {
         return None;
     }
     if first.split(',').all(|part| part.parse::<Numbers>().is_ok()) {
         return Some(format!("to select messages by number, use: -m {first}"));
+    }
+    if let Some(broker) = broker_address(first) {
+        return Some(format!(
+            "to see your client's traffic with this broker, use: kafkascope proxy {}\n\
+             tip: to capture from a network interface, choose one with: kafkascope live",
+            quoted(&broker)
+        ));
     }
     if missing.iter().any(|word| looks_like_path(word)) {
         return None;
@@ -38,6 +46,15 @@ pub(super) fn tip(files: &[PathBuf], filter: Option<&str>, catalog: &Catalog, er
 pub(super) fn tip_for_live(words: &str, catalog: &Catalog) -> Option<String> {
     let is_filter = has_operator(words) && Filter::parse(words, catalog, &Zone::default()).is_ok();
     is_filter.then(|| format!("to select messages, use: -f {}", quoted(words)))
+}
+
+/// The first address in a word such as `kafka-1:9092,kafka-2:9092`. A time of day is none.
+fn broker_address(word: &str) -> Option<String> {
+    let (host, port) = word.rsplit_once(':')?;
+    if port.parse::<u16>().is_err() || host.parse::<u64>().is_ok() {
+        return None;
+    }
+    Some(Address::parse_list(word).ok()?.first()?.to_string())
 }
 
 fn has_operator(text: &str) -> bool {

@@ -6,7 +6,9 @@ use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
+use kafkascope_base::suggest::is_typo_of;
 
+use super::foreign_options::quoted;
 use super::help::commands_named;
 
 pub(super) const VERSION: &str = "for the version, use: kafkascope --version";
@@ -16,6 +18,7 @@ pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsStr
     let words = arguments.get(1..).unwrap_or_default();
     if let Some(tip) = missing_word(&error, root, words) {
         error.remove(ContextKind::SuggestedValue);
+        error.remove(ContextKind::SuggestedSubcommand);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
         return error;
     }
@@ -30,9 +33,10 @@ pub(super) fn correct(mut error: clap::Error, root: &Command, arguments: &[OsStr
 /// The tip for an argument that needs a subcommand, an option or `--` before it.
 fn missing_word(error: &clap::Error, root: &Command, words: &[OsString]) -> Option<String> {
     match (words.first()?.to_str()?, error.kind()) {
-        ("schema", ErrorKind::InvalidSubcommand) if error.get(ContextKind::SuggestedSubcommand).is_none() => {
+        ("schema", ErrorKind::InvalidSubcommand) => {
             let name = text(error, ContextKind::InvalidSubcommand)?;
-            Some(format!("to look up a message or a code, use: kafkascope schema show {name}"))
+            let is_slip = root.find_subcommand("schema")?.get_subcommands().any(|command| is_slip_for(&name, command));
+            (!is_slip).then(|| format!("to look up a message or a code, use: kafkascope schema show {}", quoted(&name)))
         }
         ("help", ErrorKind::InvalidSubcommand) => {
             let topic = text(error, ContextKind::InvalidSubcommand)?;
@@ -50,6 +54,13 @@ fn missing_word(error: &clap::Error, root: &Command, words: &[OsString]) -> Opti
         }
         _ => None,
     }
+}
+
+/// Whether a word after `schema` is a mistyped command. The API `Fetch` is not the command `fetch`, nor is
+/// `ListGroups` the command `list`.
+fn is_slip_for(word: &str, command: &Command) -> bool {
+    let (word, name) = (word.to_lowercase(), command.get_name());
+    word != "fetch" && (name.starts_with(&word) || is_typo_of(&word, name))
 }
 
 /// Where to look up a subject that isn't a command. `command` is the one that was named before the subject.

@@ -17,10 +17,11 @@ use kafkascope_config::topics::paths;
 use kafkascope_config::values::Setting;
 use kafkascope_formats::grouping::fold::InferredTopics;
 use kafkascope_pipeline::{CaptureInput, Input, Summary};
-use kafkascope_protocol::dissect::{Contradiction, DecodeOptions, MAX_TOPICS, TopicNames, uuid_text};
+use kafkascope_protocol::dissect::{Contradiction, DecodeOptions, MAX_TOPICS, TopicNames, topic_name, uuid_text};
 use kafkascope_protocol::protocol::Catalog;
 use kafkascope_proxy::address::Address;
 use kafkascope_proxy::topic_names;
+use kafkascope_query::filter::literal;
 use kafkascope_report::inferred_topics;
 use kafkascope_traffic::capture::Captures;
 use kafkascope_traffic::conversation::Options;
@@ -29,6 +30,7 @@ use kafkascope_traffic::topic_sources::{self, Pairs};
 use kafkascope_tui::{FOLLOWING_INTERVAL, TopicBrokers};
 
 pub(super) use self::brokers::Brokers;
+use super::foreign_options::quoted;
 use super::terminal::Terminal;
 
 /// The paths and brokers that names are taken from.
@@ -38,6 +40,8 @@ pub(super) struct TopicSources {
     brokers: Arc<Brokers>,
     settings_file: Option<PathBuf>,
     given: OnceLock<Pairs>,
+    /// The command also has `--topic`, which is easily confused with `--topics`.
+    pub(super) has_topic_option: bool,
     terminal: Terminal,
 }
 
@@ -109,7 +113,14 @@ impl TopicSources {
         terminal: Terminal,
     ) -> anyhow::Result<Self> {
         let sources = arguments.iter().map(|argument| Source::parse(argument)).collect::<anyhow::Result<_>>()?;
-        Ok(Self { sources, brokers: Arc::new(brokers), settings_file, given: OnceLock::new(), terminal })
+        Ok(Self {
+            sources,
+            brokers: Arc::new(brokers),
+            settings_file,
+            given: OnceLock::new(),
+            has_topic_option: false,
+            terminal,
+        })
     }
 
     /// Whether the command line has `--topics`.
@@ -165,7 +176,13 @@ impl TopicSources {
         };
         for source in &self.sources {
             match source {
-                Source::Path(path) => add(&path.display(), &read(path, "").map_err(|error| with_tip(error, path))?),
+                Source::Path(path) => {
+                    let with_tip = |error| match tip_for_path(path, self.has_topic_option) {
+                        Some(tip) => anyhow!("{error:#}\ntip: {tip}"),
+                        None => error,
+                    };
+                    add(&path.display(), &read(path, "").map_err(with_tip)?);
+                }
                 Source::Broker { address, answer } => {
                     add(&format!("kafka://{address}"), self.first_answer(address, answer)?);
                 }
@@ -269,15 +286,30 @@ fn how_to_ask(names: &TopicNames) -> String {
     format!("for names, add --topics {quote}{url}{quote}")
 }
 
-/// Leads to `kafka://` if a path that doesn't exist looks like the address of a broker.
-fn with_tip(error: anyhow::Error, path: &Path) -> anyhow::Error {
-    let text = path.to_string_lossy();
-    match Address::parse_list(&text).as_deref() {
-        Ok([address, ..]) if text.contains(':') && !path.exists() => {
-            anyhow!("{error:#}\ntip: to ask a broker, use --topics kafka://{address}")
-        }
-        _ => error,
+/// The tip for a path of `--topics` that doesn't exist, if it looks like the address of a broker or like topics.
+fn tip_for_path(path: &Path, has_topic_option: bool) -> Option<String> {
+    const FILE_ENDINGS: [&str; 8] = [".txt", ".out", ".json", ".csv", ".pcap", ".pcapng", ".gz", ".log"];
+    let text = path.to_str()?;
+    if path.exists() || text == "-" {
+        return None;
     }
+    if text.contains(':') {
+        return Some(format!("to ask a broker, use --topics kafka://{}", Address::parse_list(text).ok()?.first()?));
+    }
+    let topics: Vec<&str> = text.split(',').collect();
+    let is_topic = |name: &&str| topic_name(name.as_bytes()).is_some();
+    if !topics.iter().all(is_topic) || FILE_ENDINGS.iter().any(|ending| text.ends_with(ending)) {
+        return None;
+    }
+    let option = match topics[..] {
+        [topic] if has_topic_option => format!("--topic {topic}"),
+        [topic] => format!("-f {}", quoted(&format!("topic={}", literal(topic)))),
+        _ => {
+            let values: Vec<String> = topics.into_iter().map(literal).collect();
+            format!("-f {}", quoted(&format!("topic in {{{}}}", values.join(", "))))
+        }
+    };
+    Some(format!("--topics gives names to topic ids; to select by topic, use: {option}"))
 }
 
 /// Says if topics lack names because the look-ahead has stopped before the end of the captures.

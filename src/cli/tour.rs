@@ -8,7 +8,7 @@ use clap::ArgMatches;
 use kafkascope_traffic::capture::BuiltInCapture;
 
 /// Its path is the option itself, so a printed command that names the files can be typed.
-pub(super) const NAME: &str = "--tour";
+pub(super) const PATH: &str = "--tour";
 
 static BYTES: &[u8] = include_bytes!("../../captures/tour.pcapng");
 
@@ -26,10 +26,10 @@ pub(super) fn position(matches: &ArgMatches) -> Option<usize> {
 
 /// Adds the tour to the files of a command line.
 pub(super) fn insert(files: &mut Vec<PathBuf>, position: usize) {
-    BuiltInCapture { name: NAME, bytes: BYTES }.offer();
+    BuiltInCapture { path: PATH, name: "tour.pcapng", bytes: BYTES }.offer();
     // A real file can have the same name.
-    for file in files.iter_mut().filter(|file| file.as_os_str() == NAME) {
-        *file = Path::new(".").join(NAME);
+    for file in files.iter_mut().filter(|file| file.as_os_str() == PATH) {
+        *file = Path::new(".").join(PATH);
     }
-    files.insert(position.min(files.len()), NAME.into());
+    files.insert(position.min(files.len()), PATH.into());
 }

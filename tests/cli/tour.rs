@@ -6,21 +6,21 @@ use std::process::Output;
 use kafkascope_testing::project_path;
 use tempfile::TempDir;
 
-/// Runs a command in a folder whose only capture is `other.pcap`.
+/// Runs a command in a folder that has `other.pcap`, and `tour.pcapng` only if the line names it.
 fn run(line: &str) -> Output {
     let folder = TempDir::new().unwrap();
     fs::copy(project_path("captures/44-kafkajs-gzip.pcap"), folder.path().join("other.pcap")).unwrap();
-    // The results name their input, so the file needs a name of the same length.
-    if line.contains("a.pcap") {
-        fs::copy(project_path("captures/tour.pcapng"), folder.path().join("a.pcap")).unwrap();
+    if line.contains("tour.pcapng") {
+        fs::copy(project_path("captures/tour.pcapng"), folder.path().join("tour.pcapng")).unwrap();
     }
     crate::kafkascope(&[]).args(line.split_whitespace()).current_dir(&folder).output().unwrap()
 }
 
 fn assert_same_as_the_file(line: &str) {
     let built_in = run(line);
-    let from_file = run(&line.replace("--tour", "a.pcap"));
-    let text = |bytes: &[u8]| bytes.escape_ascii().to_string().replace("a.pcap", "--tour");
+    let from_file = run(&line.replace("--tour", "tour.pcapng"));
+    // Some results repeat the argument, whose length moves their columns.
+    let text = |bytes: &[u8]| crate::words(&String::from_utf8_lossy(bytes).replace("--tour", "tour.pcapng"));
     assert!(built_in.status.success() && !built_in.stdout.is_empty(), "{line}: {}", text(&built_in.stderr));
     assert!(text(&built_in.stdout) == text(&from_file.stdout), "{line}");
     assert_eq!(text(&built_in.stderr), text(&from_file.stderr), "{line}");
@@ -62,6 +62,7 @@ fn the_tour_keeps_its_place_and_can_be_read_again() {
         "show --tour --packet 35",
         "slice --tour --packets -m 20",
         "check --tour --format html",
+        "export --tour --format csv",
         "list --tour --json -c 3",
     ] {
         assert_same_as_the_file(line);
@@ -94,7 +95,7 @@ fn the_terminal_ui_opens_the_tour_and_saves_it() {
     let folder = TempDir::new().unwrap();
     let command = format!("cd '{}'; kafkascope --tour", folder.path().display());
     let Some(terminal) = crate::tui::Terminal::start("built-in-tour", (120, 40), &command) else { return };
-    let exported = run("export a.pcap").stdout;
+    let exported = run("export tour.pcapng").stdout;
     let count = crate::json_lines(&exported).len();
     terminal.expect(&[&format!("{count} messages"), "ApiVersionsRequest"]);
     terminal.press(&["s", "a", "j", "C-u", "all.json", "Enter"]);

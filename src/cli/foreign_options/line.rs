@@ -26,6 +26,8 @@ pub(super) struct Line {
     rest: Vec<String>,
     /// The options that were replaced.
     pub(super) foreign_options: Vec<(String, &'static ForeignOption)>,
+    /// The word that was typed in the place of a command.
+    pub(super) foreign_command: Option<String>,
     pub(super) remarks: Vec<String>,
     /// Even if kafkascope accepts the line, it doesn't do what was meant.
     pub(super) is_misleading: bool,
@@ -59,6 +61,13 @@ impl Line {
                         rest
                     };
                 }
+            } else if named.is_none()
+                && let Some(command) = foreign_options(tool, word).next()
+                && !exists(word)
+            {
+                line.apply(word, None, command, "");
+                line.foreign_command = Some(word.clone());
+                line.is_misleading = true;
             } else {
                 line.positional.push(word.clone());
             }
@@ -67,6 +76,9 @@ impl Line {
         let has_foreign = |name| line.foreign_options.iter().any(|(typed, _)| typed == name);
         if tool == TSHARK && has_foreign("-e") && !has_foreign("-T") {
             return None;
+        }
+        if line.foreign_command.is_some() && line.fallback == Some("records") && !line.is_live() {
+            line.take_topics();
         }
         if tool != KCAT {
             line.find_trailing_filter();
@@ -166,6 +178,13 @@ impl Line {
             (_, None) if self.has(&[name]) => {}
             (_, value) => self.options.push((name.to_owned(), value)),
         }
+    }
+
+    /// Clients take the words after `consume` or `produce` as topics.
+    fn take_topics(&mut self) {
+        let is_topic = |word: &mut String| !exists(word) && !word.contains(".pcap") && !word.contains('/');
+        let conditions = self.positional.extract_if(.., is_topic).map(|topic| format!("topic={}", literal(&topic)));
+        self.filters.extend(conditions.reduce(|all, next| format!("{all} or {next}")));
     }
 
     /// tcpdump and tshark take the words after the options as a filter.
@@ -341,7 +360,7 @@ fn foreign_options(tool: u8, name: &str) -> impl Iterator<Item = &'static Foreig
         .filter(move |foreign| foreign.tools & tool != 0 && foreign.names.split(' ').any(|own| own == name))
 }
 
-fn definition<'c>(command: &'c Command, name: &str) -> Option<&'c Arg> {
+pub(super) fn definition<'c>(command: &'c Command, name: &str) -> Option<&'c Arg> {
     command.get_arguments().find(|option| match name.strip_prefix("--") {
         Some(long) => option.get_long() == Some(long),
         None => option

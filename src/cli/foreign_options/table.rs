@@ -6,7 +6,7 @@ pub(super) const KCAT: u8 = 4;
 const SNIFFERS: u8 = TSHARK | TCPDUMP;
 const ANY: u8 = SNIFFERS | KCAT;
 
-/// An option of another tool.
+/// An option or a command of another tool.
 #[derive(Debug)]
 pub(super) struct ForeignOption {
     /// As bits.
@@ -38,6 +38,11 @@ const CSV: &str = "export --format=csv";
 /// The first row that fits applies.
 #[rustfmt::skip]
 pub(super) static FOREIGN_OPTIONS: &[ForeignOption] = &[
+    // Commands of other Kafka clients, whose options are much like those of kcat.
+    row(KCAT, "consume tail", "", "records?", "this prints captured records, and fetches none"),
+    row(KCAT, "produce", "", "records? -f=Produce", "this shows what was produced, and sends nothing"),
+    row(KCAT, "topics", "", "stats --by=topic", ""),
+    row(KCAT, "groups consumers lag", "", "stats --by=group", ""),
     // What to print.
     row(ANY, "--json --ndjson", "", "--json", ""),
     row(ANY, "--format", "json ndjson jsonl", "--json", ""),
@@ -138,7 +143,8 @@ pub(super) static FOREIGN_OPTIONS: &[ForeignOption] = &[
     row(KCAT, "-e -u -Z -O --from-beginning", "", "records?", ""),
     row(KCAT, "-K -D", "*", "records?", LEFT_OUT),
     row(KCAT, "-b -F -X", "*", "", LEFT_OUT),
-    row(ANY, "--bootstrap-server --brokers", "*", "proxy {}", "kafkascope is no client; connect yours to the proxy"),
+    row(ANY, "--bootstrap-server --brokers", "*", "proxy {}",
+        "kafkascope isn't a Kafka client; connect yours to the proxy"),
     // What kafkascope does anyway.
     row(SNIFFERS, "-n -l -p --print --no-promiscuous-mode", "", "", ""),
     row(TSHARK, "-2 -P --no-duplicate-keys", "", "", ""),

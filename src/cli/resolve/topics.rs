@@ -17,7 +17,9 @@ pub(super) fn sources(line: &CommandLine, terminal: Terminal) -> anyhow::Result<
     }
     let file = capture.client_config.as_deref().map(SettingsFile::read).transpose().map_err(anyhow::Error::msg)?;
     let options = if let Command::Proxy(proxy) = &line.command { proxy.settings()? } else { Vec::new() };
-    TopicSources::new(&capture.topics, Brokers::new(file, options), settings_file, terminal)
+    let mut sources = TopicSources::new(&capture.topics, Brokers::new(file, options), settings_file, terminal)?;
+    sources.has_topic_option = matches!(line.command, Command::Describe(_) | Command::Check(_));
+    Ok(sources)
 }
 
 /// Refuses settings that are invalid or of no use, and protects the files that they name. The proxy does that itself.

@@ -28,7 +28,7 @@ pub use self::owned::{Examination, diagnostic, examine};
 pub use self::text::{explain, list};
 use crate::describe::{self, Facts, Scope};
 use crate::verdict::Results;
-pub use crate::verdict::{Baseline, CheckOutcome, Only};
+pub use crate::verdict::{Baseline, CheckOutcome, Only, similar_findings};
 
 /// Output formats of `check`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

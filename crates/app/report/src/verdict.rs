@@ -5,6 +5,6 @@ mod only;
 mod results;
 
 pub use self::baseline::Baseline;
-pub use self::only::Only;
+pub use self::only::{Only, similar_findings};
 pub use self::results::CheckOutcome;
 pub(crate) use self::results::{Results, kinds};

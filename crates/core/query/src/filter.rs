@@ -284,6 +284,7 @@ impl Filter {
             notes.extend(self.note_on_produced_records());
         }
         notes.extend(self.notes.iter().cloned());
+        notes.extend(self.note_on_midnight());
         notes.extend(self.keys.iter().filter_map(|key| key.note(self.is_for_records)));
         notes.dedup();
         notes.into_iter().reduce(|all, note| format!("{all}; {note}"))

@@ -9,6 +9,14 @@ use kafkascope_protocol::protocol::Catalog;
 
 use super::view::{StatsTable, StatsView};
 
+/// Words for what a table is about, and the names that `--by` has for it.
+const SYNONYMS: [(&[&str], &str); 4] = [
+    (&["consumer", "subscriber", "reader"], "group, member, client"),
+    (&["producer", "publisher", "writer"], "client, producer_id"),
+    (&["app", "application", "service"], "client, host"),
+    (&["node", "server"], "broker"),
+];
+
 /// The keys of columns, with the names that `--sort` accepts for them besides their titles.
 static SHORT_NAMES: [Heading; 9] = [
     Heading::new("latency_max_ms", "latency", 0),
@@ -123,6 +131,10 @@ fn about_tables(by: &[String], catalog: &Catalog) -> Option<String> {
     let name = by.iter().find(|name| Grouping::new(std::slice::from_ref(name), None, catalog).is_err())?;
     if name == "rebalance" {
         return Some("the table of rebalances can't be combined with fields or --interval".to_owned());
+    }
+    let singular = name.trim_end_matches('s').to_ascii_lowercase();
+    if let Some((_, tables)) = SYNONYMS.iter().find(|(words, _)| words.contains(&singular.as_str())) {
+        return Some(format!("unknown field {name:?}; did you mean {tables}?"));
     }
     let hint = did_you_mean(name, ["rebalance", "host"]);
     (!hint.is_empty()).then(|| format!("unknown field {name:?}{hint}"))

@@ -17,7 +17,11 @@ impl Only {
         let mut selected = Vec::new();
         for name in names.iter().map(|name| name.trim()) {
             let Some(name) = known.iter().find(|known| **known == name) else {
-                return Err(format!("unknown finding or family '{}'{}", sanitize(name), did_you_mean(name, known)));
+                return Err(format!(
+                    "unknown finding or family '{}'{}",
+                    sanitize(name),
+                    similar_findings(name, &known)
+                ));
             };
             selected.extend((!selected.contains(name)).then_some(*name));
         }
@@ -55,4 +59,22 @@ impl Only {
         }
         findings
     }
+}
+
+/// Returns `; did you mean A?` for an unknown name, or nothing. If no known name is spelled alike, it offers those that
+/// have its rarest word: `growing-lag` for `consumer-lag`.
+pub fn similar_findings(name: &str, known: &[&str]) -> String {
+    /// A word that more names have says too little.
+    const MAX_NAMES: usize = 5;
+    let misspelled = did_you_mean(name, known.iter().copied());
+    if !misspelled.is_empty() {
+        return misspelled;
+    }
+    let stem = |word: &str| word.trim_end_matches('s').to_ascii_lowercase();
+    let names_with = |word: &str| -> Vec<&str> {
+        known.iter().copied().filter(|known| known.split('-').any(|part| stem(part) == stem(word))).collect()
+    };
+    let candidates = name.split(['-', '_', ' ']).map(names_with);
+    let rarest = candidates.filter(|names| (1..=MAX_NAMES).contains(&names.len())).min_by_key(Vec::len);
+    rarest.map(|names| format!("; did you mean {}?", names.join(", "))).unwrap_or_default()
 }

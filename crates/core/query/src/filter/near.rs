@@ -43,6 +43,11 @@ fn field_of_connections(name: &str) -> Option<&'static str> {
 
 /// Names the field that may have been meant by the name in a comparison.
 pub(super) fn note_on_name(name: &str) -> Option<String> {
+    if name.eq_ignore_ascii_case("lag") {
+        return Some(
+            "lag is a field of share groups; for the lag of consumers, use `kafkascope stats --by group`".to_owned(),
+        );
+    }
     let field = field_of_connections(name)?;
     Some(format!("{name} is a field in the body, as in Metadata responses; for that of a connection, use {field}"))
 }

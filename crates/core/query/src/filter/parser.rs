@@ -392,6 +392,9 @@ impl<'t> Parser<'t> {
             Token::Word(word) if let Some(problem) = hints::operator(word).filter(|_| self.is_operator(word)) => {
                 return Err(self.error_at(place, problem));
             }
+            Token::Word(word) if let Some(problem) = self.foreign_pattern(word) => {
+                return Err(self.error_at(place, problem));
+            }
             Token::Word(word) => match self.peek().and_then(Token::comparison) {
                 Some(comparison) if word.eq_ignore_ascii_case("key") => {
                     self.next += 1;
@@ -430,6 +433,15 @@ impl<'t> Parser<'t> {
         is_call
             || matches!(self.after, After::Field(_)) && word.contains('_')
             || matches!(word, "all" | "xor" | "^^") && self.is_before_wireshark_field()
+    }
+
+    /// The error for the word that was just read, if it stands between a field and a pattern, as `like` does in SQL.
+    fn foreign_pattern(&self, word: &str) -> Option<String> {
+        let (field, is_negated) = match (self.after, self.tokens.get(..self.next)?) {
+            (After::Field(field), [.., (before, _), _]) => (field, *before == Token::Not),
+            _ => return None,
+        };
+        words::pattern_operator(field, word, self.peek_text()?, is_negated)
     }
 
     fn note(&mut self, note: String) {

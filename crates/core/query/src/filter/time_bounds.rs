@@ -26,6 +26,18 @@ impl Filter {
             }
         }
     }
+
+    /// Says that a range includes midnight, because its bounds may only have been swapped.
+    pub(super) fn note_on_midnight(&self) -> Option<String> {
+        if !self.conditions.iter().any(|condition| daily_bound(condition, false).is_some()) {
+            return None;
+        }
+        let mut conditions = self.conditions.clone();
+        wrap_at_midnight(&self.expression, &mut conditions);
+        let is_moved = |value: &Value| matches!(value, Value::Time(TimeRange { origin: Origin::Daily(1..), .. }));
+        let has_wrapped = conditions.iter().flat_map(|condition| &condition.values).any(is_moved);
+        has_wrapped.then(|| "the end time is before the start time, so the period runs past midnight".to_owned())
+    }
 }
 
 /// The time of day in a condition that is a lower or an upper bound.

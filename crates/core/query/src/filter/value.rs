@@ -228,7 +228,16 @@ pub(super) fn convert(text: &str, ty: FieldType, operator: Operator, names: Name
         FieldType::Code(enumeration) => {
             let codes_of = names.catalog.enumerations().by_name(enumeration);
             let labels = codes_of.into_iter().flat_map(|codes| codes.codes.iter().map(|code| (code.code, &*code.name)));
-            codes(text, operator, labels, if enumeration == "ErrorCode" { "error" } else { "name" })
+            if enumeration != "ErrorCode" {
+                return codes(text, operator, labels, "name");
+            }
+            // Logs have the names of exceptions, and the names that errors had in older releases.
+            codes(text, operator, labels, "error").map_err(|problem| {
+                match names.catalog.enumerations().find_error(text) {
+                    Some(error) => format!("unknown error; did you mean {}?", error.name),
+                    None => problem,
+                }
+            })
         }
         FieldType::Flag => Err("expected true or false".to_owned()),
     }

@@ -3,6 +3,8 @@
 
 use kafkascope_base::text::is_unsafe;
 
+use super::parser::quote;
+
 /// What precedes a word.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum After<'t> {
@@ -29,6 +31,23 @@ pub(super) fn matches_all(word: &str) -> bool {
 pub(super) fn misplaced(after: After<'_>) -> Option<String> {
     let After::Field(name) = after else { return None };
     Some(format!("expected an operator after {name}, such as = or >; to search for text, put `and` before it"))
+}
+
+/// The error for an operator of SQL or of a programming language that compares a field with a pattern.
+pub(super) fn pattern_operator(field: &str, word: &str, pattern: &str, is_negated: bool) -> Option<String> {
+    let (equal, not) = if is_negated { ("!=", "not ") } else { ("=", "") };
+    let with_stars = |pattern: &str| format!("{field}{equal}{}", quote(pattern));
+    let condition = match word.to_ascii_lowercase().replace('_', "").as_str() {
+        "like" => with_stars(&pattern.replace('%', "*")),
+        "startswith" => with_stars(&format!("{pattern}*")),
+        "endswith" => with_stars(&format!("*{pattern}")),
+        "ilike" => {
+            let expression = regex::escape(pattern).replace('%', ".*");
+            format!("{not}{field} matches {}", quote(&format!("(?i)^{expression}$")))
+        }
+        _ => return None,
+    };
+    Some(format!("{word} isn't an operator; write {condition}"))
 }
 
 /// Why a word in lower case isn't searched for. `is_alone` says that it is the whole filter.

@@ -11,6 +11,8 @@ use super::temporary::private_file;
 #[derive(Debug, Clone, Copy)]
 pub struct BuiltInCapture {
     /// The path that stands for it.
+    pub path: &'static str,
+    /// What results call it, as the source of a message.
     pub name: &'static str,
     /// The contents of a capture file.
     pub bytes: &'static [u8],
@@ -19,14 +21,14 @@ pub struct BuiltInCapture {
 static OFFERED: OnceLock<BuiltInCapture> = OnceLock::new();
 
 impl BuiltInCapture {
-    /// From now on, [`open_input`](super::open_input) takes its name for this capture. A process has at most one, so
+    /// From now on, [`open_input`](super::open_input) takes its path for this capture. A process has at most one, so
     /// later calls do nothing.
     pub fn offer(self) {
         OFFERED.get_or_init(|| self);
     }
 
-    pub(super) fn named(path: &Path) -> Option<Self> {
-        OFFERED.get().copied().filter(|capture| path.as_os_str() == capture.name)
+    pub(super) fn at(path: &Path) -> Option<Self> {
+        OFFERED.get().copied().filter(|capture| path.as_os_str() == capture.path)
     }
 
     /// Copies it to a file without a name, so that it can be read again and at any position, like any other.

@@ -71,7 +71,7 @@ impl InputDescription {
             if is_standard_input(path) {
                 let is_redirected = pipe::standard_input().is_ok_and(|file| pipe::is_regular(&file));
                 Self::read_once(if is_redirected { Flow::Finite } else { Flow::Opening })
-            } else if BuiltInCapture::named(path).is_some() {
+            } else if BuiltInCapture::at(path).is_some() {
                 Self::FILE
             } else if !path.is_file() && !path.is_dir() {
                 Self::read_once(Flow::Opening)
@@ -103,8 +103,8 @@ impl Captures {
             }
             return self.add_pipe(name, file, options);
         }
-        if let Some(capture) = BuiltInCapture::named(path) {
-            self.add_open_file(name, capture.to_file().map_err(cannot_spool(name))?, options.reread)?;
+        if let Some(capture) = BuiltInCapture::at(path) {
+            self.add_open_file(capture.name, capture.to_file().map_err(cannot_spool(name))?, options.reread)?;
             return Ok(Addition::Accepted);
         }
         let Some(file) = pipe::open(path, &options.stop).map_err(cannot_open(name))? else {
