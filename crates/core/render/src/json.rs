@@ -5,6 +5,7 @@
 
 mod level;
 mod log_offsets;
+pub mod marks;
 mod records;
 mod repeated;
 

@@ -7,10 +7,13 @@ use kafkascope_base::units;
 use kafkascope_pipeline::Renderer;
 use kafkascope_protocol::dissect::{ClientId, DecodeOptions, Fault, FaultSummary, MessageLayout, Withheld, dissect};
 use kafkascope_protocol::protocol::{ApiKey, Catalog, Side};
-use kafkascope_protocol::repair::{Diagnosis, Repairer};
+use kafkascope_protocol::repair::Repairer;
 use kafkascope_query::filter::record::produced_offset;
 use kafkascope_query::history::History;
 use kafkascope_query::names::{interface_name, message_interfaces};
+pub(crate) use kafkascope_render::json::marks::write_cut;
+use kafkascope_render::json::marks::{write_assumptions, write_gap};
+pub use kafkascope_render::json::marks::{write_faults, write_unreadable};
 use kafkascope_render::json::{
     JsonScratch, JsonWriter, RecordPlace, base64, close_bracket, integer, lossy_string, member, string, withheld,
 };
@@ -109,7 +112,7 @@ impl<'p> NdjsonWriter<'p> {
             write_unreadable(out, repairer.diagnose(decoding, &message.layout, message.frame).as_ref());
         }
         write_faults(out, &faults);
-        write_cut(out, message);
+        write_cut(out, message.cut());
         close_bracket(out, b'}');
         out.push(b'\n');
         summary
@@ -241,9 +244,7 @@ pub fn write_envelope(out: &mut Vec<u8>, decoding: DecodeOptions<'_>, message: &
         out.push(b',');
     }
     write_assumptions(out, message.assumed_version, message.inferred);
-    if message.missing > 0 {
-        number(out, b"\"gap\":", message.missing);
-    }
+    write_gap(out, message.missing);
     if let Some(tls) = message.tls {
         write_tls(out, tls, message.chunks);
     }
@@ -264,16 +265,6 @@ fn write_client_id(out: &mut Vec<u8>, client_id: Option<ClientId<'_>>, show_secr
     out.push(b',');
 }
 
-/// Appends how the API and version were determined, unless they are certain.
-fn write_assumptions(out: &mut Vec<u8>, assumed_version: Option<i16>, inferred: bool) {
-    if let Some(version) = assumed_version {
-        number(out, b"\"assumedVersion\":", version.unsigned_abs().into());
-    }
-    if inferred {
-        out.extend_from_slice(b"\"guessed\":true,");
-    }
-}
-
 /// Appends the parameters of the TLS connection, and the numbers of the TLS records that the message was in.
 fn write_tls(out: &mut Vec<u8>, Tls { version, suite }: Tls, chunks: &[Chunk]) {
     out.extend_from_slice(format!("\"_tls\":{{\"version\":\"{version}\",\"suite\":\"{suite}\",").as_bytes());
@@ -284,58 +275,6 @@ fn write_tls(out: &mut Vec<u8>, Tls { version, suite }: Tls, chunks: &[Chunk]) {
 
 fn api_name(catalog: &Catalog, key: ApiKey) -> &str {
     catalog.api(key).map_or("unknown", |api| &api.name)
-}
-
-/// Appends `"cutBy":…,` if a message is incomplete.
-pub(crate) fn write_cut(out: &mut Vec<u8>, message: &Message<'_, '_>) {
-    if let Some(cut) = message.cut() {
-        member(out, b"\"cutBy\":", cut.name());
-        out.push(b',');
-    }
-}
-
-/// Appends `"_unreadableFrom":…,` if a mistake has shifted the values from that offset on.
-pub fn write_unreadable(out: &mut Vec<u8>, diagnosis: Option<&Diagnosis>) {
-    if let Some(offset) = diagnosis.and_then(Diagnosis::unreadable_from) {
-        number(out, b"\"_unreadableFrom\":", offset.into());
-    }
-}
-
-/// Appends `"faults":[…],`, and `"leftOut":[…],` if a limit was reached.
-pub fn write_faults(out: &mut Vec<u8>, faults: &[Fault]) {
-    out.extend_from_slice(b"\"faults\":[");
-    for fault in faults.iter().filter(|fault| !fault.kind.is_limit()) {
-        write_location(out, fault);
-        member(out, b",\"expected\":", &fault.expected());
-        member(out, b",\"found\":", &fault.found());
-        member(out, b",\"cause\":", fault.cause());
-        out.extend_from_slice(b"},");
-    }
-    close_bracket(out, b']');
-    out.push(b',');
-    let mut omissions = faults.iter().filter_map(|fault| Some((fault, fault.left_out()?))).peekable();
-    if omissions.peek().is_none() {
-        return;
-    }
-    out.extend_from_slice(b"\"leftOut\":[");
-    for (fault, what) in omissions {
-        write_location(out, fault);
-        member(out, b",\"what\":", &what);
-        out.extend_from_slice(b"},");
-    }
-    close_bracket(out, b']');
-    out.push(b',');
-}
-
-/// Opens an object with the location of a fault: `{"offset":…,"length":…,"path":…`.
-fn write_location(out: &mut Vec<u8>, fault: &Fault) {
-    out.push(b'{');
-    number(out, b"\"offset\":", fault.span.start.into());
-    number(out, b"\"length\":", fault.span.len.into());
-    if fault.span.buffer > 0 {
-        number(out, b"\"buffer\":", fault.span.buffer.into());
-    }
-    member(out, b"\"path\":", &fault.path);
 }
 
 /// Appends a key, a number and a comma.

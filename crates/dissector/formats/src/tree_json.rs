@@ -97,7 +97,7 @@ impl<'p> TreeJsonWriter<'p> {
             }
             write_faults(out, tree.faults());
         });
-        write_cut(out, message);
+        write_cut(out, message.cut());
         close_bracket(out, b'}');
         out.push(b'\n');
         faults
