@@ -75,10 +75,11 @@ fn mistakes_get_the_same_error() {
     );
 }
 
-/// The program can't know whether a tool has rounded such a number.
+/// The library can't know either whether a tool has rounded such a number.
 #[test]
-fn the_numbers_of_a_program_are_exact() {
+fn a_number_that_looks_rounded_needs_quotes() {
     let producer_id = 1_000_000_000_000_000_000_i64;
-    let frame = encode_response("InitProducerId", 0, &json!({ "body": { "producerId": producer_id } })).unwrap();
-    assert_eq!(frame[14..22], producer_id.to_be_bytes());
+    let encode = |id: Value| from_library("InitProducerId", 0, "response", &json!({ "body": { "producerId": id } }));
+    assert!(encode(producer_id.into()).unwrap_err().contains("looks rounded"));
+    assert_eq!(encode(producer_id.to_string().into()).unwrap()[14..22], producer_id.to_be_bytes());
 }

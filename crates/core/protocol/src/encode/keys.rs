@@ -16,7 +16,7 @@ pub fn is_same_name(left: &str, right: &str) -> bool {
 
 /// Whether `stated` is a spelling of `key`. A leading underscore can be left out, but not added, because `_value` has
 /// another meaning than `value`.
-pub(super) fn is_spelling(stated: &str, key: &str) -> bool {
+pub fn is_spelling(stated: &str, key: &str) -> bool {
     (key.starts_with('_') || !stated.starts_with('_')) && is_same_name(stated, key)
 }
 

@@ -76,7 +76,7 @@ pub struct MessageType {
     pub side: Side,
 }
 
-/// Like [`exported_message`], for a program that names the type of the message itself, and whose numbers are exact.
+/// Like [`exported_message`], for a program that names the type of the message itself.
 ///
 /// The JSON may state another version, so that a message can be converted, but no other API or side.
 pub fn typed_message(
@@ -93,6 +93,7 @@ pub fn typed_message(
     MESSAGE.respell(&mut message)?;
     message.insert_if_missing("api", Json::integer(key.0));
     message.insert_if_missing("type", Json::text(side.as_str()));
+    let states_other_version = message.get("apiVersion").is_some_and(|stated| integer(stated) != Some(version.into()));
     message.insert("apiVersion", Json::integer(version));
     let stated = identify(catalog, &mut message)?;
     if (stated.api.key, stated.side) != (key, side) {
@@ -103,7 +104,9 @@ pub fn typed_message(
         )));
     }
     let mut reconciler = Reconciler::new(catalog, payload_json, &message);
-    reconciler.is_precise = true;
+    if states_other_version {
+        reconciler.warn(format!("apiVersion differs from the version that was asked for; using version {version}"));
+    }
     encode_reviewed(reconciler, &mut message)
 }
 

@@ -11,12 +11,14 @@
 //! | `apiVersion`, `api` | `header.requestApiVersion`, `header.requestApiKey` | The key is used, with a warning. |
 //! | `header.correlationId`, `header.clientId` | `correlationId`, `clientId` | The key is used, with a warning. |
 //! | `errorCode` | `_errorCode` | The key is used, with a warning. |
+//! | the records of a batch | `crc`, `batchLength`, `recordsCount` | The records are used, with a warning. |
 //! | `attributes` | `_compression` and the other flags | It is an error. |
 //! | `api`, `name`, `value`, the bytes of a payload | `apiKey`, `_nameBase64`, `valueBase64`, its fields | It is an error. |
 //! | `topicId`, `key`, `value` | `_topicId`, `_decoded`, `_readable` | This can't be checked, so there is always a warning. |
 
 mod choice;
 mod codes;
+mod computed;
 mod decoded;
 mod fields;
 mod offsets;
@@ -52,7 +54,7 @@ pub(super) struct Reconciler<'c> {
     pub(super) catalog: &'c Catalog,
     payload_json: PayloadJson,
     /// The numbers of the message weren't rounded.
-    pub(super) is_precise: bool,
+    is_precise: bool,
     /// The current values only explain the bytes of a payload, so they may be rounded or incomplete.
     is_explanation: bool,
     /// Number of payloads around the current values.
@@ -131,6 +133,9 @@ impl<'c> Reconciler<'c> {
                 Some(field) => self.field(plan, field, json).map_err(|error| error.inside(key))?,
                 None => additions.push(key.to_owned()),
             }
+        }
+        if !self.is_explanation {
+            fields(plan, of).filter(|field| has_records(field)).for_each(|field| self.check_computed(field, object));
         }
         additions.iter().try_for_each(|key| self.addition(plan, of, key, object))
     }

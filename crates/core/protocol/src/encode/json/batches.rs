@@ -25,7 +25,8 @@ pub(super) fn records(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
     Ok(encoded)
 }
 
-fn any_batch(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
+/// Encodes a batch of any format.
+pub(crate) fn any_batch(json: &Json, codecs: Codecs) -> Converted<Vec<u8>> {
     let Json::Object(object) = json else { return mismatch("a record batch") };
     if let Some(partial) = bytes(object, "_partial")? {
         return Ok(partial);
@@ -73,7 +74,7 @@ fn batch(object: &Object, attributes: i16) -> Converted<Vec<u8>> {
     batch.encode_around(timestamps.len(), records, framing(object)?)
 }
 
-fn framing(batch: &Object) -> Converted<Option<CodecFraming>> {
+pub(crate) fn framing(batch: &Object) -> Converted<Option<CodecFraming>> {
     let Some(stated) = batch.get("_framing") else { return Ok(None) };
     let mut all = [CodecFraming::RawSnappy, CodecFraming::StreamedZstd].into_iter();
     match all.find(|framing| stated.as_str() == Some(framing.name())) {

@@ -6,6 +6,7 @@ use super::{Reconciler, contradicts};
 use crate::dissect::Codec;
 use crate::encode::batch::{CODEC_BITS, CONTROL, DELETE_HORIZON, LOG_APPEND_TIME, TRANSACTIONAL};
 use crate::encode::error::{EncodeError, invalid};
+use crate::encode::json::batches::framing;
 use crate::encode::json::members::{Converted, content, number, objects, wrong};
 use crate::encode::keys::{Keys, check_keys, is_same_name};
 use crate::encode::minimal::newest_magic;
@@ -85,8 +86,13 @@ impl Reconciler<'_> {
             LEGACY_BATCH.normalize(batch)?;
             batch.insert("magic", Json::integer(magic));
         }
-        self.check_computed(batch);
+        if batch.get("_crcValid") == Some(&Json::Bool(false)) {
+            self.warn("writing a valid CRC although _crcValid is false");
+        }
         let attributes = attributes(batch)?;
+        if framing(batch)?.is_some_and(|framing| framing.codec() != Codec::from_attributes(attributes)) {
+            self.warn("ignoring _framing, which belongs to another compression");
+        }
         if attributes != 0 {
             batch.insert("attributes", Json::integer(attributes));
         }
@@ -109,17 +115,6 @@ impl Reconciler<'_> {
             self.check_extent(batch, attributes, is_produced)?;
         }
         bases.next_offset(batch)
-    }
-
-    /// Warns if somebody seems to want a checksum or length of their own. All exported batches have `_crcValid`.
-    fn check_computed(&mut self, batch: &Object) {
-        match batch.get("_crcValid") {
-            Some(Json::Bool(false)) => self.warn("writing a valid CRC although _crcValid is false"),
-            None if batch.contains_key("crc") || batch.contains_key("batchLength") => {
-                self.warn("crc and batchLength are always computed; for wrong ones, give the records field in base64");
-            }
-            _ => {}
-        }
     }
 
     /// Compares the header of a batch with the number, timestamps and offsets of its records.
