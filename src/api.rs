@@ -14,7 +14,10 @@ mod stream;
 use std::sync::LazyLock;
 
 pub use capture::{Capture, CapturedMessage};
-pub use encoding::{encode_request, encode_response, minimal_request, minimal_response};
+pub use encoding::{
+    Encoded, encode_request, encode_request_with_warnings, encode_response, encode_response_with_warnings,
+    minimal_request, minimal_response,
+};
 pub use error::Error;
 pub use field::{Fault, Field, Fields, Value};
 pub use message::{Message, decode_request, decode_response};

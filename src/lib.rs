@@ -38,6 +38,7 @@
 //!   to requests.
 //! - **Decode keys and values** in Avro, Protobuf and JSON with [`RecordSchemas`].
 //! - **Encode** messages from JSON with [`encode_request`] and [`encode_response`], for tests and tools.
+//!   [`encode_request_with_warnings`] also says if a message is invalid, or an edit had no effect.
 //! - **Answer questions** with the feature `analysis`: filter messages, iterate over records, get findings and a
 //!   description, and check in a unit test that a request and its response conform. The module `analysis` has an
 //!   example of each.
@@ -66,8 +67,9 @@ mod registry;
 #[cfg(feature = "analysis")]
 pub use api::analysis;
 pub use api::{
-    Api, Capture, CapturedMessage, Error, Fault, Field, Fields, Message, RecordSchemas, Value, decode_request,
-    decode_response, encode_request, encode_response, minimal_request, minimal_response,
+    Api, Capture, CapturedMessage, Encoded, Error, Fault, Field, Fields, Message, RecordSchemas, Value, decode_request,
+    decode_response, encode_request, encode_request_with_warnings, encode_response, encode_response_with_warnings,
+    minimal_request, minimal_response,
 };
 #[doc(hidden)]
 pub use compat::*;

@@ -74,6 +74,8 @@ pub struct CapturedMessage {
     /// It is between a proxy and the broker, and the capture also has the client's connection to that proxy. Skip such
     /// messages to count each exchange once.
     pub forwarded: bool,
+    /// It was encoded from Kafka's request log, which has left out the records of the real message.
+    pub lacks_records: bool,
     /// The request or response.
     pub decoded: Message,
 }
@@ -286,11 +288,16 @@ impl CapturedMessage {
             missing: message.missing,
             cut_off: message.cut() == Some(Cut::Close),
             forwarded: message.is_forwarded(),
+            lacks_records: message.lacks_records(),
             decoded: Message {
                 frame: message.frame.to_vec(),
                 layout,
                 api_key: message.key(),
                 version: message.version(),
+                assumed_version: message.assumed_version,
+                is_guessed: message.inferred,
+                missing: message.missing,
+                masked: 0,
                 correlation_id: message.correlation(),
                 client_id: message.client_id().map(|id| id.for_storage().to_vec()),
                 topics: message.topics.clone(),

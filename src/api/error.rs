@@ -43,7 +43,7 @@ pub enum Error {
         /// Version.
         version: i16,
     },
-    /// JSON values don't match the schema of the message.
+    /// JSON doesn't match the schema of the message, or doesn't determine its bytes.
     #[error("{reason}")]
     Encode {
         /// Path of the field and the expected value.

@@ -1,11 +1,13 @@
 //! The fields of a message.
 
+mod lookup;
+
 use std::fmt::{self, Write};
 use std::ops::Range;
 
-use kafkascope_base::text::display_text;
+use kafkascope_base::text::{display_text, sanitize};
 use kafkascope_base::units::counted;
-use kafkascope_protocol::dissect::{self, Member, Node, NodeKind, Scope, Span, Tree, uuid_text};
+use kafkascope_protocol::dissect::{self, Member, Node, NodeKind, Part, Scope, Span, Tree, uuid_text};
 use kafkascope_render::token_text::{TokenText, is_token_text, token_text};
 
 use super::Message;
@@ -16,15 +18,22 @@ use super::Message;
 pub struct Field {
     /// Place in the message, such as `topics[0].name`. Fields of the header start with `header.`.
     ///
-    /// Names are those of `kafkascope export`: camel case, as in Kafka's own JSON.
+    /// Names are those of `kafkascope export`: camel case, as in Kafka's own JSON. But the nesting is that of the wire.
+    /// A message of format 0 or 1 has its `value` itself, or in `messages[0]` if it is compressed, and decoded bytes
+    /// have their fields directly below them. [`Message::field`] also takes the paths of the JSON.
     pub path: String,
     /// The value.
     pub value: Value,
     /// Meaning of a number, such as `UNKNOWN_TOPIC_OR_PARTITION`; for a topic id, the name of the topic if known. In
     /// keys and values: the symbol of an enum, or the text of a decimal, time or UUID.
     pub label: Option<String>,
-    /// Position in the [frame](Message::frame), including any length field.
+    /// Position in its [buffer](Field::buffer), including the length of a string, byte array or array. Records of
+    /// format 2 are the exception: the lengths in them, such as `valueLength`, are fields of their own.
     pub range: Range<usize>,
+    /// Position of a string, key, value or other byte array without its length, in every format, also if it was
+    /// decoded further. `None` for null, for other types, and for bytes that are withheld. [`Message::content`] returns
+    /// the bytes.
+    pub content_range: Option<Range<usize>>,
     /// 0 if `range` refers to the frame. Compressed records are counted from 1, and `range` refers to the decompressed
     /// bytes. [`Fields::buffer`] returns them.
     pub buffer: usize,
@@ -128,7 +137,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// A place where the bytes of a message don't match its schema.
+/// A place where the bytes of a message don't match its schema, or couldn't be decoded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Fault {
@@ -140,6 +149,9 @@ pub struct Fault {
     pub buffer: usize,
     /// What was expected, what was found, and the probable cause.
     pub description: String,
+    /// It makes the message malformed. Otherwise, bytes are missing, a limit such as that for decompression was
+    /// reached, or a key or value doesn't fit its schema.
+    pub is_mistake: bool,
 }
 
 impl Fault {
@@ -151,13 +163,15 @@ impl Fault {
             }
         };
         let (range, buffer) = place(fault.span);
-        Self { path: fault.path.clone(), range, buffer, description }
+        Self { path: fault.path.clone(), range, buffer, description, is_mistake: fault.kind.is_mistake() }
     }
 }
 
+/// Prints the description, and the path if there is one.
 impl fmt::Display for Fault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.description)
+        formatter.write_str(&self.description)?;
+        if self.path.is_empty() { Ok(()) } else { write!(formatter, " (at {})", sanitize(&self.path)) }
     }
 }
 
@@ -185,21 +199,70 @@ impl<'m> Fields<'m> {
 
     /// The bytes that ranges with this [`Field::buffer`] refer to: the frame for 0, otherwise decompressed records.
     /// Like [`Message::frame`], they include any secrets. `None` if the message has no such buffer.
+    pub fn buffer(&self, buffer: usize) -> Option<&[u8]> {
+        match buffer.checked_sub(1) {
+            None => Some(&self.message.frame),
+            Some(index) => self.tree.buffers().get(index).map(Vec::as_slice),
+        }
+    }
+
+    /// The bytes in the [`Field::content_range`] of a field of this message.
     ///
     /// ```
     /// # let frame = kafkascope::encode_request("Produce", 9, &serde_json::json!({ "body": { "topicData": [{
     /// #     "partitionData": [{ "records": { "compression": "gzip", "records": [{ "value": "hi" }] } }] }] } }))?;
     /// let request = kafkascope::decode_request(&frame)?;
     /// let mut fields = request.fields();
-    /// let value = fields.find(|field| field.path.ends_with("records[0].value")).unwrap();
-    /// assert_eq!(&fields.buffer(value.buffer).unwrap()[value.range], b"hi");
+    /// let value = fields.find(|field| field.path.ends_with("].value")).unwrap();
+    /// assert_eq!(fields.content(&value).unwrap(), b"hi");
     /// # Ok::<_, kafkascope::Error>(())
     /// ```
-    pub fn buffer(&self, buffer: usize) -> Option<&[u8]> {
-        match buffer.checked_sub(1) {
-            None => Some(&self.message.frame),
-            Some(index) => self.tree.buffers().get(index).map(Vec::as_slice),
+    pub fn content(&self, field: &Field) -> Option<&[u8]> {
+        self.buffer(field.buffer)?.get(field.content_range.clone()?)
+    }
+
+    /// Moves on to the next node, and returns its index.
+    fn advance(&mut self) -> Option<usize> {
+        let index = self.next;
+        let node = *self.tree.nodes().get(index)?;
+        self.enter(&node);
+        self.next += 1;
+        Some(index)
+    }
+
+    /// The field of the node that [`Fields::advance`] has returned last, with this value.
+    fn field_with(&self, index: usize, value: Value) -> Option<Field> {
+        let label = self.message.formatter(&self.tree, ("", "")).label_of(index);
+        let (range, buffer) = place(self.tree.nodes().get(index)?.span);
+        Some(Field { path: self.path.clone(), value, label, range, content_range: self.content_range(index), buffer })
+    }
+
+    fn content_range(&self, index: usize) -> Option<Range<usize>> {
+        if self.tree.has_withheld_bytes(index) {
+            return None;
         }
+        self.without_length(index)
+    }
+
+    /// The range of a string or byte array without its length.
+    fn without_length(&self, index: usize) -> Option<Range<usize>> {
+        let (node, inside) = self.tree.subtree(index).split_first()?;
+        let (whole, _) = place(node.span);
+        let start = match (node.kind, inside.first().map(|first| (first.kind, first.span))) {
+            (NodeKind::Value(_), _) => match self.tree.value(&self.message.frame, node)? {
+                dissect::Value::String(bytes) | dissect::Value::Bytes(bytes) | dissect::Value::Records(bytes) => {
+                    whole.end - bytes?.len()
+                }
+                _ => return None,
+            },
+            (
+                NodeKind::Scope(Scope::Records(..) | Scope::Payload(..)),
+                Some((NodeKind::Part(Part::ByteLength { .. }), length)),
+            ) => length.end() as usize,
+            (NodeKind::Scope(Scope::Payload(..)) | NodeKind::Part(_), _) => whole.start,
+            _ => return None,
+        };
+        Some(start..whole.end)
     }
 
     /// Sets the path to that of a node, which is the next one.
@@ -231,7 +294,8 @@ impl<'m> Fields<'m> {
     }
 
     /// The value of a node; `None` if it isn't a field.
-    fn value(&self, index: usize, node: &Node<'_>) -> Option<Value> {
+    fn value(&self, index: usize) -> Option<Value> {
+        let node = self.tree.nodes().get(index)?;
         let is_batch = |child: &usize| {
             let child = self.tree.nodes().get(*child).map(|child| child.kind);
             matches!(child, Some(NodeKind::Scope(Scope::Batch(..))))
@@ -258,14 +322,10 @@ impl Iterator for Fields<'_> {
 
     fn next(&mut self) -> Option<Field> {
         loop {
-            let index = self.next;
-            let node = *self.tree.nodes().get(index)?;
-            self.enter(&node);
-            self.next += 1;
-            let Some(value) = self.value(index, &node) else { continue };
-            let label = self.message.formatter(&self.tree, ("", "")).label_of(index);
-            let (range, buffer) = place(node.span);
-            return Some(Field { path: self.path.clone(), value, label, range, buffer });
+            let index = self.advance()?;
+            if let Some(value) = self.value(index) {
+                return self.field_with(index, value);
+            }
         }
     }
 }

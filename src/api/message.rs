@@ -3,13 +3,14 @@
 use std::fmt;
 
 use kafkascope_protocol::dissect::{
-    Circumstances, ClientId, DecodeOptions, LayoutMatch, Marks, MessageLayout, RequestHead, SecretEvidence, TopicNames,
-    Tree, dissect, fit_request, fit_response,
+    Circumstances, ClientId, DecodeOptions, FaultSummary, LayoutMatch, Marks, MessageLayout, RequestHead,
+    SecretEvidence, TopicNames, Tree, dissect, fit_request, fit_response, masked_end,
 };
 use kafkascope_protocol::protocol::{ApiKey, Side};
+use kafkascope_protocol::repair::{Diagnosis, Repairer};
 use kafkascope_protocol::wire;
-use kafkascope_render::json::{JsonWriter, close_bracket};
-use kafkascope_render::tree_formatter::{TreeFormatter, layout_title};
+use kafkascope_render::json::{JsonWriter, close_bracket, marks};
+use kafkascope_render::tree_formatter::{TreeFormatter, WITHHELD_NOTE, layout_title};
 use kafkascope_render::tree_text::{TreeOptions, write_tree};
 use kafkascope_traffic::conversation::{names_metadata_log, request_context};
 
@@ -20,6 +21,9 @@ use super::{Api, Error, Fault, Field, Fields, RecordSchemas, SCHEMAS};
 /// [`Display`](fmt::Display) prints it as an annotated tree, with the offset and length of each value.
 /// [`Message::fields`] walks its fields, without the rows for the size, array lengths and counts of tagged fields.
 ///
+/// Before you trust its values, ask for its [faults](Message::faults), and whether its version was
+/// [assumed](Message::assumed_version). A message from a capture may also be [guessed](Message::is_guessed).
+///
 /// Passwords, tokens and other secrets are withheld unless [`Message::show_secrets`] is called.
 #[derive(Clone)]
 pub struct Message {
@@ -27,6 +31,12 @@ pub struct Message {
     pub(super) layout: MessageLayout<'static>,
     pub(super) api_key: Option<ApiKey>,
     pub(super) version: Option<i16>,
+    pub(super) assumed_version: Option<i16>,
+    pub(super) is_guessed: bool,
+    /// The number of bytes that are missing or masked.
+    pub(super) missing: u64,
+    /// The number of bytes at the end of the frame that a slice has masked. A capture leaves them out instead.
+    pub(super) masked: usize,
     pub(super) correlation_id: Option<i32>,
     pub(super) client_id: Option<Vec<u8>>,
     pub(super) topics: TopicNames,
@@ -51,13 +61,14 @@ pub struct Message {
 /// ```
 ///
 /// # Errors
-/// If the frame is incomplete, or its API or version is unknown. Invalid bytes in a known message are reported by
-/// [`Message::faults`].
+/// If the frame is incomplete, or its API or version is unknown. A newer version whose bytes fit a known one is decoded
+/// as that: see [`Message::assumed_version`]. Invalid bytes in a known message are reported by [`Message::faults`].
 pub fn decode_request(frame: &[u8]) -> Result<Message, Error> {
     let frame = first_frame(frame)?;
     let head = frame.get(4..).and_then(RequestHead::read).ok_or(Error::InvalidHeader)?;
     let found = fit_request(&SCHEMAS, head.key, head.version, frame, true, 0);
     let mut message = message(frame, head.key, head.version, found)?;
+    let frame = frame.get(..message.readable().len()).unwrap_or(frame);
     let is_sealed = SecretEvidence::in_request(&SCHEMAS, &message.layout, frame, Circumstances::default()).is_some();
     message.layout.marks = Marks::NONE.with(Marks::SEALED, is_sealed);
     message.layout.context = request_context((head.key, head.version), &message.layout, frame);
@@ -85,7 +96,7 @@ pub fn decode_response<'a>(frame: &[u8], api: impl Into<Api<'a>>, version: i16) 
     let frame = first_frame(frame)?;
     let found = fit_response(&SCHEMAS, key, version, frame, true, 0);
     let mut message = message(frame, key, version, found)?;
-    if let Some(evidence) = SecretEvidence::in_response(&SCHEMAS, &message.layout, frame) {
+    if let Some(evidence) = SecretEvidence::in_response(&SCHEMAS, &message.layout, message.readable()) {
         evidence.seal(&mut message.layout);
     }
     message.correlation_id = wire::frame::correlation_id(frame);
@@ -115,11 +126,16 @@ fn message(frame: &[u8], key: ApiKey, version: i16, found: LayoutMatch<'static>)
     };
     // Unsupported versions of ApiVersions are answered with version 0.
     let version = if found.assumed_version.is_none() { body.version } else { version };
+    let masked = masked_end(&SCHEMAS, &found.layout, frame).map_or(0, |start| frame.len() - start);
     Ok(Message {
         frame: frame.to_vec(),
-        layout: found.layout,
+        layout: MessageLayout { truncated: masked as u32, ..found.layout },
         api_key: Some(key),
         version: Some(version),
+        assumed_version: found.assumed_version,
+        is_guessed: false,
+        missing: masked as u64,
+        masked,
         correlation_id: None,
         client_id: None,
         topics: TopicNames::default(),
@@ -140,9 +156,31 @@ impl Message {
         self.api_key.map(|key| key.0)
     }
 
-    /// Version of the API.
+    /// Version of the API. It may be newer than the known ones: see [`Message::assumed_version`].
     pub fn version(&self) -> Option<i16> {
         self.version
+    }
+
+    /// The version that it was decoded as, if its [own](Message::version) is newer than the known ones. The bytes fit
+    /// that layout, but may mean something else. The sender may also have written a wrong version.
+    ///
+    /// ```
+    /// let mut frame = kafkascope::minimal_request("Heartbeat", 4)?;
+    /// assert_eq!(kafkascope::decode_request(&frame)?.assumed_version(), None);
+    ///
+    /// frame[7] = 99;
+    /// let request = kafkascope::decode_request(&frame)?;
+    /// assert_eq!((request.version(), request.assumed_version()), (Some(99), Some(4)));
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    pub fn assumed_version(&self) -> Option<i16> {
+        self.assumed_version
+    }
+
+    /// Whether its start, API or version was inferred from its bytes. That happens in captures: after a gap, and to a
+    /// response without its request.
+    pub fn is_guessed(&self) -> bool {
+        self.is_guessed
     }
 
     /// Whether this is a request. If not, it's a response.
@@ -161,7 +199,7 @@ impl Message {
         str::from_utf8(id).ok()
     }
 
-    /// The bytes that were decoded, including any secrets.
+    /// Its bytes, including any secrets. If a capture lacks some, they end before the first missing one.
     pub fn frame(&self) -> &[u8] {
         &self.frame
     }
@@ -234,29 +272,99 @@ impl Message {
         self.fields().buffer(buffer).map(<[u8]>::to_vec)
     }
 
-    /// Finds a field by its [path](Field::path).
-    pub fn field(&self, path: &str) -> Option<Field> {
-        self.fields().find(|field| field.path == path)
+    /// The bytes of a string, key, value or other byte array without its length: see [`Field::content_range`]. Each
+    /// call decodes the message; while you walk the fields, use [`Fields::content`].
+    ///
+    /// ```
+    /// # let frame = kafkascope::encode_request("Produce", 2, &serde_json::json!({ "body": { "topicData": [{
+    /// #     "partitionData": [{ "records": { "compression": "gzip", "records": [{ "value": "hi" }] } }] }] } }))?;
+    /// let request = kafkascope::decode_request(&frame)?;
+    /// let value = request.field("topicData[0].partitionData[0].records[0].records[0].value").unwrap();
+    /// assert_eq!(request.content(&value).unwrap(), b"hi");
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    pub fn content(&self, field: &Field) -> Option<Vec<u8>> {
+        self.fields().content(field).map(<[u8]>::to_vec)
     }
 
-    /// Places where the bytes don't match the schema. Empty for valid messages.
+    /// Finds a field by its [path](Field::path), or by the path of a value in the header or body of
+    /// [`Message::to_json`]. `body.` can be left out. Names can be in any case, with or without underscores.
+    ///
+    /// Some values in the JSON are computed, such as a record's `offset` and a batch's `_compression`. They are found
+    /// too, and have the range of the struct that they are in. A path that ends with `Base64` gives the bytes
+    /// themselves, and one through `_decoded` gives the value in the form that the JSON has.
+    ///
+    /// Each call decodes the message. To read many fields, use [`Message::fields`].
+    ///
+    /// ```
+    /// # let frame = kafkascope::minimal_request("Metadata", 12)?;
+    /// let request = kafkascope::decode_request(&frame)?;
+    /// let id = request.field("topics[0].topicId").unwrap();
+    /// assert_eq!(request.field("body.topics[0].topic_id"), Some(id));
+    /// # Ok::<_, kafkascope::Error>(())
+    /// ```
+    pub fn field(&self, path: &str) -> Option<Field> {
+        self.fields().find_by_path(path)
+    }
+
+    /// Places where the bytes don't match the schema, are missing, or weren't decoded because of a limit. Empty if the
+    /// message is valid and was decoded completely. Bytes that `kafkascope slice` has masked count as missing.
     ///
     /// A fault is where decoding failed, which is often after the mistake: a wrong length shifts all that follows it.
     /// With the feature `analysis`, `analysis::check_exchange` searches for the wrong byte and names its right value.
     pub fn faults(&self) -> Vec<Fault> {
         let tree = self.tree();
-        tree.faults().iter().map(|fault| Fault::new(fault, &tree.found(&self.frame, fault))).collect()
+        tree.faults().iter().map(|fault| Fault::new(fault, &tree.found(self.readable(), fault))).collect()
+    }
+
+    /// The offset in the frame from which values are probably misread, because a mistake has shifted them. `None` if
+    /// the message has no such mistake, or if the search for it has failed.
+    pub fn unreadable_from(&self) -> Option<usize> {
+        self.diagnose()?.unreadable_from().map(|offset| offset as usize)
     }
 
     /// The header and body as JSON, as printed by `kafkascope export` and accepted by
     /// [`encode_request`](crate::encode_request): `{"header":{…},"body":{…}}`.
+    ///
+    /// An unusual message has further keys, which are those of `export` too:
+    ///
+    /// | key | meaning | the encoder |
+    /// | --- | --- | --- |
+    /// | `gap`, `cutBy` | the number of missing bytes, and why they are missing | refuses it |
+    /// | `faults` | what is wrong | refuses it, unless the JSON has the faulty bytes themselves |
+    /// | `_unreadableFrom` | [`Message::unreadable_from`] | ignores it |
+    /// | `leftOut`, `_undecoded`, `_withheld` | parts that weren't decoded | refuses it |
+    /// | `_trailing` | bytes after the last field | appends them, with a warning |
+    /// | `assumedVersion` | [`Message::assumed_version`] | uses that layout |
+    /// | `guessed` | [`Message::is_guessed`] | ignores it |
+    /// | `_precision` | a number that changes if a tool rounds integers | trusts integers that look rounded |
     pub fn to_json(&self) -> serde_json::Value {
         let mut json = vec![b'{'];
         let mut writer = JsonWriter::new(self.decoding(), &mut json);
-        dissect(&self.layout, &self.frame, &mut writer);
-        drop(writer);
+        dissect(&self.layout, self.readable(), &mut writer);
+        writer.note_withheld_bytes(WITHHELD_NOTE);
+        writer.note_precision();
+        let faults = writer.into_faults();
+        marks::write_assumptions(&mut json, self.assumed_version, self.is_guessed);
+        marks::write_gap(&mut json, self.missing);
+        marks::write_cut(&mut json, self.layout.cut());
+        if FaultSummary::of(&faults).faulty {
+            marks::write_unreadable(&mut json, self.diagnose().as_ref());
+        }
+        if !faults.is_empty() {
+            marks::write_faults(&mut json, &faults);
+        }
         close_bracket(&mut json, b'}');
         serde_json::from_slice(&json).unwrap_or_default()
+    }
+
+    /// The frame without the bytes that a slice has masked.
+    pub(super) fn readable(&self) -> &[u8] {
+        self.frame.get(..self.frame.len() - self.masked).unwrap_or_default()
+    }
+
+    fn diagnose(&self) -> Option<Diagnosis> {
+        Repairer::default().diagnose(self.decoding(), &self.layout, self.readable())
     }
 
     fn decoding(&self) -> DecodeOptions<'_> {
@@ -270,7 +378,7 @@ impl Message {
 
     pub(super) fn tree(&self) -> Tree<'_> {
         let mut tree = Tree::with_options(self.decoding());
-        dissect(&self.layout, &self.frame, &mut tree);
+        dissect(&self.layout, self.readable(), &mut tree);
         tree
     }
 
@@ -279,7 +387,7 @@ impl Message {
         TreeFormatter {
             catalog: &SCHEMAS,
             tree,
-            frame: &self.frame,
+            frame: self.readable(),
             title,
             sample: false,
             topics: Some(&self.topics),
@@ -309,6 +417,7 @@ impl fmt::Debug for Message {
             .debug_struct("Message")
             .field("api", &self.api())
             .field("version", &self.version)
+            .field("assumed_version", &self.assumed_version)
             .field("is_request", &self.is_request())
             .field("correlation_id", &self.correlation_id)
             .field("length", &self.frame.len())

@@ -46,7 +46,8 @@ const BROKER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALH
 /// ```
 ///
 /// # Errors
-/// If there is a violation of any severity, or the bytes can't be examined.
+/// If there is a violation of any severity, or the bytes can't be examined. That includes a version that is newer than
+/// the known ones, even if its bytes [fit one of them](Message::assumed_version).
 pub fn check_exchange(request: &[u8], response: Option<&[u8]>) -> Result<(), Violations> {
     let unexamined = |reason: String| Violations { findings: Vec::new(), reason: Some(reason) };
     let report = examine(request, response).map_err(|error| unexamined(error.to_string()))?;
@@ -103,11 +104,15 @@ fn examine(request: &[u8], response: Option<&[u8]>) -> Result<Report, Error> {
     Report::new(question, &Only::protocol())
 }
 
-/// The message, if it has no faults and is all of the bytes.
+/// The message, if it has a known version and no faults, and is all of the bytes.
 fn whole(side: &str, bytes: &[u8], decoded: Result<Message, Error>) -> Result<Message, String> {
     let message = decoded.map_err(|error| format!("cannot decode the {side}: {error}"))?;
+    if let (Some(api), Some(version), Some(assumed)) = (message.api(), message.version(), message.assumed_version()) {
+        return Err(format!("the {side} has the unknown version {version} of {api}; its bytes fit version {assumed}"));
+    }
     if let Some(fault) = message.faults().first() {
-        return Err(format!("the {side} is malformed: {fault}"));
+        let problem = if fault.is_mistake { "is malformed" } else { "can't be decoded completely" };
+        return Err(format!("the {side} {problem}: {fault}"));
     }
     match message.frame().len() {
         length if length == bytes.len() => Ok(message),

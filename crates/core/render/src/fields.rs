@@ -4,6 +4,7 @@
 mod path;
 mod survey;
 mod texts;
+pub mod tree_paths;
 
 use kafkascope_protocol::datum::schemaless;
 use kafkascope_protocol::dissect::{

@@ -38,6 +38,8 @@ pub struct Tree<'p> {
     records: Vec<RecordNode>,
     /// Where the values start that may be shown although their bytes are withheld, in order. All are in the frame.
     shown_values: Vec<u32>,
+    /// The payloads whose bytes are withheld as a whole, although their fields may be shown. Sorted by index.
+    withheld_payloads: Vec<u32>,
     /// Cancels decoding when set.
     cancel: Option<Arc<AtomicBool>>,
 }
@@ -288,6 +290,13 @@ impl<'p> Tree<'p> {
             .unwrap_or_default()
     }
 
+    /// Whether some of the bytes of a node must not be shown.
+    pub fn has_withheld_bytes(&self, index: usize) -> bool {
+        let nodes = self.subtree(index);
+        let payloads_before = |end: usize| self.withheld_payloads.partition_point(|payload| (*payload as usize) < end);
+        nodes.iter().any(|node| node.is_withheld) || payloads_before(index) < payloads_before(index + nodes.len())
+    }
+
     /// The plan of the key or value that a node is in.
     #[inline]
     pub fn value_plan(&self, index: usize) -> Option<&'p Plan> {
@@ -472,6 +481,7 @@ impl Default for Tree<'_> {
             switches: Vec::new(),
             records: Vec::new(),
             shown_values: Vec::new(),
+            withheld_payloads: Vec::new(),
             cancel: None,
         }
     }
@@ -523,6 +533,12 @@ impl<'p> Visitor<'p> for Tree<'p> {
     fn value_of_withheld_bytes(&mut self, member: Member<'p>, _: Value<'_>, span: Span) {
         self.shown_values.push(span.start);
         self.push_withheld(NodeKind::Value(member), span);
+    }
+
+    fn payload(&mut self, _: Member<'p>, plain: Value<'_>) {
+        if let Value::Withheld(_) = plain {
+            self.withheld_payloads.extend(self.open_scopes.last());
+        }
     }
 
     fn record(&mut self, offset: i64, _: i64) {
