@@ -15,6 +15,8 @@ mod index;
 mod indexing;
 mod inflating;
 mod leaks;
+mod parity;
+mod paths;
 mod pool;
 #[path = "../corpus/saving.rs"]
 mod saving;
