@@ -92,6 +92,15 @@ impl<'b, 'o> Reader<'b, 'o> {
         Outcome { result, fault: self.fault, ignored, rows: self.rows }
     }
 
+    /// Starts the walk again at the start of the `input`, when the output had `filled` bytes.
+    pub(super) fn restart(&mut self, input: Bytes<'b>, filled: usize) {
+        self.input = input;
+        self.covered = input.offset();
+        self.out.truncate(filled);
+        self.rows.clear();
+        self.fault = None;
+    }
+
     pub(super) fn wants_rows(&self) -> bool {
         self.wanted == Rows::Wanted
     }

@@ -1,14 +1,17 @@
 //! Snappy, as `SnappyInputStream` of snappy-java reads it: that library's framing (xerial), or a single raw block, which
 //! librdkafka and others write.
 
+mod wrong_header;
+
 use nom::number::streaming::be_u32;
 
+use self::wrong_header::WrongHeader;
 use super::fault::{Problem, Rule};
 use super::field::FieldShape::{Data, Group, Int32, Magic, Varint};
 use super::field::{ContainerField as Field, Remark};
 use super::magic::{SNAPPY_JAVA as MAGIC_NUMBER, other_format};
 use super::reader::{Reader, Step};
-use crate::dissect::inflate;
+use crate::dissect::inflate::{self, InflateError};
 use crate::wire;
 
 /// Where a chunk may start, these bytes announce another header.
@@ -38,10 +41,36 @@ static OLD_VERSION: Rule = Rule {
 };
 
 pub(super) fn stream(reader: &mut Reader<'_, '_>) -> Step {
+    let (input, filled) = (reader.input, reader.out.len());
+    let result = as_kafka_reads(reader);
+    if result != Err(InflateError::Damaged) {
+        return result;
+    }
+    // After a mistake in the header, Kafka fails in bytes that are sound.
+    let suspects = WrongHeader::suspects(input.as_slice());
+    if suspects.is_empty() {
+        return result;
+    }
+    for header in suspects {
+        reader.restart(input, filled);
+        if header.read_stream(reader).is_ok() {
+            return Ok(());
+        }
+    }
+    reader.restart(input, filled);
+    as_kafka_reads(reader)
+}
+
+fn as_kafka_reads(reader: &mut Reader<'_, '_>) -> Step {
     if !reader.is_at(MAGIC_NUMBER) {
         return raw_block(reader);
     }
     reader.group(&HEADER, 0, |reader| header(reader, false))?;
+    chunks(reader)
+}
+
+/// Reads all that follows the first header.
+fn chunks(reader: &mut Reader<'_, '_>) -> Step {
     let mut headers = 1;
     let mut chunks = 0;
     // Kafka takes a part of a length for the end of the data.
