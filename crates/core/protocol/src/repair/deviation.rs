@@ -131,6 +131,8 @@ pub(super) struct Place {
     pub(super) shape: Shape,
     pub(super) is_nullable: bool,
     pub(super) is_element: bool,
+    /// It is the end of an element that isn't the last of its array.
+    pub(super) is_between_elements: bool,
     /// It is in no array or struct of the header or body.
     pub(super) is_top: bool,
     pub(super) in_header: bool,
@@ -249,6 +251,10 @@ pub(super) enum Reach {
     Shape(Shape),
     /// At all array elements with this shape, or at the ends of all structs but the body.
     Nested(Shape),
+    /// Wherever this struct ends, except in the last element. The code for it stands after the loop instead of in it.
+    AllButLast(usize),
+    /// Likewise, in all arrays of structs.
+    BetweenElements,
     /// At all lengths of the body.
     Lengths,
 }
@@ -268,6 +274,8 @@ impl Habit {
             Reach::Shape(shape) => shape == place.shape && !place.in_header,
             Reach::Nested(shape @ Shape::End { .. }) => shape == place.shape && !place.is_top,
             Reach::Nested(shape) => shape == place.shape && place.is_element,
+            Reach::AllButLast(own) => own == site && place.is_between_elements,
+            Reach::BetweenElements => place.is_between_elements,
             Reach::Lengths => matches!(place.shape, Shape::Sized { .. }) && !place.in_header,
         }
     }

@@ -129,7 +129,7 @@ impl<'p> Naming<'_, '_, 'p> {
         let (kind, mut text) = wording::deviation(deviation, edit, &path, is_shown);
         if more > 0 && deviation != Deviation::Rest {
             let count = match reach {
-                Reach::Site(_) => counted(more.into(), "more element", "more elements"),
+                Reach::Site(_) | Reach::AllButLast(_) => counted(more.into(), "more element", "more elements"),
                 _ => counted(more.into(), "more place", "more places"),
             };
             text.extend([" (and likewise in ", &count, ")"]);

@@ -11,6 +11,8 @@ use super::walk::{Step, Target, Trace, walk};
 const OTHER_VERSION: u32 = 5;
 /// The added cost, in bits, of a deviation in one element only. An encoder writes all elements of an array alike.
 const ONLY_ONCE: u32 = 5;
+/// The added cost, in bits, of tagged fields that only the last element of an array has.
+const ONLY_LAST: u32 = 3;
 /// The added cost, in bits, of a second deviation. Most malformed messages have only one.
 const SECOND: u32 = 4;
 /// Nearly any bytes that are shorter fit after two changes.
@@ -88,6 +90,14 @@ impl<'b, 'p> Search<'_, 'b, 'p> {
         for step in steps.iter().filter(|step| sites.insert(step.site) && step.offset >= from) {
             step.place.deviations(|deviation, cost| {
                 self.extend(base, Habit { deviation, reach: Reach::Site(step.site) }, cost);
+                if deviation == Deviation::NoTags && step.in_array {
+                    self.extend(base, Habit { deviation, reach: Reach::AllButLast(step.site) }, cost + ONLY_LAST);
+                    let everywhere = Habit { deviation, reach: Reach::BetweenElements };
+                    if !wide.contains(&everywhere) {
+                        wide.push(everywhere);
+                        self.extend(base, everywhere, cost + ONLY_LAST + 1);
+                    }
+                }
                 let reaches: &[Reach] = match (deviation, step.place.shape) {
                     _ if step.place.in_header => &[],
                     (Deviation::Swapped | Deviation::Written(_) | Deviation::Null, Shape::Sized { .. }) => {

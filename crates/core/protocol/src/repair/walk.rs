@@ -105,6 +105,8 @@ struct State {
     /// A bit for each habit that has made a difference.
     used: u8,
     in_header: bool,
+    /// Another element follows the one that is being read.
+    has_next_element: bool,
     /// The habit for which all remaining fields are missing.
     ended: Option<usize>,
 }
@@ -138,6 +140,7 @@ impl<'w, 'p> Walker<'w, 'p> {
 
     fn members(&mut self, of: &'p Struct) -> Option<()> {
         let site = ptr::from_ref(of).addr();
+        let has_next_element = std::mem::take(&mut self.state.has_next_element);
         let start = self.step(site, Shape::Start, None)?;
         if of.too_deep || of.unordered {
             return None;
@@ -146,7 +149,9 @@ impl<'w, 'p> Walker<'w, 'p> {
         for field in self.plan.untagged(of) {
             self.value(Member::Field(field))?;
         }
+        self.state.has_next_element = has_next_element;
         let end = self.step(site + 1, Shape::End { has_tags: of.flexible }, None)?;
+        self.state.has_next_element = false;
         if of.flexible {
             self.tags(of, end)?;
         }
@@ -162,7 +167,8 @@ impl<'w, 'p> Walker<'w, 'p> {
         let field = member.and_then(Member::field);
         let is_nullable = field.is_some_and(|field| field.nullable);
         let is_element = matches!(member, Some(Member::Element(..)));
-        let place = Place { shape, is_nullable, is_element, is_top: depth == 0, in_header };
+        let is_between_elements = self.state.has_next_element && matches!(shape, Shape::End { .. });
+        let place = Place { shape, is_nullable, is_element, is_between_elements, is_top: depth == 0, in_header };
         self.state.steps += 1;
         if let Some(trace) = &mut self.trace {
             let name = field.map_or("", |field| &field.name);
@@ -260,7 +266,10 @@ impl<'w, 'p> Walker<'w, 'p> {
             self.state.depth += 1;
             self.state.arrays += 1;
             let element = self.plan.element(id);
-            (0..length as u32).try_for_each(|index| self.value(Member::Element(element, index)))?;
+            for index in 0..length {
+                self.state.has_next_element = index + 1 < length;
+                self.value(Member::Element(element, index as u32))?;
+            }
             self.state.depth -= 1;
             self.state.arrays -= 1;
             return Some(());

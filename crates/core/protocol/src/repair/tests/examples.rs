@@ -182,6 +182,19 @@ fn tagged_fields_missing_in_the_elements_of_all_arrays_are_one_mistake() {
 }
 
 #[test]
+fn tagged_fields_after_the_loop_are_one_mistake_for_any_number_of_elements() {
+    for count in [2, 3, 4, 10, 100] {
+        // Only the last partition has its tagged fields.
+        let partitions = (0..count).map(|index| format!("{index:08x} 0000 ")).collect::<Vec<_>>().concat();
+        let topic = format!("07 6f7264657273 {:02x} {partitions} 00 00", count + 1);
+        let (diagnosis, _) = response(ApiKey::OFFSET_COMMIT, 8, &format!("00000003 00 00000000 02 {topic} 00"));
+        let repair = &diagnosis.repairs[0];
+        assert!(repair.text().starts_with("topics[0].partitions[0] lacks the tagged-fields byte"), "{}", repair.text());
+        assert_eq!(repair.edits.len(), count - 1);
+    }
+}
+
+#[test]
 fn a_row_of_hidden_bytes_is_no_excerpt() {
     // Produce v9 with a batch of 64 bytes, whose partition lacks its tagged fields.
     let batch = format!("0000000000000000 00000034 ffffffff 02 {}", "00".repeat(47));
