@@ -11,7 +11,7 @@ use kafkascope::protocol::{Catalog, Side};
 use kafkascope::repair::{Reception, Repairer};
 use kafkascope_protocol::dissect::Verdict;
 use kafkascope_testing::capture::{Capture, pcapng};
-use kafkascope_testing::{capture_path, report};
+use kafkascope_testing::{capture_path, project_path, report};
 use serde_json::{Value, json};
 
 use crate::{encoded, frame, json_lines, kafkascope};
@@ -183,6 +183,55 @@ fn all_outputs_have_the_same_verdict() {
         (1..=count).filter(|number| index.entry(*number).unwrap().has_faults).collect::<BTreeSet<_>>(),
         expected
     );
+}
+
+/// The list doesn't read the batches of a sound message, but its fault must be one that the tree has.
+#[test]
+fn all_outputs_cite_the_same_fault() {
+    let catalog = Catalog::builtin();
+    let options = DecodeOptions::new(&catalog);
+    let mut damaged = Capture::new(&[]);
+    let request = produce();
+    let layout = MessageLayout::new(&catalog, catalog.plan("ProduceRequest", 7).unwrap(), Side::Request);
+    for frame in mistakes(options, &Sample { name: String::new(), layout, frame: request.clone(), request: None }) {
+        damaged.push(Side::Request, &request, &[]);
+        damaged.push(Side::Request, &frame, &[]);
+        damaged.reconnect();
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, &damaged.bytes).unwrap();
+    let malformed = std::fs::read_dir(project_path("tests/data/malformed")).unwrap().map(|entry| entry.unwrap().path());
+    let mut compared = 0;
+    for path in malformed.filter(|path| !path.ends_with("README.md")).chain([file.path().to_owned()]) {
+        let capture = std::fs::read(&path).unwrap();
+        let index = index(&catalog, &path);
+        let exported = objects(&["export"], &capture);
+        let shown = run(&["show", "-f", "fault"], &capture);
+        for line in run(&["list"], &capture).lines() {
+            let Some((_, cited)) = line.split_once("fault at ") else { continue };
+            let place = cited.split_once(": ").unwrap().0;
+            let number: u64 = line.split('!').next().unwrap().trim().parse().unwrap();
+            let name = format!("{}: {line}", path.display());
+
+            // The terminal UI draws this tree, and `check` reports this diagnosis.
+            let mut buffer = MessageBuffer::default();
+            let message = index.message(number, &mut buffer).unwrap();
+            let tree = tree(options, &message.layout, message.frame);
+            let first = tree.faults().iter().find(|fault| fault.kind.is_mistake()).unwrap();
+            assert!(place.ends_with(&format!("0x{:04x}", first.span.start)), "{name}");
+            let diagnosis = Repairer::default().diagnose(options, &message.layout, message.frame);
+            if let Some(fault) = diagnosis.and_then(|diagnosis| diagnosis.fault) {
+                assert!(tree.faults().iter().any(|own| own.span == fault.span), "{name}: {fault:?}");
+            }
+
+            let object = exported.iter().find(|object| object["index"] == number).unwrap();
+            assert_eq!(object["faults"][0]["offset"], first.span.start, "{name}");
+            let mut rows = shown.lines().skip_while(|row| !row.starts_with(&format!("#{number} ")));
+            assert!(rows.find(|row| row.contains("!! ")).unwrap().contains(&format!("[{place},")), "{name}");
+            compared += 1;
+        }
+    }
+    assert!(compared > 100, "{compared}");
 }
 
 #[test]

@@ -280,10 +280,18 @@ impl Repairer {
         if matches!(kind, Some(FaultKind::Truncated { .. })) && repairs.is_empty() {
             return None;
         }
+        let mut fault = problem.fault.clone();
+        if verdict.is_malformed()
+            && !is_sealed
+            && let Some(cause) = problem.cause_in_records(options, layout, frame)
+        {
+            symptom = self::symptom(&cause, frame, None);
+            fault = cause.fault;
+        }
         Some(Diagnosis {
             verdict,
             symptom,
-            fault: problem.fault,
+            fault,
             repairs,
             more,
             // Nothing is read from a sealed body.

@@ -29,6 +29,27 @@ pub(super) struct Problem<'p> {
     pub(super) in_records: bool,
 }
 
+impl<'p> Problem<'p> {
+    /// The fault in a batch that trees and JSON have in place of this problem, because the problem may follow from it.
+    pub(super) fn cause_in_records(
+        &self,
+        options: DecodeOptions<'p>,
+        layout: &MessageLayout<'p>,
+        frame: &[u8],
+    ) -> Option<Self> {
+        if !layout.body?.has_records() {
+            return None;
+        }
+        let Inspection { mistakes, .. } = Inspection::with_records(options, layout, frame);
+        if mistakes.iter().any(|fault| fault.span == self.span) {
+            return None;
+        }
+        // A wrong checksum hides no other fault.
+        let cause = mistakes.into_iter().find(|fault| !matches!(fault.kind, FaultKind::Crc { .. }))?;
+        Some(Self { span: cause.span, fault: Some(cause), payload: None, in_records: true })
+    }
+}
+
 #[derive(Debug)]
 pub(super) struct Inspection<'p> {
     options: DecodeOptions<'p>,
@@ -38,6 +59,7 @@ pub(super) struct Inspection<'p> {
     /// The contents of records fields.
     pub(super) records: Vec<Range<u32>>,
     pub(super) body_start: u32,
+    mistakes: Vec<Fault>,
     path: Vec<Member<'p>>,
     payloads: Vec<Payload<'p>>,
     in_records: bool,
@@ -62,6 +84,7 @@ impl<'p> Inspection<'p> {
             withheld: Vec::new(),
             records: Vec::new(),
             body_start: 0,
+            mistakes: Vec::new(),
             path: Vec::new(),
             payloads: Vec::new(),
             in_records: false,
@@ -150,6 +173,9 @@ impl<'p> Visitor<'p> for Inspection<'p> {
             self.problem = None;
         }
         self.verdict.add_fault(fault);
+        if fault.kind.is_mistake() {
+            self.mistakes.push(fault.clone());
+        }
         // Surplus bytes are noted with their part.
         if crate::repair::is_suspect(fault) && !matches!(fault.kind, FaultKind::Value(_) | FaultKind::Surplus) {
             self.note(Some(fault), fault.span);

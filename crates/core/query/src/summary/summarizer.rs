@@ -110,6 +110,9 @@ impl<'p> Summarizer<'p> {
         }
         if let Some(options) = self.record_check_for(message) {
             self.collected.state.anomalies.check_records(options, message);
+        } else if self.collected.state.anomalies.faults > 0 && message.layout.body.is_some_and(Plan::has_records) {
+            // The fault may follow from one in a batch, and then the tree has only that one.
+            self.collected.state.anomalies.check_records(DecodeOptions::new(self.catalog), message);
         }
         let anomalies = &self.collected.state.anomalies;
         notes(&mut self.notes, message, anomalies);
