@@ -39,6 +39,8 @@ pub enum OtherProtocol {
     Http2,
     /// The SSH greeting (RFC 4253, section 4.2).
     Ssh,
+    /// A telnet command (RFC 854 and RFC 1184). Contains its code.
+    Telnet(u8),
     /// A PROXY protocol header and its version: 1 or 2.
     Proxy(u8),
     /// A memory fill pattern.
@@ -87,6 +89,7 @@ impl OtherProtocol {
         match self {
             Self::HttpRequest(_) | Self::HttpResponse(_) | Self::Http2 => Some("HTTP"),
             Self::Ssh => Some("SSH"),
+            Self::Telnet(_) => Some("telnet"),
             Self::Ssl2Hello => Some("SSL 2"),
             Self::Proxy(_) => Some("PROXY protocol"),
             Self::ZooKeeper(_) => Some("ZooKeeper"),
@@ -115,6 +118,7 @@ impl fmt::Display for OtherProtocol {
             }
             Self::Http2 => f.write_str("an HTTP/2 preface: an HTTP/2 or gRPC client is connecting to the Kafka port"),
             Self::Ssh => f.write_str("an SSH greeting: this is an SSH server, or a tunnel is misconfigured"),
+            Self::Telnet(command) => write_telnet(f, command),
             Self::Proxy(version) => write!(
                 f,
                 "a PROXY protocol header (version {version}): Kafka does not support it; disable it on the load \
@@ -207,6 +211,20 @@ fn write_tls(f: &mut fmt::Formatter<'_>, content: u8, version: u16, detail: Opti
     })
 }
 
+fn write_telnet(f: &mut fmt::Formatter<'_>, command: u8) -> fmt::Result {
+    let name = match command {
+        236 => " (end of file, usually ctrl-d)",
+        237 => " (suspend, usually ctrl-z)",
+        238 => " (abort, usually ctrl-\\)",
+        243 => " (break)",
+        244 => " (interrupt, usually ctrl-c)",
+        246 => " (are you there)",
+        251..=254 => " (negotiation of options)",
+        _ => "",
+    };
+    write!(f, "a telnet command{name}: one end of this connection is telnet, probably to test the port")
+}
+
 fn write_fill(f: &mut fmt::Formatter<'_>, pattern: u32) -> fmt::Result {
     let meaning = match pattern {
         0 => "zeros: unwritten memory or file contents, or a preallocated part of a log segment",
@@ -221,7 +239,7 @@ fn write_fill(f: &mut fmt::Formatter<'_>, pattern: u32) -> fmt::Result {
 
 /// Recognizes data that should be a Kafka frame. Returns `None` if it is one or nothing is recognized.
 pub fn identify_protocol(bytes: &[u8]) -> Option<OtherProtocol> {
-    let protocol = tls(bytes).or_else(|| text(bytes)).or_else(|| binary(bytes));
+    let protocol = tls(bytes).or_else(|| telnet(bytes)).or_else(|| text(bytes)).or_else(|| binary(bytes));
     if protocol.is_some() {
         return protocol;
     }
@@ -289,6 +307,19 @@ fn tls(bytes: &[u8]) -> Option<OtherProtocol> {
             let version = matches!((major, minor), (0, 2) | (3, 0..=4));
             (version && length >= 9).then_some(OtherProtocol::Ssl2Hello)
         }
+        _ => None,
+    }
+}
+
+/// Many negative numbers start like a command, so another command or the end of a line must follow it.
+fn telnet(bytes: &[u8]) -> Option<OtherProtocol> {
+    /// "Interpret as command" precedes each one.
+    const IAC: u8 = 255;
+    match *bytes {
+        [IAC, command @ 236..=249, IAC, 236..=254, ..]
+        | [IAC, command @ 236..=249, b'\r', b'\n' | 0, ..]
+        // WILL, WON'T, DO and DON'T have the number of an option.
+        | [IAC, command @ 251..=254, 0..=49, IAC | b'\r', ..] => Some(OtherProtocol::Telnet(command)),
         _ => None,
     }
 }

@@ -78,6 +78,26 @@ fn recognizes_text_protocols() {
     assert_eq!(identify_protocol(b"GETAWAY"), None);
 }
 
+/// The codes are those of RFC 854 and RFC 1184. A key that sends a signal is followed by DO TIMING-MARK (RFC 860).
+#[test]
+fn recognizes_telnet() {
+    for (bytes, name) in [
+        (&b"\xff\xf4\xff\xfd\x06"[..], "ctrl-c"),
+        (b"\xff\xed\xff\xfd", "ctrl-z"),
+        (b"\xff\xf3\xff\xfd", "break"),
+        (b"\xff\xec\xff\xec", "ctrl-d"),
+        (b"\xff\xf6\r\n", "are you there"),
+        (b"\xff\xfd\x03\xff\xfb\x18", "options"),
+        (b"\xff\xfb\x1f\xff", "options"),
+    ] {
+        let text = identify_protocol(bytes).unwrap().to_string();
+        assert!(text.starts_with("a telnet command") && text.contains(name), "{text}");
+    }
+    for size in [-2_i32, -256, -65_536, -720_896, -200_000] {
+        assert_eq!(identify_protocol(&size.to_be_bytes()), None, "{size}");
+    }
+}
+
 #[test]
 fn recognizes_memory_patterns() {
     for pattern in [0xAAAA_AAAA_u32, 0xCCCC_CCCC, 0xDEAD_BEEF, 0xFFFF_FFFF] {
