@@ -2,6 +2,8 @@
 //!
 //! Most of these numbers are bytes of another protocol that were read as a frame size or an API key.
 
+mod sizes;
+
 use std::fmt::Write;
 
 use kafkascope_protocol::protocol::{Api, ApiKey, Catalog, Side};
@@ -16,12 +18,9 @@ const DEFAULT_LIMIT: i64 = 104_857_600;
 type Explain = fn(&Catalog, &Captures<'_>) -> Option<String>;
 
 /// Each match of [`MESSAGES`] has one of these. Compiling the patterns takes longer than all else that a paste of bytes needs.
-const KEYWORDS: [&str; 15] = [
+const KEYWORDS: [&str; 12] = [
     "java.nio.",
     "[object ",
-    "size",
-    "length",
-    "too ",
     "api",
     "support",
     "correlation id",
@@ -35,7 +34,7 @@ const KEYWORDS: [&str; 15] = [
 ];
 
 /// Messages by kind, matched without regard to case. Of each kind, the first one that is found is explained.
-const MESSAGES: [&[(&str, Explain)]; 7] = [
+const MESSAGES: [&[(&str, Explain)]; 6] = [
     &[(r"java\.nio\.\w+\[pos=\d+ lim=\d+ cap=\d+\]|\[object (?:arraybuffer|uint8array)\]", |_, found| {
         let name = found.get(0)?.as_str();
         Some(format!(
@@ -43,40 +42,6 @@ const MESSAGES: [&[(&str, Explain)]; 7] = [
              HexFormat.of().formatHex(array) in Java or buffer.toString(\"hex\") in Node.js."
         ))
     })],
-    &[
-        // Java
-        (r"invalid receive \(size = (-?\d+)(?: larger than (\d+))?", oversized),
-        // librdkafka
-        (r"invalid (?:message|response) size (-?\d+)(?: \(0\.\.(\d+)\))?", oversized),
-        // sarama
-        (r"message of length (-?\d+) too large or too small", oversized),
-        // franz-go
-        (r"invalid (?:large|negative) response size (-?\d+)(?: (?:>|&gt;) limit (\d+))?", oversized),
-        // Kroxylicious
-        (r"frame with size in bytes: (-?\d+)(?: but maximum size in bytes is: (\d+))?", oversized),
-        // kafka-proxy
-        (r"kafka request key -?\d+, version -?\d+, length (-?\d+)", oversized),
-        // Netty adds the four bytes of the size.
-        (r"adjusted frame length exceeds (\d+): (\d+)", |_, found| {
-            Some(explain_size(integer(found, 2)?.checked_sub(4)?, integer(found, 1)))
-        }),
-        // Any other program
-        (
-            concat!(
-                r"(?:bad|illegal|invalid|unexpected|wrong) ",
-                r"(?:frame|message|packet|request|response) (?:length|size)[ :=(]+(-?[1-9]\d*)\b"
-            ),
-            oversized,
-        ),
-        (
-            concat!(
-                r"(?:frame|message|packet|request|response) (?:length|size)[ :=(]+([1-9]\d*)",
-                r"[ )a-z]{1,12}(?:too (?:big|large)|exceeds)"
-            ),
-            oversized,
-        ),
-        (r"(?:frame|message|packet|request|response) (?:is )?too (?:big|large|long)[ :=(]+([1-9]\d*)\b", oversized),
-    ],
     &[
         (
             concat!(
@@ -218,14 +183,15 @@ pub fn explain_messages(catalog: &Catalog, input: &[u8]) -> Vec<String> {
         return vec![explain_size(number, None)];
     }
     let lowercase = text.to_ascii_lowercase();
+    let size = sizes::find(&lowercase).map(|size| explain_size(size.number, size.limit));
     if !KEYWORDS.iter().any(|keyword| lowercase.contains(keyword)) {
-        return Vec::new();
+        return Vec::from_iter(size);
     }
     let explain = |(pattern, explain): &(&str, Explain)| {
         let pattern = RegexBuilder::new(pattern).case_insensitive(true).unicode(false).build().ok()?;
         explain(catalog, &pattern.captures(&text)?)
     };
-    MESSAGES.iter().filter_map(|kind| kind.iter().find_map(explain)).collect()
+    size.into_iter().chain(MESSAGES.iter().filter_map(|kind| kind.iter().find_map(explain))).collect()
 }
 
 /// Parses a text that is only a number, unless it is more likely hex.
@@ -262,10 +228,6 @@ fn field(number: i64) -> Option<[u8; 4]> {
 
 fn hex(bytes: [u8; 4]) -> String {
     bytes.map(|byte| format!("{byte:02x}")).join(" ")
-}
-
-fn oversized(_: &Catalog, found: &Captures<'_>) -> Option<String> {
-    Some(explain_size(integer(found, 1)?, integer(found, 2)))
 }
 
 /// Explains a number that was read as a frame size.
@@ -341,16 +303,22 @@ fn other_protocol(bytes: [u8; 4]) -> Option<String> {
             " The broker is not the cause: find the sender by its address in the log, and change its port."
         }
         Some(OtherProtocol::HttpResponse(_) | OtherProtocol::Ssh) => " Check host and port in bootstrap.servers.",
+        Some(OtherProtocol::Proxy(2)) => " Two empty lines in telnet have the same four bytes.",
         _ => "",
     };
     if let Some(protocol) = protocol {
         return Some(format!("{protocol}.{advice}"));
     }
-    let is_text = bytes.iter().all(|byte| (b' '..=b'~').contains(byte));
-    is_text.then(|| {
-        let text = bytes.escape_ascii();
-        format!("the text \"{text}\". The sender doesn't use Kafka's protocol, or the reader lost its position.")
-    })
+    if !is_text(bytes) {
+        return None;
+    }
+    let sender = if bytes.contains(&b'\n') { "Someone typed it into telnet or nc, the" } else { "The" };
+    let text = bytes.escape_ascii();
+    Some(format!("the text \"{text}\". {sender} sender doesn't use Kafka's protocol, or the reader lost its position."))
+}
+
+fn is_text(bytes: [u8; 4]) -> bool {
+    bytes.iter().all(|byte| matches!(byte, b' '..=b'~' | b'\r' | b'\n'))
 }
 
 /// Possible positions and byte orders of a size that was misread as a much larger one.

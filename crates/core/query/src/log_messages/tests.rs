@@ -47,6 +47,66 @@ fn explains_sizes() {
 }
 
 #[test]
+fn finds_sizes_in_any_wording() {
+    let (alert, http, telnet) = (0x1503_0300, 0x4854_5450, -0x000b_0003);
+    for (line, number, limit) in [
+        ("Invalid length 352518912 given, it should be lesser than or equals to 5242880", alert, Some(5_242_880)),
+        (
+            "Closing socket connection to /10.8.0.20 due to invalid request: Request of length 1869767781 is not \
+             valid, it is larger than the maximum size of 104857600 bytes.",
+            0x6f72_6465,
+            Some(104_857_600),
+        ),
+        ("Received frame with size in bytes: 5000 but maximum size in bytes is: 4000", 5000, Some(4000)),
+        ("Adjusted frame length exceeds 8192: 8246 - discarded", 8242, Some(8192)),
+        ("Adjusted frame length exceeds 104857600: 4294246401 - discarded", 0xfff4_fffd, Some(104_857_600)),
+        ("CorruptedFrameException: negative pre-adjustment length field: -720899", telnet, None),
+        ("Receive failed: Invalid response size -2147483555 (0..1000000000):", -2_147_483_555, Some(1_000_000_000)),
+        ("invalid negative response size -720899", telnet, None),
+        ("invalid large response size 352518912 &gt; limit 104857600", alert, Some(104_857_600)),
+        ("kafka: error decoding packet: message of length 3 too large or too small", 3, None),
+        ("Kafka request key 5635, version 256, length 1213486160", http, None),
+        ("Frame size (352518912) larger than max length (15728640)!", alert, Some(15_728_640)),
+        ("Received a frame of 352518912 bytes which exceeds the configured limit of 4096 bytes", alert, Some(4096)),
+        ("IncompleteReadError: 3 bytes read on a total of 352518912 expected bytes", alert, None),
+        ("memory allocation of 1213486160 bytes failed", http, None),
+        ("Error: tried to allocate 1213486160 bytes", http, None),
+        ("Message too large: 352518912", alert, None),
+        (r#"{"level":"ERROR","message":"closed","responseSize":352518912}"#, alert, None),
+    ] {
+        assert_eq!(sizes::find(&line.to_lowercase()), Some(sizes::Size { number, limit }), "{line}");
+    }
+    check("Invalid receive (size = -720899)", &["ff f4 ff fd: a telnet command", "ctrl-c"]);
+    check("Invalid receive (size = 1819479306 larger than 104857600)", &[r#""ls\r\n""#, "telnet"]);
+    check("Invalid receive (size = 218762506 larger than 104857600)", &["PROXY", "empty lines in telnet"]);
+}
+
+#[test]
+fn other_numbers_are_no_frame_sizes() {
+    for line in [
+        "Unsupported Message(Set) MagicByte 97 at offset 352518912",
+        "Invalid message size at offset 1213486160",
+        "Error: size mismatch for producer id 1195725856 at timestamp 1869767781",
+        "socket.request.max.bytes=369295617 is not valid",
+        "Invalid request: the maximum size is 369295617",
+        "The message is 1200000 bytes when serialized which is larger than 1048576, which is the value of the \
+         max.request.size configuration.",
+        "Message batch size is 1869767781 bytes in append to partition a-0 which exceeds the maximum size of 1048588",
+        "Broker: Message size too large (10)",
+        "Failed to roll: segment size 1869767781 exceeds 1073741824",
+        "Invalid length -1 for field name",
+        "Sent request: size=6431",
+        "Invalid response size, error 10",
+        "Request size 6431, from 10.0.0.1:9092",
+        "invalid request size from 10.0.0.1:9092",
+        "Bad request (400), response is not valid: 12 bytes",
+        r#"{"level":"DEBUG","message":"Response OffsetFetch(key: 9, version: 2)","correlationId":2,"size":6431}"#,
+    ] {
+        assert_eq!(sizes::find(&line.to_lowercase()), None, "{line}");
+    }
+}
+
+#[test]
 fn explains_api_keys_and_versions() {
     check("Unknown API key 1195725856", &["47 45 54 20: an HTTP request (GET)"]);
     check("unexpected ApiKeys id `18`, it should be between `0` and `16` (inclusive)", &["API key 18 is ApiVersions"]);
