@@ -414,6 +414,32 @@ fn numbers_from_error_messages() {
 }
 
 #[test]
+fn very_short_bodies_are_decoded_in_every_notation() {
+    let of_three_bytes = [
+        "noGroups = []byte{\n\t1, // no groups\n\t0, // flag\n\t0, // tags\n}",
+        "new byte[] {1, 0, 0}",
+        "let body = vec![1, 0, 0];",
+        "Uint8Array(3) [ 1, 0, 0 ]",
+        r"b'\x01' + b'\x00\x00'",
+        "body=010000",
+        "2026-01-01 10:00:00 DEBUG body 01 00 00",
+        "AQAA",
+        "body: AQAA",
+        r#"Buffer.from("AQAA", "base64")"#,
+    ];
+    let of_one_byte = ["0", "body: 00", "AA==", "<Buffer 00>", "<<0>>", "uint8_t body[1] = {0x00};", "bytes([0])"];
+    for (name, hex, texts) in
+        [("DescribeGroupsRequest:5", "010000", &of_three_bytes[..]), ("ListGroupsRequest:3", "00", &of_one_byte)]
+    {
+        let expected = run(&["--as", name, hex]).out;
+        assert!(expected.starts_with(name.split(':').next().unwrap()), "{expected}");
+        for text in texts {
+            assert_eq!(run_with(&["--as", name], text.as_bytes()).out, expected, "{text}");
+        }
+    }
+}
+
+#[test]
 fn printable_values_are_not_taken_for_notations() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("string.avsc");

@@ -244,6 +244,15 @@ impl<'a, 'p> Finder<'a, 'p> {
                 _ => {}
             }
         }
+        // With --as, even a few bytes among words are data.
+        let is_all_read = log.is_ok() && skipped.is_none();
+        if matches!(hint, Hint::Payload(..))
+            && !is_all_read
+            && let Some(short) = notation::read_short(&input)
+        {
+            logging::notations(self.log, std::slice::from_ref(&short));
+            return self.read_dumps(&[Dump::of(&short)], hint);
+        }
         let is_bad_dump = matches!(log, Err(PasteError::Syntax { what: "dump", .. }));
         if !has_messages
             && !is_bad_dump

@@ -31,7 +31,8 @@
 //!    start with `#`, `//`, `;`, `--` or ` = `. A byte may continue on the next line.
 //!
 //! [`read_log`] also finds several dumps in a text, and joins the pieces in source code. [`read_traffic`] reads dumps of
-//! packets and streams, which say more than their bytes. Both say what they have [`Skipped`].
+//! packets and streams, which say more than their bytes. Both say what they have [`Skipped`]. A few bytes among words
+//! count as numbers, except in [`read_short`].
 
 mod annotations;
 mod array;
@@ -46,6 +47,8 @@ mod join;
 mod log;
 mod pieces;
 mod row;
+mod sentence;
+mod short;
 mod skipped;
 mod strace;
 mod streams;
@@ -61,6 +64,7 @@ use std::ops::Range;
 
 pub use frames::{frame_length, is_chain};
 pub use log::{PastedLog, parse_log, read_log};
+pub use short::read_short;
 pub use skipped::Skipped;
 pub use streams::{Stream, Streams, Transfer};
 pub use text::decode;

@@ -451,6 +451,8 @@ fn parse_items(text: &str, brackets: &Brackets) -> Result<Part, PasteError> {
             _ => {}
         }
     }
+    // A binary of Erlang is decimal, even if it has only one byte and so no comma.
+    style.comma |= slice(text, 0..brackets.start).ends_with("<<");
     let radix = style.radix(brackets.open);
     let mut bytes = Vec::with_capacity(brackets.count);
     let mut missing = Some(0);

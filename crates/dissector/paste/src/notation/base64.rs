@@ -73,6 +73,16 @@ pub(super) fn after_words(text: &str) -> Option<Part> {
     looks_like(text, range.clone()).then(|| parse(text, range).ok())?
 }
 
+/// Decodes base64 that is too short to have both cases, such as `AQAA`. Hex with a typo mostly starts with a digit.
+pub(super) fn parse_upper_case(text: &str, range: Range<usize>) -> Option<Part> {
+    let word = slice(text, range.clone()).trim();
+    let starts_right = word.starts_with(|c: char| c.is_ascii_uppercase() || c == '/');
+    if !starts_right || !word.len().is_multiple_of(4) || word.contains(is_space) {
+        return None;
+    }
+    parse(text, range).ok()
+}
+
 /// Decodes the start of base64, which may end anywhere.
 pub(super) fn parse_start(text: &str, range: Range<usize>) -> Result<Part, PasteError> {
     const GROUP: usize = 4;

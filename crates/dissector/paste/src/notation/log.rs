@@ -1,12 +1,11 @@
 //! Splits text that contains several dumps, such as a log.
 
-use kafkascope_traffic::other_protocols::identify_protocol;
-
 use super::array::json_values;
 use super::escapes::starts_with_bytes;
 use super::frames::{frame_length, is_chain, starts_with_size};
 use super::join::join_frames;
 use super::row::{Row, is_border, margin, may_be_log_line, may_hold_zeros};
+use super::sentence::{has_number, starts_with_number};
 use super::skipped::{Skipped, Source, unread_data};
 use super::text::{decode, is_space, lines, slice, suffix};
 use super::{
@@ -96,8 +95,7 @@ fn find_dumps(text: &str) -> Result<Log, PasteError> {
     // Large texts that don't start with bytes are logs. Parsing them as a whole would take longer than all of the rest.
     let start = start_of_large(text).map_or(Ok(()), |start| parse_nonempty(start).map(|_| ()));
     let whole = start.and_then(|()| parse_nonempty(text));
-    let whole =
-        whole.and_then(|whole| if is_number_in_sentence(text, &whole) { Err(PasteError::Empty) } else { Ok(whole) });
+    let whole = whole.and_then(|whole| if has_number(text, &whole) { Err(PasteError::Empty) } else { Ok(whole) });
     // Frames have their sizes, so they don't have to be split here.
     let is_complete = whole.as_ref().is_ok_and(|whole| {
         // Only the first of several strings or arrays was read.
@@ -152,18 +150,6 @@ fn json_log(text: &str) -> Option<Log> {
     }
     log.parts.first_mut()?.source = origins.into_iter().map(|(_, origin)| origin).collect();
     Some(log)
-}
-
-/// Whether a few bytes after words are more likely a number, as in `unsupported magic (2)`.
-fn is_number_in_sentence(text: &str, found: &Part) -> bool {
-    let is_number = match (found.format, found.bytes.as_slice()) {
-        (PasteFormat::DecimalArray | PasteFormat::HexArray, [_]) => true,
-        (PasteFormat::Hex | PasteFormat::DecimalArray, bytes @ [1..=u8::MAX, ..]) => {
-            bytes.len() < 8 && identify_protocol(bytes).is_none()
-        }
-        _ => false,
-    };
-    is_number && may_be_log_line(suffix(text, margin(text)).trim_start_matches('['))
 }
 
 /// Whether the lines of a text have complete frames with more bytes than the text yields as a whole.
@@ -260,7 +246,7 @@ fn split(text: &str, reads_json: bool) -> Log {
         log.add(text, start, text.len(), has_rows && has_zeros, reads_json);
     }
     log.parts = join_frames(&log.parts);
-    log.parts.retain(may_be_message);
+    log.parts.retain(|part| may_be_message(part) && !starts_with_number(text, part));
     log
 }
 

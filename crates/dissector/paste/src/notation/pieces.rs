@@ -39,11 +39,7 @@ pub(super) fn parse(text: &str) -> Option<Vec<Part>> {
     if text.len() > MAX_LENGTH || !text.contains(['"', '\'', '(', '[', '{', '<']) {
         return None;
     }
-    let Evaluator { mut pieces, is_joined, .. } = find(&syntax::parse(text), escapes::is_rust(text))?;
-    // Strings that are all hex are decoded after they were joined.
-    if let Some(decoded) = pieces.iter().map(from_hex).collect() {
-        pieces = decoded;
-    }
+    let Evaluator { pieces, is_joined, .. } = evaluate(text)?;
     let whole = Part::join(&pieces)?;
     if whole.bytes.len() < MIN_BYTES || !whole.bytes.contains(&0) {
         return None;
@@ -51,6 +47,24 @@ pub(super) fn parse(text: &str) -> Option<Vec<Part>> {
     let is_message = |piece: &Part| piece.bytes.len() >= 10 && piece.bytes.starts_with(&[0]);
     let are_messages = pieces.iter().all(|piece| is_message(piece) && (!is_joined || starts_with_size(piece)));
     Some(if are_messages && !is_chain(&whole.bytes) { pieces } else { vec![whole] })
+}
+
+/// Like [`parse`], for any number of bytes that are known to belong together.
+pub(super) fn parse_short(text: &str) -> Option<Part> {
+    let Evaluator { pieces, .. } = evaluate(text)?;
+    let whole = Part::join(&pieces)?;
+    // A single string may also be base64, which the other parsers know.
+    let is_single_string = pieces.len() == 1 && whole.format == PasteFormat::Escapes;
+    (!whole.bytes.is_empty() && !is_single_string).then_some(whole)
+}
+
+fn evaluate(text: &str) -> Option<Evaluator<'_>> {
+    let mut evaluator = find(&syntax::parse(text), escapes::is_rust(text))?;
+    // Strings that are all hex are decoded after they were joined.
+    if let Some(decoded) = evaluator.pieces.iter().map(from_hex).collect() {
+        evaluator.pieces = decoded;
+    }
+    Some(evaluator)
 }
 
 /// The error for a join of bytes in Python that [`parse`] doesn't understand. Other parsers only see its separator.

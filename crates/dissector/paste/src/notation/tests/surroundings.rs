@@ -70,4 +70,43 @@ fn numbers_in_sentences_are_not_bytes() {
     for text in ["reader stopped: unsupported magic (2)", "no leader for partitions [1, 2]", "timed out after 300000"] {
         assert_eq!(parse_log(text.as_bytes()), Err(PasteError::Empty), "{text}");
     }
+    for number in ["1525458452426752", "10000000000000000000", "16030100", "15254584 52426752"] {
+        for sentence in [
+            "Unsupported Message(Set) MagicByte 97 at offset {}",
+            "%3|1506735207.752|FAIL|rdkafka#consumer-6| bad batch at offset {}",
+            "commit failed, offset={}",
+            "Offset out of range: {}",
+            "ERROR fetch failed ({})",
+            "ERROR offsets [{}] are out of range",
+            "consumer failed: KafkaError{code=_BAD_MSG,val=-199,str=\"bad batch at offset {}\"}",
+        ] {
+            let line = sentence.replace("{}", number);
+            assert!(parse_log(line.as_bytes()).is_err(), "{line}");
+            let frame = format!("sent: {}", NOTATIONS[0]);
+            for text in [format!("{line}\n{frame}"), format!("{frame}\n{line}")] {
+                assert!(is_frame(text.as_bytes()), "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn hex_without_letters_is_bytes_if_more_speaks_for_it() {
+    for (text, length) in [
+        ("3132333435363738", 8),
+        ("bytes.fromhex('3132333435363738')", 8),
+        ("got <Buffer 31 32 33 34 35 36 37 38>", 8),
+        ("answer: 47 45 54 20", 4),
+        ("received 15030300020250", 7),
+        ("sent: 00 00 00 20 00 03 00 01\nsent: 31 32 33 34", 12),
+    ] {
+        assert_eq!(parse_log(text.as_bytes()).unwrap().parts[0].bytes.len(), length, "{text}");
+    }
+}
+
+#[test]
+fn short_input_is_read_completely_or_not_at_all() {
+    for text in ["new byte[4]", "bytes(4)", "body: 01 zz 00", "010g", "no bytes here"] {
+        assert_eq!(read_short(text.as_bytes()), None, "{text}");
+    }
 }
