@@ -39,7 +39,7 @@ const CSV: &str = "export --format=csv";
 #[rustfmt::skip]
 pub(super) static FOREIGN_OPTIONS: &[ForeignOption] = &[
     // Commands of other Kafka clients, whose options are much like those of kcat.
-    row(KCAT, "consume tail", "", "records?", "this prints captured records, and fetches none"),
+    row(KCAT, "consume tail", "", "records?", ""),
     row(KCAT, "produce", "", "records? -f=Produce", "this shows what was produced, and sends nothing"),
     row(KCAT, "topics", "", "stats --by=topic", ""),
     row(KCAT, "groups consumers lag", "", "stats --by=group", ""),
