@@ -131,7 +131,7 @@ def check_unusual_values(program, folder):
         expected = [
             (length, "xxxxx", None),
             (None, None, b"\xff\0,\n" if form == "parquet" else "/wAsCg=="),
-            (5, "'=1+1", None) if form == "csv" else (4, "=1+1", None),
+            (5, "'=1+1", "PTErMQ==") if form == "csv" else (4, "=1+1", None),
         ]
         assert found == expected, f"{form}: {found}"
 
