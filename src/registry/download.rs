@@ -24,11 +24,14 @@ const MAX_PROBES_ABOVE: u64 = 10_000;
 const MAX_GAP: u64 = 10;
 const PROBES_BELOW: usize = 100;
 
+/// A subject and one of its versions.
+type Key = (String, i32);
+
 /// The schemas of a registry.
 #[derive(Debug, Default)]
 pub(crate) struct Download {
     /// JSON by subject and version.
-    rows: BTreeMap<(String, i32), String>,
+    rows: BTreeMap<Key, String>,
     ids: BTreeSet<u64>,
     /// Of the whole file, in bytes.
     size: u64,
@@ -40,18 +43,23 @@ pub(crate) struct Download {
 
 impl Download {
     /// Downloads all versions in all contexts, including soft-deleted ones. `progress` counts them.
+    ///
+    /// Only Confluent's registry from 8.0 on says which versions are deleted, so they are listed with and without those.
     pub(crate) fn run(client: &Client, progress: &AtomicUsize) -> Result<Self, String> {
         let mut download = Self::default();
         // Servers without contexts take the wildcard literally, and find nothing.
         let prefixes: &[&str] = if client.url.has_context() { &[""] } else { &["&subjectPrefix=%3A%2A%3A", ""] };
         for prefix in prefixes {
-            if !download.pages(client, prefix, progress)? {
-                // The next prefix would only find the default context.
-                break;
+            // After a failure, the next prefix would only find the default context.
+            let Some(all) = download.pages(client, &format!("deleted=true{prefix}"), progress)? else { break };
+            if all.is_empty() {
+                continue;
             }
-            if !download.rows.is_empty() {
-                return Ok(download);
+            let Some(live) = download.pages(client, &format!("deleted=false{prefix}"), progress)? else { break };
+            for key in all.difference(&live) {
+                download.mark_deleted(key);
             }
+            return Ok(download);
         }
         let Subjects { names, has_pages } = subjects(client)?;
         for subject in &names {
@@ -82,27 +90,29 @@ impl Download {
         if rows.is_empty() { "[]\n".to_owned() } else { format!("[\n{}\n]\n", rows.join(",\n")) }
     }
 
-    /// Reads the pages of `/schemas`. Returns whether they are complete.
-    fn pages(&mut self, client: &Client, prefix: &str, progress: &AtomicUsize) -> Result<bool, String> {
+    /// Reads the pages of `/schemas`. Returns the versions in them, unless they are incomplete.
+    fn pages(&mut self, client: &Client, query: &str, progress: &AtomicUsize) -> Result<Option<BTreeSet<Key>>, String> {
+        let mut listed = BTreeSet::new();
         let mut offset = 0;
         loop {
             // Servers shorten pages silently, so only an empty one is the last.
-            let page = match client.get(&format!("/schemas?deleted=true{prefix}&offset={offset}&limit=1000")) {
-                Ok(Value::Array(page)) if page.is_empty() => return Ok(true),
+            let page = match client.get(&format!("/schemas?{query}&offset={offset}&limit=1000")) {
+                Ok(Value::Array(page)) if page.is_empty() => return Ok(Some(listed)),
                 Ok(Value::Array(page)) => page,
                 Err(Failure::Unavailable(cause)) => return Err(cause),
-                _ => return Ok(false),
+                _ => return Ok(None),
             };
-            let known = self.len();
+            let known = listed.len();
             for json in &page {
                 let Some(Row { subject: Some(subject), version: Some(version), .. }) = Row::from_json(json) else {
-                    return Ok(false);
+                    return Ok(None);
                 };
+                listed.insert((subject.clone(), version));
                 self.add((subject, version), json, progress)?;
             }
             // The server ignores `offset`.
-            if self.len() == known {
-                return Ok(false);
+            if listed.len() == known {
+                return Ok(None);
             }
             offset += page.len();
         }
@@ -157,7 +167,37 @@ impl Download {
                 None => {}
             }
         }
+        self.mark_deleted_versions(client, subject, &path)
+    }
+
+    /// Marks the versions of a subject that the server only lists if it is asked for deleted ones.
+    fn mark_deleted_versions(&mut self, client: &Client, subject: &str, path: &str) -> Result<(), String> {
+        let answer = match client.list(&format!("{path}/versions")) {
+            Err(Failure::Status(status)) if status.is_missing() => Ok(Vec::new()),
+            answer => answer,
+        };
+        let name = format!("the deletions of {}", display_text(subject.as_bytes()));
+        let Some(listed) = self.unless_skipped(answer, &name)? else { return Ok(()) };
+        let live: BTreeSet<i32> = listed.iter().filter_map(version_number).collect();
+        // A list that may be cut says nothing about later versions.
+        let last = match live.last() {
+            Some(last) if live.len() >= VERSIONS_CUT => *last,
+            _ => i32::MAX,
+        };
+        let saved = self.rows.range((subject.to_owned(), i32::MIN)..=(subject.to_owned(), last)).map(|(key, _)| key);
+        let deleted: Vec<Key> = saved.filter(|(_, version)| !live.contains(version)).cloned().collect();
+        for key in &deleted {
+            self.mark_deleted(key);
+        }
         Ok(())
+    }
+
+    fn mark_deleted(&mut self, key: &Key) {
+        let Some(text) = self.rows.get_mut(key) else { return };
+        if let Ok(Value::Object(mut row)) = serde_json::from_str(text) {
+            row.insert("deleted".to_owned(), true.into());
+            *text = Value::Object(row).to_string();
+        }
     }
 
     /// Looks for a subject that isn't listed, by asking for ids that weren't downloaded.
@@ -198,7 +238,7 @@ impl Download {
         Ok(None)
     }
 
-    fn add(&mut self, key: (String, i32), json: &Value, progress: &AtomicUsize) -> Result<(), String> {
+    fn add(&mut self, key: Key, json: &Value, progress: &AtomicUsize) -> Result<(), String> {
         let row = json.to_string();
         let length = row.len() as u64 + 4;
         self.ids.extend(json.get("id").and_then(Value::as_u64));

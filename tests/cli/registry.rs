@@ -107,6 +107,28 @@ fn fetches_by_subject_without_pages() {
     }
 }
 
+/// Karapace, and Confluent's registry before 8.0, leave out deleted versions on request, but don't mark them.
+#[test]
+fn fetch_marks_deleted_versions() {
+    let row =
+        |subject: &str, version: u32| json!({ "subject": subject, "version": version, "id": 1, "schema": "\"int\"" });
+    for has_pages in [true, false] {
+        let server =
+            Server::start(move |target| match (target.split('?').next().unwrap(), target.contains("deleted=true")) {
+                ("/schemas", _) if has_pages && !target.contains("offset=0") => ok(&json!([])),
+                ("/schemas", true) => ok(&json!([row("gone", 1), row("kept", 1), row("kept", 2)])),
+                ("/schemas", false) => ok(&json!([row("kept", 1)])),
+                ("/subjects", true) => ok(&json!(["gone", "kept"])),
+                ("/subjects/gone/versions", true) | ("/subjects/kept/versions", false) => ok(&json!([1])),
+                ("/subjects/kept/versions", true) => ok(&json!([1, 2])),
+                _ => error(40401, ""),
+            });
+        let saved = parsed(&Home::new().succeed(&format!("schema fetch {}", server.url)));
+        let deleted: Vec<bool> = saved.as_array().unwrap().iter().map(|row| row["deleted"] == true).collect();
+        assert_eq!(deleted, [true, false, true], "{has_pages}");
+    }
+}
+
 /// Answers like Apicurio's `SubjectsResourceImpl` and `SchemasResourceImpl`. Artifact `sN` has the id N.
 #[derive(Clone)]
 struct Apicurio {

@@ -17,7 +17,9 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::proto::message_names;
-use super::registry::{LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject};
+use super::registry::{
+    LookupError, Reference, Registered, Registry, Row, SchemaId, SchemaType, ServerError, Subject, number,
+};
 
 /// Number of rows after which Confluent's registry ends a list without saying so.
 const SERVER_PAGE: usize = 1000;
@@ -42,7 +44,7 @@ type Lookup = Arc<Result<Registered, LookupError>>;
 /// What an id means in one context.
 struct Entry {
     schema: Lookup,
-    /// Without the context.
+    /// Without the context, once for each version that has the id.
     subjects: Vec<String>,
     /// Rows disagree about the schema.
     has_conflict: bool,
@@ -50,6 +52,8 @@ struct Entry {
 
 struct Version {
     schema: Lookup,
+    /// Its number and its GUID.
+    ids: [Option<SchemaId>; 2],
     is_deleted: bool,
 }
 
@@ -65,7 +69,8 @@ impl SavedRegistry {
         Self::parse(&text)
     }
 
-    /// Reads a sequence of JSON values: rows, or arrays of rows. Values without a schema are ignored.
+    /// Reads a sequence of JSON values: rows, or arrays of rows. Of the values without a schema, only the
+    /// deletions of the `_schemas` topic count.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut loader = Loader::default();
         let text = text.trim_start_matches('\u{feff}');
@@ -112,9 +117,43 @@ impl SavedRegistry {
         let version = if qualified.is_some() { version } else { None };
         if let Some(version) = version {
             // In the `_schemas` topic, a later row replaces an earlier one.
-            self.subjects.entry(subject.to_string()).or_default().insert(version, Version { schema, is_deleted });
+            let versions = self.subjects.entry(subject.to_string()).or_default();
+            let replaced = versions.insert(version, Version { schema, ids, is_deleted });
+            if replaced.is_some_and(|replaced| replaced.ids == ids) {
+                self.release_ids(subject, ids);
+            }
         }
         version.is_some() || ids.iter().any(Option::is_some)
+    }
+
+    /// Soft-deletes the versions of a subject up to the `last` one.
+    fn delete_subject(&mut self, subject: Subject<'_>, last: i32) {
+        let Some(versions) = self.subjects.get_mut(&subject.to_string()) else { return };
+        for (_, version) in versions.range_mut(..=last) {
+            version.is_deleted = true;
+        }
+    }
+
+    /// Deletes a version permanently.
+    fn remove_version(&mut self, subject: Subject<'_>, version: i32) {
+        let Some(versions) = self.subjects.get_mut(&subject.to_string()) else { return };
+        if let Some(removed) = versions.remove(&version) {
+            self.release_ids(subject, removed.ids);
+        }
+    }
+
+    /// Takes back one use of the ids by a subject. An id is gone when no version has it.
+    fn release_ids(&mut self, subject: Subject<'_>, ids: [Option<SchemaId>; 2]) {
+        for id in ids.iter().flatten() {
+            let Some(contexts) = self.ids.get_mut(id) else { continue };
+            let Some(Entry { subjects, .. }) = contexts.get_mut(subject.context) else { continue };
+            if let Some(position) = subjects.iter().rposition(|name| name == subject.name) {
+                subjects.swap_remove(position);
+            }
+            if subjects.is_empty() {
+                contexts.remove(subject.context);
+            }
+        }
     }
 
     /// Of several schemas with a message, takes the one that was registered last.
@@ -236,15 +275,26 @@ struct Loader {
     has_nameless_row: bool,
     has_empty_list: bool,
     error: Option<ServerError>,
+    /// The previous value, if it was the key of a schema in the `_schemas` topic.
+    schema_key: Option<(String, i32)>,
 }
 
 impl Loader {
     fn add(&mut self, value: &RawValue) {
+        // A tombstone deletes the version in its key permanently.
+        if let Some((subject, version)) = self.schema_key.take()
+            && value.get() == "null"
+        {
+            self.registry.remove_version(Subject::parse(&subject), version);
+        }
         if !value.get().starts_with('{') {
             return;
         }
         let Ok(json) = serde_json::from_str::<Value>(value.get()) else { return self.registry.damaged_rows += 1 };
         let row = Row::from_json(&json);
+        if row.is_none() {
+            self.add_deletion(&json);
+        }
         // The `_schemas` topic also has rows without either, such as settings.
         let is_damaged = row.as_ref().map_or(json.get("id").is_some(), |row| row.id.is_none() && row.guid.is_none());
         self.registry.damaged_rows += usize::from(is_damaged);
@@ -252,6 +302,18 @@ impl Loader {
             Some(true) => self.has_rows = true,
             Some(false) => self.has_nameless_row = true,
             None => self.error = self.error.take().or_else(|| ServerError::from_json(&json)),
+        }
+    }
+
+    /// Reads the keys and values of the `_schemas` topic that name a version, but have no schema.
+    fn add_deletion(&mut self, json: &Value) {
+        let text = |key| json.get(key).and_then(Value::as_str);
+        let (Some(subject), Some(version)) = (text("subject"), number(json, "version")) else { return };
+        match text("keytype") {
+            Some("SCHEMA") => self.schema_key = Some((subject.to_owned(), version)),
+            // This is the value of a record with the key type `DELETE_SUBJECT`.
+            None if json.get("id").is_none() => self.registry.delete_subject(Subject::parse(subject), version),
+            _ => {}
         }
     }
 

@@ -105,6 +105,27 @@ fn reads_the_schemas_topic() {
 }
 
 #[test]
+fn deletions_in_the_schemas_topic_count() {
+    let key = |version| json!({ "keytype": "SCHEMA", "subject": "a", "version": version, "magic": 1 });
+    let mut log = format!("{}\n{}\n", row("a", 1, 1, "first"), row("a", 2, 2, "second"));
+    let mut append = |line: String| {
+        log.push_str(&line);
+        SavedRegistry::parse(&log).unwrap()
+    };
+    let registry = append(json!({ "subject": "a", "version": 2 }).to_string());
+    assert_eq!(registry.latest("a"), Err(LookupError::Missing));
+    assert_eq!(by_id(&registry, 2, None), "second");
+
+    // A schema that is registered again gets a new version, and its old id.
+    append(with(row("a", 2, 2, "second"), "deleted", json!(true)).to_string());
+    assert_eq!(text(append(row("a", 3, 1, "first").to_string()).latest("a")), "first");
+
+    let registry = append(format!("{}\tnull\n{}\tnull\n", key(1), key(2)));
+    assert_eq!([by_id(&registry, 1, None), by_id(&registry, 2, None)], ["first", "not in the registry"]);
+    assert_eq!(by_version(&registry, "a", 1), "not in the registry");
+}
+
+#[test]
 fn explains_files_without_schemas() {
     for (file, expected) in [
         ("", "no registered schemas"),
